@@ -130,10 +130,10 @@ fn messages_to_one_member_arrive_before_the_leave() {
 }
 
 #[test]
-fn a_leave_reports_what_a_paused_member_lacks() {
+fn a_leave_reports_what_paused_members_lack() {
     for kind in ["broadcasts", "messages"] {
         let mut world = joined(1, plain(), 3);
-        world.pause(0, seconds(4));
+        (0..3).filter(|node| *node != LEAVER).for_each(|node| world.pause(node, seconds(4)));
         world.command(LEAVER, |engine, now| {
             match kind {
                 "broadcasts" => engine.broadcast(now, b"x").map(drop).unwrap(),
@@ -141,22 +141,24 @@ fn a_leave_reports_what_a_paused_member_lacks() {
             }
             engine.leave_within(now, seconds(2));
         });
-        assert!(world.run_until(seconds(2), |world| world.has_left(LEAVER)));
+        world.run(seconds(2));
         let report = world.engine(LEAVER).unwrap().undelivered().unwrap();
-        assert!(report.contains(&format!("{kind}: 1 for {}.", World::address(0))), "{report}");
+        assert!(report.contains(&format!("{kind}: 1 for {}", World::address(0))), "{report}");
     }
 }
 
 #[test]
-fn a_leave_waits_neither_for_an_exited_member_nor_with_an_old_broadcast_for_a_paused_one() {
-    for has_exited in [true, false] {
+fn a_leave_waits_neither_for_an_exited_member_nor_for_a_paused_one_that_others_can_repair() {
+    for (has_exited, age) in [(true, 0), (false, 0), (false, 5)] {
         let mut world = joined(1, plain(), 6);
         world.log = Some(std::collections::VecDeque::new());
         broadcast(&mut world, "news");
         if has_exited {
             world.crash(0);
         } else {
-            world.run(seconds(5));
+            if age > 0 {
+                world.run(seconds(age));
+            }
             world.pause(0, seconds(5));
         }
         world.command(LEAVER, |engine, now| engine.leave(now));

@@ -28,14 +28,16 @@ const MARK_DISTANCE: u32 = 1 << 30;
 const OFFERED: u32 = (SETS as u32 - 1) * (SET_REACH + 1);
 /// Maximum number of offers in one step.
 const OFFERS: usize = 64;
-/// Maximum number of datagrams for one request. They fit into the usual receive buffer.
-const BURST: usize = 32;
+/// Maximum number of datagrams for one request. More would overflow the queue of a slow link.
+const BURST: usize = 8;
 /// Time that these datagrams have before the next offer.
 const BURST_PAUSE: Duration = Duration::from_millis(3);
 const RESEND: Retransmit =
     Retransmit::doubling(Duration::from_millis(40), Duration::from_millis(320));
 /// Number of members that get one more burst when the time is up, and pass it on.
 const LAST_RECEIVERS: usize = 5;
+/// The next index of a member that has exited, so that it is owed nothing.
+const EXITED: u32 = u32::MAX;
 
 /// The delivery to one member.
 struct Progress {
@@ -185,6 +187,7 @@ impl Broadcasts {
         let missing: Vec<_> = missing.iter().flat_map(|set| set.iter()).collect();
         progress.next = missing.iter().copied().fold(after, u32::min);
         progress.mark = progress.mark.wrapping_add(1);
+        progress.is_abandoned = false;
         progress.resend =
             RESEND.starting_at(if missing.is_empty() { now } else { now + BURST_PAUSE });
         ctx.timers.arm_by(progress.resend.deadline(), Timer::LeaveGroups);
@@ -192,13 +195,17 @@ impl Broadcasts {
         Some(())
     }
 
-    /// Handles a member that has failed a probe. The leave waits for it only with broadcasts that gossip had not
-    /// finished with. The other members repair the rest.
+    /// Handles a member that has failed a probe. The leave waits for it only until other members have the
+    /// broadcasts, and can repair what it lacks.
     pub(crate) fn on_silent_receiver(&mut self, member: u32, has_exited: bool) {
-        if let Some(progress) = self.handover.members.get_mut(&member) {
-            progress.is_abandoned |= !self.handover.has_unsent;
+        let Handover { records, has_unsent, members } = &mut self.handover;
+        let has_all =
+            |it: &Progress| it.next != EXITED && records.range(it.next..).next().is_none();
+        let is_spread = !*has_unsent || members.values().any(has_all);
+        if let Some(progress) = members.get_mut(&member) {
+            progress.is_abandoned |= is_spread;
             if has_exited {
-                progress.next = u32::MAX;
+                progress.next = EXITED;
             }
         }
     }
