@@ -16,6 +16,7 @@ from support import SECONDS, own, python, until
 @pytest.fixture(autouse=True)
 def threshold() -> Iterator[None]:
     before = seafoam.log_level()
+    seafoam.set_log_level(LogLevel.INFO)  # the setting of an earlier cluster outlasts it
     yield
     seafoam.set_log_level(before)
     seafoam.set_logger(None)

@@ -565,7 +565,18 @@ RELEASES = (
             ),
         },
     ),
-    Release("0.3.0", "e82fdf1eba7520139625a8eec86bbf8e63a1558c", corrected=_SEED_ONCE),
+    Release(
+        "0.3.0",
+        "e82fdf1eba7520139625a8eec86bbf8e63a1558c",
+        corrected=_SEED_ONCE,
+        # Two tests need the default log level, which an earlier file has changed.
+        adapted={
+            "py/tests/test_log.py": (
+                "    yield\n",
+                '    seafoam.set_log_level("info")\n    yield\n',
+            )
+        },
+    ),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.
 WITH_GROUPS = RELEASES[1:]
