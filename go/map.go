@@ -177,6 +177,29 @@ func (m *Map) Add(ctx context.Context, key string, amount int64, ttl time.Durati
 	}, finishCounter)
 }
 
+// Touch X
+//
+// Note: A ttl of 0 stands for no expiry.
+func (m *Map) Touch(ctx context.Context, key string, ttl time.Duration) (uint64, error) {
+	if err := notNegative("ttl", ttl); err != nil {
+		return 0, err
+	}
+	version, err := awaitWithGrace(ctx, "touch", 0, func(call uintptr) error {
+		return m.call(seafoamMapTouchAsync, pass().text("key", key).word(uintptr(millis(ttl))), call)
+	}, finishVersion)
+	if err == nil && version == 0 {
+		err = errNoEntry
+	}
+	return version, err
+}
+
+// Scan X
+func (m *Map) Scan(ctx context.Context, prefix string) ([]MapEntry, error) {
+	return awaitWithGrace(ctx, "scan", 0, func(call uintptr) error {
+		return m.call(seafoamMapScanAsync, pass().text("prefix", prefix), call)
+	}, finishHandle(seafoamCallFinishEntries, takeEntries))
+}
+
 // Peek returns the entry of a key from this process's copy.
 //
 // The copy is usually some milliseconds behind the writes of other processes. It stays behind while

@@ -130,6 +130,13 @@ func (p *play) callMap(ctx context.Context, shared *seafoam.Map, step step, got 
 		counter, err := shared.Add(ctx, step.Key, step.Amount, ttl)
 		got.add(counter.Version, "%d %v", counter.Value, math.Ceil(counter.TTL.Hours()))
 		return err
+	case step.Do == "map_touch":
+		version, err := shared.Touch(ctx, step.Key, ttl)
+		if err != nil {
+			return got.addEntry(seafoam.MapEntry{}, err)
+		}
+		got.add(version, "written")
+		return nil
 	case step.Do == "map_get":
 		return got.addEntry(shared.Get(ctx, step.Key))
 	case step.Do == "map_peek":
@@ -140,6 +147,9 @@ func (p *play) callMap(ctx context.Context, shared *seafoam.Map, step step, got 
 		return got.addEntry(shared.DeleteIf(ctx, step.Key, ifVersion))
 	}
 	entries, err := shared.Entries(step.Key)
+	if step.Do == "map_scan" {
+		entries, err = shared.Scan(ctx, step.Key)
+	}
 	for _, entry := range entries {
 		err = got.addEntry(entry, err)
 	}

@@ -383,7 +383,8 @@ func (p *play) make(step step) (wrong, err error) {
 	switch step.Do {
 	case "start":
 		return nil, p.start(ctx, step)
-	case "open_map", "maps", "map_set", "map_get", "map_peek", "map_entries", "map_delete", "map_add", "map_watch":
+	case "open_map", "maps", "map_set", "map_get", "map_peek", "map_entries", "map_delete", "map_add", "map_watch",
+		"map_touch", "map_scan":
 		return p.makeInMap(ctx, step)
 	case "subscribe":
 		return nil, p.subscribe(step)

@@ -9,10 +9,11 @@ use crate::api::error::Result;
 use crate::api::map::{MapChanges, MapCounter, MapEntry, MapEvent, MapInfo, MapOptions};
 use crate::cluster::Cluster;
 use crate::handle::Handle;
-use crate::pending::{Pending, Promise};
+use crate::pending::{Pending, Promise, pending};
+use crate::runtime::spawn;
 use crate::shared::calls::Call;
 use crate::system::host::machine_id;
-use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation};
+use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation, MapPage};
 
 /// A map from text to bytes in the memory of the members, for caches, rate limits and one-time tokens.
 ///
@@ -171,6 +172,45 @@ impl Map {
         self.operate(Call::MapCounter, key, MapOperation::Add { amount, ttl })
     }
 
+    /// Changes only the expiry of an entry, and returns its new version.
+    ///
+    /// The entry then expires after `ttl`, or never if there is none.
+    ///
+    /// Returns `None` if the key has no entry.
+    ///
+    /// # Errors
+    /// The same as [`get`](Self::get); `invalid_config` unless `ttl` is 1 ms to 3650 days. After a
+    /// timeout, a cancellation or a shutdown, the expiry may have been changed.
+    pub fn touch(&self, key: &str, ttl: Option<Duration>) -> Pending<Option<u64>> {
+        self.operate(Call::MapVersion, key, MapOperation::Touch { ttl })
+    }
+
+    /// Returns the entries whose keys begin with a prefix, sorted by key.
+    ///
+    /// The result reflects each write that has completed before the call, in any process. A long
+    /// list is no snapshot: it can include writes that happen during the call.
+    ///
+    /// # Errors
+    /// The same as [`get`](Self::get); `not_available` if this process keeps no copy.
+    pub fn scan(&self, prefix: &str) -> Pending<Vec<MapEntry>> {
+        if let Err(error) = self.shared.check_home() {
+            return Pending::ready(Err(error));
+        }
+        let caught_up = self.call(Call::Change, MapCall::CatchUp { prefix, timeout: self.timeout });
+        let (pages, (promise, result)) = (self.pages(prefix), pending());
+        let list = async move {
+            caught_up.await?;
+            let mut entries = Vec::new();
+            for page in pages {
+                entries.extend(page?.into_entries());
+                tokio::task::yield_now().await;
+            }
+            Ok(entries)
+        };
+        spawn(&self.shared, async move { promise.deliver(list.await) });
+        result
+    }
+
     /// Returns the entry of a key from this process's copy.
     ///
     /// The copy is usually some milliseconds behind the writes of other processes. It stays behind
@@ -193,13 +233,9 @@ impl Map {
     /// # Errors
     /// The same as [`peek`](Self::peek).
     pub fn entries(&self, prefix: &str) -> Result<Vec<MapEntry>> {
-        let (mut entries, mut after) = (Vec::new(), Some(String::new()));
-        while let Some(key) = after {
-            let page = self
-                .shared
-                .read_engine(|engine, now| engine.list_map(now, self.id, prefix, &key))?;
-            after = page.continues_after.clone();
-            entries.extend(page.into_entries()); // without the engine's lock
+        let mut entries = Vec::new();
+        for page in self.pages(prefix) {
+            entries.extend(page?.into_entries());
         }
         Ok(entries)
     }
@@ -232,10 +268,24 @@ impl Map {
         self.call(Call::MapChanges, MapCall::Changes { prefix, cursor })
     }
 
-    /// Replaces the expiry for Django's cache. Returns the new version, or `None` if the key has no entry.
+    /// For the adapters: a map that evicts then takes the entry that was not used for longest.
     #[doc(hidden)]
-    pub fn touch(&self, key: &str, ttl: Option<Duration>) -> Pending<Option<u64>> {
-        self.operate(Call::MapVersion, key, MapOperation::Touch { ttl })
+    pub fn serve_as_cache(&self) -> Result<()> {
+        self.shared.with_engine(|engine, _| {
+            engine.serve_map_as_cache(self.id);
+            Ok(())
+        })
+    }
+
+    /// Returns the local entries in parts, between which the engine is not locked.
+    fn pages(&self, prefix: &str) -> impl Iterator<Item = Result<MapPage>> + use<> {
+        let (shared, id, prefix) = (Arc::clone(&**self.shared), self.id, prefix.to_owned());
+        let mut after = Some(String::new());
+        std::iter::from_fn(move || {
+            let key = after.take()?;
+            let page = shared.read_engine(|engine, now| engine.list_map(now, id, &prefix, &key));
+            Some(page.inspect(|page| after.clone_from(&page.continues_after)))
+        })
     }
 
     fn operate<T>(

@@ -286,7 +286,11 @@ fn the_tables_list_every_public_method() {
 #[test]
 fn the_table_of_maps_lists_every_public_method() {
     let (_, of_map) = include_str!("../src/map.rs").split_once("impl Map {").expect("maps");
-    compare(MAP_CALLS, &[of_map], &["name", "touch", "watch", "changes", "recv", "next_timeout"]);
+    compare(
+        MAP_CALLS,
+        &[of_map],
+        &["name", "serve_as_cache", "watch", "changes", "recv", "next_timeout"],
+    );
 }
 
 #[test]

@@ -36,12 +36,18 @@ groups:
         annotations:
           summary: "members of {{ $labels.job }} have the voter lists {{ $labels.own }} and {{ $labels.other }}"
           description: "Give all nodes the same `lighthouses`. `seafoam status` names the members."
-      - alert: SeafoamClaimsNearlyFull
-        expr: max by (job) (seafoam_claims / seafoam_claims_limit) >= 0.8
+      - alert: SeafoamTableNearlyFull
+        expr: max by (job, table) (seafoam_table_fill_ratio) >= 0.8
         for: 5m
         annotations:
-          summary: "the claim table of {{ $labels.job }} is {{ $value | humanizePercentage }} full"
-          description: "At the limit, all new claims fail. Give frequent claims a shorter `remember`."
+          summary: "the {{ $labels.table }} of {{ $labels.job }} is {{ $value | humanizePercentage }} full"
+          description: "At the limit, it rejects new entries. `seafoam status` names the remedy."
+      - alert: SeafoamMapUnavailable
+        expr: min by (job, map) (seafoam_map_available) == 0
+        for: 2m
+        annotations:
+          summary: "calls of the map {{ $labels.map }} of {{ $labels.job }} fail"
+          description: "`seafoam status` and the log give the reason."
       - alert: SeafoamKeysWithoutWorker
         expr: max by (job, group) (seafoam_keys_idle) > 0
         for: 2m

@@ -374,6 +374,8 @@ private:
         lines.emplace_back("written");
       }
       return lines;
+    case DO_MAP_TOUCH:
+      return map.touch(step.text, ttl) ? Lines{"written"} : Lines{};
     case DO_MAP_ADD: {
       const seafoam::MapCounter counter = map.add(step.text, step.number, ttl);
       check_number(step, step.value, counter.version);
@@ -385,8 +387,10 @@ private:
       return entry_lines(step, map.peek(step.text));
     case DO_MAP_DELETE:
       return entry_lines(step, map.erase(step.text, if_version));
+    case DO_MAP_SCAN:
     case DO_MAP_ENTRIES:
-      for (const seafoam::MapEntry& entry : map.entries(step.text)) {
+      for (const seafoam::MapEntry& entry :
+           step.action == DO_MAP_SCAN ? map.scan(step.text) : map.entries(step.text)) {
         lines.push_back(entry_lines(step, entry).front());
       }
       return lines;

@@ -765,6 +765,47 @@ pub unsafe extern "C" fn seafoam_map_add_async(
     })
 }
 
+/// Starts `seafoam_map_touch`, whose result `seafoam_call_finish_version` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_touch_async(
+    map: *const seafoam_map,
+    key: *const c_char,
+    ttl_millis: u64,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(map).0.touch(text!(key), unless_zero(ttl_millis));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_map_scan`, whose result `seafoam_call_finish_entries` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_scan_async(
+    map: *const seafoam_map,
+    prefix: *const c_char,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(map).0.scan(text!(prefix));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
 /// Starts `seafoam_map_changes`, whose result `seafoam_call_finish_changes` gets. It has no
 /// timeout: free the call to end the wait.
 ///

@@ -227,6 +227,60 @@ pub unsafe extern "C" fn seafoam_map_add(
     })
 }
 
+/// Changes only the expiry of an entry, and returns its new version.
+///
+/// The entry then expires after `ttl_millis`, or never if there is none.
+///
+/// The call succeeds and `*version` is 0 if the key has no entry.
+///
+/// Note: A `ttl_millis` of 0 stands for no expiry.
+///
+/// Ownership: `version` can be NULL.
+/// Threads: any.
+///
+/// Errors: the same as `seafoam_map_get`; `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is 1 ms to
+/// 3650 days. After a timeout, a cancellation or a shutdown, the expiry may have been changed.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_touch(
+    map: *const seafoam_map,
+    key: *const c_char,
+    ttl_millis: u64,
+    version: *mut u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = maybe_out!(version);
+        let call = handle!(map).0.touch(text!(key), unless_zero(ttl_millis));
+        let written = call.wait()?;
+        out.inspect(|out| out.put(written.unwrap_or(0)));
+        Ok(())
+    })
+}
+
+/// Gets the entries whose keys begin with a prefix, sorted by key.
+///
+/// The result reflects each write that has completed before the call, in any process. A long list
+/// is no snapshot: it can include writes that happen during the call.
+///
+/// Ownership: free `*entries` with `seafoam_entries_free`.
+/// Threads: any.
+///
+/// Errors: the same as `seafoam_map_get`; `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_scan(
+    map: *const seafoam_map,
+    prefix: *const c_char,
+    entries: *mut *mut seafoam_entries,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(entries);
+        let call = handle!(map).0.scan(text!(prefix));
+        out.give(seafoam_entries::new(call.wait()?));
+        Ok(())
+    })
+}
+
 /// Gets the entry of a key from this process's copy.
 ///
 /// The copy is usually some milliseconds behind the writes of other processes. It stays behind
@@ -328,6 +382,23 @@ pub unsafe extern "C" fn seafoam_call_finish_entry(
 ) -> seafoam_code {
     fallible!(error, {
         give_entry(&out!(entry), handle!(call).finish()?);
+        Ok(())
+    })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets its entries.
+///
+/// Ownership: free `*entries` with `seafoam_entries_free`.
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_entries(
+    call: *const seafoam_call,
+    entries: *mut *mut seafoam_entries,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(entries).give(seafoam_entries::new(handle!(call).finish()?));
         Ok(())
     })
 }

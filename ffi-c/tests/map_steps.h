@@ -40,6 +40,8 @@ static inline seafoam_code read_map(const seafoam_map* map, const struct step* s
   seafoam_code code = step->action == DO_MAP_GET ? seafoam_map_get(map, step->text, &entry, error)
                       : step->action == DO_MAP_PEEK
                           ? seafoam_map_peek(map, step->text, &entry, error)
+                      : step->action == DO_MAP_SCAN
+                          ? seafoam_map_scan(map, step->text, &entries, error)
                       : step->action == DO_MAP_ENTRIES
                           ? seafoam_map_entries(map, step->text, &entries, error)
                           : seafoam_map_delete(map, step->text, if_version, &entry, error);
@@ -62,6 +64,8 @@ static inline seafoam_code write_map(const seafoam_map* map, const struct step* 
   if (step->action == DO_MAP_SET) {
     code = seafoam_map_set(map, step->text, step->payload, step->payload_length, step->ttl_millis,
                            if_version, &result->version, error);
+  } else if (step->action == DO_MAP_TOUCH) {
+    code = seafoam_map_touch(map, step->text, step->ttl_millis, &result->version, error);
   } else {
     int64_t sum = 0;
     uint64_t remaining = 0;

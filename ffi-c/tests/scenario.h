@@ -73,6 +73,8 @@ enum action {
   DO_MAPS,
   DO_MAP_SET,
   DO_MAP_GET,
+  DO_MAP_TOUCH,
+  DO_MAP_SCAN,
   DO_MAP_PEEK,
   DO_MAP_ENTRIES,
   DO_MAP_DELETE,

@@ -896,6 +896,7 @@ static seafoam_code make_in_map(struct run* run, const struct step* step,
     }
     break;
   case DO_MAP_SET:
+  case DO_MAP_TOUCH:
   case DO_MAP_ADD:
     code = write_map(map->handle, step, if_version, &got, error);
     break;

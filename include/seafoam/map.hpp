@@ -230,6 +230,19 @@ public:
     return counter;
   }
 
+  /// X
+  std::optional<std::uint64_t> touch(std::string_view key, std::optional<Millis> ttl) const {
+    std::uint64_t version = 0;
+    detail::must(seafoam_map_touch, raw(), detail::Text("key", key).c_str(),
+                 detail::positive_or_zero("ttl", ttl), &version);
+    return version == 0 ? std::nullopt : std::make_optional(version);
+  }
+
+  /// X
+  std::vector<MapEntry> scan(std::string_view prefix = {}) const {
+    return list(seafoam_map_scan, prefix);
+  }
+
   /// Returns the entry of a key from this process's copy.
   ///
   /// The copy is usually some milliseconds behind the writes of other processes. It stays behind
@@ -248,14 +261,7 @@ public:
   ///
   /// Throws the same as `peek`.
   std::vector<MapEntry> entries(std::string_view prefix = {}) const {
-    using Entries = detail::Handle<seafoam_entries, seafoam_entries_free>;
-    const detail::Text text("prefix", prefix);
-    const auto list = detail::obtain<Entries>(seafoam_map_entries, raw(), text.c_str());
-    std::vector<MapEntry> all;
-    while (auto found = detail::map_entry(seafoam_entries_get(list.get(), all.size()))) {
-      all.push_back(std::move(*found));
-    }
-    return all;
+    return list(seafoam_map_entries, prefix);
   }
 
   /// Reports the entries whose keys begin with a prefix, and then each change, in order.
@@ -269,6 +275,17 @@ public:
   const seafoam_map* raw() const noexcept { return handle_.get(); }
 
 private:
+  template <class Call> std::vector<MapEntry> list(Call call, std::string_view prefix) const {
+    using Entries = detail::Handle<seafoam_entries, seafoam_entries_free>;
+    const detail::Text text("prefix", prefix);
+    const auto listed = detail::obtain<Entries>(call, raw(), text.c_str());
+    std::vector<MapEntry> all;
+    while (auto found = detail::map_entry(seafoam_entries_get(listed.get(), all.size()))) {
+      all.push_back(std::move(*found));
+    }
+    return all;
+  }
+
   template <class Call, class... Arguments>
   std::optional<MapEntry> entry(Call call, std::string_view key, Arguments... arguments) const {
     using Entry = detail::Handle<seafoam_entry, seafoam_entry_free>;

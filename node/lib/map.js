@@ -10,9 +10,16 @@ const READY_MILLIS = 30_000
 /** A stack trace costs as much as the rest of a call, so `outcome` captures one only after a failure. */
 const NO_SITE = { stack: '\n' }
 
+/** For the adapters: a map that evicts then takes the entry that was not used for longest. */
+let serveAsCache
+
 /** A map that all members share. */
 class SharedMap {
   #native
+
+  static {
+    serveAsCache = (map) => run(serveAsCache, () => map.#native.serveAsCache())
+  }
 
   /** Only for `cluster.map()`. */
   constructor(cluster, name, options) {
@@ -61,6 +68,17 @@ class SharedMap {
     const counter = await outcome(() => this.#native.add(wellFormed('key', key), BigInt(amount), ttl), signal)
     if (!isBig) counter.value = exactNumber(counter.value)
     return counter
+  }
+
+  async touch(key, ttlMillis, options) {
+    const { signal } = args.options(options, ['signal'])
+    const ttl = ttlMillis === null ? undefined : args.number('ttlMillis', ttlMillis)
+    return await outcome(() => this.#native.touch(wellFormed('key', key), ttl), signal)
+  }
+
+  async scan(prefix = '', options = undefined) {
+    const { signal } = args.options(options, ['signal'])
+    return await outcome(() => this.#native.scan(wellFormed('prefix', prefix)), signal)
   }
 
   peek(key) {
@@ -133,4 +151,4 @@ function exactNumber(sum) {
   )
 }
 
-module.exports = { MAP_OPTIONS, SharedMap }
+module.exports = { MAP_OPTIONS, SharedMap, serveAsCache }

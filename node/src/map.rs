@@ -50,6 +50,12 @@ impl NativeMap {
         Ok(Self { map: cluster.map_with(name, options)?, bell: Arc::clone(bell) })
     }
 
+    fn pending_version(&self, pending: Pending<Option<u64>>) -> NativePending {
+        NativePending::new(pending, &self.bell, |written| {
+            written.map_or(NOTHING, |version| Taken::B(version as f64))
+        })
+    }
+
     fn pending_entry(&self, pending: Pending<Option<MapEntry>>) -> NativePending {
         NativePending::new(pending, &self.bell, |found| {
             found.map_or(NOTHING, |entry| Taken::J(entry.into()))
@@ -83,9 +89,7 @@ impl NativeMap {
         guard(|| {
             let ttl = duration("ttlMillis", ttl_millis)?;
             let pending = self.map.set(&key, value, ttl, unsigned("ifVersion", if_version)?);
-            Ok(NativePending::new(pending, &self.bell, |written| {
-                written.map_or(NOTHING, |version| Taken::B(version as f64))
-            }))
+            Ok(self.pending_version(pending))
         })
     }
 
@@ -107,6 +111,25 @@ impl NativeMap {
             let pending = self.map.add(&key, amount as i64, duration("ttlMillis", ttl_millis)?);
             Ok(NativePending::new(pending, &self.bell, |counter| Taken::K(counter.into())))
         })
+    }
+
+    #[napi]
+    pub fn touch(&self, key: String, ttl_millis: Option<f64>) -> Result<NativePending, Failure> {
+        guard(|| Ok(self.pending_version(self.map.touch(&key, duration("ttlMillis", ttl_millis)?))))
+    }
+
+    #[napi]
+    pub fn scan(&self, prefix: String) -> Result<NativePending, Failure> {
+        guard(|| {
+            Ok(NativePending::new(self.map.scan(&prefix), &self.bell, |entries| {
+                Taken::M(entries.into_iter().map(From::from).collect())
+            }))
+        })
+    }
+
+    #[napi]
+    pub fn serve_as_cache(&self) -> Result<(), Failure> {
+        guard(|| self.map.serve_as_cache())
     }
 
     #[napi]

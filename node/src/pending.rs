@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use napi::bindgen_prelude::{Buffer, Either12};
+use napi::bindgen_prelude::{Buffer, Either13};
 use napi_derive::napi;
 use seafoam::{Cluster, Joined, Lease, MemberKeys, Pending, Receipt, TaskRecord};
 
@@ -15,7 +15,7 @@ use crate::task_records::NativeTaskRecord;
 use crate::wake::{Bell, Source};
 
 /// The result of any call. It is true for a call that has no value.
-pub type Taken = Either12<
+pub type Taken = Either13<
     NativeCluster,
     f64,
     bool,
@@ -28,6 +28,7 @@ pub type Taken = Either12<
     NativeMapEntry,
     NativeMapCounter,
     NativeMapChanges,
+    Vec<NativeMapEntry>,
 >;
 
 /// Owns a call, and returns its result if that has arrived.

@@ -333,6 +333,8 @@ export class Run {
       map_set: async () =>
         check(await map.set(key, payload(step), { ttlMillis, ifVersion }), () => 'written'),
       map_add: async () => check(await map.add(key, step.amount, { ttlMillis }), counterLine),
+      map_touch: async () => check(await map.touch(key, ttlMillis ?? null), () => 'written'),
+      map_scan: async () => check(await map.scan(key), entryLine),
       map_get: async () => check(await map.get(key), entryLine),
       map_delete: async () => check(await map.delete(key, { ifVersion }), entryLine),
       map_peek: () => check(map.peek(key), entryLine),

@@ -164,6 +164,12 @@ export interface SharedMap {
     options?: ExpiryOptions,
   ): Promise<MapCounter<Amount extends bigint ? bigint : number>>
 
+  /** X */
+  touch(key: string, ttlMillis: number | null, options?: WaitOptions): Promise<number | null>
+
+  /** X */
+  scan(prefix?: string, options?: WaitOptions): Promise<MapEntry[]>
+
   /**
    * Returns the entry of a key from this process's copy.
    *

@@ -221,4 +221,6 @@ export interface Stats {
   readonly linksBroken: number
   /** Healthy members that this node reaches by TCP, but not by UDP. */
   readonly linksWithoutUdp: number
+  /** Entries that this node has evicted from full maps, as their primary. */
+  readonly mapEvictions: number
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 pub use crate::api::arbiter::{ArbiterAddress, ArbiterKind};
 pub use crate::api::defaults::{objections, pending_changes};
+pub use crate::api::fill::Fill;
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::api::task::{LockOptions, LockRecord, TaskOptions, TaskRecord};
 pub use crate::coordination::arbiter::store::{
@@ -135,6 +136,7 @@ engine_ext! {
         fn peek_map(now: Time, map: MapId, key: &str) -> Result<Option<MapEntry>>;
         fn list_map(now: Time, map: MapId, prefix: &str, after: &str) -> Result<MapPage>;
         fn listed_copies(map: MapId) -> Option<ListedCopies>;
+        fn fills() -> Vec<Fill>;
         fn map_infos(now: Time) -> Vec<MapInfo>;
     }
     &mut self {
@@ -202,6 +204,7 @@ engine_ext! {
         fn open_map(now: Time, name: &str, options: MapOptions, machine: u64) -> Result<MapId>;
         fn bench_fill_shared(entries: impl Iterator<Item = TableEntry>);
         fn map_call(now: Time, map: MapId, ticket: u64, call: MapCall<'_>) -> Result<()>;
+        fn serve_map_as_cache(map: MapId);
         fn only_observe_maps(now: Time);
         fn advance_maps(now: Time);
         fn poll_map_result() -> Option<(u64, Result<MapReply>)>;

@@ -141,6 +141,16 @@ impl NativeMap {
         Ok(Pending::new(pending, |py, counter| MapCounter(counter).into_py_any(py)))
     }
 
+    fn scan(&self, prefix: &str) -> Pending {
+        Pending::new(self.0.scan(prefix), |py, entries: Vec<_>| {
+            Vec::from_iter(entries.into_iter().map(MapEntry)).into_py_any(py)
+        })
+    }
+
+    fn serve_as_cache(&self, py: Python<'_>) -> PyResult<()> {
+        self.0.serve_as_cache().map_err(|error| raise(py, error))
+    }
+
     /// A text with a lone surrogate has no UTF-8.
     #[staticmethod]
     fn accepts_key(key: &Bound<'_, PyString>) -> bool {

@@ -672,6 +672,10 @@ class Run:
         version = self.call_map(step, payload_of(step))
         self.check_lines(step, {} if version is None else {"written": version})
 
+    def do_map_touch(self, step: Step) -> None:
+        version = self.call_map(step) if "ttl_millis" in step else self.call_map(step, None)
+        self.check_lines(step, {} if version is None else {"written": version})
+
     def do_map_add(self, step: Step) -> None:
         counter = self.call_map(step, step["amount"])
         self.check_lines(step, {f"{counter.value} {hours_of(counter.ttl)}": counter.version})
@@ -685,7 +689,7 @@ class Run:
         }
         self.check_lines(step, versions)
 
-    do_map_get = do_map_peek = do_map_delete = do_map_entries
+    do_map_get = do_map_scan = do_map_peek = do_map_delete = do_map_entries
 
     def do_map_watch(self, step: Step) -> None:
         if step["on"] not in self.watches:

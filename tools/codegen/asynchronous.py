@@ -24,6 +24,7 @@ _FINISH = {
     "u64": "_lease",
     "i64": "_counter",
     "seafoam_entry": "_entry",
+    "seafoam_entries": "_entries",
     "seafoam_changes": "_changes",
     **{
         f"seafoam_{it}": f"_{it}"

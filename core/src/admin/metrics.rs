@@ -2,8 +2,8 @@
 
 use std::fmt::Display;
 
-use seafoam_proto::unstable::CompactSort;
 use seafoam_proto::unstable::VoterReport;
+use seafoam_proto::unstable::{CompactSort, EngineExt};
 
 use super::tasks::Records;
 use crate::api::error::Result;
@@ -46,6 +46,11 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
     }
     put_work(&mut text, cluster)?;
     put_maps(&mut text, &cluster.maps()?);
+    let fills = cluster.shared.read_engine(|engine, _| Ok(engine.fills()))?;
+    let samples =
+        fills.iter().map(|fill| format!("{{table=\"{fill}\"}} {}", fill.percent() as f64 / 100.0));
+    let about = "How full a table is that rejects new entries at 1.";
+    put_all(&mut text, ("table_fill_ratio", "gauge", about), samples);
     put_tasks(&mut text, &records.tasks);
     if let Some(locks) = &records.locks {
         put_locks(&mut text, locks, now_millis());
@@ -151,15 +156,17 @@ fn put_tasks(text: &mut String, tasks: &[TaskRecord]) {
     );
 }
 
-/// Renders the numbers of locks and waiters, and the ages of the oldest locks.
+/// Renders the numbers of locks and waiters, and the ages of the oldest locks. A job is meant to last.
 fn put_locks(text: &mut String, locks: &[LockRecord], now_millis: u64) {
     let waiters: u64 = locks.iter().map(|lock| u64::from(lock.waiters)).sum();
     put(text, "locks_held", "gauge", "Locks that are held.", &format!(" {}", locks.len()));
     put(text, "lock_waiters", "gauge", "Nodes that wait for these locks.", &format!(" {waiters}"));
     let age =
         |lock: &LockRecord| now_millis.saturating_sub(lock.acquired_millis.unwrap_or(now_millis));
-    let mut oldest: Vec<_> =
-        locks.iter().filter(|lock| age(lock) >= NAMED_LOCK_AGE_MILLIS).collect();
+    let mut oldest: Vec<_> = locks
+        .iter()
+        .filter(|lock| age(lock) >= NAMED_LOCK_AGE_MILLIS && !lock.is_of_job())
+        .collect();
     oldest.compact_sort_by_key(|lock| lock.acquired_millis);
     // Long names are cut, so only the id makes the labels unique.
     let samples = oldest.into_iter().take(NAMED_LOCKS).map(|lock| {

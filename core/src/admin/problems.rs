@@ -1,11 +1,11 @@
-//! What a node finds wrong with the voters, the arbiter, its claims, links and maps. `seafoam status`, `seafoam doctor`
+//! What a node finds wrong with the voters, the arbiter, its tables, links and maps. `seafoam status`, `seafoam doctor`
 //! and the live page all show these texts.
 
 use std::sync::Arc;
 
 use seafoam_proto::unstable::CompactSort;
 use seafoam_proto::unstable::{
-    ArbiterTrouble, EngineExt, LinkFault, OtherList, VoteState, VoterReport, VoterStatus,
+    ArbiterTrouble, EngineExt, Fill, LinkFault, OtherList, VoteState, VoterReport, VoterStatus,
 };
 
 use super::health::Headline;
@@ -61,9 +61,10 @@ fn sentence(mut text: String) -> String {
 }
 
 pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
-    let (stats, quorum) = (cluster.all_stats()?, cluster.validity()?);
+    let quorum = cluster.validity()?;
     let voters = cluster.voter_report()?.map(|report| of_voters(&report, &quorum));
-    let claims = of_claims(stats.claims, stats.claims_limit);
+    let fills = cluster.shared.read_engine(|engine, _| Ok(engine.fills()))?;
+    let tables = fills.iter().filter(|fill| fill.is_nearly_full()).map(of_fill);
     let is_led = cluster.leader()?.is_some();
     let arbiter = cluster.arbiter_trouble()?.map(|trouble| of_arbiter(trouble, is_led));
     let faults = cluster.shared.with_engine(|engine, _| Ok(engine.link_faults()))?;
@@ -71,7 +72,7 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
         .into_iter()
         .filter_map(|kind| of_links(&faults, kind));
     let maps = cluster.maps()?.into_iter().filter_map(of_map);
-    Ok(voters.into_iter().flatten().chain(arbiter).chain(claims).chain(links).chain(maps).collect())
+    Ok(voters.into_iter().flatten().chain(arbiter).chain(tables).chain(links).chain(maps).collect())
 }
 
 fn of_map(map: MapInfo) -> Option<Problem> {
@@ -193,27 +194,14 @@ fn of_list(own: &[Arc<str>], other: &OtherList) -> Problem {
     }
 }
 
-fn of_claims(claims: u64, limit: u64) -> Option<Problem> {
-    let percent = (claims * 100).checked_div(limit).filter(|percent| *percent >= 80)?;
-    Some(Problem {
-        check: "claims",
-        is_severe: claims >= limit,
-        title: format!("The claim table is {} % full", percent.min(100)),
-        detail: format!("This node stores {claims} claims, and rejects new ones from {limit}"),
-        fix: Some("give frequent claims a shorter `remember`".to_owned()),
+fn of_fill(fill: &Fill) -> Problem {
+    let ((check, detail, fix), percent) = (fill.explain(), fill.percent());
+    Problem {
+        check,
+        is_severe: percent == 100,
+        title: format!("The {fill} is {percent} % full"),
+        detail,
+        fix: Some(fix.to_owned()),
         blocks_election: false,
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn claims_are_a_warning_from_80_percent_and_a_problem_at_the_limit() {
-        let judged = |claims| of_claims(claims, 1000).map(|it| (it.is_severe, it.title));
-        assert_eq!(judged(799), None);
-        assert_eq!(judged(800), Some((false, "The claim table is 80 % full".to_owned())));
-        assert_eq!(judged(1500), Some((true, "The claim table is 100 % full".to_owned())));
     }
 }

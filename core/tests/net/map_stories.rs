@@ -107,8 +107,12 @@ impl<'a> Play<'a> {
             "map_peek" => map.peek(key)?.into_iter().collect(),
             "map_delete" => map.delete(key, if_version).wait()?.into_iter().collect(),
             "map_entries" => map.entries(key)?,
-            "map_set" => {
-                let written = map.set(key, &payload(step), ttl, if_version).wait()?;
+            "map_scan" => map.scan(key).wait()?,
+            action @ ("map_set" | "map_touch") => {
+                let written = match action {
+                    "map_set" => map.set(key, &payload(step), ttl, if_version).wait()?,
+                    _ => map.touch(key, ttl).wait()?,
+                };
                 return Ok(written
                     .into_iter()
                     .map(|version| numbered(version, "written".into()))

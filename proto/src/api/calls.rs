@@ -176,6 +176,10 @@ pub const MAP_CALLS: &[Call] = calls! {
         "Removes an entry and returns it, to one caller only.";
     add(key: "text", amount: "i64", ttl: "duration or none") -> "MapCounter", waits,
         "Adds to a counter, and returns the sum.";
+    touch(key: "text", ttl: "duration or none") -> "u64 or none", waits,
+        "Changes only the expiry of an entry, and returns its new version.";
+    scan(prefix: "text") -> "list of MapEntry", waits,
+        "Returns the entries whose keys begin with a prefix, sorted by key.";
     peek(key: "text") -> "MapEntry or none", now,
         "Returns the entry of a key from this process's copy.";
     entries(prefix: "text") -> "list of MapEntry", now,

@@ -17,6 +17,7 @@ pub mod error;
 pub mod event;
 #[doc(hidden)]
 pub mod field;
+pub(crate) mod fill;
 pub mod joined;
 pub mod keys;
 pub mod label;

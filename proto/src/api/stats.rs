@@ -157,4 +157,5 @@ stats! {
     arbiter_failing: gauge, "1 while the requests of this node to the arbiter fail, otherwise 0.";
     links_broken: gauge, "Healthy members that this node cannot reach, at all or by TCP.";
     links_without_udp: gauge, "Healthy members that this node reaches by TCP, but not by UDP.";
+    map_evictions: counter, "Entries that this node has evicted from full maps, as their primary.";
 }

@@ -184,3 +184,15 @@ pub struct LockRecord {
     /// Number of nodes that wait for it, up to 8.
     pub waiters: u32,
 }
+
+impl LockRecord {
+    /// Distinguishes the lock of a job from one that the application has named `job:42`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_of_job(&self) -> bool {
+        let id = |job| {
+            format!("{:032x}", u128::from_be_bytes(crate::hash::claim(&format!("job {job}"))))
+        };
+        self.name.strip_prefix("job:").is_some_and(|job| id(job) == *self.id)
+    }
+}

@@ -186,6 +186,7 @@ pub struct Engine {
     refusals_told: [Time; 3],
     /// Earliest time of the next warning about a shared address.
     address_told: Option<Time>,
+    next_fill_check: Time,
 }
 
 impl Engine {
@@ -269,6 +270,7 @@ impl Engine {
             own_name: OwnName::default(),
             refusals_told: [Time::ZERO; 3],
             address_told: None,
+            next_fill_check: now,
         };
         engine.ctx.wall_offset_micros =
             wall_millis.saturating_sub(now.millis()).saturating_mul(1000);
@@ -316,6 +318,7 @@ impl Engine {
                     self.exit_marks_tick(now);
                     self.tunnels.tick(&self.ctx, now);
                     self.watch_work(now);
+                    self.warn_of_full_tables(now);
                     self.with_claims(now, |claims, ctx| claims.tick(ctx, now));
                 }
                 Timer::Claim(id) => self.with_claims(now, |it, ctx| it.call_timer(ctx, now, id)),

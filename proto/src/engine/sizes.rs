@@ -1,11 +1,18 @@
-//! The number of entries in each table and queue of the engine, and their limits, for tests that
-//! fill them.
+//! The number of entries in each table and queue of the engine, and their limits.
+
+use std::time::Duration;
 
 use super::Engine;
 use super::discovery::ASKED;
+use crate::api::fill::{Fill, FilledTable};
+use crate::api::level::LogLevel;
 use crate::api::stats::AllStats;
 use crate::coordination::arbiter::Arbiter;
 use crate::limits;
+use crate::time::Time;
+
+const FILL_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const FILL_WARNING_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Limits of the remaining timers: of key surveys and links, those that exist once, and those of
 /// announcements, of which two per second are answered within the longest probe interval of a
@@ -34,8 +41,6 @@ impl Engine {
     #[must_use]
     pub(crate) fn all_stats(&self) -> AllStats {
         let arbiter = self.arbiter.as_deref();
-        let claims =
-            arbiter.map_or(self.claims.table().len(), |arbiter| arbiter.claims.stored_claims());
         let (arbiter_requests, arbiter_failures) = arbiter.map_or((0, 0), |it| it.counts);
         let faults = self.link_faults();
         let without_udp = faults.iter().filter(|(_, fault)| !fault.is_severe()).count();
@@ -43,11 +48,49 @@ impl Engine {
             base: self.stats(),
             links_broken: (faults.len() - without_udp) as u64,
             links_without_udp: without_udp as u64,
-            claims: claims as u64,
+            claims: self.stored_claims() as u64,
+            map_evictions: self.maps.as_ref().map_or(0, |maps| maps.out.evictions),
             claims_limit: limits::CLAIMS as u64,
             arbiter_requests,
             arbiter_failures,
             arbiter_failing: arbiter.is_some_and(Arbiter::is_failing).into(),
+        }
+    }
+
+    fn stored_claims(&self) -> usize {
+        self.arbiter
+            .as_ref()
+            .map_or(self.claims.table().len(), |arbiter| arbiter.claims.stored_claims())
+    }
+
+    fn each_fill(&self) -> impl Iterator<Item = Fill> {
+        let counted = [
+            (FilledTable::Claims, self.stored_claims(), limits::CLAIMS),
+            (FilledTable::Registers, self.claims.registers_in_use(), limits::REGISTERS),
+        ];
+        let counted = counted.map(|(table, used, limit)| Fill {
+            table,
+            used: used as u64,
+            limit: limit as u64,
+        });
+        counted.into_iter().chain(self.maps.iter().flat_map(|maps| maps.fills()))
+    }
+
+    /// Returns the tables that the application fills.
+    pub(crate) fn fills(&self) -> Vec<Fill> {
+        self.each_fill().collect()
+    }
+
+    pub(super) fn warn_of_full_tables(&mut self, now: Time) {
+        if now < self.next_fill_check {
+            return;
+        }
+        self.next_fill_check = now + FILL_CHECK_INTERVAL;
+        for fill in Vec::from_iter(self.each_fill().filter(Fill::is_nearly_full)) {
+            let (_, detail, fix) = fill.explain();
+            let text = format!("the {fill} is {} % full. {detail}: {fix}", fill.percent());
+            self.ctx.log(LogLevel::Warn, text);
+            self.next_fill_check = now + FILL_WARNING_INTERVAL;
         }
     }
 

@@ -14,9 +14,23 @@ use crate::membership::roles::is_valid_group_name;
 #[derive(Clone, Copy, Debug)]
 #[allow(missing_docs)] // `seafoam::Map` documents them
 pub enum MapCall<'a> {
-    Ready { timeout: Duration },
-    Operate { key: &'a str, operation: MapOperation<'a>, timeout: Duration },
-    Changes { prefix: &'a str, cursor: &'a [u8] },
+    Ready {
+        timeout: Duration,
+    },
+    Operate {
+        key: &'a str,
+        operation: MapOperation<'a>,
+        timeout: Duration,
+    },
+    /// Waits until the local copy has each completed write.
+    CatchUp {
+        prefix: &'a str,
+        timeout: Duration,
+    },
+    Changes {
+        prefix: &'a str,
+        cursor: &'a [u8],
+    },
 }
 
 fn check_range<T: PartialOrd + Debug>(

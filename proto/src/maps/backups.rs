@@ -29,12 +29,19 @@ impl Backups {
         self.wanted.iter().any(|copy| copy.id == id)
     }
 
-    /// Prefers other machines, then processes that have called `ready`, other IP addresses, and the youngest and the oldest
+    /// Prefers other machines, then *servers*, which have called `ready`, other IP addresses, and the youngest and the oldest
     /// process. A deployment stops the one last, and a rollback or a scale-in the other.
-    pub(super) fn choose_among(&mut self, io: &Io<'_>, feeds: &PagedMap<u32, Feed>, peers: &Peers) {
+    pub(super) fn choose_among(
+        &mut self,
+        io: &Io<'_>,
+        feeds: &PagedMap<u32, Feed>,
+        peers: &Peers,
+        only_servers: bool,
+    ) {
         self.probation_until.retain(|_, until| io.now < *until);
         let mut candidates = Vec::new();
-        for (&id, feed) in feeds {
+        let is_server = |feed: &Feed| feed.report.has_called_ready || !feed.has_session();
+        for (&id, feed) in feeds.iter().filter(|(_, feed)| !only_servers || is_server(feed)) {
             if !responds(io, id, feed) {
                 if self.includes(id) {
                     self.probation_until.insert(id, io.now + PROBATION);
@@ -60,9 +67,7 @@ impl Backups {
                 (
                     is_trusted(member.short_id),
                     has_own_machine,
-                    feeds
-                        .get(&member.short_id)
-                        .is_some_and(|feed| feed.report.has_called_ready || !feed.has_session()),
+                    feeds.get(&member.short_id).is_some_and(is_server),
                     has_own_ip,
                     if self.wanted.is_empty() { started } else { u64::MAX - started },
                 )

@@ -19,6 +19,8 @@ struct OpenCall {
     deadline: Time,
     operation: Vec<u8>,
     is_write: bool,
+    /// Whether the caller wants no result, but a local copy that is as recent as this read.
+    awaits_copy: bool,
     was_sent: bool,
 }
 
@@ -32,6 +34,7 @@ impl OpenCall {
             |code, why: &str| Err(Error::new(code, format!("{why}; nothing was changed")));
         let operation = MapOperation::decode(&self.operation).map(|(_, operation)| operation);
         match (outcome, operation) {
+            _ if self.awaits_copy => Ok(MapReply::Ready),
             (Outcome::Written { version }, _) => Ok(MapReply::Version(Some(version))),
             (Outcome::Nothing, Ok(MapOperation::Set { .. } | MapOperation::Touch { .. })) => {
                 Ok(MapReply::Version(None))
@@ -78,12 +81,12 @@ impl OpenCalls {
         self.open.len()
     }
 
+    /// Without an operation, the call waits for the local copy.
     pub(super) fn add_call(
         &mut self,
         ticket: u64,
         deadline: Time,
-        key: &str,
-        operation: MapOperation<'_>,
+        operation: Option<(&str, MapOperation<'_>)>,
     ) -> Result<()> {
         if self.open.len() >= CALLS || self.cost >= CALLS_BYTES {
             let text = format!(
@@ -92,12 +95,16 @@ impl OpenCalls {
             );
             return Err(Error::new(ErrorCode::Busy, text));
         }
+        let awaits_copy = operation.is_none();
+        // The primary sends a response after the changes that precede it. No entry has this key.
+        let (key, operation) = operation.unwrap_or(("\0", MapOperation::Get));
         let is_write = operation != MapOperation::Get;
         let call = OpenCall {
             ticket,
             deadline,
             operation: operation.encode(key.as_bytes()),
             is_write,
+            awaits_copy,
             was_sent: false,
         };
         self.cost += call.cost();
@@ -136,6 +143,10 @@ impl OpenCalls {
             self.cost_in_flight -= call.cost();
         }
         Some(call)
+    }
+
+    pub(super) fn awaits_copy(&self, number: u64) -> bool {
+        self.open.get(&number).is_some_and(|call| call.awaits_copy)
     }
 
     pub(super) fn on_outcome(

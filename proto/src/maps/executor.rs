@@ -19,13 +19,13 @@ pub(super) struct Uncommitted {
     /// The cost of all entries after these effects, if there are any.
     total_cost: Option<u64>,
     /// For each [`Order`], a row before which all have an effect.
-    next_victim: [Option<Row>; 2],
+    next_victim: [Option<Row>; 3],
 }
 
 impl Uncommitted {
     pub(super) fn on_commit(&mut self, version: u64) {
         self.effects.retain(|_, effect| effect.row.version() > version);
-        self.next_victim = [None, None];
+        self.next_victim = Default::default();
     }
 }
 
@@ -34,6 +34,9 @@ pub(super) struct Executor<'a> {
     pub(super) replica: &'a mut Replica,
     pub(super) uncommitted: &'a mut Uncommitted,
     pub(super) options: &'a MapOptions,
+    /// Whether each call for an entry protects it from eviction, and not only a write.
+    pub(super) is_cache: bool,
+    pub(super) evictions: &'a mut u64,
     pub(super) epoch: u64,
     pub(super) clock: Time,
     /// Number of calls and removals so far.
@@ -64,6 +67,11 @@ impl Executor<'_> {
             }
         }
         let (clock, stored) = (self.clock, self.stored(key).cloned());
+        if self.is_cache && stored.is_some() {
+            let version = self.replica.last_version();
+            self.replica.table.note_use(key, version);
+            self.uncommitted.next_victim[Order::Use as usize].take_if(|row| row.key() == key);
+        }
         let replaced = stored.as_ref().map_or(0, Row::cost);
         let present = stored.filter(|row| clock < row.expires());
         let version = present.as_ref().map_or(0, Row::version);
@@ -147,7 +155,7 @@ impl Executor<'_> {
         {
             match self
                 .expired(key)
-                .or_else(|| self.victim(Order::Age, key).filter(|_| self.options.evict))
+                .or_else(|| self.least_recent(key).filter(|_| self.options.evict))
             {
                 Some(row) if self.can_continue() => self.evict(&row),
                 None if !self.options.evict => return Some((None, Outcome::Full)),
@@ -162,6 +170,11 @@ impl Executor<'_> {
         self.victim(Order::Expiry, spared).filter(|row| row.expires() <= self.clock)
     }
 
+    fn least_recent(&mut self, spared: &[u8]) -> Option<Row> {
+        let firsts = [Order::Age, Order::Use].map(|order| self.victim(order, spared));
+        firsts.into_iter().flatten().min_by_key(|row| self.replica.table.last_use(row))
+    }
+
     /// Returns the first committed row in an order, other than that of `spared`.
     fn victim(&mut self, order: Order, spared: &[u8]) -> Option<Row> {
         let Uncommitted { effects, next_victim, .. } = &mut *self.uncommitted;
@@ -174,6 +187,7 @@ impl Executor<'_> {
 
     fn evict(&mut self, row: &Row) {
         self.work += 1;
+        *self.evictions += u64::from(self.clock < row.expires());
         self.append(Some(self.removal(row.key())), row.cost(), None);
     }
 
@@ -204,8 +218,16 @@ mod tests {
         for number in [1, 2, 1] {
             let call = CallHead { caller: 7, number, oldest_open: number, deadline: Time::NEVER };
             let uncommitted = &mut Uncommitted::default();
-            let mut executor =
-                Executor { replica, uncommitted, options, epoch: 1, clock: Time::ZERO, work: 0 };
+            let mut executor = Executor {
+                replica,
+                uncommitted,
+                options,
+                is_cache: false,
+                evictions: &mut 0,
+                epoch: 1,
+                clock: Time::ZERO,
+                work: 0,
+            };
             executor.execute(call, b"count", MapOperation::Add { amount: 1, ttl: None });
             replica.commit_up_to(replica.last_version());
         }

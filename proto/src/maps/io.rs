@@ -26,7 +26,7 @@ pub struct MapId(pub(crate) u64);
 /// The result of a call.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum MapReply {
-    /// Of `ready`.
+    /// Of `ready`, and of the wait that precedes a `scan`.
     Ready,
     /// Of `get` and `delete`.
     Entry(Option<MapEntry>),
@@ -60,6 +60,8 @@ pub(crate) struct Outputs {
     pub(super) relays: PagedMap<(MapId, u32), u32>,
     /// Outdated tables, which are freed in slices.
     pub(super) discarded: Vec<Table>,
+    /// Number of entries that this node has evicted as a primary.
+    pub(crate) evictions: u64,
     /// When all maps advance next.
     pub(super) wake_at: Time,
 }

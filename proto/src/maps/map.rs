@@ -62,6 +62,8 @@ pub(crate) enum LeaveStage {
 #[derive(Default)]
 pub(super) struct OpenMap {
     pub(super) options: MapOptions,
+    /// Whether the map evicts, and an adapter uses it as the cache of a framework.
+    pub(super) is_cache: bool,
     pub(super) decider: MapDecider,
     pub(super) register: MapRegister,
     pub(super) session: Session,
@@ -124,14 +126,13 @@ impl OpenMap {
             _ if self.stage >= LeaveStage::Closing => Err(has_left()),
             MapCall::Operate { key, operation, timeout } => {
                 check_key(key).and_then(|()| check_operation(operation))?;
-                // Otherwise each request of the application would occupy a worker for the whole timeout.
-                if io.now > self.worked_at + timeout.max(OUTAGE) {
-                    self.has_rejected_call = true;
-                    let text =
-                        format!("{}; nothing was changed", self.describe(io, "is not available"));
-                    return Err(Error::new(ErrorCode::NotAvailable, text));
-                }
-                self.session.calls.add_call(ticket, io.now + timeout, key, operation)
+                self.check_available(io, timeout)?;
+                self.session.calls.add_call(ticket, io.now + timeout, Some((key, operation)))
+            }
+            MapCall::CatchUp { prefix, timeout } => {
+                check_prefix(prefix).and_then(|()| self.check_keeps_copy())?;
+                self.check_available(io, timeout)?;
+                self.session.calls.add_call(ticket, io.now + timeout, None)
             }
             _ if self.watches.len() + self.ready_calls.len() >= WAITERS => {
                 let text = format!(
@@ -149,6 +150,16 @@ impl OpenMap {
                 self.watches.add_watch(ticket, prefix, cursor)
             }
         }
+    }
+
+    /// Fails during an outage, in which each request of the application would occupy a worker for the whole timeout.
+    fn check_available(&mut self, io: &Io<'_>, timeout: Duration) -> Result<()> {
+        if io.now <= self.worked_at + timeout.max(OUTAGE) {
+            return Ok(());
+        }
+        self.has_rejected_call = true;
+        let text = format!("{}; nothing was changed", self.describe(io, "is not available"));
+        Err(Error::new(ErrorCode::NotAvailable, text))
     }
 
     pub(super) fn cancel_wait(&mut self, now: Time, ticket: u64) {
@@ -336,6 +347,8 @@ impl OpenMap {
         self.peers.set_abilities(io, &self.register.record, abilities);
         self.session.send_report(io);
         if let Some((primary, replica)) = self.primary.as_mut().zip(self.session.replica.as_mut()) {
+            primary.is_cache = self.is_cache;
+            primary.is_on_one_machine = self.decider != MapDecider::ArbiterOrVoters;
             primary.serve_calls(
                 io,
                 replica,

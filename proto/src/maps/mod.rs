@@ -24,6 +24,7 @@ mod table;
 mod watches;
 
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::fill::{Fill, FilledTable};
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::context::Context;
 use crate::coordination::tasks::registers::Response;
@@ -127,6 +128,21 @@ impl Maps {
         let members = self.members.clone();
         self.with_map(ctx, now, id, |map, io| map.review_members(io, &members));
         Ok(id)
+    }
+
+    pub(crate) fn mark_cache(&mut self, id: MapId) {
+        if let Some(map) = self.open.get_mut(&id) {
+            map.is_cache = map.options.evict;
+        }
+    }
+
+    /// Returns the maps that reject writes when they are full. Only a node with a copy has the options for that.
+    pub(crate) fn fills(&self) -> impl Iterator<Item = Fill> {
+        self.open.values().filter(|map| map.can_be_listed() && !map.options.evict).map(|map| Fill {
+            table: FilledTable::Map(std::sync::Arc::clone(&map.register.name)),
+            used: map.session.latest.bytes,
+            limit: map.session.latest.max_bytes,
+        })
     }
 
     pub(crate) fn call_map(

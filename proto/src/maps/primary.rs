@@ -38,6 +38,8 @@ struct QueuedCall {
 #[derive(Default)]
 pub(super) struct Primary {
     options: MapOptions,
+    pub(super) is_cache: bool,
+    pub(super) is_on_one_machine: bool,
     epoch: u64,
     since: Time,
     /// The map's clock at `since`.
@@ -213,10 +215,17 @@ impl Primary {
         peers: &Peers,
         is_leaving: bool,
     ) {
-        self.is_leaving = is_leaving;
+        self.needs_review |= std::mem::replace(&mut self.is_leaving, is_leaving) != is_leaving;
         if std::mem::take(&mut self.needs_review) {
             let before = self.backups.wanted.clone();
-            self.backups.choose_among(io, &self.feeds, peers);
+            // There, a paused backup also blocks the register that would replace it. A server would
+            // rather lose its cache in a crash than wait for a suspended shell.
+            let own = self.feeds.get(&io.ctx.short_id());
+            let only_servers = self.is_on_one_machine
+                && self.is_cache
+                && !is_leaving
+                && own.is_some_and(|feed| feed.report.has_called_ready);
+            self.backups.choose_among(io, &self.feeds, peers, only_servers);
             self.round += u64::from(self.backups.wanted != before);
             self.has_all_backups = self
                 .feeds
@@ -302,8 +311,16 @@ impl Primary {
         let (clock, before, waiting) =
             (self.clock(io.now), replica.last_version(), self.queue.len());
         let Self { uncommitted, options, .. } = self;
-        let mut executor =
-            Executor { replica, uncommitted, options, epoch: self.epoch, clock, work: 0 };
+        let mut executor = Executor {
+            replica,
+            uncommitted,
+            options,
+            is_cache: self.is_cache,
+            evictions: &mut io.out.evictions,
+            epoch: self.epoch,
+            clock,
+            work: 0,
+        };
         while let Some(call) = self.queue.front().filter(|_| executor.can_continue()) {
             if clock < call.head.deadline
                 && let Some(feed) = self.feeds.get_mut(&call.head.caller)

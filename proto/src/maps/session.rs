@@ -24,6 +24,8 @@ pub(super) struct Session {
     pub(super) replica: Option<Replica>,
     /// The copy that a snapshot is building.
     loading: Option<Replica>,
+    /// The calls that have their responses, and wait for that copy.
+    postponed: Vec<u64>,
     pub(super) calls: OpenCalls,
     primary: Option<u32>,
     /// The next packet.
@@ -89,6 +91,7 @@ impl Session {
         self.report.first_epoch =
             self.replica.as_ref().map_or(0, |replica| replica.epoch_at(self.position));
         (self.owes_report, self.latest.standing) = (true, Standing::default());
+        self.postponed.clear();
         self.calls.send_all_again();
     }
 
@@ -164,6 +167,15 @@ impl Session {
         Ok(())
     }
 
+    fn on_response(&mut self, io: &mut Io<'_>, number: u64, outcome: Outcome) {
+        if self.is_loading() && self.calls.awaits_copy(number) {
+            self.postponed.retain(|earlier| self.calls.awaits_copy(*earlier));
+            self.postponed.push(number);
+        } else {
+            self.calls.on_outcome(io, number, outcome, self.latest.clock, self.latest.max_bytes);
+        }
+    }
+
     fn apply_item(
         &mut self,
         io: &mut Io<'_>,
@@ -172,16 +184,7 @@ impl Session {
     ) -> Result<(), DecodeError> {
         let is_loading = self.is_loading();
         match (kind, self.loading.as_mut().or(self.replica.as_mut())) {
-            (item::RESPONSE, _) => {
-                let (number, outcome) = (fields.varint()?, Outcome::decode(fields)?);
-                self.calls.on_outcome(
-                    io,
-                    number,
-                    outcome,
-                    self.latest.clock,
-                    self.latest.max_bytes,
-                );
-            }
+            (item::RESPONSE, _) => self.on_response(io, fields.varint()?, Outcome::decode(fields)?),
             _ if !self.report.wants_copy => return Err(DecodeError::UnknownKind(kind)),
             (item::CHANGE, Some(replica)) if replica.uncommitted_bytes() < 2 * BACKLOG_BYTES => {
                 replica.merge_change(self.position + 1, Change::decode(fields)?);
@@ -205,6 +208,9 @@ impl Session {
             }
             (item::SNAPSHOT_END, _) if is_loading => {
                 discard(io, std::mem::replace(&mut self.replica, self.loading.take()));
+                for number in std::mem::take(&mut self.postponed) {
+                    self.on_response(io, number, Outcome::Nothing);
+                }
             }
             (item::LOG_END, Some(_)) if !is_loading => self.has_final_log = true,
             _ => return Err(DecodeError::UnknownKind(kind)),

@@ -1,4 +1,4 @@
-//! The committed entries of a map, by key, by age and by expiry. Trees never need a pause for rehashing.
+//! The committed entries of a map, by key, age, use and expiry. Trees never need a pause for rehashing.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -6,6 +6,7 @@ use std::ops::Bound;
 
 use super::row::Row;
 use crate::limits::map::SLICE;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 
 /// An order in which entries are removed.
@@ -13,8 +14,14 @@ use crate::time::Time;
 pub(super) enum Order {
     /// It leaves out those that never expire.
     Expiry = 0,
+    /// It leaves out those of the next order.
     Age = 1,
+    /// Those that were used since they were written. Only the primary of a cache has any.
+    Use = 2,
 }
+
+/// The last version of the map when an entry was used, and the number of that use.
+type UseTime = (u64, u64);
 
 /// Compares by version, or first by expiry.
 struct Ranked<const BY_EXPIRY: bool>(Row);
@@ -53,6 +60,10 @@ pub(super) struct Table {
     by_key: BTreeSet<Row>,
     by_age: BTreeSet<Ranked<false>>,
     by_expiry: BTreeSet<Ranked<true>>,
+    by_use: PagedMap<UseTime, Row>,
+    /// The keys of `by_use`, by the versions of their rows.
+    use_times: PagedMap<u64, UseTime>,
+    uses: u64,
     cost: u64,
 }
 
@@ -91,6 +102,30 @@ impl Table {
         match order {
             Order::Expiry => Box::new(rows_from(&self.by_expiry, from)),
             Order::Age => Box::new(rows_from(&self.by_age, from)),
+            Order::Use => {
+                let start = from.map_or((0, 0), |row| self.last_use(&row));
+                Box::new(self.by_use.range(start..).map(|(_, row)| row))
+            }
+        }
+    }
+
+    /// The write of a row is its first use.
+    pub(super) fn last_use(&self, row: &Row) -> UseTime {
+        self.use_times.get(&row.version()).copied().unwrap_or((row.version(), 0))
+    }
+
+    pub(super) fn note_use(&mut self, key: &[u8], last_version: u64) {
+        let Some(row) = self.get(key).cloned() else { return };
+        self.forget_use(row.clone());
+        self.uses += 1;
+        self.use_times.insert(row.version(), (last_version, self.uses));
+        self.by_use.insert((last_version, self.uses), row);
+    }
+
+    fn forget_use(&mut self, row: Row) {
+        match self.use_times.remove(&row.version()) {
+            Some(time) => _ = self.by_use.remove(&time),
+            None => _ = self.by_age.remove(&Ranked(row)),
         }
     }
 
@@ -113,7 +148,7 @@ impl Table {
         if let Some(row) = row {
             self.cost -= row.cost() as u64;
             self.by_expiry.remove(&Ranked(row.clone()));
-            self.by_age.remove(&Ranked(row));
+            self.forget_use(row);
         }
     }
 
@@ -123,6 +158,7 @@ impl Table {
             self.by_key.pop_first();
             self.by_age.pop_first();
             self.by_expiry.pop_first();
+            self.by_use.pop_first();
         }
     }
 }

@@ -103,6 +103,16 @@ class Map(MapCalls):
         counter: MapCounter = await result(self._native.add(key, amount, to_seconds("ttl", ttl)))
         return counter
 
+    async def touch(self, key: str, ttl: Duration | None) -> int | None:
+        """X"""
+        version: int | None = await result(self._native.touch(key, to_seconds("ttl", ttl)))
+        return version
+
+    async def scan(self, prefix: str = "") -> list[MapEntry]:
+        """X"""
+        entries: list[MapEntry] = await result(self._native.scan(prefix))
+        return entries
+
     def watch(self, prefix: str = "") -> MapWatch:
         """Report the entries whose keys begin with a prefix, and then each change, in order.
 

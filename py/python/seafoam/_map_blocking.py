@@ -101,6 +101,16 @@ class Map(MapCalls):
         counter: MapCounter = self._native.add(key, amount, to_seconds("ttl", ttl)).wait()
         return counter
 
+    def touch(self, key: str, ttl: Duration | None) -> int | None:
+        """X"""
+        version: int | None = self._native.touch(key, to_seconds("ttl", ttl)).wait()
+        return version
+
+    def scan(self, prefix: str = "") -> list[MapEntry]:
+        """X"""
+        entries: list[MapEntry] = self._native.scan(prefix).wait()
+        return entries
+
     def watch(self, prefix: str = "", timeout: Duration | None = None) -> MapWatch:
         """Report the entries whose keys begin with a prefix, and then each change, in order.
 

@@ -167,6 +167,15 @@ impl Shared {
         Ok(versions)
     }
 
+    pub fn scan(&mut self, node: usize) -> Result<BTreeMap<String, u64>> {
+        let ticket = self.begin_call(node, MapCall::CatchUp { prefix: "", timeout: seconds(10) });
+        self.result(ticket).and_then(|_| self.local(node, ""))
+    }
+
+    pub fn serve_as_cache(&mut self, node: usize) {
+        self.world.command(node, |engine, _| engine.serve_map_as_cache(self.id.unwrap()));
+    }
+
     pub fn info(&mut self, node: usize) -> MapInfo {
         self.world.command(node, |engine, now| engine.map_infos(now)).unwrap().remove(0)
     }

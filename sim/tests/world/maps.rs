@@ -103,6 +103,45 @@ fn eviction_takes_the_oldest_entries_however_soon_others_expire() {
 }
 
 #[test]
+fn only_a_cache_keeps_the_entries_that_are_in_use() {
+    for (is_cache, kept) in [(false, ["d", "e", "f", "g"]), (true, ["a", "e", "f", "g"])] {
+        let map = &mut Shared::new(store(), 2, MapOptions::default().max_bytes(4096).evict(true));
+        if is_cache {
+            map.serve_as_cache(0);
+        }
+        for key in ["a", "b", "c", "d", "e", "f", "g"] {
+            map.call(1, key, set(&[0; 900])).unwrap();
+            map.get(1, if key == "b" { "b" } else { "a" });
+        }
+        assert_eq!(Vec::from_iter(map.scan(0).unwrap().keys()), kept);
+        assert_eq!(map.world.command(0, |engine, _| engine.all_stats().map_evictions), Some(3));
+    }
+}
+
+#[test]
+fn a_scan_has_each_completed_write_even_while_its_copy_loads() {
+    let map = &mut Shared::new(store(), 4, MapOptions::default());
+    for (node, key) in ["a", "b", "c", "d"].into_iter().enumerate() {
+        map.call(0, key, set(b"")).unwrap();
+        assert!(map.scan(node).unwrap().contains_key(key));
+    }
+    map.fill(0, 200, set(&vec![0; 100_000]));
+    let newcomer = map.start();
+    assert_eq!(map.scan(newcomer).unwrap().len(), 204);
+}
+
+#[test]
+fn a_map_is_reported_from_80_percent_unless_it_evicts() {
+    for (evict, bytes, reports) in [(false, 7800, 0), (false, 7900, 1), (true, 7900, 0)] {
+        let map =
+            &mut Shared::new(store(), 2, MapOptions::default().max_bytes(10_000).evict(evict));
+        map.call(1, "a", set(&vec![0; bytes])).unwrap();
+        let fills = map.world.command(1, |engine, _| engine.fills()).unwrap();
+        assert_eq!(fills.iter().filter(|fill| fill.is_nearly_full()).count(), reports);
+    }
+}
+
+#[test]
 fn a_node_without_a_copy_is_never_listed() {
     let map = &mut Shared::new(store(), 1, MapOptions::default());
     map.options.copy = false;

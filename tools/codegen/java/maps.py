@@ -31,6 +31,7 @@ _AWAITED = {
     "nothing": ("Void", "Results::nothing"),
     "MapEntry or none": ("Optional<MapEntry>", "MapResults::awaitedEntry"),
     "u64 or none": ("OptionalLong", "MapResults::version"),
+    "list of MapEntry": ("List<MapEntry>", "MapResults::awaitedEntries"),
     "MapCounter": ("MapCounter", "MapResults::counter"),
 }
 

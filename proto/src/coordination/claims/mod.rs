@@ -365,6 +365,10 @@ impl Claims {
         self.table().registers.len()
     }
 
+    pub(crate) const fn registers_in_use(&self) -> usize {
+        self.table().registers.in_use()
+    }
+
     /// Returns the number of responses that wait for the disk.
     pub(crate) const fn pending_votes(&self) -> usize {
         self.keeper.pending_votes()

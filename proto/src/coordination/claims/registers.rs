@@ -32,6 +32,10 @@ impl RegisterTable {
         self.registers.len()
     }
 
+    pub(super) const fn in_use(&self) -> usize {
+        self.usage.total()
+    }
+
     pub(super) fn keys(&self) -> impl Iterator<Item = ClaimKey> {
         self.registers.keys().copied()
     }

@@ -20,6 +20,10 @@ final class MapResults {
     return entry(C.callFinishEntry(call));
   }
 
+  static List<MapEntry> awaitedEntries(long call) {
+    return entries(C.callFinishEntries(call));
+  }
+
   static OptionalLong version(long call) {
     var version = C.callFinishVersion(call);
     return version == 0 ? OptionalLong.empty() : OptionalLong.of(version);

@@ -62,6 +62,9 @@ final class MapSteps {
         var counter = map.add(key, step.amount(), ttl);
         yield Stream.of(numbered(step, counter.version(), counter.value(), hours(counter.ttl())));
       }
+      case "map_touch" ->
+          map.touch(key, ttl).stream().mapToObj(version -> numbered(step, version, "written"));
+      case "map_scan" -> lines(step, map.scan(key).stream());
       case "map_get" -> lines(step, map.get(key).stream());
       case "map_peek" -> lines(step, map.peek(key).stream());
       case "map_entries" -> lines(step, map.entries(key).stream());
