@@ -19,7 +19,7 @@ pub struct Sql {
     #[arg(long = "role", value_name = "NAME", value_parser = name)]
     roles: Vec<String>,
 
-    /// Create the additional table that `seafoam store rows` needs
+    /// Create the additional table of the row format
     #[arg(long)]
     rows: bool,
 }

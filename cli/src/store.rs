@@ -42,6 +42,9 @@ impl Store {
             .map_err(|why| Failure::new(REFUSED, why))?;
         let format = match target.or(before.format) {
             Some(StoreFormat::Rows) => "rows",
+            Some(_) if target.is_none() && !before.is_used && settings.has_defaults_0_3() => {
+                "no format yet"
+            }
             Some(_) => "records",
             None => "both formats: finish with `seafoam store rows` or `seafoam store records`",
         };

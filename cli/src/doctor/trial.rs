@@ -105,6 +105,11 @@ async fn inspect_arbiter(settings: &AllSettings) -> Result<Finding, Finding> {
                 "the first node will create the table {table}; `seafoam sql` prints a migration for it"
             ),
         )),
+        Ok(Readiness::UsesRecords) => Ok(Finding::ok(
+            "arbiter",
+            "the arbiter responds, and grants all that a node needs. The cluster uses records: run \
+             `seafoam store rows`, which is faster and writes far less",
+        )),
         Ok(_) => {
             Ok(Finding::ok("arbiter", "the arbiter responds, and grants all that a node needs"))
         }

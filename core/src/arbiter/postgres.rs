@@ -11,8 +11,8 @@ use crate::prepared::Prepared;
 /// Makes a cluster reach PostgreSQL through a driver. The URL in `arbiter` then only names the schema, and the
 /// hosts whose route determines the advertised address. The channel ends when the cluster is dropped.
 ///
-/// With `is_borrowing`, the connections come from the application's pool. All requests then share one, which
-/// the node keeps, so that no request waits for a pool that the application has exhausted.
+/// With `is_borrowing`, the connection comes from the application's pool. The node then
+/// keeps it, so that no request waits for a pool that the application has exhausted.
 #[must_use]
 pub fn with_driver(
     prepared: Prepared,

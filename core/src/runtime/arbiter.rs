@@ -44,11 +44,11 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
                 let _ = store.maintain(request.timeout, has_failed, may_have_moved).await; // it logs its failures
                 drop(count);
             });
-            let pause = closed_at.take().map(|closed_at| idle + closed_at.elapsed());
-            if shared.engine.lock().arbiter_trouble().is_some() {
-                idle = IDLE; // all nodes poll a store that fails, and must not all stay connected
-            } else if let Some(pause) = pause {
-                idle = if pause < FREQUENT_IDLE { FREQUENT_IDLE } else { IDLE };
+            if let Some(closed_at) = closed_at.take() {
+                // All nodes poll a store that fails, and must not all stay connected.
+                let is_frequent = idle + closed_at.elapsed() < FREQUENT_IDLE
+                    && shared.engine.lock().arbiter_trouble().is_none();
+                idle = if is_frequent { FREQUENT_IDLE } else { IDLE };
             }
         } else if closed_at.is_some() {
             shared.store_requested.notified().await;
@@ -66,7 +66,7 @@ async fn perform(store: &dyn Store, request: &StoreRequest) -> StoreResponse {
     match timeout(request.timeout, store.serve_engine(&request.access)).await {
         Ok(response) => response.unwrap_or_else(StoreResponse::Failed),
         Err(_) => {
-            store.close_idle(); // after a failover, they hang too
+            store.on_timeout();
             StoreResponse::TimedOut
         }
     }

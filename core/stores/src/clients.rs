@@ -26,6 +26,8 @@ pub type StoreFactory =
 pub enum Readiness {
     /// A node has all permissions that it needs.
     Ready,
+    /// The same, but the cluster has the older format of PostgreSQL.
+    UsesRecords,
     /// The first node will create this table.
     LacksTable(String),
 }

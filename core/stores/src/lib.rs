@@ -70,6 +70,12 @@ pub trait Store: Send + Sync + 'static {
     /// Closes the connections that are not in use. Most nodes need the store rarely.
     fn close_idle(&self) {}
 
+    /// After a failover, the idle connections hang too. Only for the built-in stores: any release can change it.
+    #[doc(hidden)]
+    fn on_timeout(&self) {
+        self.close_idle();
+    }
+
     /// Performs a whole request of the engine. Only for the built-in stores: any release can change it.
     #[doc(hidden)]
     fn serve_engine<'a>(&'a self, access: &'a Access) -> StoreFuture<'a, StoreResponse> {

@@ -77,8 +77,6 @@ pub(super) struct Connection {
     /// Whether that process serves this connection alone.
     pub(super) is_direct: bool,
     pub(super) database: Arc<Database>,
-    /// Marks its writes. It stays the same, so that they can be prepared.
-    pub(super) tag: Option<String>,
     /// The checksums of the prepared statements, which are also their names.
     prepared: BTreeSet<u64>,
     /// What has arrived of the result of the oldest transaction.
@@ -98,20 +96,10 @@ impl Connection {
             server_process: 0,
             is_direct: false,
             database: Arc::default(),
-            tag: None,
             prepared: BTreeSet::new(),
             result: Ok(Vec::new()),
             _guard: guard,
         }
-    }
-
-    /// Runs statements as one transaction, in one round trip. Returns the rows of the last one.
-    pub(super) async fn query(
-        &mut self,
-        statements: &[Statement<'_>],
-    ) -> Result<Vec<Row>, Failure> {
-        self.enqueue(statements)?;
-        poll_fn(|context| self.poll_result(context)).await
     }
 
     /// Queues a transaction, which [`poll_result`](Self::poll_result) sends.

@@ -119,11 +119,8 @@ impl Connector {
     /// with another host or address.
     pub(super) async fn connect(&self) -> io::Result<Session> {
         if let Some(driver) = &self.driver {
-            let (connection, server_process) = driver.connect().await?;
-            return match server_process {
-                Some(process) => self.set_up(Session::Driver(connection), &process).await,
-                None => Ok(Session::Driver(connection)),
-            };
+            let (connection, process) = driver.connect().await?;
+            return self.set_up(Session::Driver(connection), &process).await;
         }
         let attempt = |host: Host| async move {
             let connected = self.connect_to(&host).await;
@@ -132,7 +129,7 @@ impl Connector {
         self.hosts.first_success(self.options.destination.hosts.clone(), attempt).await
     }
 
-    /// Does the same, but never returns the borrowed connection that is open.
+    /// Does the same, but delays no login of a request.
     pub(super) async fn connect_anew(&self) -> io::Result<Session> {
         let Some(driver) = &self.driver else { return self.connect().await };
         let (connection, process) = driver.connect_apart().await?;
@@ -269,7 +266,7 @@ impl Connector {
                 connection.is_direct = backend == process;
                 connection.database = database;
             }
-            Session::Driver(connection) => _ = connection.database.get_or_init(|| database),
+            Session::Driver(connection) => connection.database = database,
         }
         Ok(session)
     }

@@ -3,9 +3,12 @@
 //! A binding fetches commands from a channel and runs them on its threads. The statements, their timeouts and
 //! the connection budget are those of the built-in client.
 
+use std::future::poll_fn;
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock, Weak, mpsc};
+use std::pin::Pin;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, mpsc};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use tokio::sync::{Mutex, oneshot};
@@ -76,148 +79,101 @@ pub(super) struct Driver {
     commands: mpsc::Sender<DriverCommand>,
     pub(super) is_borrowing: bool,
     next_number: AtomicU64,
-    logins: Mutex<Logins>,
-}
-
-#[derive(Default)]
-struct Logins {
-    /// A driver cannot cancel a login, so the next request continues one whose request has timed out.
-    running: Option<Login>,
-    borrowed: Weak<DriverConnection>,
+    /// A driver cannot cancel a login, so the next request continues one whose request has ended.
+    login: Mutex<Option<Login>>,
 }
 
 struct Login {
-    connection: Arc<DriverConnection>,
-    response: oneshot::Receiver<Response>,
+    connection: DriverConnection,
     deadline: Instant,
 }
 
 impl Login {
     /// Returns the response to [`DriverAction::Open`].
     async fn finish(&mut self) -> io::Result<String> {
-        let rows = timeout_at(self.deadline, receive(&mut self.response))
-            .await
-            .map_err(|_| io::Error::other("the data source has provided no connection in time"))?
-            .map_err(|failure| io::Error::other(failure.to_string()))?;
+        let rows =
+            timeout_at(self.deadline, poll_fn(|context| self.connection.poll_result(context)))
+                .await
+                .map_err(|_| {
+                    io::Error::other("the data source has provided no connection in time")
+                })?
+                .map_err(|failure| io::Error::other(failure.to_string()))?;
         Ok(rows.concat().concat())
     }
 }
 
 impl Driver {
     pub(super) fn new(commands: mpsc::Sender<DriverCommand>, is_borrowing: bool) -> Self {
-        Self { commands, is_borrowing, next_number: AtomicU64::new(0), logins: Mutex::default() }
+        Self { commands, is_borrowing, next_number: AtomicU64::new(0), login: Mutex::default() }
     }
 
-    /// Returns a connection, and the response to [`DriverAction::Open`] unless it was open already.
-    pub(super) async fn connect(&self) -> io::Result<(Arc<DriverConnection>, Option<String>)> {
-        let mut logins = self.logins.lock().await;
-        if let Some(open) = logins.borrowed.upgrade().filter(|shared| !shared.is_closed()) {
-            return Ok((open, None));
-        }
-        let login = logins.running.get_or_insert_with(|| self.begin_login());
-        let process = login.finish().await;
-        let connection = Arc::clone(&login.connection);
-        logins.running = None;
-        let process = process?;
-        if self.is_borrowing {
-            logins.borrowed = Arc::downgrade(&connection);
-        }
-        Ok((connection, Some(process)))
+    /// Returns a connection, and the response to [`DriverAction::Open`].
+    pub(super) async fn connect(&self) -> io::Result<(DriverConnection, String)> {
+        let mut login = self.login.lock().await;
+        let process = login.get_or_insert_with(|| self.begin_login()).finish().await;
+        Ok((login.take().ok_or_else(closed)?.connection, process?))
     }
 
-    /// Does the same for a connection that no request shares or waits for.
-    pub(super) async fn connect_apart(&self) -> io::Result<(Arc<DriverConnection>, String)> {
+    /// Does the same for a connection that no request waits for.
+    pub(super) async fn connect_apart(&self) -> io::Result<(DriverConnection, String)> {
         let mut login = self.begin_login();
         let process = login.finish().await?;
         Ok((login.connection, process))
     }
 
-    /// Closes a connection that has arrived after its request had timed out.
+    /// Closes a connection that has arrived after its request had ended.
     pub(super) fn close_unclaimed(&self) {
-        if let Ok(mut logins) = self.logins.try_lock() {
-            logins.running.take_if(|login| !login.response.is_empty());
+        if let Ok(mut login) = self.login.try_lock() {
+            login.take_if(|login| !login.connection.response.is_empty());
         }
     }
 
     fn begin_login(&self) -> Login {
-        let connection = Arc::new(DriverConnection {
+        let mut connection = DriverConnection {
             number: self.next_number.fetch_add(1, Ordering::Relaxed),
             commands: self.commands.clone(),
-            database: OnceLock::new(),
-            turn: Mutex::default(),
-            is_closed: AtomicBool::new(false),
-        });
-        let response = connection.send(DriverAction::Open);
-        Login { connection, response, deadline: Instant::now() + LOGIN_TIMEOUT }
+            database: Arc::default(),
+            response: oneshot::channel().1,
+        };
+        connection.send(DriverAction::Open);
+        Login { connection, deadline: Instant::now() + LOGIN_TIMEOUT }
     }
 }
 
 pub(super) struct DriverConnection {
     number: u64,
     commands: mpsc::Sender<DriverCommand>,
-    pub(super) database: OnceLock<Arc<Database>>,
-    /// Held during a query.
-    turn: Mutex<()>,
-    is_closed: AtomicBool,
-}
-
-/// Closes a connection whose query was abandoned or has broken it, even if other requests share it.
-struct RunningQuery<'a>(Option<&'a DriverConnection>);
-
-impl Drop for RunningQuery<'_> {
-    fn drop(&mut self) {
-        if let Some(connection) = self.0 {
-            connection.close();
-        }
-    }
+    pub(super) database: Arc<Database>,
+    /// That of the last command.
+    response: oneshot::Receiver<Response>,
 }
 
 impl DriverConnection {
-    pub(super) async fn query(&self, statements: &[Statement<'_>]) -> Response {
+    pub(super) fn enqueue(&mut self, statements: &[Statement<'_>]) -> io::Result<()> {
+        self.database.check()?;
         let (sql, values) = positional(statements)?;
-        let _turn = self.turn.lock().await;
-        if self.is_closed() {
-            return Err(closed());
-        }
-        let mut running = RunningQuery(Some(self));
-        if let Some(database) = self.database.get() {
-            database.check()?;
-        }
-        let response = receive(&mut self.send(DriverAction::Query { sql, values })).await;
-        if !matches!(response, Err(Failure::Connection(_))) {
-            running.0.take();
-        }
-        response
+        self.send(DriverAction::Query { sql, values });
+        Ok(())
     }
 
-    fn send(&self, action: DriverAction) -> oneshot::Receiver<Response> {
-        let (response, receiver) = oneshot::channel();
+    pub(super) fn poll_result(&mut self, context: &mut Context<'_>) -> Poll<Response> {
+        Pin::new(&mut self.response).poll(context).map(|response| response.map_err(|_| closed())?)
+    }
+
+    fn send(&mut self, action: DriverAction) {
+        let response;
+        (response, self.response) = oneshot::channel();
         // A failure drops the command, which the receiver reports.
         let _ = self.commands.send(DriverCommand { connection: self.number, action, response });
-        receiver
-    }
-
-    fn is_closed(&self) -> bool {
-        self.is_closed.load(Ordering::Relaxed)
-    }
-
-    fn close(&self) {
-        if !self.is_closed.swap(true, Ordering::Relaxed) {
-            drop(self.send(DriverAction::Close));
-        }
     }
 }
 
 impl Drop for DriverConnection {
     fn drop(&mut self) {
-        self.close();
+        self.send(DriverAction::Close);
     }
 }
 
-async fn receive(response: &mut oneshot::Receiver<Response>) -> Response {
-    response.await.unwrap_or_else(|_| Err(closed()))
-}
-
-fn closed() -> Failure {
-    io::Error::other("the connection of the data source is closed").into()
+fn closed() -> io::Error {
+    io::Error::other("the connection of the data source is closed")
 }

@@ -74,12 +74,14 @@ impl Postgres {
         let check = async {
             let schema = self.records.setup(Table::Records).find_schema().await?;
             let readiness = self.check_table(Table::Records, &schema).await?;
-            if matches!(readiness, Readiness::Ready)
-                && count_moved(&self.records, &schema).await? > 0
-            {
+            if !matches!(readiness, Readiness::Ready) {
+                return Ok(readiness);
+            }
+            if count_moved(&self.records, &schema).await? > 0 {
                 return self.check_table(Table::Names, &schema).await;
             }
-            Ok(readiness)
+            let used = self.records.setup(Table::Records).with_records(vec![schema]).await?;
+            Ok(if used.is_empty() { Readiness::Ready } else { Readiness::UsesRecords })
         };
         check.await.map_err(explain)
     }
@@ -100,6 +102,9 @@ impl Postgres {
     }
 
     async fn serve(&self, access: &Access) -> Result<StoreResponse, Failure> {
+        if access.is_write() {
+            rows::start::start_if_new(&self.records).await?;
+        }
         Ok(match access {
             Access::Record { .. } => one_by_one(self, access).await,
             Access::ReadEach(names) => {
@@ -141,9 +146,11 @@ impl Store for Postgres {
         // The application may have exhausted its pool when the node needs a borrowed connection again.
         let pool = &self.records.pool;
         if !pool.connector.driver.as_ref().is_some_and(|driver| driver.is_borrowing) {
-            pool.close_idle();
+            pool.close();
         }
     }
+
+    fn on_timeout(&self) {}
 
     fn serve_engine<'a>(&'a self, access: &'a Access) -> StoreFuture<'a, StoreResponse> {
         Box::pin(async move { self.serve(access).await.map_err(explain) })

@@ -1,128 +1,141 @@
-//! Writes that share one connection. Each is a transaction of its own.
+//! The transactions that share one connection. The server runs them in order.
 //!
-//! The oldest write owns the [`Line`]. While it waits for its response, it sends the statements of the later ones, and
-//! then hands the line to the next. If any of them is dropped, the connection closes and the later ones fail.
+//! A request that times out leaves its transaction here, so the connection outlasts a slow response.
 
 use std::collections::VecDeque;
-use std::future::poll_fn;
-use std::sync::Arc;
-use std::task::Poll;
+use std::task::{Context, Poll};
 
-use seafoam_os::sync::Mutex;
-use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::connection::{Failure, Row, Statement};
 use super::session::Session;
 
-/// Statements, and the values of their parameters.
-pub(super) struct Transaction(Vec<(String, Vec<String>)>);
+pub(super) const INSUFFICIENT_PRIVILEGE: &str = "42501";
+const READ_ONLY_TRANSACTION: &str = "25006";
 
-impl Transaction {
-    pub(super) fn new(statements: &[Statement<'_>]) -> Self {
-        let owned = |values: &[&str]| values.iter().map(|value| (*value).to_owned()).collect();
-        Self(statements.iter().map(|(sql, values)| ((*sql).to_owned(), owned(values))).collect())
-    }
+pub(super) type Reply = oneshot::Receiver<Result<Vec<Row>, Failure>>;
 
-    /// Returns the rows of the last statement.
-    pub(super) async fn run(&self, session: &mut Session, tag: &str) -> Result<Vec<Row>, Failure> {
-        session.query(&borrowed(&self.tagged(tag))).await
-    }
-
-    /// Returns the statements with a comment by which `pg_stat_activity` shows them.
-    fn tagged(&self, tag: &str) -> Vec<(String, Vec<&str>)> {
-        let statements = self.0.iter().map(|(sql, values)| {
-            (format!("/* seafoam {tag} */ {sql}"), values.iter().map(String::as_str).collect())
-        });
-        statements.collect()
-    }
+struct Transaction {
+    /// SQL, and the values of its parameters.
+    statements: Vec<(String, Vec<String>)>,
+    is_write: bool,
+    reply: oneshot::Sender<Result<Vec<Row>, Failure>>,
 }
 
-fn borrowed<'a>(statements: &'a [(String, Vec<&'a str>)]) -> Vec<Statement<'a>> {
-    statements.iter().map(|(sql, values)| (&**sql, &**values)).collect()
-}
-
-/// A write that waits for the line.
-pub(super) struct Follower {
-    pub(super) transaction: Arc<Transaction>,
-    pub(super) turn: oneshot::Sender<Line>,
-}
-
-/// A connection that was closed during a write. It keeps its permits while the server may still run that write.
-pub(super) struct AbandonedWrite {
-    pub(super) tag: String,
-    pub(super) since: Instant,
-    _permits: [OwnedSemaphorePermit; 2],
-}
-
-/// If this is dropped with its permits, the write is abandoned.
-pub(super) struct SentWrite {
-    pub(super) abandoned: Arc<Mutex<Vec<AbandonedWrite>>>,
-    pub(super) tag: String,
-    pub(super) permits: Option<[OwnedSemaphorePermit; 2]>,
-}
-
-impl Drop for SentWrite {
-    fn drop(&mut self) {
-        if let Some(permits) = self.permits.take() {
-            let (tag, since) = (std::mem::take(&mut self.tag), Instant::now());
-            self.abandoned.lock().push(AbandonedWrite { tag, since, _permits: permits });
-        }
-    }
-}
-
-pub(super) struct Line {
+pub(super) struct Pipeline {
     session: Session,
-    sent: SentWrite,
-    /// The writes that are not sent yet. The engine limits their number.
-    arrivals: mpsc::UnboundedReceiver<Follower>,
-    /// The writes that were sent after that of the owner.
-    followers: VecDeque<oneshot::Sender<Self>>,
-    /// Whether an earlier owner has sent the write of this one.
-    is_sent: bool,
+    /// Marks its writes in `pg_stat_activity`.
+    pub(super) tag: String,
+    /// The engine limits the number of those that still have a request.
+    transactions: VecDeque<Transaction>,
+    /// Number of leading transactions that the server may be running.
+    sent: usize,
+    /// Since when the first of them has waited for its response.
+    pub(super) silent_since: Instant,
 }
 
-impl Line {
-    pub(super) const fn new(
-        session: Session,
-        sent: SentWrite,
-        arrivals: mpsc::UnboundedReceiver<Follower>,
-    ) -> Self {
-        Self { session, sent, arrivals, followers: VecDeque::new(), is_sent: false }
+impl Pipeline {
+    pub(super) fn new(session: Session, tag: String) -> Self {
+        Self { session, tag, transactions: VecDeque::new(), sent: 0, silent_since: Instant::now() }
     }
 
-    /// Returns the result of the owner's write.
-    pub(super) async fn run(&mut self, own: &Transaction) -> Result<Vec<Row>, Failure> {
-        let tag = &self.sent.tag;
-        let Some(connection) = self.session.direct() else {
-            return own.run(&mut self.session, tag).await;
-        };
-        if !self.is_sent {
-            connection.enqueue(&borrowed(&own.tagged(tag)))?;
-        }
-        poll_fn(|context| {
-            while let Poll::Ready(Some(follower)) = self.arrivals.poll_recv(context) {
-                if !follower.turn.is_closed() {
-                    connection.enqueue(&borrowed(&follower.transaction.tagged(tag)))?;
-                    self.followers.push_back(follower.turn);
-                }
+    /// Returns whether it sends a transaction before the previous one has its response.
+    pub(super) fn is_direct(&self) -> bool {
+        matches!(&self.session, Session::Native(connection) if connection.is_direct)
+    }
+
+    /// Returns whether a request has given up on a transaction that has no response yet.
+    pub(super) fn is_stalled(&self) -> bool {
+        self.transactions.iter().any(|transaction| transaction.reply.is_closed())
+    }
+
+    pub(super) fn has_sent_write(&self) -> bool {
+        self.transactions.iter().take(self.sent).any(|transaction| transaction.is_write)
+    }
+
+    pub(super) fn push(&mut self, statements: &[Statement<'_>], is_write: bool) -> Reply {
+        let tag = if is_write { &self.tag } else { "read" };
+        let statements = statements.iter().map(|(sql, values)| {
+            // Up to version 15, pg_stat_statements has an entry for each text of a SET.
+            let sql = if sql.starts_with("SET ") {
+                (*sql).to_owned()
+            } else {
+                format!("/* seafoam {tag} */ {sql}")
+            };
+            (sql, values.iter().map(|value| (*value).to_owned()).collect())
+        });
+        let (reply, receiver) = oneshot::channel();
+        self.transactions.push_back(Transaction {
+            statements: statements.collect(),
+            is_write,
+            reply,
+        });
+        receiver
+    }
+
+    /// Sends transactions and passes their results on. Returns `Ready` if the connection must be closed.
+    pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<Failure> {
+        loop {
+            if let Err(error) = self.send() {
+                return Poll::Ready(error.into());
             }
-            connection.poll_result(context)
-        })
-        .await
+            if self.sent == 0 {
+                return Poll::Pending;
+            }
+            match std::task::ready!(self.session.poll_result(context)) {
+                Err(failure) if self.needs_login(&failure) => {
+                    if let (Failure::Statement(..), Some(first)) =
+                        (&failure, self.transactions.front_mut())
+                    {
+                        first.is_write = false; // the server has ended it
+                    }
+                    return Poll::Ready(failure);
+                }
+                result => _ = self.transactions.pop_front().map(|first| first.reply.send(result)),
+            }
+            (self.sent, self.silent_since) = (self.sent - 1, Instant::now());
+        }
     }
 
-    /// Hands the line to the next write. Returns the connection and its permits if there is none.
-    pub(super) fn pass_on(mut self) -> Option<(Session, [OwnedSemaphorePermit; 2])> {
-        if let Some(next) = self.followers.pop_front() {
-            self.is_sent = true;
-            drop(next.send(self));
-            return None;
+    /// A new connection may reach the primary. With a driver, it can also have another role, as from a vault.
+    fn needs_login(&self, failure: &Failure) -> bool {
+        matches!(failure, Failure::Connection(_))
+            || failure.has_code(READ_ONLY_TRANSACTION)
+            || (failure.has_code(INSUFFICIENT_PRIVILEGE)
+                && matches!(self.session, Session::Driver(_)))
+    }
+
+    fn send(&mut self) -> std::io::Result<()> {
+        while let Some(next) =
+            self.transactions.get(self.sent).filter(|_| self.sent == 0 || self.is_direct())
+        {
+            if next.reply.is_closed() {
+                self.transactions.remove(self.sent);
+                continue;
+            }
+            let values = next
+                .statements
+                .iter()
+                .map(|(_, values)| Vec::from_iter(values.iter().map(String::as_str)));
+            let values = Vec::from_iter(values);
+            let statements =
+                next.statements.iter().zip(&values).map(|((sql, _), values)| (&**sql, &**values));
+            self.session.enqueue(&Vec::from_iter(statements))?;
+            if self.sent == 0 {
+                self.silent_since = Instant::now();
+            }
+            self.sent += 1;
         }
-        self.is_sent = false;
-        while let Ok(next) = self.arrivals.try_recv() {
-            self = next.turn.send(self).err()?;
+        Ok(())
+    }
+
+    /// Passes the result of [`poll`](Self::poll) to the first transaction, and a broken connection to the others.
+    pub(super) fn fail(mut self, failure: Failure) {
+        let text = failure.to_string();
+        let _ = self.transactions.pop_front().map(|first| first.reply.send(Err(failure)));
+        for transaction in self.transactions {
+            let _ = transaction.reply.send(Err(std::io::Error::other(text.clone()).into()));
         }
-        Some((self.session, self.sent.permits.take()?))
     }
 }

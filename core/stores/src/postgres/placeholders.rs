@@ -1,10 +1,12 @@
 //! Converts statements with the parameters `$1` to `$n` into one text with JDBC's `?`.
 
-use super::connection::{Failure, Statement};
+use std::io;
+
+use super::connection::Statement;
 
 /// Returns the statements with semicolons between them, and one value for each `?`. Their comments must have no
 /// quotes and no dollar signs.
-pub(super) fn positional(statements: &[Statement<'_>]) -> Result<(String, Vec<String>), Failure> {
+pub(super) fn positional(statements: &[Statement<'_>]) -> io::Result<(String, Vec<String>)> {
     let mut texts = Vec::new();
     let mut ordered = Vec::new();
     for (sql, values) in statements {
@@ -15,16 +17,12 @@ pub(super) fn positional(statements: &[Statement<'_>]) -> Result<(String, Vec<St
         });
     }
     if ordered.iter().any(|value| value.contains('\0')) {
-        return Err(Failure::Statement("22021".into(), "a value contains NUL".into()));
+        return Err(io::Error::other("a value contains NUL"));
     }
     Ok((texts.join(";"), ordered))
 }
 
-fn replace_parameters(
-    sql: &str,
-    values: &[&str],
-    ordered: &mut Vec<String>,
-) -> Result<String, Failure> {
+fn replace_parameters(sql: &str, values: &[&str], ordered: &mut Vec<String>) -> io::Result<String> {
     let mut text = String::with_capacity(sql.len());
     let mut open_quote = None;
     let mut characters = sql.chars().peekable();
@@ -34,9 +32,9 @@ fn replace_parameters(
                 let digits: String =
                     std::iter::from_fn(|| characters.next_if(char::is_ascii_digit)).collect();
                 let index = digits.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
-                let value = index.and_then(|index| values.get(index)).ok_or_else(|| {
-                    Failure::Statement("42P02".into(), format!("there is no parameter ${digits}"))
-                })?;
+                let value = index
+                    .and_then(|index| values.get(index))
+                    .ok_or_else(|| io::Error::other(format!("there is no parameter ${digits}")))?;
                 ordered.push((*value).to_owned());
                 text.push('?');
                 continue;

@@ -1,28 +1,30 @@
-//! The connections of one node, and the bound on its processes in the server.
+//! The one connection of a node, its replacement, and the bound on its processes in the server.
+//!
+//! A stall is when the server runs out of connections, so a stalled one is kept until its replacement has logged in.
 //!
 //! Closing a socket ends no statement, so each one runs under timeouts of the server. No timeout ends a
 //! commit that waits for a disk or a synchronous standby, and cancelling it would make a write visible that
 //! the standby lacks. An abandoned write therefore counts as a connection until the server no longer lists it.
 
+use std::future::poll_fn;
 use std::io;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use seafoam_os::sync::Mutex;
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::{Instant, timeout};
 
 use super::connection::{Failure, Row, Statement};
 use super::connector::Connector;
-use super::pipeline::{AbandonedWrite, Follower, Line, SentWrite, Transaction};
-use super::session::Session;
+use super::pipeline::{INSUFFICIENT_PRIVILEGE, Pipeline, Reply};
 use crate::host::logged;
 
-/// Maximum number of server processes of a node.
-const CONNECTIONS: usize = 3;
-/// One connection must remain to ask about the abandoned writes.
-const WRITES: usize = CONNECTIONS - 1;
+/// A node has at most three server processes, of which one must remain to ask about the others.
+const ABANDONED_WRITES: usize = 2;
+/// Time after which a silent connection is closed without a replacement, whose place it may occupy.
+const LONGEST_STALL: Duration = Duration::from_secs(30);
 /// Time for which an abandoned write counts if the role cannot see its statements in `pg_stat_activity`.
 const UNOBSERVED_WAIT: Duration = Duration::from_secs(30);
 /// Time for the login that checks where new connections lead.
@@ -49,181 +51,177 @@ const RUNNING_WRITES: &str = "SELECT \
     wait_event = 'SyncRep' AND query_start < now() - interval '3 seconds' \
     FROM pg_catalog.pg_stat_activity WHERE state = 'active' AND query LIKE '/* seafoam %'";
 
-pub(super) const INSUFFICIENT_PRIVILEGE: &str = "42501";
-const READ_ONLY_TRANSACTION: &str = "25006";
+/// An earlier transaction has failed before it could prepare a statement of this one.
+const UNKNOWN_STATEMENT: &str = "26000";
 
 pub(super) struct Pool {
     pub(super) connector: Connector,
-    idle: Mutex<Vec<Session>>,
-    /// A connection is opened only with a permit, and only if none is idle or one is closed for it.
-    connections: Arc<Semaphore>,
-    writes: Arc<Semaphore>,
-    /// Each of these keeps a permit of both semaphores.
-    abandoned: Arc<Mutex<Vec<AbandonedWrite>>>,
-    /// Leads to the writes that share a connection. It is closed while there are none.
-    line: Mutex<Option<mpsc::UnboundedSender<Follower>>>,
-    /// Whether the connection of the last write was direct.
-    is_direct: AtomicBool,
+    state: Mutex<State>,
+    /// Held by the request that logs in.
+    login: AsyncMutex<()>,
+    check: AsyncMutex<()>,
+}
+
+#[derive(Default)]
+struct State {
+    pipeline: Option<Pipeline>,
+    /// The tags of the connections that were closed during a write, and when.
+    abandoned: Vec<(String, Instant)>,
     /// Whether this node has seen that commits complete. Otherwise each short-lived process would leave
     /// another waiting commit behind.
-    has_checked: AtomicBool,
+    has_checked: bool,
+    /// The waiting requests. Each of them drives the connection, which wakes only the last one.
+    waiters: Vec<Waker>,
+}
+
+impl State {
+    fn works(&self) -> bool {
+        self.pipeline.as_ref().is_some_and(|pipeline| !pipeline.is_stalled())
+    }
+
+    fn drive(&mut self, context: &mut Context<'_>) {
+        let worked = self.works();
+        if let Some(Poll::Ready(failure)) = self.pipeline.as_mut().map(|open| open.poll(context))
+            && let Some(closed) = self.close()
+        {
+            closed.fail(failure);
+        }
+        if self.works() != worked {
+            self.waiters.drain(..).for_each(Waker::wake);
+        }
+        if !self.waiters.iter().any(|waiter| waiter.will_wake(context.waker())) {
+            self.waiters.push(context.waker().clone());
+        }
+    }
+
+    fn close(&mut self) -> Option<Pipeline> {
+        let pipeline = self.pipeline.take()?;
+        if pipeline.has_sent_write() {
+            self.abandoned.push((pipeline.tag.clone(), Instant::now()));
+        }
+        Some(pipeline)
+    }
+}
+
+/// Lets another request drive the connection when this one ends.
+struct Waiter<'a>(&'a Mutex<State>);
+
+impl Drop for Waiter<'_> {
+    fn drop(&mut self) {
+        self.0.lock().waiters.drain(..).for_each(Waker::wake);
+    }
 }
 
 impl Pool {
     pub(super) fn new(connector: Connector) -> Self {
         Self {
             connector,
-            idle: Mutex::default(),
-            connections: Semaphore::new(CONNECTIONS).into(),
-            writes: Semaphore::new(WRITES).into(),
-            abandoned: Arc::default(),
-            line: Mutex::default(),
-            is_direct: AtomicBool::new(false),
-            has_checked: AtomicBool::new(false),
+            state: Mutex::default(),
+            login: AsyncMutex::default(),
+            check: AsyncMutex::default(),
         }
     }
 
-    pub(super) fn has_idle(&self) -> bool {
-        !self.idle.lock().is_empty()
+    /// Returns whether a request would need no login.
+    pub(super) fn is_connected(&self) -> bool {
+        self.state.lock().works()
     }
 
     pub(super) fn has_abandoned_writes(&self) -> bool {
-        !self.abandoned.lock().is_empty()
+        !self.state.lock().abandoned.is_empty()
     }
 
-    pub(super) fn close_idle(&self) {
-        self.idle.lock().clear();
-        if let Some(driver) = &self.connector.driver {
-            driver.close_unclaimed();
-        }
+    /// Returns whether writes are sent without waiting for each other.
+    pub(super) fn pipelines(&self) -> bool {
+        let state = self.state.lock();
+        state.pipeline.as_ref().is_some_and(Pipeline::is_direct) && state.abandoned.is_empty()
     }
 
-    /// Logs in once more if that is due, which ends the connections to a [replaced database](super::database).
+    /// Fails the transactions that have no result yet.
+    pub(super) fn close(&self) {
+        self.state.lock().close();
+        self.connector.driver.iter().for_each(|driver| driver.close_unclaimed());
+    }
+
+    /// Logs in once more if that is due, which ends the connection to a [replaced database](super::database).
     pub(super) async fn check_database(&self, may_have_moved: bool) {
-        let Ok(_permit) = self.connections.try_acquire() else { return };
-        if self.has_abandoned_writes()
-            || !self.connector.last_login.lock().begin_check(may_have_moved)
+        self.connector.driver.iter().for_each(|driver| driver.close_unclaimed());
+        let Ok(_only_check) = self.check.try_lock() else { return };
+        if !self.has_abandoned_writes()
+            && self.connector.last_login.lock().begin_check(may_have_moved)
+            && let Ok(Err(error)) = timeout(CHECK_TIMEOUT, self.connector.connect_anew()).await
         {
-            return;
-        }
-        self.idle.lock().truncate(self.connections.available_permits());
-        if let Ok(Err(error)) = timeout(CHECK_TIMEOUT, self.connector.connect_anew()).await {
-            logged!(Debug, "arbiter: a new connection fails, but the open ones work: {error}");
+            logged!(Debug, "arbiter: a new connection fails, but the open one works: {error}");
         }
     }
 
     /// Runs a transaction that changes nothing. Returns the rows of its last statement.
     pub(super) async fn read(&self, statements: &[Statement<'_>]) -> Result<Vec<Row>, Failure> {
-        let transaction = Transaction::new(&[&[(TIMEOUTS, &[][..])], statements].concat());
-        let _permit = self.connections.acquire().await.map_err(io::Error::other)?;
-        loop {
-            let (mut connection, was_idle) = self.take().await?;
-            let result = transaction.run(&mut connection, "read").await;
-            self.put_back(connection, &result);
-            match result {
-                Err(Failure::Connection(_)) if was_idle => self.close_idle(),
-                result => return result,
-            }
-        }
+        self.run(&[&[(TIMEOUTS, &[][..])], statements].concat(), false).await
     }
 
-    /// Runs a statement that must be safe to retry, because the server may have closed an idle connection.
-    pub(super) async fn write(&self, sql: &str, values: &[&str]) -> Result<Vec<Row>, Failure> {
-        let statements = [(TIMEOUTS, &[][..]), (WRITE_SETTINGS, &[]), (sql, values)];
-        self.open_line(&Transaction::new(&statements), mpsc::unbounded_channel().1).await
-    }
-
-    /// Does the same on the connection of the other such writes, which leaves one for the leader's record.
-    pub(super) async fn write_in_line(
-        &self,
-        statements: &[Statement<'_>],
-    ) -> Result<Vec<Row>, Failure> {
+    /// Runs a transaction that must be safe to retry, because the server may have closed an idle connection.
+    pub(super) async fn write(&self, statements: &[Statement<'_>]) -> Result<Vec<Row>, Failure> {
+        self.check_earlier_writes().await?;
         let settings = [(READ_COMMITTED, &[][..]), (TIMEOUTS, &[]), (WRITE_SETTINGS, &[])];
-        let transaction = Arc::new(Transaction::new(&[&settings[..], statements].concat()));
-        let (turn, handed_over) = oneshot::channel();
-        let follower = Follower { transaction: Arc::clone(&transaction), turn };
-        // Beside an abandoned write, a line that never ends would keep the last permit.
-        let open = self.line.lock().clone().filter(|_| !self.has_abandoned_writes());
-        if open.is_some_and(|line| line.send(follower).is_ok()) {
-            let broken = |_| io::Error::other("an earlier request on the connection has failed");
-            return self.run(handed_over.await.map_err(broken)?, &transaction).await;
-        }
-        let (line, arrivals) = mpsc::unbounded_channel();
-        *self.line.lock() = Some(line);
-        self.open_line(&transaction, arrivals).await
+        self.run(&[&settings[..], statements].concat(), true).await
     }
 
-    /// Returns whether such writes are sent without waiting for each other.
-    pub(super) fn pipelines(&self) -> bool {
-        self.is_direct.load(Ordering::Relaxed) && !self.has_abandoned_writes()
-    }
-
-    async fn open_line(
-        &self,
-        transaction: &Transaction,
-        mut arrivals: mpsc::UnboundedReceiver<Follower>,
-    ) -> Result<Vec<Row>, Failure> {
-        let mut may_retry = true;
+    async fn run(&self, statements: &[Statement<'_>], is_write: bool) -> Result<Vec<Row>, Failure> {
+        let (_waiter, mut may_retry) = (Waiter(&self.state), self.state.lock().pipeline.is_some());
         loop {
-            self.check_earlier_writes().await?;
-            let write_permit =
-                Arc::clone(&self.writes).acquire_owned().await.map_err(io::Error::other)?;
-            let permit =
-                Arc::clone(&self.connections).acquire_owned().await.map_err(io::Error::other)?;
-            let (mut session, was_idle) = self.take().await?;
-            let random = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
-            let mut tag = format!("{random:016x}");
-            if let Some(connection) = session.direct() {
-                tag = connection.tag.get_or_insert(tag).clone();
-            }
-            self.is_direct.store(session.direct().is_some(), Ordering::Relaxed);
-            let abandoned = Arc::clone(&self.abandoned);
-            let sent = SentWrite { abandoned, tag, permits: Some([write_permit, permit]) };
-            match self.run(Line::new(session, sent, arrivals), transaction).await {
-                Err(Failure::Connection(_)) if was_idle && may_retry => self.close_idle(),
+            let mut reply = self.submit(statements, is_write).await?;
+            let result = poll_fn(|context| {
+                self.state.lock().drive(context);
+                Pin::new(&mut reply).poll(context)
+            });
+            match result.await.map_err(|_| replaced())? {
+                Err(failure) if failure.has_code(UNKNOWN_STATEMENT) && self.pipelines() => {}
+                Err(Failure::Connection(_)) if may_retry => may_retry = false,
                 result => return result,
             }
-            (may_retry, arrivals) = (false, mpsc::unbounded_channel().1);
         }
     }
 
-    async fn run(&self, mut line: Line, transaction: &Transaction) -> Result<Vec<Row>, Failure> {
-        let result = line.run(transaction).await;
-        if !matches!(result, Err(Failure::Connection(_)))
-            && let Some((session, _permits)) = line.pass_on()
-        {
-            self.put_back(session, &result);
+    async fn submit(&self, statements: &[Statement<'_>], is_write: bool) -> io::Result<Reply> {
+        let _login = self.login.lock().await;
+        self.connect().await?;
+        let mut state = self.state.lock();
+        if is_write && state.abandoned.len() >= ABANDONED_WRITES {
+            return Err(io::Error::other("earlier writes of this node are still running"));
         }
-        result
+        Ok(state.pipeline.as_mut().ok_or_else(replaced)?.push(statements, is_write))
     }
 
-    /// Returns a connection, and whether it was idle.
-    async fn take(&self) -> io::Result<(Session, bool)> {
-        let idle = || self.idle.lock().pop().map(|connection| (connection, true));
-        if let Some(found) = idle() {
-            return Ok(found);
-        }
-        match self.connector.connect().await {
-            Ok(connection) => Ok((connection, false)),
-            // The server may be full, and another request may have ended meanwhile.
-            Err(error) => idle().ok_or(error),
-        }
+    /// Waits until the open connection has caught up, or a new one has logged in.
+    async fn connect(&self) -> io::Result<()> {
+        let mut login = pin!(self.connector.connect());
+        poll_fn(|context| {
+            let mut state = self.state.lock();
+            state.drive(context);
+            if state.works() {
+                return Poll::Ready(Ok(()));
+            }
+            let is_lost = state
+                .pipeline
+                .as_ref()
+                .is_some_and(|open| open.silent_since.elapsed() > LONGEST_STALL);
+            if is_lost || state.abandoned.len() >= ABANDONED_WRITES {
+                state.close();
+            }
+            let session = ready!(login.as_mut().poll(context))?;
+            let random = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
+            state.close();
+            state.pipeline = Some(Pipeline::new(session, format!("{random:016x}")));
+            Poll::Ready(Ok(()))
+        })
+        .await
     }
 
-    fn put_back(&self, connection: Session, result: &Result<Vec<Row>, Failure>) {
-        match result {
-            Err(Failure::Connection(_)) => {}
-            // A new connection may reach the primary.
-            Err(failure) if failure.has_code(READ_ONLY_TRANSACTION) => self.close_idle(),
-            Err(failure)
-                if failure.has_code(INSUFFICIENT_PRIVILEGE) && connection.may_change_role() => {}
-            Ok(_) | Err(Failure::Statement(..)) => self.idle.lock().push(connection),
-        }
-    }
-
-    /// Takes back the permits of the abandoned writes that have ended. Fails if another write would hang too.
+    /// Forgets the abandoned writes that have ended. Fails if another write would hang too.
     async fn check_earlier_writes(&self) -> Result<(), Failure> {
-        if self.has_checked.load(Ordering::Relaxed) && !self.has_abandoned_writes() {
+        let has_checked = self.state.lock().has_checked;
+        if has_checked && !self.has_abandoned_writes() {
             return Ok(());
         }
         let began = Instant::now();
@@ -233,18 +231,19 @@ impl Pool {
         };
         let is_listed =
             |tag: &str| rows.iter().any(|row| row.first().is_some_and(|own| own == tag));
-        let mut abandoned = self.abandoned.lock();
-        abandoned.retain(|write| match is_listed("self") {
-            true => write.since > began || is_listed(&write.tag),
-            false => write.since.elapsed() < UNOBSERVED_WAIT,
+        let mut state = self.state.lock();
+        state.abandoned.retain(|(tag, since)| match is_listed("self") {
+            true => *since > began || is_listed(tag),
+            false => since.elapsed() < UNOBSERVED_WAIT,
         });
         if rows.iter().any(|row| row.last().is_some_and(|awaits_standby| awaits_standby == "t")) {
             return Err(io::Error::other("commits are waiting for a synchronous standby").into());
         }
-        if abandoned.len() == WRITES {
-            return Err(io::Error::other("earlier writes of this node are still running").into());
-        }
-        self.has_checked.store(true, Ordering::Relaxed);
+        state.has_checked = true;
         Ok(())
     }
+}
+
+fn replaced() -> io::Error {
+    io::Error::other("an earlier request on the connection has failed")
 }

@@ -1,6 +1,7 @@
 //! The table `seafoam_records`, with one row for each record.
 
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use seafoam_os::sync::Mutex;
@@ -28,7 +29,6 @@ pub(super) const TRANSACTION: &str = "txid_current() % 4294967296";
 const AWAIT_ROW: &str = "(SELECT set_config('lock_timeout', '500ms', true)) IS NOT NULL";
 
 pub(super) const UNDEFINED_TABLE: &str = "42P01";
-const SERIALIZATION_FAILURE: &str = "40001";
 const NO_UNIQUE_INDEX: &str = "42P10";
 pub(super) const LOCK_NOT_AVAILABLE: &str = "55P03";
 
@@ -36,6 +36,8 @@ pub(super) struct Records {
     pub(super) pool: Pool,
     pub(super) cluster: String,
     has_defaults_0_3: bool,
+    /// Whether the next write may be the first of a cluster that starts with rows.
+    pub(super) may_start_rows: AtomicBool,
     /// The schema of the table. It is looked up again only if the table is missing or hidden.
     schema: Mutex<Option<String>>,
     missing_since: Mutex<Option<Instant>>,
@@ -47,6 +49,7 @@ impl Records {
             pool: Pool::new(Connector::new(settings, url)?),
             cluster: settings.cluster_name.clone(),
             has_defaults_0_3: settings.has_defaults_0_3(),
+            may_start_rows: settings.has_defaults_0_3().into(),
             schema: Mutex::default(),
             missing_since: Mutex::default(),
         })
@@ -131,7 +134,7 @@ impl Records {
             let [in_recovery, clock, database, version, written, value, visible] =
                 <[String; 7]>::try_from(row).unwrap_or_default();
             let Some(clock) = clock.parse().ok().filter(|_| in_recovery == "f") else {
-                self.pool.close_idle(); // a pooler has switched to a replica
+                self.pool.close(); // a pooler has switched to a replica
                 return Err(is_replica().into());
             };
             if snapshots.is_empty() && self.follow_search_path(schema, &visible).await {
@@ -140,6 +143,7 @@ impl Records {
             let mut record = Record::new(version, value);
             record.may_be_stale = written != record.version;
             let record = (!record.version.is_empty()).then_some(record);
+            self.may_start_rows.fetch_and(record.is_none(), Ordering::Relaxed);
             let mut snapshot = Snapshot::new(record, Duration::from_micros(clock), Duration::ZERO);
             // The system identifier and the timeline would be the same in a copy of the files.
             snapshot.store_id = checksum(format!("{database}/{schema}").as_bytes());
@@ -174,8 +178,7 @@ impl Records {
             tuples = tuples.join(", "),
             table = Table::Records.name_in(Some(&schema)),
         );
-        let rows = match self.pool.write(&statement, &values).await {
-            Err(failure) if failure.has_code(SERIALIZATION_FAILURE) => return conflicts,
+        let rows = match self.pool.write(&[(&statement, &values)]).await {
             // A conflict causes a read, which looks for a table that was dropped or moved.
             Err(failure) if failure.has_code(UNDEFINED_TABLE) => return conflicts,
             result => result?,

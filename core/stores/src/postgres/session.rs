@@ -1,13 +1,15 @@
 //! A connection that is logged in, of either client.
 
-use std::sync::Arc;
+use std::future::poll_fn;
+use std::io;
+use std::task::{Context, Poll};
 
 use super::connection::{Connection, Failure, Row, Statement};
 use super::driver::DriverConnection;
 
 pub(super) enum Session {
     Native(Box<Connection>),
-    Driver(Arc<DriverConnection>),
+    Driver(DriverConnection),
 }
 
 impl Session {
@@ -16,22 +18,25 @@ impl Session {
         &mut self,
         statements: &[Statement<'_>],
     ) -> Result<Vec<Row>, Failure> {
+        self.enqueue(statements)?;
+        poll_fn(|context| self.poll_result(context)).await
+    }
+
+    /// Only a direct connection takes another transaction before it has returned the result of this one.
+    pub(super) fn enqueue(&mut self, statements: &[Statement<'_>]) -> io::Result<()> {
         match self {
-            Self::Native(connection) => connection.query(statements).await,
-            Self::Driver(connection) => connection.query(statements).await,
+            Self::Native(connection) => connection.enqueue(statements),
+            Self::Driver(connection) => connection.enqueue(statements),
         }
     }
 
-    /// Returns the connection if it can pipeline transactions.
-    pub(super) fn direct(&mut self) -> Option<&mut Connection> {
+    pub(super) fn poll_result(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Poll<Result<Vec<Row>, Failure>> {
         match self {
-            Self::Native(connection) if connection.is_direct => Some(connection),
-            Self::Native(_) | Self::Driver(_) => None,
+            Self::Native(connection) => connection.poll_result(context),
+            Self::Driver(connection) => connection.poll_result(context),
         }
-    }
-
-    /// Returns whether the next login can have another role, as with credentials from a vault.
-    pub(super) const fn may_change_role(&self) -> bool {
-        matches!(self, Self::Driver(_))
     }
 }

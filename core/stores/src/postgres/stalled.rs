@@ -36,7 +36,7 @@ impl Default for StalledSessions {
 impl StalledSessions {
     /// Ends those of all nodes if a check is due. It adds no login to a server that is in trouble.
     pub(super) async fn end(&self, pool: &Pool, has_failed: bool) {
-        if !pool.has_idle() || !self.begin_check(has_failed || pool.has_abandoned_writes()) {
+        if !pool.is_connected() || !self.begin_check(has_failed || pool.has_abandoned_writes()) {
             return;
         }
         match pool.read(&[(LOGIN_ROLE, &[]), (END_STALLED, &[])]).await {

@@ -44,6 +44,8 @@ const RESTORES: &str = "SELECT application_name FROM pg_stat_activity \
     ORDER BY 1";
 const OTHER_WRITERS: &str = "SELECT DISTINCT grantee::regrole FROM pg_class, aclexplode(relacl) \
     WHERE oid = to_regclass($1) AND grantee <> relowner AND privilege_type IN ('UPDATE', 'DELETE')";
+/// Has a row if a plain `CREATE TABLE` can give privileges to other roles.
+const DEFAULT_PRIVILEGES: &str = "SELECT 1 FROM pg_default_acl WHERE defaclobjtype = 'r' LIMIT 1";
 
 pub(super) struct TableSetup<'a> {
     /// The table to create. The schema is always that of the records.
@@ -117,22 +119,24 @@ impl TableSetup<'_> {
     pub(super) async fn needs_creation(&self, schema: &str) -> Result<bool, Failure> {
         let facts = columns(self.pool.read(&[(SCHEMA_FACTS, &[schema, self.table.name()])]).await?);
         let Some([may_create, exists, publication]) = facts else {
-            return Err(self.not_created(schema, &format!("the schema {schema:?} does not exist")));
+            return Err(self
+                .not_created(schema, &format!("the schema {schema:?} does not exist"))
+                .await);
         };
         if exists == "t" {
             return Ok(false);
         }
         if may_create != "t" {
-            return Err(
-                self.not_created(schema, &format!("permission denied for schema {schema:?}"))
-            );
+            return Err(self
+                .not_created(schema, &format!("permission denied for schema {schema:?}"))
+                .await);
         }
         if !publication.is_empty() && !self.pool.read(&[(SUBSCRIBERS, &[])]).await?.is_empty() {
             let why = format!(
                 "the publication {publication:?} would include it, which stops each subscriber that \
                  lacks it. Create it on the subscribers first"
             );
-            return Err(self.not_created(schema, &why));
+            return Err(self.not_created(schema, &why).await);
         }
         if self.table == Table::Records && self.pool.connector.schemas().is_empty() {
             self.check_other_schemas(schema).await?;
@@ -189,7 +193,12 @@ impl TableSetup<'_> {
             return Ok(());
         }
         let writers = if self.has_defaults_0_3 { Writers::OwnerOnly } else { Writers::Logins };
-        match self.pool.write(&create_table(self.table, Some(schema), writers), &[]).await {
+        // A table of names is not added later, because a tool may manage the schema.
+        let is_first_start = self.table == Table::Records && missing_for.is_none();
+        let names = (is_first_start && self.has_defaults_0_3).then_some(Table::Names);
+        let tables = std::iter::once(self.table).chain(names);
+        let sql = Vec::from_iter(tables.map(|table| create_table(table, Some(schema), writers)));
+        match self.pool.write(&Vec::from_iter(sql.iter().map(|sql| (&**sql, &[][..])))).await {
             // Another node may have been faster.
             Err(failure @ Failure::Statement(..)) => match self.needs_creation(schema).await? {
                 true => Err(problem(format!("cannot create the table: {failure}"))),
@@ -212,13 +221,20 @@ impl TableSetup<'_> {
         Ok(())
     }
 
-    fn not_created(&self, schema: &str, why: &str) -> Failure {
-        let option = if self.table == Table::Names { " --rows" } else { "" };
-        let sql = shortest_migration(self.table, schema, self.pool.connector.user());
-        problem(format!(
-            "cannot create the table: {why}. Add the output of `seafoam sql{option}` to your migrations. Or, as \
-             the owner of the database, run: {sql}"
-        ))
+    async fn not_created(&self, schema: &str, why: &str) -> Failure {
+        let commands = match self.table {
+            Table::Names => "`seafoam sql --rows`",
+            Table::Records if self.has_defaults_0_3 => "`seafoam sql` and `seafoam sql --rows`",
+            Table::Records => "`seafoam sql`",
+        };
+        let mut text = format!(
+            "cannot create the table: {why}. Add the output of {commands} to your migrations"
+        );
+        if self.pool.read(&[(DEFAULT_PRIVILEGES, &[])]).await.is_ok_and(|rows| rows.is_empty()) {
+            text += ". Or, as the owner of the database, run: ";
+            text += &shortest_migration(self.table, schema, self.pool.connector.user());
+        }
+        problem(text)
     }
 }
 

@@ -11,7 +11,7 @@ use seafoam_proto::unstable::rows::{
 use tokio::time::{Instant, sleep, timeout};
 
 use super::sql::{Tables, decode};
-use super::{PLANS, advisory_lock, count_moved, count_moved_sql};
+use super::{EXCLUDED_ROLES, PLANS, advisory_lock, count_moved, count_moved_sql};
 use crate::clients::Clients;
 use crate::postgres::connection::{Failure, Row};
 use crate::postgres::migration::Table;
@@ -26,11 +26,6 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 /// The nodes wait during a transaction, so the server ends that of a command that has stopped.
 const TIMEOUTS: &str = "set_config('lock_timeout', '1s', true), set_config('statement_timeout', '2s', true), \
     set_config('idle_in_transaction_session_timeout', '1s', true)";
-/// Lists the roles that can change the table `$1`, but lack a privilege on the table `$2`.
-const EXCLUDED_ROLES: &str = "SELECT DISTINCT oid::regrole \
-    FROM pg_roles, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege \
-    WHERE has_table_privilege(oid, $1, 'SELECT') AND has_table_privilege(oid, $1, 'UPDATE') \
-    AND NOT has_table_privilege(oid, $2, privilege)";
 
 /// How PostgreSQL stores the claims, tasks and locks of a cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -75,7 +70,13 @@ async fn convert(
     let address = address.ok_or("arbiter (SEAFOAM_ARBITER) must be the URL of PostgreSQL")?;
     let records = Records::new(settings, address.secret_text())?;
     let survey = step(survey(&records)).await?;
-    let Some(target) = target.filter(|_| target != survey.format) else { return Ok(survey) };
+    // Records must exist to keep a new cluster from starting with rows.
+    let Some(target) = target.filter(|_| target != survey.format || !survey.is_used) else {
+        return Ok(survey);
+    };
+    if Some(target) == survey.format {
+        return step(fill(&records)).await.map(|()| survey);
+    }
     if target == StoreFormat::Rows && survey.is_used && !force {
         reject_legacy_nodes(&records).await?;
     }
@@ -134,6 +135,19 @@ async fn survey(records: &Records) -> Result<StoreSurvey, Failure> {
     Ok(StoreSurvey { format, is_used: !setup.with_records(vec![schema]).await?.is_empty() })
 }
 
+/// Creates the records that are missing.
+async fn fill(records: &Records) -> Result<(), Failure> {
+    records.select(&["leader"]).await?;
+    let fill = format!(
+        "INSERT INTO {} (cluster, name, value, written) SELECT $1, name, $2, '' \
+         FROM set_config('lock_timeout', '1s', true), unnest(string_to_array($3, ',')) name \
+         ON CONFLICT (cluster, name) DO NOTHING",
+        Tables::new(&records.schema()?).records
+    );
+    let names = Vec::from_iter(record_names()).join(",");
+    records.pool.write(&[(&fill, &[&records.cluster, EMPTY_RECORD, &names])]).await.map(drop)
+}
+
 struct Converter<'a> {
     session: Session,
     cluster: &'a str,
@@ -162,17 +176,8 @@ impl<'a> Converter<'a> {
                 roles.concat().join(", ")
             )))?;
         }
-        // Only a record that exists can be locked.
-        let fill = format!(
-            "INSERT INTO {} (cluster, name, value, written) SELECT $1, name, $2, '' \
-             FROM set_config('lock_timeout', '1s', true), unnest(string_to_array($3, ',')) name \
-             ON CONFLICT (cluster, name) DO NOTHING",
-            tables.records
-        );
-        let names = Vec::from_iter(record_names()).join(",");
-        // With the default isolation of the database, which `write` uses, a concurrent update could fail this.
-        pool.write_in_line(&[(&fill, &[&records.cluster, EMPTY_RECORD, &names])]).await?;
-        pool.close_idle();
+        fill(records).await?; // only a record that exists can be locked
+        pool.close();
         let session = pool.connector.connect().await?;
         Ok(Self { session, cluster: &records.cluster, schema, tables, target, lease })
     }

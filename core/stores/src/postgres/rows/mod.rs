@@ -2,6 +2,7 @@
 
 pub(crate) mod conversion;
 mod sql;
+pub(super) mod start;
 mod sweep;
 
 use std::io;
@@ -36,6 +37,14 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// long transaction can leave any number of dead rows in its way.
 const SWEEP_TIMEOUTS: &str =
     "set_config('lock_timeout', '50ms', true), set_config('statement_timeout', '400ms', true)";
+
+/// Lists the roles that could run a node with the table `$1`, but lack a privilege on the table `$2`. The anonymous
+/// roles of an HTTP API cannot log in.
+const EXCLUDED_ROLES: &str = "SELECT DISTINCT oid::regrole \
+    FROM pg_roles, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege \
+    WHERE (rolcanlogin OR rolname = current_user) \
+    AND has_table_privilege(oid, $1, 'SELECT') AND has_table_privilege(oid, $1, 'UPDATE') \
+    AND NOT has_table_privilege(oid, $2, privilege)";
 
 /// Returns the advisory lock that each transaction on the rows of a cluster shares, and a conversion takes alone.
 /// A statement therefore cannot see the marker of a record that has moved back before it commits.
@@ -136,7 +145,7 @@ impl Rows {
         let values = [records.cluster.clone(), record, key, count.to_string(), lock.to_string()];
         match run(records, &tables, SWEEP_TIMEOUTS, &tables.sweep(), &values).await {
             Ok(last) => self.sweeper.lock().continue_after(columns(last)),
-            Err(failure) if failure.has_code(super::pool::INSUFFICIENT_PRIVILEGE) => {
+            Err(failure) if failure.has_code(super::pipeline::INSUFFICIENT_PRIVILEGE) => {
                 logged!(
                     Warn,
                     "arbiter: expired rows stay, because the role lacks DELETE: {failure}"
@@ -162,7 +171,7 @@ async fn run(
     );
     let lock = advisory_lock(&records.cluster).to_string();
     let values = Vec::from_iter(values.iter().map(String::as_str));
-    records.pool.write_in_line(&[(&begin, &[&*lock]), (sql, &values)]).await
+    records.pool.write(&[(&begin, &[&*lock]), (sql, &values)]).await
 }
 
 fn count_moved_sql(schema: &str) -> String {

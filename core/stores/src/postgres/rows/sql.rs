@@ -19,7 +19,7 @@ use crate::postgres::table::VISIBLE_SCHEMA;
 
 /// Maximum number of rows that a conversion reads. No record can hold that many.
 const LISTED_ROWS: usize = 100_000;
-const COLUMNS: &str =
+pub(super) const COLUMNS: &str =
     "cluster, record, key, kind, name, holder, token, held_until, kept_until, value";
 const IS_HEADER: &str = "r.cluster = $1 AND r.record = '' AND r.key = ''";
 /// Whether the header is as a node has written it, on this server or on one that it has replaced.

@@ -1,0 +1,49 @@
+//! Lets a cluster without any record start with rows, if their table exists and all its roles can use it.
+
+use std::sync::atomic::Ordering;
+
+use seafoam_proto::unstable::rows::{MARKER, record_names};
+
+use super::EXCLUDED_ROLES;
+use super::sql::{COLUMNS, Tables};
+use crate::postgres::connection::Failure;
+use crate::postgres::pipeline::INSUFFICIENT_PRIVILEGE;
+use crate::postgres::records::{Records, SERVER, TRANSACTION};
+
+const HAS_TABLE: &str = "SELECT 1 WHERE to_regclass($1) IS NOT NULL \
+    AND current_setting('server_version_num')::int >= 120000";
+
+/// Precedes each write of a record.
+pub(in crate::postgres) async fn start_if_new(records: &Records) -> Result<(), Failure> {
+    if records.may_start_rows.load(Ordering::Relaxed) {
+        match start(records).await {
+            Err(failure) if !failure.has_code(INSUFFICIENT_PRIVILEGE) => return Err(failure),
+            Ok(()) | Err(_) => records.may_start_rows.store(false, Ordering::Relaxed),
+        }
+    }
+    Ok(())
+}
+
+async fn start(store: &Records) -> Result<(), Failure> {
+    let (Tables { records, names }, pool) = (&Tables::new(&store.schema()?), &store.pool);
+    if pool.read(&[(HAS_TABLE, &[names])]).await?.is_empty()
+        || !pool.read(&[(EXCLUDED_ROLES, &[records, names])]).await?.is_empty()
+    {
+        return Ok(());
+    }
+    // The tables may have been emptied under a running cluster. The header therefore names another server, so that
+    // the record `leader` decides on a recovery. A record that another node writes meanwhile keeps its format.
+    let insert = format!(
+        "WITH header AS (INSERT INTO {names} ({COLUMNS}) \
+           SELECT $1::text, '', '', 'header', '', '', 0, 'epoch', 'epoch', decode('0/' || {TRANSACTION}, 'escape') \
+           FROM set_config('lock_timeout', '1s', true) \
+           WHERE NOT EXISTS (SELECT FROM {records} WHERE cluster = $1) \
+           AND NOT EXISTS (SELECT FROM {names} WHERE cluster = $1) \
+           ON CONFLICT (cluster, record, key) DO NOTHING RETURNING 1) \
+         INSERT INTO {records} (cluster, name, value, written) \
+         SELECT $1, name, '{MARKER}writes=1', {SERVER} {TRANSACTION} \
+         FROM header, unnest(string_to_array($2, ',')) name ORDER BY name ON CONFLICT (cluster, name) DO NOTHING"
+    );
+    let all = Vec::from_iter(record_names()).join(",");
+    pool.write(&[(&insert, &[&store.cluster, &all])]).await.map(drop)
+}
