@@ -17,6 +17,9 @@
 //! | 4 | accepted | |
 //! | 5 | rejected | the promised ballot |
 //! | 6, 7, 8 | the table is full; the keeper is still copying; it has other voters | |
+//!
+//! Type 7 with round 0 tells the waiter of a lock that its turn has come, and has its number in the place of the time.
+//! Versions before 0.4.0 ignore that as the response to no round.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -125,6 +128,10 @@ pub struct RegisterRow {
 }
 
 impl RegisterMessage {
+    pub(crate) const fn turn(key: ClaimKey, waiter: u64) -> Self {
+        Self { key, round: 0, sent: waiter, body: Body::Response(Vote::Copying) }
+    }
+
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(128);
         out.put(&[0]);

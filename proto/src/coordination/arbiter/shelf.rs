@@ -76,10 +76,6 @@ impl Row {
         let value = Arc::clone(&self.value);
         Content { value, held: left(self.held_until), kept: left(self.kept_until) }
     }
-
-    fn holder_delay(&self, clock: Duration) -> Duration {
-        holder_delay(clock.saturating_sub(Duration::from_millis(self.held_until)))
-    }
 }
 
 /// Returns for how long a holder may still wait for a lost request. Its timeout doubles during an outage.
@@ -131,12 +127,15 @@ impl Shelf {
     ) -> Outcome {
         let row = self.rows.get(&key);
         let content = &row.map(|row| row.content(time.earliest)).unwrap_or_default();
+        let held_until = row.map_or(Duration::MAX, |row| Duration::from_millis(row.held_until));
+        let expired_for = time.earliest.saturating_sub(held_until);
         let found = Found {
             content,
             basis,
             least_token: self.token.saturating_add(1).max(time.reported.as_micros() as u64),
             recovery: self.recovery.left(time),
-            holder_delay: row.map(|row| row.holder_delay(time.earliest)).unwrap_or_default(),
+            holder_delay: holder_delay(expired_for),
+            is_forsaken: expired_for > LONGEST_OUTAGE,
             own_delay: Duration::ZERO,
         };
         let (new, verdict) = match operation.apply(ctx, found) {

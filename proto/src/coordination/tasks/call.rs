@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::arguments::check_lock;
 use super::lock_rules::LockRequest;
-use super::operation::{Action, Grant, Operation, Start, Step, Verdict};
+use super::operation::{Action, Grant, Operation, Start, Step, Verdict, member_of};
 use super::registers::{Registers, Request, Response};
 use super::search::{Goal, LONGEST_POLL, PATIENCE, Search};
 use super::task_rules::{TaskRequest, retry_delay};
@@ -19,8 +19,10 @@ use crate::api::task::{LockOptions, Overlap, RunOutcome};
 use crate::context::Context;
 use crate::coordination::times::stopping_part_of;
 use crate::limits;
+use crate::membership::members::Member;
 use crate::time::Time;
-use crate::wire::ClaimKey;
+use crate::wire::registers::RegisterMessage;
+use crate::wire::{ClaimKey, Message};
 
 /// Time for which the end of a run, or a withdrawal, is retried in the background.
 const BACKGROUND: Duration = Duration::from_secs(3600);
@@ -74,7 +76,6 @@ pub(super) enum Subject {
 /// timing out would always be last in the queue.
 pub(super) struct Place {
     rank: Option<u64>,
-    stalled_since: Option<Time>,
     obstacle: Option<Error>,
 }
 
@@ -101,6 +102,8 @@ pub(super) struct Call {
     is_retried: bool,
     /// Whether it has taken over a [`Place`], and goes before the other waiters of its node.
     is_heir: bool,
+    /// Whether it was told of its turn since it sent its last request.
+    pub(super) has_turn: bool,
     /// Whether it never seeks again.
     is_stopped: bool,
     /// Whether the application has dropped the call.
@@ -129,6 +132,7 @@ impl Call {
             start: None,
             is_retried: false,
             is_heir: false,
+            has_turn: false,
             is_stopped: false,
             is_dropped: false,
             has_recorded_miss: false,
@@ -258,6 +262,9 @@ impl Call {
             self.search.wait_behind_own_call();
         }
         self.check_times(io);
+        if self.has_turn && self.status == RunStatus::Waiting && !is_behind {
+            self.due = io.now;
+        }
         if self.request.is_none() && io.now >= self.due {
             self.send_next(io, is_behind && self.search.goal == Goal::First);
         }
@@ -281,7 +288,7 @@ impl Call {
                 self.send(io, Step::Withdraw { is_late: true }, false);
             }
             (RunStatus::Waiting, _) => {
-                self.search.stalled_since.get_or_insert(io.now);
+                self.has_turn = false;
                 self.send(io, Step::Acquire, false);
             }
             (RunStatus::Running, Some(start)) if !self.has_lease() => {
@@ -339,6 +346,13 @@ impl Call {
         if let Ok(Verdict::Held { grant, held }) = response.result {
             self.expires_at = response.basis + held;
             (self.grant, self.valid_until) = (Some(grant), self.expires_at - self.margin(held));
+        } else if let Ok(Verdict::PassedTo(waiter)) = response.result
+            && let Some(to) = member_of(io.ctx, waiter)
+                .map(Member::address)
+                .filter(|_| waiter as u32 != io.ctx.short_id())
+        {
+            let turn = RegisterMessage::turn(self.key, waiter).encode();
+            io.ctx.send_piece(to, &Message::Register { from: io.ctx.short_id() }, turn);
         }
         match (&step, response.result) {
             (Step::Renew(_) | Step::Verify(..), result) => {
@@ -388,11 +402,12 @@ impl Call {
                 self.due = (io.now + self.short_lease(io) / 4).min(self.valid_until);
             }
             Verdict::Held { .. } => self.send(io, Step::Acquire, true),
-            Verdict::Queued { holder, token, ahead } => {
+            Verdict::Queued { holder, token, ahead, is_told } => {
                 if let Subject::Lock(lock) = &mut self.subject {
                     lock.rank.get_or_insert(token);
                 }
-                self.due = self.search.wait_in_queue(io.ctx, io.now, &holder, token, ahead);
+                self.due =
+                    self.search.wait_in_queue(io.ctx, io.now, &holder, token, ahead, is_told);
             }
             Verdict::Recovering(left) => self.due = self.search.wait_for_recovery(io.now, left),
             // The other call runs the occurrence, or records it as missed.
@@ -407,6 +422,7 @@ impl Call {
             }
             Verdict::Over(holder) => self.status = RunStatus::Over(Ok(holder)),
             Verdict::Missed
+            | Verdict::PassedTo(_)
             | Verdict::Verified
             | Verdict::Revoked
             | Verdict::Inspected(_)
@@ -490,7 +506,7 @@ impl Call {
     pub(super) fn place(&self) -> Option<Place> {
         let Subject::Lock(lock) = &self.subject else { return None };
         let obstacle = self.search.obstacle.clone();
-        Some(Place { rank: lock.rank, stalled_since: self.search.stalled_since, obstacle })
+        Some(Place { rank: lock.rank, obstacle })
     }
 
     pub(super) fn is_nearly_over(&self, now: Time) -> bool {
@@ -501,7 +517,6 @@ impl Call {
     pub(super) fn wake(&mut self, io: &Io<'_>, place: Option<Place>) {
         if let (Subject::Lock(lock), Some(place)) = (&mut self.subject, place) {
             lock.rank = lock.rank.or(place.rank);
-            self.search.stalled_since = place.stalled_since;
             self.search.obstacle = place.obstacle;
             self.is_heir = true;
         }

@@ -161,7 +161,12 @@ impl LockRequest {
             Step::End(..) if self.job.is_some() && !lock.entry.waiters.is_empty() => {
                 lock.offer_to_waiters();
             }
-            Step::End(..) | Step::Withdraw { .. } => lock.pass_on(ctx),
+            Step::End(..) | Step::Withdraw { .. } => {
+                lock.pass_on(ctx);
+                if lock.entry.state == LockState::Promised {
+                    verdict = Verdict::PassedTo(lock.entry.holder);
+                }
+            }
         }
         let writes = lock != before || matches!(verdict, Verdict::Held { .. });
         (writes.then(|| lock.content()), verdict)
@@ -171,7 +176,11 @@ impl LockRequest {
         if !lock.is_held_by(self.caller) {
             if self.job.as_ref().is_some_and(|job| lock.is_open_to(ctx, job)) {
                 lock.held = Duration::ZERO;
-            } else if lock.entry.state != LockState::Leased || self.grants_reprieve(ctx, found) {
+            } else if self.job.is_none()
+                || lock.entry.state != LockState::Leased
+                || found.follows_outage(ctx)
+            {
+                // Otherwise a job moves before the crash of its holder is detected.
                 lock.review_holder(ctx, found);
             }
         } else if !found.recovery.is_zero() && lock.entry.state != LockState::Promised {
@@ -198,13 +207,11 @@ impl LockRequest {
             return Verdict::Over(Some(holder));
         }
         let ahead = lock.entry.waiters.iter().take_while(|waiter| waiter.caller != self.caller);
-        Verdict::Queued { holder, token, ahead: ahead.count() as u32 }
-    }
-
-    /// A job must move before a crash is detected, and a node without peers detects none. Both take an expired
-    /// lease for a crash unless the store has just had an outage.
-    fn grants_reprieve(&self, ctx: &Context, found: Found<'_>) -> bool {
-        (ctx.has_peers && self.job.is_none()) || ctx.follows_outage || found.was_interrupted(ctx)
+        let ahead = ahead.count();
+        let is_told = self.job.is_none()
+            && ahead < lock.entry.waiters.len()
+            && is_living(ctx, lock.entry.holder);
+        Verdict::Queued { holder, token, ahead: ahead as u32, is_told }
     }
 
     const fn state(&self) -> LockState {

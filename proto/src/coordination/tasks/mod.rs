@@ -314,6 +314,11 @@ impl Tasks {
         self.update(io, id, |call, io| call.stop_seeking(io, Ok(None)));
     }
 
+    /// Handles the message that a lock is kept for this caller. Only the register grants it.
+    pub(crate) fn on_turn(&mut self, io: &mut Io<'_>, caller: u64) {
+        self.update(io, RunId(caller), |call, _| call.has_turn = !call.is_task());
+    }
+
     pub(crate) fn on_timer(&mut self, io: &mut Io<'_>, id: RunId) {
         self.repairs.time_out(io, id);
         self.update(io, id, |_, _| ());

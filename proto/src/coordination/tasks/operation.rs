@@ -134,8 +134,12 @@ pub(crate) enum Verdict {
         holder: Arc<str>,
         token: u64,
         ahead: u32,
+        /// Whether it can expect a message when its turn has come.
+        is_told: bool,
     },
-    /// Nothing is granted for this time, because the store may have lost a hold.
+    /// The caller has left the lock to this waiter.
+    PassedTo(u64),
+    /// Nothing is granted for this time, because the store may have lost a hold, or a run has its reprieve.
     Recovering(Duration),
     /// Another call has reserved an attempt, and is about to confirm or withdraw it.
     Reserved,
@@ -166,6 +170,8 @@ pub(crate) struct Found<'a> {
     pub(crate) recovery: Duration,
     /// Time for which the holder of an expired lease may still wait for a request that an outage has swallowed.
     pub(crate) holder_delay: Duration,
+    /// Whether the hold has expired too long ago for an outage to be the cause.
+    pub(crate) is_forsaken: bool,
     /// Time for which the operation itself has waited for the register. [`Operation::apply`] sets it.
     pub(crate) own_delay: Duration,
 }
@@ -179,6 +185,7 @@ impl<'a> Found<'a> {
             least_token,
             recovery: Duration::ZERO,
             holder_delay: Duration::ZERO,
+            is_forsaken: false,
             own_delay: Duration::ZERO,
         }
     }
@@ -194,8 +201,13 @@ impl<'a> Found<'a> {
     }
 
     /// Returns whether this operation has met an outage.
-    pub(super) fn was_interrupted(self, ctx: &Context) -> bool {
+    fn was_interrupted(self, ctx: &Context) -> bool {
         self.own_delay > ctx.settings.leader_lease() / 2 || !self.recovery.is_zero()
+    }
+
+    /// Returns whether an outage of the store, and not a crash, may have let the lease expire.
+    pub(super) fn follows_outage(self, ctx: &Context) -> bool {
+        !self.is_forsaken && (ctx.follows_outage || self.was_interrupted(ctx))
     }
 
     /// Returns for how long the lease of `holder` still excludes others.
@@ -208,9 +220,10 @@ impl<'a> Found<'a> {
         let lease = ctx.settings.leader_lease();
         let earns_reprieve =
             if *is_overdue { self.was_interrupted(ctx) } else { self.content.held.is_zero() };
-        // Without peers, any holder may be alive. The slow login of each new process must not protect a dead one.
+        // Without peers, no crash is detected. The slow login of each new process must not protect a dead one.
         let may_be_login = *is_overdue && self.own_delay <= lease && self.recovery.is_zero();
-        let may_live = is_living(ctx, holder) || (!ctx.has_peers && !may_be_login);
+        let may_live =
+            is_living(ctx, holder) || (!ctx.has_peers && self.follows_outage(ctx) && !may_be_login);
         if *is_overdue && has_exited(ctx, holder) {
             Duration::ZERO
         } else if earns_reprieve && may_live {

@@ -12,15 +12,13 @@ use crate::time::Time;
 /// Bounds of the interval at which a call reads a register that another one holds.
 const FIRST_POLL: Duration = Duration::from_millis(5);
 pub(super) const LONGEST_POLL: Duration = Duration::from_secs(1);
-/// The lower bound for the waiters of a lock on Kubernetes, whose API server has other users.
-const FIRST_KUBERNETES_POLL: Duration = Duration::from_millis(50);
+/// The lower bound for the waiters of a lock that are told of their turn, and on Kubernetes, whose API server has
+/// other users.
+const FIRST_SLOW_POLL: Duration = Duration::from_millis(50);
 /// Time for which the application waits until the end of its run, or a missed occurrence, is recorded.
 pub(super) const PATIENCE: Duration = Duration::from_secs(2);
 /// Outage after which a call stops waiting for a retry, unless its grace period is longer.
 const RETRY_PATIENCE: Duration = Duration::from_secs(3600);
-/// Time without a verdict after which a lock without a timeout fails. Its caller may occupy what the engine needs,
-/// such as the last connection of a pooler.
-const LOCK_PATIENCE: Duration = Duration::from_secs(30);
 
 /// What a call seeks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,10 +35,6 @@ pub(super) struct Search {
     pub(super) goal: Goal,
     began: Time,
     deadline: Time,
-    /// Since when this node has asked without getting a verdict.
-    pub(super) stalled_since: Option<Time>,
-    /// Whether it waits for a lock without a timeout.
-    is_endless: bool,
     /// The deadline of a waiting lock, once its first attempt has failed.
     waits_until: Option<Time>,
     /// Time by which the recovery of a record can still postpone the deadline.
@@ -64,8 +58,6 @@ impl Search {
             goal: Goal::First,
             began: now,
             deadline,
-            stalled_since: None,
-            is_endless: false,
             waits_until: None,
             recovery_allowance: Duration::ZERO,
             miss_patience: PATIENCE,
@@ -95,10 +87,9 @@ impl Search {
         let after = |time: Duration| now + time.min(limits::WAIT);
         Self {
             waits_until: wait.map(after),
-            is_endless: wait >= Some(limits::WAIT),
             // Otherwise the first `try_lock` after each restart of the database would fail with the defaults.
             recovery_allowance: match wait {
-                None if timeout == limits::LOCK_TIMEOUT => PATIENCE,
+                None if timeout == limits::LOCK_TIMEOUT => limits::WAIT,
                 Some(_) | None => Duration::ZERO,
             },
             // A wait of zero means one attempt.
@@ -112,12 +103,11 @@ impl Search {
     }
 
     /// Returns when the call gives up its goal.
-    pub(super) fn deadline(&self) -> Time {
-        let stalled_since = self.stalled_since.filter(|_| self.is_endless);
-        stalled_since.map_or(self.deadline, |since| since.max(self.began) + LOCK_PATIENCE)
+    pub(super) const fn deadline(&self) -> Time {
+        self.deadline
     }
 
-    pub(super) fn duration(&self) -> Duration {
+    pub(super) const fn duration(&self) -> Duration {
         self.deadline().since(self.began)
     }
 
@@ -132,7 +122,6 @@ impl Search {
 
     pub(super) fn on_response(&mut self, now: Time) {
         self.obstacle = None;
-        self.stalled_since = None;
         match self.goal {
             Goal::First => {}
             Goal::Miss => self.deadline = now + self.miss_patience,
@@ -168,7 +157,7 @@ impl Search {
         }
         let text = "the arbiter has restarted or lost a record, and grants nothing for one lease";
         self.note_obstacle(Error::new(ErrorCode::Timeout, text));
-        now + left.clamp(FIRST_KUBERNETES_POLL, LONGEST_POLL)
+        now + left.clamp(FIRST_SLOW_POLL, LONGEST_POLL)
     }
 
     /// The interval grows with the age of the hold, and with the number of waiters that are `ahead`.
@@ -179,6 +168,7 @@ impl Search {
         holder: &str,
         token: u64,
         ahead: u32,
+        is_told: bool,
     ) -> Time {
         self.note_obstacle(Error::new(ErrorCode::Timeout, format!("{holder} holds it")));
         if std::mem::replace(&mut self.awaited_token, token) != token {
@@ -187,7 +177,8 @@ impl Search {
         if now.since(self.awaited_since) > self.lasting_from {
             return now + LONGEST_POLL.min(ctx.settings.leader_lease() / 5);
         }
-        let least = if ctx.store_policy.is_kubernetes { FIRST_KUBERNETES_POLL } else { FIRST_POLL };
+        let least =
+            if is_told || ctx.store_policy.is_kubernetes { FIRST_SLOW_POLL } else { FIRST_POLL };
         let interval = (now.since(self.awaited_since) / 4).clamp(least, LONGEST_POLL / 4);
         now + (interval * (ahead + 1)).min(LONGEST_POLL)
     }

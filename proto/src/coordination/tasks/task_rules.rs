@@ -147,6 +147,10 @@ impl TaskRequest {
             self.retriable_run(entry).is_some_and(|run| later.contains(&run.scheduled_millis));
         let is_running = entry.outcome() == Some(RunOutcome::Running);
         match self.options.overlap {
+            // The holder is probably dead, so the wait for it must not cost this occurrence.
+            Overlap::Wait | Overlap::Skip if entry.is_overdue && entry.has_lease() => {
+                Err(Verdict::Recovering(held))
+            }
             _ if entry.reserved.is_some() => Err(Verdict::Reserved),
             Overlap::Wait if is_running => Err(Verdict::Blocked(held)),
             Overlap::Wait if awaits_retry => Err(Verdict::Blocked(FIRST_RETRY_DELAY)),
@@ -205,7 +209,6 @@ pub(super) fn remove(
     if entry.record.name.is_empty() {
         return (None, if entry.holder == caller { Verdict::Removed } else { Verdict::Over(None) });
     }
-    entry.is_overdue |= !ctx.has_peers; // a reprieve that is not written would never end
     let held = review_holder(ctx, found, &mut entry);
     if !held.is_zero() {
         return (None, Verdict::Blocked(held));

@@ -187,6 +187,9 @@ impl Engine {
             return;
         };
         if let Some(sender) = sender.filter(|id| self.accepts_votes_of(*id, from)) {
+            if message == RegisterMessage::turn(message.key, message.sent) {
+                return self.with_tasks(now, |tasks, io| tasks.on_turn(io, message.sent));
+            }
             self.with_claims(now, |it, ctx| it.on_register_message(ctx, now, sender, message));
         }
     }

@@ -15,7 +15,7 @@ use crate::api::error::Result;
 use crate::context::Context;
 use crate::coordination::arbiter::LEADER;
 use crate::coordination::arbiter::recovery::Doubt;
-use crate::coordination::arbiter::shelf::{holder_delay, index_of, name_of};
+use crate::coordination::arbiter::shelf::{LONGEST_OUTAGE, holder_delay, index_of, name_of};
 use crate::coordination::arbiter::store::{Access, Lane, ReadTime, StoreResponse};
 use crate::coordination::register::LINGER;
 use crate::coordination::tasks::encoding::holder_of;
@@ -36,6 +36,8 @@ const DEPTH: u32 = 10;
 const SPACING: Duration = Duration::from_millis(3);
 /// Time for which a renewal waits for the others that are due at the same instant.
 const GATHERING: Duration = Duration::from_millis(1);
+/// Maximum number of names in flight that seek new work, because renewals wait behind them.
+const NEW_NAMES: usize = 500;
 /// The row that shows whether writes work again.
 const PROBE: ClaimKey = [0; 16];
 
@@ -58,6 +60,7 @@ struct Name {
     is_unsettled: bool,
     /// Whether a write has failed although the lock is free, because a nearer node has held it meanwhile.
     is_overtaken: bool,
+    is_queued: bool,
 }
 
 struct Draft {
@@ -66,9 +69,11 @@ struct Draft {
 }
 
 enum InFlight {
-    Exchange(Vec<ClaimKey>),
-    /// The read of the record `leader`, which shows for how long this header must recover.
-    Doubt(Header),
+    /// With the number of names that have come from the queue.
+    Exchange(Vec<ClaimKey>, usize),
+    /// The read of the record `leader`, which shows for how long this header must recover, and whether
+    /// this node knew of that record before.
+    Doubt(Header, bool),
     Recover,
 }
 
@@ -89,6 +94,8 @@ pub(crate) struct RowRegisters {
     /// The names that wait for the next exchange, and when that is due.
     ready: PagedSet<ClaimKey>,
     due: Time,
+    /// Those of them without an urgent request wait here for their turn.
+    queue: VecDeque<ClaimKey>,
     in_flight: PagedMap<u64, InFlight>,
     sample: Sample,
     sent_at: Time,
@@ -142,6 +149,7 @@ impl Sample {
             let found = Found {
                 recovery: aged(self.header.recovery, now.since(self.received)),
                 holder_delay: row.map_or(Duration::ZERO, |row| holder_delay(row.expired_for)),
+                is_forsaken: row.is_some_and(|row| row.expired_for > LONGEST_OUTAGE),
                 ..Found::new(&content, now, self.least_token(now))
             };
             let result = operation.apply(ctx, found).map(|(change, verdict)| {
@@ -178,8 +186,37 @@ impl RowRegisters {
     }
 
     fn make_ready(&mut self, key: ClaimKey, due: Time) {
-        self.due = if self.ready.is_empty() { due } else { self.due.min(due) };
-        self.ready.insert(key);
+        self.due = if self.has_waiting_names() { self.due.min(due) } else { due };
+        let name = self.names.get_or_default(key);
+        if key == PROBE || name.requests.iter().any(|request| request.operation.is_urgent()) {
+            self.ready.insert(key);
+        } else if !std::mem::replace(&mut name.is_queued, true) {
+            self.queue.push_back(key);
+        }
+    }
+
+    fn has_waiting_names(&self) -> bool {
+        !self.ready.is_empty() || !self.queue.is_empty()
+    }
+
+    /// Makes as many of the queued names ready as may be in flight. Returns their number.
+    fn admit_queued(&mut self) -> usize {
+        let sent = self.in_flight.values().map(|request| match request {
+            InFlight::Exchange(_, admitted) => *admitted,
+            InFlight::Doubt(..) | InFlight::Recover => 0,
+        });
+        let (most, mut admitted) = (NEW_NAMES.saturating_sub(sent.sum()), 0);
+        while admitted < most
+            && let Some(key) = self.queue.pop_front()
+        {
+            let Some(name) = self.names.get_mut(&key) else { continue };
+            name.is_queued = false;
+            if name.sent.is_none() && !name.requests.is_empty() {
+                self.ready.insert(key);
+                admitted += 1;
+            }
+        }
+        admitted
     }
 
     pub(crate) fn cancel(&mut self, key: ClaimKey, caller: u64) -> bool {
@@ -193,7 +230,7 @@ impl RowRegisters {
     /// Sends what is due. Returns the time of the next thing to do.
     pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
         self.prune(now, ctx.settings.leader_lease());
-        let wanted = if self.ready.is_empty() { Time::NEVER } else { self.due };
+        let wanted = if self.has_waiting_names() { self.due } else { Time::NEVER };
         let due = wanted.min(self.lane.probe_at()).max(self.free_at());
         if now < due {
             return due;
@@ -217,6 +254,7 @@ impl RowRegisters {
                 let is_recent = name.known.as_ref().is_some_and(|row| now < row.received + lease);
                 is_recent || name.sent.is_some() || !name.requests.is_empty()
             });
+            self.queue.retain(|key| self.names.contains_key(key));
         }
     }
 
@@ -233,6 +271,7 @@ impl RowRegisters {
     }
 
     fn exchange(&mut self, ctx: &mut Context, now: Time) {
+        let admitted = self.admit_queued();
         let sample = &mut self.sample;
         if self.ready.iter().filter_map(|key| self.names.get(key)).any(|name| name.is_overtaken) {
             // The estimate of the clock is a round trip old when the write arrives. A recovery outlasts this lead.
@@ -276,7 +315,7 @@ impl RowRegisters {
         let deadline = sample.clock_at(now) + timeout.min(LINGER);
         let keys = rows.iter().map(|row| row.key).collect();
         let request = RowRequest::Exchange(Exchange { rows, deadline, premise: Some(premise) });
-        self.send(ctx, now, Access::Rows(request), InFlight::Exchange(keys));
+        self.send(ctx, now, Access::Rows(request), InFlight::Exchange(keys, admitted));
     }
 
     fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: InFlight) {
@@ -301,14 +340,15 @@ impl RowRegisters {
     ) {
         let lease = ctx.settings.leader_lease();
         match (self.in_flight.remove(&token).invariant("a response has a request"), response) {
-            (Some(InFlight::Exchange(keys)), StoreResponse::Rows(response)) => {
+            (Some(InFlight::Exchange(keys, _)), StoreResponse::Rows(response)) => {
                 let took = if response.pipelines { now.since(began) } else { Duration::ZERO };
                 if token == self.unhindered || took < self.round_trip {
                     self.round_trip = took;
                 }
                 self.on_exchange(ctx, began, now, keys, response);
+                self.check_header(ctx, now, knows_leader);
             }
-            (Some(InFlight::Exchange(keys)), _) => {
+            (Some(InFlight::Exchange(keys, _)), _) => {
                 for key in keys {
                     let name = self.names.get_or_default(key);
                     name.sent = None;
@@ -318,12 +358,12 @@ impl RowRegisters {
                     }
                 }
             }
-            (Some(InFlight::Doubt(header)), StoreResponse::Read(leader)) => {
+            (Some(InFlight::Doubt(header, knew_leader)), StoreResponse::Read(leader)) => {
                 let time = ReadTime::of(ctx, began, now, &leader);
-                let doubt = Doubt::of(leader.record.as_ref(), knows_leader, lease, time);
+                let doubt = Doubt::of(leader.record.as_ref(), knew_leader, lease, time);
                 self.recover(ctx, now, header, doubt.left);
             }
-            (Some(InFlight::Doubt(_) | InFlight::Recover) | None, _) => {}
+            (Some(InFlight::Doubt(..) | InFlight::Recover) | None, _) => {}
         }
     }
 
@@ -338,23 +378,28 @@ impl RowRegisters {
         let RowResponse { clock, header, mut rows, .. } = response;
         self.last_duration = now.since(began);
         let token = self.sample.token.max(header.token);
-        self.sample = Sample { received: now, clock, header: header.clone(), token };
+        self.sample = Sample { received: now, clock, header, token };
         for key in keys {
             let mut name = self.names.remove(&key).unwrap_or_default();
             self.on_outcome(ctx, began, now, key, &mut name, rows.remove(&key));
-            if !name.requests.is_empty() {
-                self.make_ready(key, now);
-            }
-            if !name.requests.is_empty() || name.known.is_some() {
+            let is_open = !name.requests.is_empty();
+            if is_open || name.known.is_some() {
                 self.names.insert(key, name);
             }
+            if is_open {
+                self.make_ready(key, now);
+            }
         }
+    }
+
+    fn check_header(&mut self, ctx: &mut Context, now: Time, knows_leader: bool) {
+        let header = self.sample.header.clone();
         match header.integrity {
-            _ if self.ready.is_empty() || !self.in_flight.is_empty() => {}
+            _ if !self.has_waiting_names() || !self.in_flight.is_empty() => {}
             Integrity::Intact => {}
             Integrity::OtherServer => {
                 let access = Access::Record { name: LEADER.into(), write: None };
-                self.send(ctx, now, access, InFlight::Doubt(header));
+                self.send(ctx, now, access, InFlight::Doubt(header, knows_leader));
             }
             Integrity::Lost => self.recover(ctx, now, header, ctx.settings.leader_lease()),
         }
