@@ -15,6 +15,7 @@ void seafoam_call_finish_bool(void);
 void seafoam_call_finish_changes(void);
 void seafoam_call_finish_counter(void);
 void seafoam_call_finish_double(void);
+void seafoam_call_finish_entries(void);
 void seafoam_call_finish_entry(void);
 void seafoam_call_finish_event(void);
 void seafoam_call_finish_joined(void);
@@ -216,7 +217,9 @@ void seafoam_map_free(void);
 void seafoam_map_get_async(void);
 void seafoam_map_peek(void);
 void seafoam_map_ready_async(void);
+void seafoam_map_scan_async(void);
 void seafoam_map_set_async(void);
+void seafoam_map_touch_async(void);
 void seafoam_maps_bytes(void);
 void seafoam_maps_copies_length(void);
 void seafoam_maps_copy(void);
@@ -316,6 +319,7 @@ static const struct {
   {"seafoam_call_finish_changes", seafoam_call_finish_changes},
   {"seafoam_call_finish_counter", seafoam_call_finish_counter},
   {"seafoam_call_finish_double", seafoam_call_finish_double},
+  {"seafoam_call_finish_entries", seafoam_call_finish_entries},
   {"seafoam_call_finish_entry", seafoam_call_finish_entry},
   {"seafoam_call_finish_event", seafoam_call_finish_event},
   {"seafoam_call_finish_joined", seafoam_call_finish_joined},
@@ -517,7 +521,9 @@ static const struct {
   {"seafoam_map_get_async", seafoam_map_get_async},
   {"seafoam_map_peek", seafoam_map_peek},
   {"seafoam_map_ready_async", seafoam_map_ready_async},
+  {"seafoam_map_scan_async", seafoam_map_scan_async},
   {"seafoam_map_set_async", seafoam_map_set_async},
+  {"seafoam_map_touch_async", seafoam_map_touch_async},
   {"seafoam_maps_bytes", seafoam_maps_bytes},
   {"seafoam_maps_copies_length", seafoam_maps_copies_length},
   {"seafoam_maps_copy", seafoam_maps_copy},

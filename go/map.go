@@ -177,9 +177,16 @@ func (m *Map) Add(ctx context.Context, key string, amount int64, ttl time.Durati
 	}, finishCounter)
 }
 
-// Touch X
+// Touch changes only the expiry of an entry, and returns its new version.
+//
+// The entry then expires after ttl, or never if there is none.
+//
+// The result is 0, without an error, if the key has no entry.
 //
 // Note: A ttl of 0 stands for no expiry.
+//
+// Errors: the same as [Map.Get]; ErrInvalidConfig unless ttl is 1 ms to 3650 days. After a timeout,
+// a cancellation or a shutdown, the expiry may have been changed.
 func (m *Map) Touch(ctx context.Context, key string, ttl time.Duration) (uint64, error) {
 	if err := notNegative("ttl", ttl); err != nil {
 		return 0, err
@@ -193,7 +200,12 @@ func (m *Map) Touch(ctx context.Context, key string, ttl time.Duration) (uint64,
 	return version, err
 }
 
-// Scan X
+// Scan returns the entries whose keys begin with a prefix, sorted by key.
+//
+// The result reflects each write that has completed before the call, in any process. A long list is
+// no snapshot: it can include writes that happen during the call.
+//
+// Errors: the same as [Map.Get]; ErrNotAvailable if this process keeps no copy.
 func (m *Map) Scan(ctx context.Context, prefix string) ([]MapEntry, error) {
 	return awaitWithGrace(ctx, "scan", 0, func(call uintptr) error {
 		return m.call(seafoamMapScanAsync, pass().text("prefix", prefix), call)

@@ -194,6 +194,8 @@ type Stats struct {
 	LinksBroken uint64
 	// Healthy members that this node reaches by TCP, but not by UDP. A gauge.
 	LinksWithoutUdp uint64
+	// Entries that this node has evicted from full maps, as their primary. A counter.
+	MapEvictions uint64
 }
 
 var statsRows = []statsRow{
@@ -292,4 +294,5 @@ var statsRows = []statsRow{
 	{StatsRow{"arbiter_failing", "1 while the requests of this node to the arbiter fail, otherwise 0.", false}, func(s *Stats) *uint64 { return &s.ArbiterFailing }},
 	{StatsRow{"links_broken", "Healthy members that this node cannot reach, at all or by TCP.", false}, func(s *Stats) *uint64 { return &s.LinksBroken }},
 	{StatsRow{"links_without_udp", "Healthy members that this node reaches by TCP, but not by UDP.", false}, func(s *Stats) *uint64 { return &s.LinksWithoutUdp }},
+	{StatsRow{"map_evictions", "Entries that this node has evicted from full maps, as their primary.", true}, func(s *Stats) *uint64 { return &s.MapEvictions }},
 }

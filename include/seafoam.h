@@ -4992,6 +4992,43 @@ seafoam_code seafoam_map_add(const seafoam_map *map,
                              seafoam_error **error);
 
 /**
+ * Changes only the expiry of an entry, and returns its new version.
+ *
+ * The entry then expires after `ttl_millis`, or never if there is none.
+ *
+ * The call succeeds and `*version` is 0 if the key has no entry.
+ *
+ * Note: A `ttl_millis` of 0 stands for no expiry.
+ *
+ * Ownership: `version` can be NULL.
+ * Threads: any.
+ *
+ * Errors: the same as `seafoam_map_get`; `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is 1 ms to
+ * 3650 days. After a timeout, a cancellation or a shutdown, the expiry may have been changed.
+ */
+seafoam_code seafoam_map_touch(const seafoam_map *map,
+                               const char *key,
+                               uint64_t ttl_millis,
+                               uint64_t *version,
+                               seafoam_error **error);
+
+/**
+ * Gets the entries whose keys begin with a prefix, sorted by key.
+ *
+ * The result reflects each write that has completed before the call, in any process. A long list
+ * is no snapshot: it can include writes that happen during the call.
+ *
+ * Ownership: free `*entries` with `seafoam_entries_free`.
+ * Threads: any.
+ *
+ * Errors: the same as `seafoam_map_get`; `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy.
+ */
+seafoam_code seafoam_map_scan(const seafoam_map *map,
+                              const char *prefix,
+                              seafoam_entries **entries,
+                              seafoam_error **error);
+
+/**
  * Gets the entry of a key from this process's copy.
  *
  * The copy is usually some milliseconds behind the writes of other processes. It stays behind
@@ -5066,6 +5103,17 @@ void seafoam_map_free(seafoam_map *map);
 seafoam_code seafoam_call_finish_entry(const seafoam_call *call,
                                        seafoam_entry **entry,
                                        seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets its entries.
+ *
+ * Ownership: free `*entries` with `seafoam_entries_free`.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_entries(const seafoam_call *call,
+                                         seafoam_entries **entries,
+                                         seafoam_error **error);
 
 /**
  * Waits for a call, as `seafoam_call_finish` does, and gets the version of its write, or 0.
@@ -5934,6 +5982,31 @@ seafoam_code seafoam_map_add_async(const seafoam_map *map,
                                    uint64_t ttl_millis,
                                    seafoam_call **call,
                                    seafoam_error **error);
+
+/**
+ * Starts `seafoam_map_touch`, whose result `seafoam_call_finish_version` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_map_touch_async(const seafoam_map *map,
+                                     const char *key,
+                                     uint64_t ttl_millis,
+                                     seafoam_call **call,
+                                     seafoam_error **error);
+
+/**
+ * Starts `seafoam_map_scan`, whose result `seafoam_call_finish_entries` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_map_scan_async(const seafoam_map *map,
+                                    const char *prefix,
+                                    seafoam_call **call,
+                                    seafoam_error **error);
 
 /**
  * Starts `seafoam_map_changes`, whose result `seafoam_call_finish_changes` gets. It has no

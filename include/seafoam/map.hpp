@@ -230,7 +230,14 @@ public:
     return counter;
   }
 
-  /// X
+  /// Changes only the expiry of an entry, and returns its new version.
+  ///
+  /// The entry then expires after `ttl`, or never if there is none.
+  ///
+  /// Returns `nullopt` if the key has no entry.
+  ///
+  /// Throws the same as `get`; `invalid_config` unless `ttl` is 1 ms to 3650 days. After a timeout,
+  /// a cancellation or a shutdown, the expiry may have been changed.
   std::optional<std::uint64_t> touch(std::string_view key, std::optional<Millis> ttl) const {
     std::uint64_t version = 0;
     detail::must(seafoam_map_touch, raw(), detail::Text("key", key).c_str(),
@@ -238,7 +245,12 @@ public:
     return version == 0 ? std::nullopt : std::make_optional(version);
   }
 
-  /// X
+  /// Returns the entries whose keys begin with a prefix, sorted by key.
+  ///
+  /// The result reflects each write that has completed before the call, in any process. A long list
+  /// is no snapshot: it can include writes that happen during the call.
+  ///
+  /// Throws the same as `get`; `not_available` if this process keeps no copy.
   std::vector<MapEntry> scan(std::string_view prefix = {}) const {
     return list(seafoam_map_scan, prefix);
   }

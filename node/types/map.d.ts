@@ -164,10 +164,26 @@ export interface SharedMap {
     options?: ExpiryOptions,
   ): Promise<MapCounter<Amount extends bigint ? bigint : number>>
 
-  /** X */
+  /**
+   * Changes only the expiry of an entry, and returns its new version.
+   *
+   * The entry then expires after `ttlMillis`, or never if there is none.
+   *
+   * Returns null if the key has no entry.
+   *
+   * @throws {SeafoamError} the same as `get`; `invalid_config` unless `ttlMillis` is 1 ms to 3650
+   * days. After a timeout, a cancellation or a shutdown, the expiry may have been changed.
+   */
   touch(key: string, ttlMillis: number | null, options?: WaitOptions): Promise<number | null>
 
-  /** X */
+  /**
+   * Returns the entries whose keys begin with a prefix, sorted by key.
+   *
+   * The result reflects each write that has completed before the call, in any process. A long list
+   * is no snapshot: it can include writes that happen during the call.
+   *
+   * @throws {SeafoamError} the same as `get`; `not_available` if this process keeps no copy.
+   */
   scan(prefix?: string, options?: WaitOptions): Promise<MapEntry[]>
 
   /**

@@ -562,6 +562,8 @@ super::define_methods! {
         => crate::map::seafoam_map_free(map.get());
     c"callFinishEntry" c"(J[J)J" (call: Long) [entry, error]
         => crate::map::seafoam_call_finish_entry(call.get(), &raw mut entry, &raw mut error);
+    c"callFinishEntries" c"(J[J)J" (call: Long) [entries, error]
+        => crate::map::seafoam_call_finish_entries(call.get(), &raw mut entries, &raw mut error);
     c"callFinishVersion" c"(J[J)J" (call: Long) [version, error]
         => crate::map::seafoam_call_finish_version(call.get(), &raw mut version, &raw mut error);
     c"callFinishCounter" c"(J[J)J" (call: Long) [sum, version, remaining_millis, error]
@@ -868,6 +870,19 @@ super::define_methods! {
             key.get(),
             amount.get(),
             ttl_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"mapTouchAsync" c"(J[BJ[J)J" (map: Long, key: Bytes, ttl_millis: Long) [call, error]
+        => crate::async_calls::seafoam_map_touch_async(
+            map.get(),
+            key.get(),
+            ttl_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"mapScanAsync" c"(J[B[J)J" (map: Long, prefix: Bytes) [call, error]
+        => crate::async_calls::seafoam_map_scan_async(
+            map.get(),
+            prefix.get(),
             &raw mut call,
             &raw mut error);
     c"mapChangesAsync" c"(J[B[B[J)J" (map: Long, prefix: Bytes, cursor: Bytes) [call, error]

@@ -102,12 +102,26 @@ class Map(MapCalls):
         return counter
 
     def touch(self, key: str, ttl: Duration | None) -> int | None:
-        """X"""
+        """Change only the expiry of an entry, and return its new version.
+
+        The entry then expires after `ttl`, or never if there is none.
+
+        Returns None if the key has no entry.
+
+        Raises the same as `get`; `invalid_config` unless `ttl` is 1 ms to 3650 days. After a
+        timeout, a cancellation or a shutdown, the expiry may have been changed.
+        """
         version: int | None = self._native.touch(key, to_seconds("ttl", ttl)).wait()
         return version
 
     def scan(self, prefix: str = "") -> list[MapEntry]:
-        """X"""
+        """Return the entries whose keys begin with a prefix, sorted by key.
+
+        The result reflects each write that has completed before the call, in any process. A long
+        list is no snapshot: it can include writes that happen during the call.
+
+        Raises the same as `get`; `not_available` if this process keeps no copy.
+        """
         entries: list[MapEntry] = self._native.scan(prefix).wait()
         return entries
 

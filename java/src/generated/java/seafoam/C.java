@@ -1396,6 +1396,13 @@ final class C {
     return stored[0];
   }
 
+  static long callFinishEntries(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishEntries(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
   static long callFinishVersion(long call) {
     var stored = new long[2];
     var result = Jni.callFinishVersion(call, stored);
@@ -2072,6 +2079,30 @@ final class C {
     try {
       var stored = new long[2];
       var result = Jni.mapAddAsync(raw, Native.text("key", key), amount, ttlMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
+    }
+  }
+
+  static long mapTouchAsync(Handle map, String key, long ttlMillis) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapTouchAsync(raw, Native.text("key", key), ttlMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
+    }
+  }
+
+  static long mapScanAsync(Handle map, String prefix) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapScanAsync(raw, Native.text("prefix", prefix), stored);
       Native.check((int) result, stored[1]);
       return stored[0];
     } finally {

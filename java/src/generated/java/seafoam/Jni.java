@@ -410,6 +410,8 @@ final class Jni {
 
   static native long callFinishEntry(long call, long[] stored);
 
+  static native long callFinishEntries(long call, long[] stored);
+
   static native long callFinishVersion(long call, long[] stored);
 
   static native long callFinishCounter(long call, long[] stored);
@@ -618,6 +620,10 @@ final class Jni {
   static native long mapDeleteAsync(long map, byte[] key, long ifVersion, long[] stored);
 
   static native long mapAddAsync(long map, byte[] key, long amount, long ttlMillis, long[] stored);
+
+  static native long mapTouchAsync(long map, byte[] key, long ttlMillis, long[] stored);
+
+  static native long mapScanAsync(long map, byte[] prefix, long[] stored);
 
   static native long mapChangesAsync(long map, byte[] prefix, byte[] cursor, long[] stored);
 

@@ -3,6 +3,7 @@
 package seafoam;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -284,5 +285,71 @@ abstract sealed class MapCalls permits SharedMap {
   private Call<MapCounter> addCall(String key, long amount) {
     LongSupplier start = () -> C.mapAddAsync(handle(), key, amount, 0);
     return Call.of(start, MapResults::counter);
+  }
+
+  /**
+   * Changes only the expiry of an entry, and returns its new version.
+   *
+   * <p>The entry then expires after {@code ttl}, or never if there is none.
+   *
+   * <p>The result is empty if the key has no entry.
+   *
+   * @throws SeafoamException the same as {@link SharedMap#get}; {@code INVALID_CONFIG} unless
+   *     {@code ttl} is 1 ms to 3650 days. After a timeout, a cancellation or a shutdown, the expiry
+   *     may have been changed.
+   */
+  public OptionalLong touch(String key, Duration ttl) throws InterruptedException {
+    return touchCall(key, ttl).get();
+  }
+
+  /** See {@link SharedMap#touch(String, Duration)}. */
+  public CompletableFuture<OptionalLong> touchAsync(String key, Duration ttl) {
+    return touchCall(key, ttl).async();
+  }
+
+  private Call<OptionalLong> touchCall(String key, Duration ttl) {
+    LongSupplier start = () -> C.mapTouchAsync(
+        handle(),
+        key,
+        ttl == null ? 0 : TaskCalls.positive("ttl", ttl));
+    return Call.of(start, MapResults::version);
+  }
+
+  /** See {@link SharedMap#touch(String, Duration)}. */
+  public OptionalLong touch(String key) throws InterruptedException {
+    return touchCall(key).get();
+  }
+
+  /** See {@link SharedMap#touch(String, Duration)}. */
+  public CompletableFuture<OptionalLong> touchAsync(String key) {
+    return touchCall(key).async();
+  }
+
+  private Call<OptionalLong> touchCall(String key) {
+    LongSupplier start = () -> C.mapTouchAsync(handle(), key, 0);
+    return Call.of(start, MapResults::version);
+  }
+
+  /**
+   * Returns the entries whose keys begin with a prefix, sorted by key.
+   *
+   * <p>The result reflects each write that has completed before the call, in any process. A long
+   * list is no snapshot: it can include writes that happen during the call.
+   *
+   * @throws SeafoamException the same as {@link SharedMap#get}; {@code NOT_AVAILABLE} if this
+   *     process keeps no copy.
+   */
+  public List<MapEntry> scan(String prefix) throws InterruptedException {
+    return scanCall(prefix).get();
+  }
+
+  /** See {@link SharedMap#scan(String)}. */
+  public CompletableFuture<List<MapEntry>> scanAsync(String prefix) {
+    return scanCall(prefix).async();
+  }
+
+  private Call<List<MapEntry>> scanCall(String prefix) {
+    LongSupplier start = () -> C.mapScanAsync(handle(), prefix);
+    return Call.of(start, MapResults::awaitedEntries);
   }
 }

@@ -525,6 +525,11 @@ public final class Stats {
     return values.get("links_without_udp");
   }
 
+  /** Entries that this node has evicted from full maps, as their primary. A counter. */
+  public long mapEvictions() {
+    return values.get("map_evictions");
+  }
+
   @Override
   public String toString() {
     return "Stats" + values;

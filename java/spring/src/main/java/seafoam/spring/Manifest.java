@@ -157,7 +157,8 @@ final class Manifest {
           new ClusterMetrics.Statistic("arbiter_failures", true, "Requests to the arbiter that failed or timed out."),
           new ClusterMetrics.Statistic("arbiter_failing", false, "1 while the requests of this node to the arbiter fail, otherwise 0."),
           new ClusterMetrics.Statistic("links_broken", false, "Healthy members that this node cannot reach, at all or by TCP."),
-          new ClusterMetrics.Statistic("links_without_udp", false, "Healthy members that this node reaches by TCP, but not by UDP."));
+          new ClusterMetrics.Statistic("links_without_udp", false, "Healthy members that this node reaches by TCP, but not by UDP."),
+          new ClusterMetrics.Statistic("map_evictions", true, "Entries that this node has evicted from full maps, as their primary."));
 
   private Manifest() {}
 }
