@@ -280,6 +280,16 @@ def test_import_loads_neither_asyncio_nor_logging() -> None:
     assert done.stdout == "[]\n"
 
 
+def test_the_calls_for_threads_load_no_slow_modules() -> None:
+    done = python(
+        "import sys; before = set(sys.modules); import seafoam; "
+        "cluster = seafoam.shared(listen_port=0, multicast_enabled=False); "
+        "cluster.group('a').publish('x'); cluster.keyring().list(); "
+        "print(sorted({'asyncio', 'inspect', 'ssl'} & set(sys.modules) - before))"
+    )
+    assert done.stdout == "[]\n"
+
+
 def test_the_module_checks_itself() -> None:
     done = subprocess.run(
         [sys.executable, "-m", "seafoam"],

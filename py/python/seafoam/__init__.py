@@ -71,8 +71,9 @@ if TYPE_CHECKING:
     from seafoam._callbacks import CallbackHandle
     from seafoam._cluster import Cluster
     from seafoam._events import Events
-    from seafoam._group import Group
-    from seafoam._keyring import KeyInfo, Keyring, MemberKeys
+    from seafoam._group_asyncio import Group
+    from seafoam._keyring import KeyInfo, MemberKeys
+    from seafoam._keyring_asyncio import Keyring
     from seafoam._leadership import Leadership, Tenure
     from seafoam._locks_asyncio import Lock, Locking
     from seafoam._log import log, set_logger
@@ -96,11 +97,11 @@ _LATER = {
     "CallbackHandle": "seafoam._callbacks",
     "Cluster": "seafoam._cluster",
     "Events": "seafoam._events",
-    "Group": "seafoam._group",
+    "Group": "seafoam._group_asyncio",
     "Options": "seafoam._options",
     "blocking": "seafoam.blocking",
     "KeyInfo": "seafoam._keyring",
-    "Keyring": "seafoam._keyring",
+    "Keyring": "seafoam._keyring_asyncio",
     "MemberKeys": "seafoam._keyring",
     "Leadership": "seafoam._leadership",
     "Tenure": "seafoam._leadership",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable, Iterator
 from time import monotonic
 from typing import TYPE_CHECKING, TypeVar
@@ -188,6 +187,8 @@ def plain_function(call: F) -> F:
     """Return `call`. Raise TypeError if it is not callable or is a coroutine function."""
     if not callable(call):
         raise TypeError(f"a callback is callable, not {type(call).__name__}")
+    import inspect  # slow to import
+
     if inspect.iscoroutinefunction(call):
         raise TypeError(
             "a callback is a plain function, not a coroutine function: "

@@ -18,8 +18,8 @@ from seafoam._duration import Duration, to_seconds
 from seafoam._errors import SeafoamError
 from seafoam._events import Events
 from seafoam._forked import left_to_parent
-from seafoam._group import Group
-from seafoam._keyring import Keyring
+from seafoam._group_asyncio import Group
+from seafoam._keyring_asyncio import Keyring
 from seafoam._leadership import Leadership
 from seafoam._locks import HoldTimes
 from seafoam._locks_asyncio import Lock, Locking, acquire
@@ -30,7 +30,6 @@ from seafoam._native import Joined, NativeMap, NativeRunner, Node, Receipt, Subs
 from seafoam._options import LiveSetters
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_asyncio import Worker
-from seafoam._task_records import TaskRecord, task_record
 from seafoam._words import EventKind, NodeStatus
 
 if TYPE_CHECKING:
@@ -38,6 +37,7 @@ if TYPE_CHECKING:
 
     from seafoam import Event
     from seafoam._options import Options
+    from seafoam._task_records import TaskRecord
     from seafoam.blocking import Cluster as BlockingCluster
 
 # Interval at which closing checks whether all callbacks have ended.
@@ -497,6 +497,8 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `timeout` if the arbiter or too many voters do not respond; `busy` if too many such
         calls are waiting.
         """
+        from seafoam._task_records import task_record  # dataclasses is slow to import
+
         return [task_record(fields) for fields in await result(list_tasks(self))]
 
     def lock(

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from seafoam._errors import SeafoamError
 from seafoam._log import records
@@ -31,8 +30,7 @@ END_SECONDS = 10.0
 """Maximum time that the end of a `with` block waits for `serve`."""
 
 
-@dataclass(frozen=True)
-class Handlers:
+class Handlers(NamedTuple):
     """The functions of the program."""
 
     message: Callable[..., object] | None

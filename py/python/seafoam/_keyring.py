@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from seafoam._duration import Duration, to_seconds
-from seafoam._loop import result
-
 if TYPE_CHECKING:
     from seafoam._native import NativeKeyring
 
@@ -31,12 +28,12 @@ class MemberKeys(NamedTuple):
     """Ids of the keys. The member encrypts with the first one."""
 
 
-# Aliases, because the classes below have a method named `list`.
+# Aliases, because keyrings have a method named `list`.
 Keys: TypeAlias = list[KeyInfo]
 Members: TypeAlias = list[MemberKeys]
 
 
-class _Keys:
+class KeyringCalls:
     """The calls that do not wait for other members."""
 
     def __init__(self, native: NativeKeyring) -> None:
@@ -84,76 +81,3 @@ class _Keys:
         malformed key; `key_required` if the file has no key. On failure, the keyring is unchanged.
         """
         return [KeyInfo(*key) for key in self._native.list(True)]
-
-
-class Keyring(_Keys):
-    """The encryption keys of one node, for asyncio.
-
-    Keys are never sent over the network. To replace the key of a cluster, `install` the new key on
-    every node, `rotate` on one node, and `retire` the old key on every node.
-    """
-
-    async def report(self, timeout: Duration | None = 5.0) -> Members:
-        """Ask every member which keys it has.
-
-        The result also lists the members that did not respond in time.
-
-        `timeout` is in seconds; None waits without a limit.
-
-        Raises `busy` if too many such calls are waiting.
-        """
-        timeout = to_seconds("timeout", timeout)
-        return [MemberKeys(*member) for member in await result(self._native.survey(None, timeout))]
-
-    async def rotate(self, key_id: str, timeout: Duration | None = 30.0) -> Members:
-        """Make the whole cluster encrypt with an installed key.
-
-        The call waits until every healthy member has the key, tells all members to use it, and
-        returns their responses. Nothing changes as long as a healthy member lacks the key. It is
-        safe to retry the call at any time.
-
-        `timeout` is in seconds; None waits without a limit.
-
-        Raises `timeout` if a healthy member lacks the key or did not respond, with its name in the
-        message; `bad_key` if the key is not installed on this node; `busy` if too many such calls
-        are waiting.
-        """
-        timeout = to_seconds("timeout", timeout)
-        members = await result(self._native.survey(key_id, timeout))
-        return [MemberKeys(*member) for member in members]
-
-
-class BlockingKeyring(_Keys):
-    """The encryption keys of one node, for threads.
-
-    Keys are never sent over the network. To replace the key of a cluster, `install` the new key on
-    every node, `rotate` on one node, and `retire` the old key on every node.
-    """
-
-    def report(self, timeout: Duration | None = 5.0) -> Members:
-        """Ask every member which keys it has.
-
-        The result also lists the members that did not respond in time.
-
-        `timeout` is in seconds; None waits without a limit.
-
-        Raises `busy` if too many such calls are waiting.
-        """
-        timeout = to_seconds("timeout", timeout)
-        return [MemberKeys(*member) for member in self._native.survey(None, timeout).wait()]
-
-    def rotate(self, key_id: str, timeout: Duration | None = 30.0) -> Members:
-        """Make the whole cluster encrypt with an installed key.
-
-        The call waits until every healthy member has the key, tells all members to use it, and
-        returns their responses. Nothing changes as long as a healthy member lacks the key. It is
-        safe to retry the call at any time.
-
-        `timeout` is in seconds; None waits without a limit.
-
-        Raises `timeout` if a healthy member lacks the key or did not respond, with its name in the
-        message; `bad_key` if the key is not installed on this node; `busy` if too many such calls
-        are waiting.
-        """
-        timeout = to_seconds("timeout", timeout)
-        return [MemberKeys(*member) for member in self._native.survey(key_id, timeout).wait()]

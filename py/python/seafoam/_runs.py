@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import inspect
 import traceback
 from datetime import datetime
+from types import CoroutineType
 from typing import TYPE_CHECKING, Literal
 
 from seafoam._errors import SeafoamValueError
@@ -32,7 +32,7 @@ def timestamp(scheduled: datetime | float | None) -> float | None:
 
 def reject_coroutine(returned: object) -> None:
     """Raise TypeError if a function has returned a coroutine, whose work would never be done."""
-    if inspect.iscoroutine(returned):
+    if isinstance(returned, CoroutineType):
         returned.close()
         raise TypeError(
             f"the function returned the coroutine {returned.__qualname__}, which has not run: "

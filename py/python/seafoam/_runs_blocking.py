@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import threading
 from collections.abc import Callable
 from contextlib import suppress
@@ -34,6 +33,8 @@ Function = Callable[[Run], object]
 
 def plain(function: Function) -> Function:
     """Return the function, unless it would only create a coroutine and report success."""
+    import inspect  # slow to import
+
     if inspect.iscoroutinefunction(function):
         raise TypeError(f"{function!r} is a coroutine function: use the cluster for asyncio")
     return function

@@ -19,8 +19,8 @@ from seafoam._callbacks import JOIN_SECONDS, CallbackHandle, EarlyCallbacks
 from seafoam._duration import Duration, to_seconds
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._forked import left_to_parent
-from seafoam._group import BlockingGroup as Group
-from seafoam._keyring import BlockingKeyring as Keyring
+from seafoam._group_blocking import Group
+from seafoam._keyring_blocking import Keyring
 from seafoam._locks import HoldTimes
 from seafoam._locks_blocking import Lock, Locking, acquire
 from seafoam._log import OwnLogger, records
@@ -40,7 +40,6 @@ from seafoam._native import (
 from seafoam._options import LiveSetters
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_blocking import Run, Worker
-from seafoam._task_records import TaskRecord, task_record
 from seafoam._tenure import Standing, role_of
 from seafoam._words import EventKind, NodeStatus
 
@@ -50,6 +49,7 @@ if TYPE_CHECKING:
     from seafoam import Event
     from seafoam._cluster import Cluster as AsyncCluster
     from seafoam._options import Options
+    from seafoam._task_records import TaskRecord
 
 __all__ = [
     "CallbackHandle",
@@ -527,6 +527,8 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `timeout` if the arbiter or too many voters do not respond; `busy` if too many such
         calls are waiting.
         """
+        from seafoam._task_records import task_record  # dataclasses is slow to import
+
         return [task_record(fields) for fields in list_tasks(self).wait()]
 
     def lock(

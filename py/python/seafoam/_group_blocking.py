@@ -1,0 +1,302 @@
+"""Groups for threads."""
+
+from __future__ import annotations
+
+import builtins
+import threading
+from collections.abc import Callable, Iterator
+from functools import cached_property
+from types import TracebackType
+from typing import TYPE_CHECKING
+
+from seafoam._duration import Duration, to_seconds
+from seafoam._group import GroupCalls, Payload, Receivers
+from seafoam._handlers import Handlers
+from seafoam._native import AnswerEvent, Node, PresenceEntry, Receipt
+from seafoam._serve_threads import Server
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+    from seafoam import Event
+    from seafoam._group_asyncio import Group as AsyncGroup
+    from seafoam._native import Events, NativeGroup
+    from seafoam._work import RunningWork
+
+
+class Group(GroupCalls):
+    """This program's membership in a group, for threads. `Cluster.group` joins one.
+
+    Only members of the group exchange messages. Messages can have any size up to 64 MiB. Each
+    member receives those of a sender in the order in which they were sent, and none twice.
+
+    Call `serve` on a thread with functions for what arrives, or read `events`. A program that does
+    not read for too long misses messages, and gets a LaggedEvent.
+
+    `with cluster.group("chat") as chat:` leaves the group at the end of the block, and waits until
+    `serve` has ended.
+    """
+
+    def __init__(self, name: str, native: NativeGroup, work: RunningWork | None = None) -> None:
+        """Create a group. Programs call `Cluster.group` instead."""
+        super().__init__(name, native, work)
+        self._server: Server | None = None
+        self._reader: threading.Thread | None = None
+
+    def _skip_if_idle(self) -> None:
+        reader = self._reader
+        if self._server is not None:
+            if self._server.thread is threading.current_thread():
+                # Work that a function has started may still run.
+                self._native.leave_unconfirmed(False)
+        elif reader is not None and not self._native.is_read_elsewhere():
+            is_other_greenlet = reader is not threading.current_thread() and reader.is_alive()
+            if not is_other_greenlet:
+                self._native.leave_unconfirmed(True)
+
+    @cached_property
+    def asyncio(self) -> AsyncGroup:
+        """This group with the calls for asyncio. Read or serve only one of the two forms."""
+        from seafoam._group_asyncio import Group as AsyncGroup
+
+        other = AsyncGroup(self.name, self._native, self._work)
+        other.blocking = self
+        return other
+
+    def __enter__(self) -> Self:
+        """Return the group."""
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        """Leave the group, and wait until `serve` has ended."""
+        self.leave()
+        self._skip_if_idle()
+        if self._server is not None:
+            self._server.join()
+
+    def __iter__(self) -> Iterator[Event]:
+        """Iterate over what arrives. The last event is a ClosedEvent."""
+        return iter(self.events())
+
+    def events(self, timeout: Duration | None = None) -> Events:
+        """Return what arrives. An iteration raises `timeout` if no event comes for that long."""
+        timeout = to_seconds("timeout", timeout)
+        self._reader = threading.current_thread()
+        return self._native.events_blocking(timeout)
+
+    def ready(self, min_members: int | None = None, timeout: Duration | None = 30.0) -> None:
+        """Wait until the group has `min_members` members, including this node.
+
+        If the group shares state and has other members, the call also waits until this application
+        has merged the state of one.
+
+        The call then waits up to 1 s until the members know this one. From its return, each message
+        arrives or a LaggedEvent follows.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Note: Without a number, it waits until the other members are found, or it is clear that
+        there are none.
+
+        Raises `timeout`, with the number of members in the message.
+        """
+        timeout = to_seconds("timeout", timeout)
+        self._ready(min_members, timeout).wait()
+
+    def publish(
+        self,
+        bytes: Payload,
+        timeout: Duration | None = None,
+        *,
+        to: Receivers | None = None,
+        subject: str | None = None,
+    ) -> Receipt:
+        """Send up to 64 MiB to all other members, in order, and return a receipt.
+
+        With `to`, only those members get the message; this node and nodes outside of the group are
+        skipped. With `subject`, only its subscribers get it.
+
+        The call applies backpressure: it completes when each member has queued the message for its
+        application, or is gone. It waits only 0.1 s for a member whose application does not read,
+        and 4 s for one that this node cannot reach. The receipt then names that member as missing,
+        and the message stays queued for it. With `timeout`, the call waits that long for every
+        member.
+
+        Note: `timeout` is in seconds. An abandoned call does not stop the message.
+
+        Raises `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing
+        was sent in these cases.
+        """
+        timeout = to_seconds("timeout", timeout)
+        receipt: Receipt = self._native.publish(bytes, timeout, to, subject).wait()
+        return receipt
+
+    def send(self, node: Node | str, bytes: Payload, timeout: Duration | None = None) -> None:
+        """Send up to 64 MiB to one member, in order.
+
+        The call applies backpressure: it completes when the member has queued the message for its
+        application. It waits only 0.1 s for an application that does not read, and the message then
+        stays queued for it. With `timeout`, the call waits that long instead.
+
+        The argument `node` is a name, an address or a Node.
+
+        Note: `timeout` is in seconds.
+
+        Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
+        died or left; `timeout` if this node cannot reach the member for 10 s and `defaults` is 0.3,
+        although it can still get the message; `timeout` if its queue stays full for `timeout`,
+        although it can still get the message; `not_available` if the member only sends;
+        `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
+        """
+        timeout = to_seconds("timeout", timeout)
+        self._native.send(node, bytes, timeout).wait()
+
+    def request(self, node: Node | str, bytes: Payload, timeout: Duration | None = 5.0) -> bytes:
+        """Send a request to one member and return its response.
+
+        The member can be this node, such as when it owns a key.
+
+        The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
+        without a limit.
+
+        Raises `timeout` if the member has died, has left, is unreachable or did not respond in
+        time; `not_available` if its application rejected the request; `busy` if 16,384 requests
+        wait for the member; those of `send`.
+        """
+        timeout = to_seconds("timeout", timeout)
+        answer: builtins.bytes = self._native.request(node, bytes, timeout).wait()
+        return answer
+
+    def ask(self, bytes: Payload, timeout: Duration | None = 5.0) -> Iterator[AnswerEvent]:
+        """Send a request to all other members, and yields their responses.
+
+        There is one AnswerEvent for each member. It has an error if the member dies, leaves,
+        rejects the request, or does not respond in time.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `payload_too_large`, `busy`.
+        """
+        timeout = to_seconds("timeout", timeout)
+        answers = self._native.ask_blocking(bytes, timeout)
+        return (event for event in answers if isinstance(event, AnswerEvent))
+
+    def subscribe(self, subject: str) -> None:
+        """Subscribe to the messages and requests that other members send to a subject.
+
+        A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes
+        and no whitespace. The wildcard token `*` matches one token, and a last token `>` matches
+        one or more. A message arrives once, as a SubjectMessageEvent, however many subscriptions
+        match. Subscribing twice changes nothing.
+
+        When the call has completed, later messages of every healthy member arrive; a new process
+        first waits for `ready`. The call does not wait for a member that has been suspected for 1 s
+        or has acknowledged nothing for 5 s. A LaggedEvent follows if that can have lost a message.
+
+        Raises `invalid_config` for an invalid subject; `conflict` if this application only sends;
+        `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
+        """
+        self._native.subscribe(subject).wait()
+
+    def request_subject(
+        self, subject: str, bytes: Payload, timeout: Duration | None = 5.0
+    ) -> bytes:
+        """Send a request to one other subscriber of a subject, and return its response.
+
+        It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+        SubjectRequestEvent. A request that fails is not retried.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `not_available`, immediately, if there is no subscriber; `not_available` if the
+        subscriber rejected the request; `timeout` if the subscriber has died or did not respond in
+        time; `invalid_config` for an invalid subject, or one with a wildcard; `payload_too_large`,
+        `busy`.
+        """
+        timeout = to_seconds("timeout", timeout)
+        response: builtins.bytes = self._native.request_subject(subject, bytes, timeout).wait()
+        return response
+
+    def announce(self, subject: str, key: str, value: Payload = b"") -> None:
+        """Add a presence entry of this node under a subject, or replaces its value.
+
+        The entry vanishes when this node leaves the group or dies, and returns when a partition
+        heals. The call waits for the other members as `subscribe` does.
+
+        Raises `invalid_config` for an invalid subject, or a key that is empty or has control
+        characters or more than 255 bytes; `payload_too_large` for a value of more than 1024 bytes;
+        `busy` beyond 100,000 entries.
+        """
+        self._native.announce(subject, key, value).wait()
+
+    def presence(self, subject: str) -> list[PresenceEntry]:
+        """Return the presence entries of all members under a subject, which can have wildcards.
+
+        They include those of this node, and are sorted by subject, key and node name. The call
+        waits only while the entries of a new member are arriving.
+
+        Raises `invalid_config` for an invalid subject.
+        """
+        entries: list[PresenceEntry] = self._native.presence(subject).wait()
+        return entries
+
+    def serve(
+        self,
+        *,
+        message: Callable[[Node, bytes], object] | None = None,
+        request: Callable[[Node, bytes], Payload] | None = None,
+        state: Callable[[], Payload] | None = None,
+        merge: Callable[[Node, bytes], object] | None = None,
+        work: Callable[[list[str], list[str]], object] | None = None,
+        member: Callable[[Node, bool], object] | None = None,
+        lagged: Callable[[int], object] | None = None,
+        subject_message: Callable[[Node, str, bytes], object] | None = None,
+        subject_request: Callable[[Node, str, bytes], Payload] | None = None,
+        presence: Callable[[PresenceEntry, bool], object] | None = None,
+        stop_on_error: bool = False,
+    ) -> None:
+        """Call these functions for what arrives, one after the other, until the group ends.
+
+        `message(sender, bytes)` gets each message, `request(sender, bytes)` returns the answer,
+        `state()` returns the state of the program and `merge(node, bytes)` merges that of another
+        one, `work(added, removed)` gets keys, `member(node, joined)` members that join or leave,
+        and `lagged(missed)` the number of messages that this program missed, or 0 if it is unknown.
+
+        `subject_message(sender, subject, bytes)` and `subject_request(sender, subject, bytes)` get
+        what was sent to a subject, and `presence(entry, joined)` the changes of watched entries.
+
+        While a function runs for longer than 20 ms, other threads answer requests.
+
+        An exception costs only the event: it is logged and counted. That of `request` is also the
+        error of the member that asked. With `stop_on_error`, an exception of another function ends
+        `serve`.
+
+        The process leaves the group when `serve` ends. To end it, call `leave` on another thread or
+        in a signal handler: `serve` handles what still arrives, and finishes all answers. Ctrl-C
+        does the same, and `serve` raises KeyboardInterrupt then. A second Ctrl-C ends it at once.
+
+        Raises `closed` if the cluster closes itself, for example because its name is taken.
+        """
+        handlers = Handlers(
+            message,
+            request,
+            state,
+            merge,
+            work,
+            member,
+            lagged,
+            subject_message,
+            subject_request,
+            presence,
+            stop_on_error,
+        )
+        server = self._server = Server(self._native, self.events(), handlers)
+        server.run()
+
+
+Group.__module__ = "seafoam.blocking"
