@@ -13,7 +13,19 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
-from codegen import asynchronous, calls, cpp, documentation, go, java, python, reference, wrappers
+from codegen import (
+    asynchronous,
+    blocking,
+    calls,
+    cpp,
+    documentation,
+    go,
+    java,
+    node,
+    python,
+    reference,
+    wrappers,
+)
 from codegen.tree import HEADER, MANIFEST, SourceError, Sources
 
 TREE = Path(__file__).resolve().parents[1]
@@ -32,11 +44,13 @@ def generate(sources: Sources, *, only_rust: bool = False) -> list[str]:
     stale += [] if documentation.is_in_header(sources) else [HEADER]
     cpp.write(sources)
     python.write(sources)
+    node.write(sources)
     go.write(sources, table)
     java.write(sources, table)
     wrappers.write_regions(sources, table)
     for language in documentation.BINDINGS:
         documentation.write(sources, table, language)
+    blocking.write(sources)
     reference.write(sources, table)
     return stale
 

@@ -79,13 +79,6 @@ for (const [name, list] of Object.entries(vocabularies)) {
     const expected = Object.fromEntries(manifest[list].map((row) => [row.name.toUpperCase(), row.number]))
     assert.deepEqual({ ...seafoam[name] }, expected)
     assert.ok(Object.isFrozen(seafoam[name]))
-    const declared = [...body(`export declare const ${name}: {`).matchAll(/readonly (\w+): (\d+)/g)]
-    assert.deepEqual(Object.fromEntries(declared.map(([, word, number]) => [word, Number(number)])), expected)
-    const type = declarations.match(new RegExp(`export type ${name}Word =([^\\n]*(?:\\n +\\|[^\\n]*)*)`))[1]
-    assert.deepEqual(
-      [...type.matchAll(/'(\w+)'/g)].map((match) => match[1]),
-      manifest[list].map((row) => row.name),
-    )
   })
 }
 
@@ -100,42 +93,15 @@ test('constants and version', () => {
 })
 
 test('configuration keys with what they take', () => {
-  const types = {
-    integer: 'number',
-    bool: 'boolean',
-    text: 'string',
-    'list of text': 'string[]',
-    'list of integer': 'number[]',
-    'map of text to text': 'Record<string, string>',
-    word: /^\w+Word$/,
-  }
   assert.deepEqual(
     [...configKeys.keys()],
     manifest.config_keys.map((row) => camel(row.name)),
   )
-  assert.deepEqual(members('export interface Settings {'), [...configKeys.keys()])
-  const declared = body('export interface Settings {')
   for (const row of manifest.config_keys) {
-    const { name, shape, environment, doc } = row
-    for (const [column, value] of Object.entries(configKeys.get(camel(name)))) {
-      assert.deepEqual(value, row[column], `${name}.${column}`)
+    for (const [column, value] of Object.entries(configKeys.get(camel(row.name)))) {
+      assert.deepEqual(value, row[column], `${row.name}.${column}`)
     }
-    const type = declared.match(new RegExp(`^  ${camel(name)}: (.+)$`, 'm'))[1]
-    if (types[shape] instanceof RegExp) assert.match(type, types[shape])
-    else assert.equal(type, types[shape])
-    const line = declared.split('\n')
-    const above = line[line.indexOf(`  ${camel(name)}: ${type}`) - 1]
-    assert.ok(
-      above.includes(environment) && above.includes(doc),
-      `the declaration of ${camel(name)} says what it is`,
-    )
   }
-  const live = manifest.config_keys.filter((row) => row.live).map((row) => camel(row.name))
-  const type = declarations.match(/export type LiveKey =((?:\n {2}\| '\w+')+)/)[1]
-  assert.deepEqual(
-    [...type.matchAll(/'(\w+)'/g)].map((match) => match[1]),
-    live,
-  )
 })
 
 test('a setter for each key that can be changed', () => {
@@ -250,7 +216,6 @@ test('statistics', () => {
     statNames,
     manifest.stats.map((row) => camel(row.name)),
   )
-  assert.deepEqual(members('export interface Stats {'), statNames)
 })
 
 test('fields of snapshots are declared', () => {

@@ -6,7 +6,6 @@ The facade and the C function are written by hand. `documentation.py` adds the c
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import partial
 from typing import NamedTuple
 
 from codegen.calls import TABLE, Call
@@ -271,15 +270,15 @@ def _pyi(call: Call) -> str:
     return f"    def {signature} -> {result.declared}: ...\n"
 
 
-def _python(keyword: str, wait: str, call: Call) -> str:
+def _python(call: Call) -> str:
     """Return the method that waits for a native one. Other calls are inherited."""
     if not call.waits:
         return ""
     parameters, arguments, _, result = _parts(call, "pyi")
-    body = [wait.format(f"self._{call.name}({', '.join(arguments)})")]
+    body = [f"await result(self._{call.name}({', '.join(arguments)}))"]
     if call.returns != "nothing":
         body = [f"value: {result.declared} = {body[0]}", "return value"]
-    head = f"    {keyword} {call.name}({', '.join(['self', *parameters])}) -> {result.declared}:\n"
+    head = f"    async def {call.name}({', '.join(['self', *parameters])}) -> {result.declared}:\n"
     return head + prefixed(" " * 8, ['"""."""', *body])
 
 
@@ -290,8 +289,7 @@ _REGIONS: dict[str, Callable[[Call], str]] = {
     "node/types/cluster.d.ts": _ts,
     "py/src/cluster.rs": _pyo3,
     "py/python/seafoam/_native.pyi": _pyi,
-    "py/python/seafoam/_cluster.py": partial(_python, "async def", "await result({})"),
-    "py/python/seafoam/blocking.py": partial(_python, "def", "{}.wait()"),
+    "py/python/seafoam/_cluster.py": _python,
 }
 
 

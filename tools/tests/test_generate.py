@@ -69,7 +69,7 @@ def test_edits_of_generated_text_are_undone() -> None:
 
 def test_a_note_is_kept() -> None:
     old = "        Raises `invalid_address` if a text"
-    path = "py/python/seafoam/blocking.py"
+    path = "py/python/seafoam/_cluster.py"
     sources = edited(path, old, f"        Note: One.\n\n            two()\n\n{old}")
     written = sources.read(path)
     generate(sources)
