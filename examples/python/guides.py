@@ -62,9 +62,9 @@ async def report(
     # end
 
 
-async def upgrade(cluster: seafoam.Cluster, migrate: FencedWork) -> None:
+async def upgrade(cluster: seafoam.Cluster, migrate: Callable[[int], None]) -> None:
     """Work under a lock."""
     # snippet lock
-    async with cluster.lock("migrate") as lock:
-        await migrate(lock.token)
+    async with cluster.lock("migrate", lease=90) as lock:
+        await lock.to_thread(migrate, lock.token)
     # end

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
@@ -74,6 +75,66 @@ def test_no_block_can_hide_its_loss(behaviour: str) -> None:
             with pytest.raises(seafoam.LockLost, match='"a" was lost'):
                 await work(cluster)
             await asyncio.sleep(0.01)  # no cancellation may follow the block
+
+    run(main())
+
+
+@pytest.mark.parametrize("end", ["cancelled", "lost", "left", "released"])
+def test_a_block_lasts_as_long_as_its_thread(end: str) -> None:
+    begun, may_end = threading.Event(), threading.Event()
+    locks: list[seafoam.Lock] = []
+    beside: list[asyncio.Task[None]] = []
+
+    def migrate() -> None:
+        begun.set()
+        may_end.wait(SECONDS)
+
+    async def work(cluster: seafoam.Cluster) -> None:
+        at_most = 3600 if end == "lost" else None
+        block = (
+            await cluster.try_lock("a") if end == "released" else cluster.lock("a", at_most=at_most)
+        )
+        async with block as lock:
+            locks.append(lock)
+            if end in ("left", "released"):
+                beside.append(asyncio.create_task(lock.to_thread(migrate)))
+                await until_true(begun.is_set)
+            else:
+                await lock.to_thread(migrate)
+
+    async def main() -> None:
+        async with joined(1) as (cluster,):
+            task = asyncio.create_task(work(cluster))
+            await until_true(begun.is_set)
+            if end == "lost":
+                await locks[0].extend(at_most=0.05)
+                await locks[0].wait_lost()
+            for _ in range(3):
+                await asyncio.wait([task], timeout=0.05)  # lets the block end, if it can
+                assert not task.done()
+                if end != "lost":
+                    assert not await cluster.try_lock("a")
+                    task.cancel()
+            may_end.set()
+            with pytest.raises(seafoam.LockLost if end == "lost" else asyncio.CancelledError):
+                await task
+            async with cluster.lock("a", timeout=SECONDS):
+                pass
+
+    run(main())
+
+
+def test_a_thread_needs_the_lock_and_passes_on_its_outcome() -> None:
+    async def main() -> None:
+        async with joined(1) as (cluster,):
+            async with cluster.lock("a") as lock:
+                assert await lock.to_thread("a b".split, sep=" ") == ["a", "b"]
+                with pytest.raises(RuntimeError, match="StopIteration"):
+                    await lock.to_thread(iter("").__next__)
+                with pytest.raises(TypeError, match="has not run"):
+                    _ = await lock.to_thread(main)
+            with pytest.raises(seafoam.LockLost):
+                await lock.to_thread(pytest.fail, "called without the lock")
 
     run(main())
 

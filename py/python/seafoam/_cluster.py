@@ -519,7 +519,7 @@ class Cluster(OwnLogger, LiveSetters):
         Names, leases and hold times are those of `try_lock`.
 
         Note: Write `async with cluster.lock(name) as lock:`. A loss cancels the block, which then
-        raises LockLost.
+        raises LockLost. Call blocking code with `lock.to_thread`, not with `asyncio.to_thread`.
 
         Raises `not_leader` if the lock was lost before the block ended; `timeout` if the lock was
         not acquired in time; `invalid_config` for an argument that is not accepted; `busy` if there

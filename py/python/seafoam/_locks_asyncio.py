@@ -3,21 +3,39 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import closing
+from contextvars import copy_context
 from types import TracebackType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from seafoam._duration import Duration, to_seconds
+from seafoam._errors import LockLost
 from seafoam._forked import left_to_parent
 from seafoam._locks import BaseLock, is_interruption, reporting_loss, take_block
 from seafoam._loop import result
 from seafoam._loss_watch import LossWatch
+from seafoam._runs import reject_coroutine
 
 if TYPE_CHECKING:
     from typing_extensions import Self
 
-    from seafoam._native import NativeRunner
+    from seafoam._native import NativeRun, NativeRunner
+
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+
+
+async def _join(threads: Collection[asyncio.Future[Any]]) -> None:
+    """Wait until the threads have ended, and only then raise a cancellation of the caller."""
+    cancellation = None
+    while not all(thread.done() for thread in threads):
+        try:
+            await asyncio.wait(threads)
+        except asyncio.CancelledError as error:
+            cancellation = error
+    if cancellation is not None:
+        raise cancellation
 
 
 class Lock(BaseLock):
@@ -26,6 +44,39 @@ class Lock(BaseLock):
     `async with await cluster.try_lock(name) as lock:` releases it at the end of the block, which
     is entered in either case. Garbage collection does not release it.
     """
+
+    def __init__(self, runner: NativeRunner, run: NativeRun | None) -> None:
+        """Create a result. Applications get it from `lock` and `try_lock`."""
+        super().__init__(runner, run)
+        self._threads = set[asyncio.Future[Any]]()
+
+    async def to_thread(
+        self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
+    ) -> _T:
+        """Call a blocking function as `asyncio.to_thread` does, and keep the lock until it ends.
+
+        A thread cannot be interrupted, so a cancellation, the end of the block and `release` wait
+        for the function. The lease can still expire: a long function should check `held()`.
+
+        Raises LockLost, without calling the function, if the lock is not held.
+        """
+
+        def call() -> _T:
+            if not self.held():
+                raise LockLost("the function was not called, because the lock is not held")
+            try:
+                value = function(*args, **kwargs)
+            except StopIteration as error:  # the future would never complete
+                raise RuntimeError("the function raised StopIteration") from error
+            reject_coroutine(value)
+            return value
+
+        # A task would not do, because `asyncio.run` cancels all tasks at its end.
+        thread = asyncio.get_running_loop().run_in_executor(None, copy_context().run, call)
+        self._threads.add(thread)
+        thread.add_done_callback(self._threads.discard)
+        await _join([thread])
+        return thread.result()
 
     async def wait_lost(self) -> None:
         """Wait until the caller no longer has the lock, for any reason."""
@@ -43,7 +94,11 @@ class Lock(BaseLock):
 
     async def release(self) -> None:
         """Release the lock if it was acquired. Wait until that is recorded, for 2 s at most."""
-        await result(self._runner.end(None))
+        try:
+            await _join(self._threads)
+        finally:
+            ended = self._runner.end(None)
+        await result(ended)
 
     async def __aenter__(self) -> Self:
         """Return this object."""
@@ -99,6 +154,7 @@ class Locking:
         is_cancelled_by_loss = watch.leave(error)
         is_interrupted = is_interruption(error) and not is_cancelled_by_loss
         with closing(lock._runner), reporting_loss(error, is_interrupted=is_interrupted):
+            await _join(lock._threads)
             await result(lock._runner.unlock())
 
 
