@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 
-import { cluster, handleOf, native, retried, slow, tickShare, turns, within } from './helpers.mjs'
+import { cluster, handleOf, native, retried, slow, tickShare, turns, until, within } from './helpers.mjs'
 
 const publish = (node, count, bytes = 8) => native.benchPublish(handleOf(node), count, bytes)
 const broadcasts = { kinds: ['broadcast'] }
@@ -191,4 +191,17 @@ slow('a loop that works for a millisecond on each event leaves the ticks, too', 
     }
   })
   assert.ok(share >= 0.5, `the timer had ${(share * 100).toFixed(0)} % of its ticks`)
+})
+
+test('the event loop runs between notifications that follow each other', async (t) => {
+  const [one] = await cluster(t)
+  let count = 0
+  let countAtTurn
+  one.on('broadcast', () => {
+    if (count++ === 0) setImmediate(() => (countAtTurn = count))
+    if (count < 100) queueMicrotask(() => publish(one, 1))
+  })
+  publish(one, 1)
+  await until('all events', () => count === 100)
+  assert.ok(countAtTurn <= 2)
 })
