@@ -11,6 +11,7 @@ import { Server } from 'socket.io'
 import { io as connect } from 'socket.io-client'
 
 import { decode, encode } from '../lib/envelope.js'
+import { Membership } from '../lib/membership.js'
 import { cluster, freshName, LONG, program, until, within } from './helpers.mjs'
 import { clientOfEach, next, talk } from './workers.mjs'
 
@@ -54,6 +55,20 @@ describe('the adapter', { concurrency: true }, () => {
     ])
     a.io.in(c.client.id).disconnectSockets()
     await within('the disconnection', once(c.client, 'disconnect'))
+  })
+
+  test('asks for no receipts except in a burst, which keeps its order', async (t) => {
+    const [a, b] = await servers(t, 2)
+    const { group } = Membership.join(a.node, 'socket.io', { message() {} })
+    const { mock } = t.mock.method(group, 'publish')
+    const heard = next(b.client, 'to', 2)
+    a.io.emit('to', 'all')
+    a.io.to(b.client.id).emit('to', 'one')
+    assert.deepEqual([await heard, mock.callCount()], [['all', 'one'], 0])
+    const numbers = [...Array(100).keys()]
+    const burst = next(b.client, 'burst', numbers.length)
+    for (const number of numbers) (number % 10 ? a.io : a.io.to(b.client.id)).emit('burst', number)
+    assert.deepEqual(await burst, numbers)
   })
 
   test('collects sockets and acknowledgements of all servers', async (t) => {
@@ -209,8 +224,8 @@ test('a closed server sends until its cluster closes, and delays no request', as
 describe('a job that emits', () => {
   const run = (way, node) => program('emits.mjs', [way, node.get('clusterName'), node.localNode().address])
 
-  for (const way of ['shared', 'own', 'own and ready']) {
-    test(`and calls process.exit loses nothing: ${way} cluster`, async (t) => {
+  for (const way of ['shared', 'own', 'own and ready', 'idle']) {
+    test(`and exits loses nothing: ${way} cluster`, async (t) => {
       const [{ io, node }] = await servers(t, 1)
       const heard = new Promise((resolve) => io.on('done', resolve))
       const { code, err } = await run(way, node)

@@ -1,4 +1,4 @@
-// Emits an event to the other Socket.IO servers, and calls `process.exit` in the same turn of the event loop.
+// Emits an event to the other Socket.IO servers, and exits in the same turn of the event loop.
 
 import { tmpdir } from 'node:os'
 
@@ -14,6 +14,8 @@ const cluster = way === 'shared' || way === 'early' ? undefined : await Cluster.
 const io = new Server(way === 'recovery' ? { connectionStateRecovery: {} } : {}).adapter(
   createAdapter({ cluster }),
 )
-if (way === 'own and ready' || way === 'elsewhere') await io.fetchSockets()
+if (['own and ready', 'elsewhere', 'idle'].includes(way)) await io.fetchSockets()
 io.serverSideEmit('done', Buffer.alloc(4 << 20)) // too long to leave the process by chance
-process.exit(0)
+if (way !== 'idle') process.exit(0)
+// A process that runs out of work must not depend on the short time of the leave.
+process.prependListener('exit', () => process.reallyExit(0))

@@ -84,6 +84,7 @@ class Fleet:
         if part == "socketio":  # lets the compiler of Node finish
             for _ in range(40):
                 self._round("burst", "own", 100, 25 * size)
+                self._round("burst", "all", 100, 25)
 
     def rate(self, topic: str, size: int, number: int) -> Values:
         """Send bursts."""
@@ -232,7 +233,11 @@ def _phases(part: str, n: int) -> list[list[Row]]:
 
     if part in FRAMEWORKS:
         name = f"to a room in 1 of {n}, 200 per second"
-        return [[Row(name, lambda it: it.steady("own", 200, 400 // n * n), part)]]
+        rows = [Row(name, lambda it: it.steady("own", 200, 400 // n * n), part)]
+        if part == "socketio":
+            name = f"io.emit to all {n}, 100 per second"
+            rows.append(Row(name, lambda it: it.steady("all", 100, 200), part))
+        return [rows]
     python = "asyncio blocking"
     stream = "to a subject, 5,000 per second"
     first = [
