@@ -19,8 +19,8 @@ from seafoam._callbacks import JOIN_SECONDS, CallbackHandle, EarlyCallbacks
 from seafoam._duration import Duration, to_seconds
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._forked import left_to_parent
-from seafoam._group import BlockingGroup as Group
-from seafoam._keyring import BlockingKeyring as Keyring
+from seafoam._group_blocking import Group
+from seafoam._keyring_blocking import Keyring
 from seafoam._locks import HoldTimes
 from seafoam._locks_blocking import Lock, Locking, acquire
 from seafoam._log import OwnLogger, records
@@ -40,7 +40,6 @@ from seafoam._native import (
 from seafoam._options import LiveSetters
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_blocking import Run, Worker
-from seafoam._task_records import TaskRecord, task_record
 from seafoam._tenure import Standing, role_of
 from seafoam._words import EventKind, NodeStatus
 
@@ -50,6 +49,7 @@ if TYPE_CHECKING:
     from seafoam import Event
     from seafoam._cluster import Cluster as AsyncCluster
     from seafoam._options import Options
+    from seafoam._task_records import TaskRecord
 
 __all__ = [
     "CallbackHandle",
@@ -164,75 +164,6 @@ class Cluster(OwnLogger, LiveSetters):
 
         return self._other_form(AsyncCluster)
 
-    def __enter__(self) -> Self:
-        """Start the cluster, unless it has been started."""
-        if not self._is_started():
-            self.start()
-        return self
-
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
-        """Leave and close the cluster."""
-        with left_to_parent():
-            try:
-                self.leave()
-            except SeafoamError as error:
-                records.debug("leaving before close: %s", error)
-            finally:
-                self.close()
-
-    def ready(
-        self,
-        min_members: int | None = None,
-        *,
-        valid: bool = False,
-        timeout: Duration | None = 30.0,
-    ) -> None:
-        """Wait until the cluster has `min_members` healthy members, including this node.
-
-        With `valid`, the call also waits until this node has a quorum (see `is_valid`).
-
-        The call then waits up to 1 s until the members know this node. From its return, each
-        broadcast arrives or a LaggedEvent follows.
-
-        `timeout` is in seconds; None waits without a limit.
-
-        Note: Without a number, it waits until the other members are found, or it is clear that
-        there are none.
-
-        Raises `timeout`, with the number of members, the missing voters and the state of each seed
-        in the message; `not_valid`, immediately, if `valid` is set and the configuration does not
-        allow a quorum.
-        """
-        timeout = to_seconds("timeout", timeout)
-        self._ready(min_members, valid, timeout).wait()
-
-    def leave(self, timeout: Duration | None = 5.0) -> None:
-        """Announce that this node leaves, so that members do not report it as dead.
-
-        The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive
-        keys move when the application has stopped that work, or after `work_timeout_millis` with a
-        warning. Groups and locks remain usable until then, but the node first leaves a group on
-        whose events a thread of that work blocks. The timeout begins after that.
-
-        The node delivers its broadcasts and messages as far as the timeout allows, and logs a
-        warning about the rest. The call completes when enough members have acknowledged the
-        announcement, or if no other member is reachable. It is safe to call it again. Read-only
-        calls work until `close`.
-
-        `timeout` is in seconds; None waits without a limit.
-
-        Raises `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if
-        members lack messages: the node has left nevertheless.
-        """
-        timeout = to_seconds("timeout", timeout)
-        self._work.before_leave()
-        self._leave(timeout).wait()
-
     def close(self) -> None:
         """Stop the node and release its sockets, timers and threads.
 
@@ -250,90 +181,6 @@ class Cluster(OwnLogger, LiveSetters):
             pending.wait()
         if self._dispatcher is not None:
             self._dispatcher.join()
-
-    def join(self, addresses: Sequence[str], timeout: Duration | None = 5.0) -> Joined:
-        """Contact addresses once, and return the members that responded and the failures.
-
-        The call waits until each address has responded or failed, or until the timeout. An address
-        is written as for `add_node`. A host name counts as reached as soon as one of its addresses
-        responds. The address of this node is left out, so all nodes can have the same list.
-
-        An address that did not respond is listed with the reason, and is not contacted again. Use
-        `add_node` or `initial_hosts` for nodes that may start later.
-
-        A node that has left cannot join again, so the call fails: close the cluster and start a new
-        one.
-
-        `timeout` is in seconds; None waits without a limit.
-
-        Raises `invalid_address` if a text is not an address; `invalid_config` for more than 256
-        addresses; `busy` if other calls are contacting too many addresses. No address was contacted
-        in these cases.
-        """
-        timeout = to_seconds("timeout", timeout)
-        joined: Joined = self._join(addresses, timeout).wait()
-        return joined
-
-    # Wrappers: generated by `make bless`.
-    def ping_node(self, node: Node | str) -> float:
-        """Ping a node and return the round-trip time.
-
-        The node can be a member, or the address of a node that is not a member.
-
-        The argument `node` is a name, an address or a Node. The result is in milliseconds.
-
-        Raises `timeout` after 2 s without a response; `unknown_node` if `node` is neither a member
-        nor an address; `resolve_failed`, `busy`.
-        """
-        value: float = self._ping_node(node).wait()
-        return value
-
-    def resign(self) -> None:
-        """Give up the lead.
-
-        This node does not lead from the moment of the call. The call completes when the arbiter or
-        a majority of the voters has confirmed the resignation, so that another node can be elected
-        immediately.
-
-        The lead moves when the leader's work has stopped. That work has 1 s with the default lease,
-        or 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
-
-        Raises `not_leader`.
-        """
-        self._resign().wait()
-
-    def transfer_leadership(self, node: Node | str) -> None:
-        """Hand the lead over to another node, and wait until that node leads.
-
-        The leader's work stops first, as in `resign`.
-
-        The argument `node` is a name, an address or a Node.
-
-        Raises `not_leader`, `unknown_node`; `invalid_config` if the node is not alive or not
-        eligible; `timeout` if the node did not become the leader within 3 s. After a timeout, this
-        node no longer leads either, and a new election follows.
-        """
-        self._transfer_leadership(node).wait()
-
-    def send(self, node: Node | str, bytes: Payload) -> None:
-        """Send up to 64 KiB to one node, and wait for its acknowledgement.
-
-        The node can be a member, or the address of a node that is not a member yet. It receives the
-        payload at most once, as a MessageEvent.
-
-        The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
-        arrive out of order. If the receiving application reads too slowly, its queue can still drop
-        the message and report a LaggedEvent.
-
-        The argument `node` is a name, an address or a Node.
-
-        Raises `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too many messages
-        are waiting; `timeout` if the message was not acknowledged, although the node may have
-        received it.
-        """
-        self._send(node, bytes).wait()
-
-    # End of wrappers.
 
     @overload
     def broadcast(self, bytes: Payload) -> str: ...
@@ -368,68 +215,6 @@ class Cluster(OwnLogger, LiveSetters):
             return self.broadcast_with_receipt(bytes, timeout)
         return super().broadcast(bytes)
 
-    def broadcast_with_receipt(self, bytes: Payload, timeout: Duration | None = 5.0) -> Receipt:
-        """Send a broadcast, and return which members confirmed it and which did not.
-
-        The call waits until every member has confirmed the broadcast, has died or has left, or
-        until the timeout. Only members that are healthy at the time of the call count. The node
-        retransmits the payload directly to members that have not confirmed it. A missing
-        confirmation is not an error, and the member may have received the broadcast nevertheless.
-
-        `timeout` is in seconds; None waits without a limit.
-
-        Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
-        is full or 64 receipts are pending. On failure, nothing was sent.
-        """
-        timeout = to_seconds("timeout", timeout)
-        receipt: Receipt = self._broadcast_with_receipt(bytes, timeout).wait()
-        return receipt
-
-    def group(self, name: str, shares_state: bool = False, *, reads: bool = True) -> Group:
-        """Join a group, whose members exchange ordered messages and requests.
-
-        The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
-
-        With `shares_state`, this application must reply to each StateEvent, by which it exchanges
-        its state with other members: when it joins, after a network partition, and once a minute.
-        If `reads` is false, the application only sends: members send it nothing and do not wait for
-        it, and it owns no keys.
-
-        Note: With `shares_state`, `Group.serve` replies, and needs the functions `state` and
-        `merge`.
-
-        Raises `invalid_config` for a name that is not accepted; `conflict` if this node is already
-        in the group; `busy` if this node is in too many groups.
-        """
-        return Group(name, self._group(name, shares_state, reads), self._work)
-
-    def map(
-        self,
-        name: str,
-        *,
-        max_bytes: int | None = None,
-        evict: bool = False,
-        copy: bool = True,
-        lease: Duration | None = None,
-        timeout: Duration | None = None,
-    ) -> Map:
-        """Open a map that all members share.
-
-        The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
-        repeatedly. A map stays open until the cluster closes.
-
-        Raises `invalid_config` for a name or option that is not accepted; `conflict` if this node
-        has opened the map with other options, apart from the timeout; `not_valid` if the cluster
-        can span hosts but has no arbiter or voters; `not_available` if the node runs without peers;
-        `busy` if too many maps are open.
-        """
-        lease, timeout = to_seconds("lease", lease), to_seconds("timeout", timeout)
-        return Map(NativeMap(self, name, max_bytes, evict, copy, lease, timeout))
-
-    def keyring(self) -> Keyring:
-        """Return the keys that encrypt the traffic of this cluster."""
-        return Keyring(self._keyring())
-
     def leadership(
         self, *, job: str | None = None, timeout: Duration | None = None, resign: bool = True
     ) -> Leadership:
@@ -456,32 +241,6 @@ class Cluster(OwnLogger, LiveSetters):
         block = Leadership(self, timeout, resign, job)
         self._work.add(block)
         return block
-
-    def claim(
-        self, name: str, *, remember: Duration | None = None, timeout: Duration | None = 30.0
-    ) -> bool:
-        """Claim a name, which only the first caller in the cluster wins.
-
-        The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
-        callers while the claim is remembered, by default for 35 days. `remember` sets that time,
-        1 s to 3650 days, if this call wins. Two calls in one process are two callers.
-
-        The arbiter decides, or a majority of the voters. Without either, the healthy members
-        decide, and each side of a network partition can have a winner.
-
-        The name stays claimed if the winner crashes. A call that is abandoned can still win,
-        although no caller gets true.
-
-        `timeout` is in seconds; None waits without a limit.
-
-        Raises `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too
-        many claims are remembered or undecided; `not_valid` if a container needs `arbiter`. In
-        these cases the call has not won, and can be retried.
-        """
-        remember = to_seconds("remember", remember)
-        timeout = to_seconds("timeout", timeout)
-        won: bool = self._claim(name, remember, timeout).wait()
-        return won
 
     def run_task(
         self,
@@ -521,14 +280,6 @@ class Cluster(OwnLogger, LiveSetters):
         runner = NativeRunner.task(self, name, timestamp(scheduled), options)
         return _runs_blocking.drive(runner, function)
 
-    def tasks(self) -> list[TaskRecord]:
-        """Return what the cluster has recorded about its tasks, sorted by name.
-
-        Raises `timeout` if the arbiter or too many voters do not respond; `busy` if too many such
-        calls are waiting.
-        """
-        return [task_record(fields) for fields in list_tasks(self).wait()]
-
     def lock(
         self,
         name: str,
@@ -561,40 +312,6 @@ class Cluster(OwnLogger, LiveSetters):
         )
         wait = to_seconds("timeout", timeout)
         return Locking(lambda: NativeRunner.waiting_lock(self, name, times, wait))
-
-    def try_lock(
-        self,
-        name: str,
-        *,
-        at_least: Duration = 0.0,
-        at_most: Duration | None = None,
-        lease: Duration | None = None,
-        timeout: Duration | None = 5.0,
-    ) -> Lock:
-        """Acquire a lock if it is free, without waiting for its holder.
-
-        If the lock is held, the result names the member that holds it. The name of a lock has 1 to
-        1024 bytes. A lock excludes all other calls, including those of this process. It has a
-        lease, which is renewed until the lock is released, and expires if the process dies.
-
-        With a minimum hold time, the lock stays held for that long even if it is released or its
-        process exits. With a maximum hold time, it has no lease: it outlives its process, and
-        expires after that time.
-
-        Note: The result is true if the lock was acquired. `at_least` and `at_most` are the hold
-        times in seconds.
-
-        Raises `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for
-        an argument that is not accepted; `busy` if there are too many locks or open calls;
-        `not_valid` if the members that store the lock are too old, or a container needs `arbiter`.
-        In these cases the lock was not acquired.
-        """
-        times = HoldTimes(
-            to_seconds("at_least", at_least),
-            to_seconds("at_most", at_most),
-            to_seconds("lease", lease),
-        )
-        return acquire(NativeRunner.lock(self, name, times, to_seconds("timeout", timeout)))
 
     def run_as_leader(
         self,
@@ -680,6 +397,289 @@ class Cluster(OwnLogger, LiveSetters):
                 self._dispatcher = _Dispatcher()
         self._dispatcher.install(subscription, handle)
 
+    # Methods as for asyncio: generated by `make bless`.
+    def __enter__(self) -> Self:
+        """Start the cluster, unless it has been started."""
+        if not self._is_started():
+            self.start()
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        """Leave and close the cluster."""
+        with left_to_parent():
+            try:
+                self.leave()
+            except SeafoamError as error:
+                records.debug("leaving before close: %s", error)
+            finally:
+                self.close()
+
+    def ready(
+        self,
+        min_members: int | None = None,
+        *,
+        valid: bool = False,
+        timeout: Duration | None = 30.0,
+    ) -> None:
+        """Wait until the cluster has `min_members` healthy members, including this node.
+
+        With `valid`, the call also waits until this node has a quorum (see `is_valid`).
+
+        The call then waits up to 1 s until the members know this node. From its return, each
+        broadcast arrives or a LaggedEvent follows.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Note: Without a number, it waits until the other members are found, or it is clear that
+        there are none.
+
+        Raises `timeout`, with the number of members, the missing voters and the state of each seed
+        in the message; `not_valid`, immediately, if `valid` is set and the configuration does not
+        allow a quorum.
+        """
+        timeout = to_seconds("timeout", timeout)
+        self._ready(min_members, valid, timeout).wait()
+
+    def leave(self, timeout: Duration | None = 5.0) -> None:
+        """Announce that this node leaves, so that members do not report it as dead.
+
+        The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive
+        keys move when the application has stopped that work, or after `work_timeout_millis` with a
+        warning. Groups and locks remain usable until then, but the node first leaves a group on
+        whose events a thread of that work blocks. The timeout begins after that.
+
+        The node delivers its broadcasts and messages as far as the timeout allows, and logs a
+        warning about the rest. The call completes when enough members have acknowledged the
+        announcement, or if no other member is reachable. It is safe to call it again. Read-only
+        calls work until `close`.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if
+        members lack messages: the node has left nevertheless.
+        """
+        timeout = to_seconds("timeout", timeout)
+        self._work.before_leave()
+        self._leave(timeout).wait()
+
+    def join(self, addresses: Sequence[str], timeout: Duration | None = 5.0) -> Joined:
+        """Contact addresses once, and return the members that responded and the failures.
+
+        The call waits until each address has responded or failed, or until the timeout. An address
+        is written as for `add_node`. A host name counts as reached as soon as one of its addresses
+        responds. The address of this node is left out, so all nodes can have the same list.
+
+        An address that did not respond is listed with the reason, and is not contacted again. Use
+        `add_node` or `initial_hosts` for nodes that may start later.
+
+        A node that has left cannot join again, so the call fails: close the cluster and start a new
+        one.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `invalid_address` if a text is not an address; `invalid_config` for more than 256
+        addresses; `busy` if other calls are contacting too many addresses. No address was contacted
+        in these cases.
+        """
+        timeout = to_seconds("timeout", timeout)
+        joined: Joined = self._join(addresses, timeout).wait()
+        return joined
+
+    def ping_node(self, node: Node | str) -> float:
+        """Ping a node and return the round-trip time.
+
+        The node can be a member, or the address of a node that is not a member.
+
+        The argument `node` is a name, an address or a Node. The result is in milliseconds.
+
+        Raises `timeout` after 2 s without a response; `unknown_node` if `node` is neither a member
+        nor an address; `resolve_failed`, `busy`.
+        """
+        value: float = self._ping_node(node).wait()
+        return value
+
+    def resign(self) -> None:
+        """Give up the lead.
+
+        This node does not lead from the moment of the call. The call completes when the arbiter or
+        a majority of the voters has confirmed the resignation, so that another node can be elected
+        immediately.
+
+        The lead moves when the leader's work has stopped. That work has 1 s with the default lease,
+        or 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
+
+        Raises `not_leader`.
+        """
+        self._resign().wait()
+
+    def transfer_leadership(self, node: Node | str) -> None:
+        """Hand the lead over to another node, and wait until that node leads.
+
+        The leader's work stops first, as in `resign`.
+
+        The argument `node` is a name, an address or a Node.
+
+        Raises `not_leader`, `unknown_node`; `invalid_config` if the node is not alive or not
+        eligible; `timeout` if the node did not become the leader within 3 s. After a timeout, this
+        node no longer leads either, and a new election follows.
+        """
+        self._transfer_leadership(node).wait()
+
+    def send(self, node: Node | str, bytes: Payload) -> None:
+        """Send up to 64 KiB to one node, and wait for its acknowledgement.
+
+        The node can be a member, or the address of a node that is not a member yet. It receives the
+        payload at most once, as a MessageEvent.
+
+        The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
+        arrive out of order. If the receiving application reads too slowly, its queue can still drop
+        the message and report a LaggedEvent.
+
+        The argument `node` is a name, an address or a Node.
+
+        Raises `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too many messages
+        are waiting; `timeout` if the message was not acknowledged, although the node may have
+        received it.
+        """
+        self._send(node, bytes).wait()
+
+    def broadcast_with_receipt(self, bytes: Payload, timeout: Duration | None = 5.0) -> Receipt:
+        """Send a broadcast, and return which members confirmed it and which did not.
+
+        The call waits until every member has confirmed the broadcast, has died or has left, or
+        until the timeout. Only members that are healthy at the time of the call count. The node
+        retransmits the payload directly to members that have not confirmed it. A missing
+        confirmation is not an error, and the member may have received the broadcast nevertheless.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
+        is full or 64 receipts are pending. On failure, nothing was sent.
+        """
+        timeout = to_seconds("timeout", timeout)
+        receipt: Receipt = self._broadcast_with_receipt(bytes, timeout).wait()
+        return receipt
+
+    def group(self, name: str, shares_state: bool = False, *, reads: bool = True) -> Group:
+        """Join a group, whose members exchange ordered messages and requests.
+
+        The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
+
+        With `shares_state`, this application must reply to each StateEvent, by which it exchanges
+        its state with other members: when it joins, after a network partition, and once a minute.
+        If `reads` is false, the application only sends: members send it nothing and do not wait for
+        it, and it owns no keys.
+
+        Note: With `shares_state`, `Group.serve` replies, and needs the functions `state` and
+        `merge`.
+
+        Raises `invalid_config` for a name that is not accepted; `conflict` if this node is already
+        in the group; `busy` if this node is in too many groups.
+        """
+        return Group(name, self._group(name, shares_state, reads), self._work)
+
+    def map(
+        self,
+        name: str,
+        *,
+        max_bytes: int | None = None,
+        evict: bool = False,
+        copy: bool = True,
+        lease: Duration | None = None,
+        timeout: Duration | None = None,
+    ) -> Map:
+        """Open a map that all members share.
+
+        The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
+        repeatedly. A map stays open until the cluster closes.
+
+        Raises `invalid_config` for a name or option that is not accepted; `conflict` if this node
+        has opened the map with other options, apart from the timeout; `not_valid` if the cluster
+        can span hosts but has no arbiter or voters; `not_available` if the node runs without peers;
+        `busy` if too many maps are open.
+        """
+        lease, timeout = to_seconds("lease", lease), to_seconds("timeout", timeout)
+        return Map(NativeMap(self, name, max_bytes, evict, copy, lease, timeout))
+
+    def keyring(self) -> Keyring:
+        """Return the keys that encrypt the traffic of this cluster."""
+        return Keyring(self._keyring())
+
+    def claim(
+        self, name: str, *, remember: Duration | None = None, timeout: Duration | None = 30.0
+    ) -> bool:
+        """Claim a name, which only the first caller in the cluster wins.
+
+        The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
+        callers while the claim is remembered, by default for 35 days. `remember` sets that time,
+        1 s to 3650 days, if this call wins. Two calls in one process are two callers.
+
+        The arbiter decides, or a majority of the voters. Without either, the healthy members
+        decide, and each side of a network partition can have a winner.
+
+        The name stays claimed if the winner crashes. A call that is abandoned can still win,
+        although no caller gets true.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too
+        many claims are remembered or undecided; `not_valid` if a container needs `arbiter`. In
+        these cases the call has not won, and can be retried.
+        """
+        remember = to_seconds("remember", remember)
+        timeout = to_seconds("timeout", timeout)
+        won: bool = self._claim(name, remember, timeout).wait()
+        return won
+
+    def tasks(self) -> list[TaskRecord]:
+        """Return what the cluster has recorded about its tasks, sorted by name.
+
+        Raises `timeout` if the arbiter or too many voters do not respond; `busy` if too many such
+        calls are waiting.
+        """
+        from seafoam._task_records import task_record  # dataclasses is slow to import
+
+        return [task_record(fields) for fields in list_tasks(self).wait()]
+
+    def try_lock(
+        self,
+        name: str,
+        *,
+        at_least: Duration = 0.0,
+        at_most: Duration | None = None,
+        lease: Duration | None = None,
+        timeout: Duration | None = 5.0,
+    ) -> Lock:
+        """Acquire a lock if it is free, without waiting for its holder.
+
+        If the lock is held, the result names the member that holds it. The name of a lock has 1 to
+        1024 bytes. A lock excludes all other calls, including those of this process. It has a
+        lease, which is renewed until the lock is released, and expires if the process dies.
+
+        With a minimum hold time, the lock stays held for that long even if it is released or its
+        process exits. With a maximum hold time, it has no lease: it outlives its process, and
+        expires after that time.
+
+        Note: The result is true if the lock was acquired. `at_least` and `at_most` are the hold
+        times in seconds.
+
+        Raises `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for
+        an argument that is not accepted; `busy` if there are too many locks or open calls;
+        `not_valid` if the members that store the lock are too old, or a container needs `arbiter`.
+        In these cases the lock was not acquired.
+        """
+        times = HoldTimes(
+            to_seconds("at_least", at_least),
+            to_seconds("at_most", at_most),
+            to_seconds("lease", lease),
+        )
+        return acquire(NativeRunner.lock(self, name, times, to_seconds("timeout", timeout)))
+
     def on_status(self, callback: Callable[[Node, NodeStatus], object]) -> CallbackHandle:
         """Call a function at each change of a node's status.
 
@@ -697,6 +697,8 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `busy` if too many subscriptions and callbacks are open.
         """
         return self.on_event(_callbacks.broadcast_call(callback), _callbacks.BROADCAST)
+
+    # End of methods as for asyncio.
 
 
 class Tenure(Standing):
