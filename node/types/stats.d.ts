@@ -193,5 +193,7 @@ export interface Stats {
   readonly linksBroken: number
   /** Healthy members that this node reaches by TCP, but not by UDP. A gauge. */
   readonly linksWithoutUdp: number
+  /** Entries that this node has evicted from full maps, as their primary. A counter. */
+  readonly mapEvictions: number
   // End of statistics.
 }
