@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import contextlib
+import os
+import signal
 import time
 import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from typing import Literal
 
 import pytest
 from fleet import Agents
 from program import environment, run
+from seafoam.blocking import Cluster
 
 from harness import Process, until
 from stores import PASSWORD, POSTGRES, Postgres, call, find, servers, succeeds
@@ -33,6 +37,7 @@ def server() -> Iterator[Postgres]:
         postgres.ask(f"CREATE ROLE switching LOGIN PASSWORD '{PASSWORD}' IN ROLE shop")
         postgres.ask("ALTER ROLE switching SET role = shop")
         postgres.ask("ALTER SYSTEM SET wal_level = logical")
+        postgres.ask("ALTER SYSTEM SET shared_preload_libraries = pg_stat_statements")
         postgres.stop()
         postgres.start()
         yield postgres
@@ -103,6 +108,63 @@ def most_backends(postgres: Postgres, made: Agents) -> int:
             time.sleep(0.2)
     assert all(claim.result()[0] != 0 for claim in claims)
     return max(counts)
+
+
+def use_locks(cluster: Cluster) -> None:
+    """Make concurrent calls, which need different records."""
+
+    def use(name: str) -> None:
+        with cluster.lock(name, timeout=60):
+            assert cluster.claim(name, timeout=60)
+
+    with ThreadPoolExecutor(10) as pool:
+        list(pool.map(use, (str(uuid.uuid4()) for _ in range(30))))
+
+
+@pytest.mark.parametrize("defaults", ["0.2", "0.3"], ids=["records", "rows"])
+def test_a_busy_process_has_one_connection(
+    postgres: Postgres, defaults: Literal["0.2", "0.3"]
+) -> None:
+    with Cluster(arbiter=postgres.url(), peers_enabled=False, defaults=defaults) as cluster:
+
+        def has_one() -> bool:
+            use_locks(cluster)
+            return postgres.ask(BACKENDS) == "1"
+
+        # A second login briefly checks where the URL leads.
+        assert sum(has_one() for _ in range(5)) >= 3
+
+
+@pytest.mark.slow
+def test_a_connection_outlasts_a_stall_at_the_limit(postgres: Postgres) -> None:
+    with Cluster(arbiter=postgres.url(), peers_enabled=False, defaults="0.3") as cluster:
+        use_locks(cluster)
+        until("it leads", cluster.is_leader)
+        postgres.ask("ALTER DATABASE shop CONNECTION LIMIT 0")
+        until("one connection", lambda: postgres.ask(BACKENDS) == "1")
+        backend = int(postgres.ask(BACKENDS.replace("count(*)", "pid")))
+        os.kill(backend, signal.SIGSTOP)
+        try:
+            until("the lease expires", lambda: not cluster.is_leader())
+        finally:
+            os.kill(backend, signal.SIGCONT)
+        until("it leads again", cluster.is_leader)
+        use_locks(cluster)
+
+
+@pytest.mark.skipif(not find("pgbouncer"), reason="PgBouncer is not installed")
+def test_further_calls_and_processes_add_no_statement_statistics(postgres: Postgres) -> None:
+    postgres.ask("CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()")
+    assert run("store", "rows", env=environment(SEAFOAM_ARBITER=postgres.url()))[0] == 0
+    pooled, counts = postgres.pooler(), []
+    entries = "SELECT count(*) FROM pg_stat_statements WHERE userid = 'shop'::regrole"
+    for _ in range(6):
+        with Cluster(arbiter=pooled, peers_enabled=False, defaults="0.3") as cluster:
+            use_locks(cluster)
+        counts.append(postgres.ask(entries))
+    # A rare statement can have its first use in any round.
+    assert "0" not in counts
+    assert len(set(counts)) < len(counts), counts
 
 
 def test_a_locked_table_never_costs_more_than_three_processes(
@@ -184,6 +246,18 @@ def test_default_privileges_do_not_open_the_table(postgres: Postgres) -> None:
     assert 'change the new table "public".seafoam_records: worker' in log
     assert privileges(postgres, "anon") == []
     assert once(postgres.url(user="worker")) == "ran"
+
+
+@pytest.mark.slow
+def test_no_advice_opens_a_table_to_an_anonymous_role(postgres: Postgres) -> None:
+    postgres.ask("ALTER DEFAULT PRIVILEGES FOR ROLE shop GRANT ALL ON TABLES TO anon")
+    errors = (once(postgres.url(user="worker"), timeout=str(2**n), **NEW) for n in range(6))
+    assert "CREATE TABLE" not in next(error for error in errors if "`seafoam sql`" in error)
+    # Version 0.2.0 leaves the default privileges on its table.
+    postgres.ask(f"SET ROLE shop; {run('sql')[1]} GRANT ALL ON seafoam_records TO anon")
+    code, _, advice = run("store", "rows", env=environment(**settings(postgres.url(), **NEW)))
+    assert code == 0, advice
+    assert privileges(postgres, "anon", "seafoam_names") == []
 
 
 def test_the_printed_migration_can_run_twice_and_quotes_its_names(postgres: Postgres) -> None:

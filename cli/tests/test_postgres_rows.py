@@ -58,6 +58,58 @@ def node(url: str, name: str) -> blocking.Cluster:
     return blocking.Cluster(arbiter=url, cluster_name=CLUSTER, name=name, listen_ip="127.0.0.1")
 
 
+def start_with_new_defaults(url: str) -> bool:
+    """Return whether a node wins a claim. A wait for a recovery would outlast its timeout."""
+    with blocking.Cluster(
+        arbiter=url,
+        cluster_name=CLUSTER,
+        defaults="0.3",
+        peers_enabled=False,
+        leader_lease_millis=120_000,
+    ) as cluster:
+        assert cluster.try_lock(cluster.local_node().name, timeout=40)
+        return cluster.claim("first", timeout=40)
+
+
+def doctor(url: str) -> str:
+    words = ("--defaults=0.3", "--listen-ip=127.0.0.1", "--listen-port=0", "--time=0.1")
+    return run("doctor", *words, f"--admin-address=127.0.0.1:{free_port()}", env=variables(url))[1]
+
+
+@pytest.mark.parametrize("is_migrated", [False, True])
+@pytest.mark.parametrize("nodes", [1, pytest.param(10, marks=pytest.mark.slow)])
+def test_a_new_cluster_starts_with_rows_and_without_a_wait(
+    postgres: Postgres, nodes: int, *, is_migrated: bool
+) -> None:
+    url = postgres.url()
+    if is_migrated:
+        postgres.ask("SET ROLE shop;" + run("sql")[1] + run("sql", "--rows")[1])
+    with ThreadPoolExecutor(nodes) as pool:
+        assert sum(pool.map(start_with_new_defaults, [url] * nodes)) == 1
+    assert "uses rows" in store(url)
+    assert postgres.ask("SELECT name FROM seafoam_names WHERE kind = 'claim'") == "first"
+    assert "seafoam store rows" not in doctor(url)
+
+
+@pytest.mark.parametrize("cause", ["existing cluster", "one table", "missing grants", "command"])
+def test_a_cluster_stays_with_records_and_doctor_recommends_rows(
+    postgres: Postgres, cause: str
+) -> None:
+    url, names = postgres.url(), "" if cause == "one table" else run("sql", "--rows")[1]
+    postgres.ask("SET ROLE shop;" + run("sql")[1] + names)
+    if cause == "existing cluster":
+        with node(url, "north") as north:
+            assert north.claim("earlier")
+    elif cause == "missing grants":
+        postgres.ask("CREATE ROLE cron LOGIN;" + run("sql", "--role=cron")[1])
+    elif cause == "command":
+        assert "uses records" in store(url, "records")
+    assert start_with_new_defaults(url)
+    assert "uses records" in store(url)
+    assert bool(postgres.ask("SELECT to_regclass('seafoam_names')")) == bool(names)
+    assert "seafoam store rows" in doctor(url)
+
+
 def test_claims_tasks_and_locks_become_readable_rows_and_return(postgres: Postgres) -> None:
     url, scheduled, odd = postgres.url(), time.time(), "caf\u00e9 \"'\\{,}"
     with node(url, "north") as north, node(url, "south") as south:
@@ -135,13 +187,7 @@ def test_a_role_with_the_grants_for_records_prevents_the_conversion(postgres: Po
     postgres.ask(run("sql", "--rows", "--role=worker")[1])
     assert "uses rows" in store(url, "rows")
     postgres.ask("REVOKE DELETE ON seafoam_names FROM worker")
-    words = (
-        "doctor",
-        "--defaults=0.3",
-        "--listen-ip=127.0.0.1",
-        f"--admin-address=127.0.0.1:{free_port()}",
-    )
-    assert "lacks DELETE" in run(*words, env=variables(url))[1]
+    assert "lacks DELETE" in doctor(url)
 
 
 @pytest.mark.slow
