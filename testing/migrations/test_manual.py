@@ -1,6 +1,6 @@
 """Runs the blocks of docs/reference/postgres-migrations.md with real tools and a real server.
 
-Each test runs twice: the migration creates the table, or it finds one that a node has created.
+Each test runs twice: the migration creates the tables, or it finds those that a node has created.
 """
 
 from __future__ import annotations
@@ -48,6 +48,9 @@ class Project:
             PGUSER="shop",
             PGPASSWORD=PASSWORD,
             DATABASE_URL=self.database.url(),
+            SEAFOAM_ARBITER=self.database.url(),
+            SEAFOAM_DEFAULTS="0.3",
+            SEAFOAM_PEERS_ENABLED="false",
             MAVEN_OPTS=f"-XX:TieredStopAtLevel=1 -Dmaven.repo.local={TOP}/.tools/maven",
             CHECKPOINT_DISABLE="1",  # Prisma's telemetry
         )
@@ -80,14 +83,14 @@ class Project:
 
     def wins_claim(self) -> bool:
         """Start a node, and return whether it is the first to claim a name."""
-        settings = "SEAFOAM_ARBITER=$DATABASE_URL SEAFOAM_LISTEN_IP=127.0.0.1 SEAFOAM_LISTEN_PORT=0"
-        return "WINNER" in self.run(f"{settings} seafoam once order -- echo WINNER").splitlines()
+        return "WINNER" in self.run("seafoam once order -- echo WINNER").splitlines()
 
     def migrate(self, script: str) -> None:
-        """Apply the migration. It must leave a table that works, and keep earlier claims."""
+        """Apply the migration. It must leave tables that work, and keep earlier claims."""
         self.run(script)
         assert self.database.ask("SELECT to_regclass('seafoam_records')")
         assert self.wins_claim() != self.node_is_first
+        assert "uses rows" in self.run("seafoam store")
 
 
 @pytest.fixture(params=[False, True], ids=["migration first", "node first"])
