@@ -88,7 +88,12 @@ def test_each_kind_of_work_that_outlasts_its_hold_is_noticed(site: Site) -> None
 
 
 @pytest.mark.parametrize(
-    ("defect", "check"), [("hides success", "one_success"), ("hides failure", "retries_continue")]
+    ("defect", "check"),
+    [
+        ("hides success", "one_success"),
+        ("hides failure", "retries_continue"),
+        ("is late", "each_occurrence_runs"),
+    ],
 )
 @pytest.mark.slow
 def test_a_wrong_outcome_of_a_task_is_noticed(site: Site, defect: str, check: str) -> None:
@@ -120,6 +125,14 @@ def test_abandoned_connections_are_noticed(site: Site) -> None:
             connection.pgconn.send_query(b"SELECT pg_sleep(600)")
         until("all statements run", lambda: site.database.execute(sleeping)[CONNECTION_BUDGET:])
     await_violation(site, "connection_budget", replica.name)
+    await_violation(site, "one_connection", replica.name)
+
+
+@pytest.mark.slow
+def test_a_job_that_is_idle_beside_a_working_plain_row_is_noticed(site: Site) -> None:
+    with site.history.during("control"), site.database.connect() as connection:
+        connection.execute("BEGIN; LOCK seafoam_records")
+        await_violation(site, "as_steady_as_a_plain_row", "the job was idle")
 
 
 @pytest.mark.slow

@@ -18,6 +18,7 @@ import sys
 import time
 import traceback
 from collections.abc import Callable
+from dataclasses import replace
 from multiprocessing.connection import Connection
 from multiprocessing.synchronize import Semaphore
 from pathlib import Path
@@ -25,7 +26,7 @@ from pathlib import Path
 from harness import StuckError
 from rig import netns
 from rig.production.conditions import DATABASES, DECIDERS, Conditions
-from rig.production.faults import FAULTS, dropped_keys, possible, resign, schedule
+from rig.production.faults import FAULTS, crowd, dropped_keys, possible, resign, schedule
 from rig.production.history import Breakdown
 from rig.production.replicas import COORDINATION, MAP_USER
 from rig.production.site import Site, missing
@@ -113,12 +114,17 @@ def _options() -> argparse.Namespace:
     parser.add_argument(
         "--only", nargs="+", choices=[fault.__name__ for fault in FAULTS], default=[]
     )
-    parser.add_argument("--lease", type=float, help="seconds; by default 1, or 30 round trips")
+    parser.add_argument("--lease", type=float, help="seconds, instead of the default leases")
+    parser.add_argument("--without-peers", action="store_true", help="reach only the arbiter")
     parser.add_argument("--output", type=Path, default=TOP / "build" / "rig", help="for the logs")
     parser.add_argument("--map", action="store_true", help="call a shared map instead (needs Go)")
     options = parser.parse_args()
-    if options.map and not options.only:
-        options.only = [fault.__name__ for fault in FAULTS if fault not in (resign, dropped_keys)]
+    if options.without_peers and (options.map or "voters" in options.deciders):
+        parser.error("maps and voters need peers")
+    omitted = [resign, dropped_keys, crowd] if options.map else []
+    if options.lease:
+        omitted.append(crowd)  # with short leases, it overloads a small machine
+    options.only = options.only or [fault.__name__ for fault in FAULTS if fault not in omitted]
     for decider in options.deciders:
         if not possible(decider, options.only):
             parser.error(f"{decider} has none of these faults: {' '.join(options.only)}")
@@ -134,7 +140,8 @@ def main() -> int:
         if lack := missing(decider):
             print(f"SKIP: {lack}")
         else:
-            rigs.append(Conditions.of(decider, seed, options.lease))
+            conditions = Conditions.of(decider, seed, options.lease)
+            rigs.append(replace(conditions, has_peers=not options.without_peers))
     passed = 0
     if rigs:
         netns.sweep()  # here, because the rigs would race for it

@@ -572,21 +572,27 @@ _NIGHTLY = (
         ),
         _rig(
             "rig with kubernetes",
-            "--deciders kubernetes --rigs 3 --faults 500",
+            "--lease 1 --deciders kubernetes --rigs 3 --faults 500",
             ("servers of kubernetes", *_BINDINGS),
         ),
     ),
     *_part(
         "rig",
-        _rig("rig with postgresql", "--rigs 5 --faults 750"),
-        _rig("rig with voters", "--deciders voters --rigs 2 --faults 54"),
+        _rig("rig with postgresql", "--lease 1 --rigs 5 --faults 750"),
+        _rig("rig with voters", "--lease 1 --deciders voters --rigs 2 --faults 54"),
+    ),
+    *_part(
+        "default-rig",
+        _rig("rig with default leases", "--rigs 3 --faults 60"),
+        _rig("rig without peers", "--without-peers --rigs 4 --faults 80"),
     ),
     *_part("map-histories", _histories("histories of 5,000 deployments", "0..840")),
     *_part(
         "map-rig",
         replace(
             _rig(
-                "rig with a map", "--map --deciders postgres pgbouncer voters --rigs 5 --faults 750"
+                "rig with a map",
+                "--map --lease 1 --deciders postgres pgbouncer voters --rigs 5 --faults 750",
             ),
             needs=(ROOT, go_since(23)),
         ),
@@ -606,6 +612,8 @@ _NIGHTLY = (
     *_part(
         "deployment",
         _deployment("networks"),
+        Step("promtool", "builds", "tools/setup_promtool.sh", after=_SETUP),
+        replace(_deployment("alerts"), after=(*_BINDINGS, "promtool")),
         replace(_deployment("failures"), env={"PYTEST_ADDOPTS": "-n 5"}),
         _deployment("containers", "buildah", "bwrap", "micromamba"),
     ),

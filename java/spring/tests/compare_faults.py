@@ -18,7 +18,7 @@ from rig.production.site import Site
 from stores import Postgres
 
 # These need the rig's own agent, or too many JVMs.
-OMITTED = ("resign", "last_will", "scale", "blue_green", "new_key")
+OMITTED = ("resign", "last_will", "scale", "crowd", "blue_green", "new_key")
 EXEC = "import os, sys; os.execv(sys.argv[1], sys.argv[1:])"
 PROPERTIES = {
     "seafoam.defaults": "0.3",

@@ -1,6 +1,7 @@
 """A replica of the production rig. It does each kind of work, and reports what it really did.
 
     replica.py KEY...
+    replica.py --jobs    only competes for three jobs
 
 The SEAFOAM_ variables configure its node. Without keys, it is only a member. Each line of the
 output is a record of `rig/production/history.py`. Each line of the input is `resign`, or has the
@@ -21,16 +22,18 @@ import sys
 import threading
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Sequence
-from functools import partial
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from functools import cached_property, partial
 
 import seafoam
 
 from messenger import Messenger
 
-LEASE_S = int(os.environ["SEAFOAM_LEADER_LEASE_MILLIS"]) / 1000
 PERIOD_S = float(os.environ["RIG_PERIOD_S"])
 """Interval between two occurrences or new claims. It is the same in all replicas."""
+CHOSEN_LEASE_S = int(os.environ.get("SEAFOAM_LEADER_LEASE_MILLIS", "0")) / 1000 or None
+LEASE_S = CHOSEN_LEASE_S or PERIOD_S
+GRACE_S = CHOSEN_LEASE_S or 60.0
 SAMPLE_S = 0.02
 REPORT_S = 0.25
 STALL_S = LEASE_S / 10
@@ -41,10 +44,15 @@ VOLUNTARY_STOP_S = LEASE_S / 2
 """Time that work needs to stop after `leave` or `resign`, which must wait for it."""
 RETRIED_TASKS = 64
 """The occurrences take these names in turn, because a later occurrence would end the retries."""
-HAS_NEW_DEFAULTS = os.environ.get("SEAFOAM_DEFAULTS") == "0.3"
+HAS_PEERS = os.environ.get("SEAFOAM_PEERS_ENABLED") != "false"
+ARBITER = os.environ.get("SEAFOAM_ARBITER", "")
 DEFECT = os.environ.get("RIG_DEFECT")
-"""A control: `hides success`, `hides failure`, `never stops`, or one of `messenger.py`."""
+"""A control: `hides success`, `hides failure`, `never stops`, `is late`, or a messenger's."""
 OUTPUT_LOCK = threading.Lock()
+HAS_PLAIN_ROW = ARBITER.startswith("postgres") and "--jobs" not in sys.argv
+
+if HAS_PLAIN_ROW:  # psycopg is slow to import
+    from plain_row import competing
 
 
 class AttemptError(Exception):
@@ -83,9 +91,7 @@ class Hold:
             self._held_until = now
         if self._held_until and (is_last or now > self._reported + REPORT_S):
             self._reported = now
-            # Only the new defaults give a leader time to stop after an expiry or its own `resign`.
-            end = now if HAS_NEW_DEFAULTS or self.kind != "lead" else self._held_until
-            report("hold", **self._fields, held_until=self._held_until, worked_until=end)
+            report("hold", **self._fields, held_until=self._held_until, worked_until=now)
         return is_held
 
 
@@ -102,17 +108,20 @@ class Replica:
     def __init__(self, cluster: seafoam.Cluster) -> None:
         """Begin without work."""
         self._cluster = cluster
-        self._group = cluster.group("accounts")
         self._holds: set[Hold] = set()
         self._keys: dict[str, Hold] = {}
         self._key_stop_s = 0.0
         self._is_leaving = self._is_resigning = False
 
-    async def sample(self) -> None:
+    @cached_property
+    def _group(self) -> seafoam.Group:
+        return self._cluster.group("accounts")
+
+    async def sample(self, interval_s: float = SAMPLE_S) -> None:
         """Sample all holds, and report the times in which this process did not run."""
         last = time.monotonic()
         while True:
-            await asyncio.sleep(SAMPLE_S)
+            await asyncio.sleep(interval_s)
             if (now := time.monotonic()) > last + STALL_S:
                 report("stall", begin=last, end=now)
             last = now
@@ -151,15 +160,25 @@ class Replica:
 
         await self._cluster.run_as_leader(work).wait()
 
-    async def hold_job(self) -> None:
+    async def hold_job(self, name: str = "job") -> None:
         """Hold a job whenever possible."""
         while True:
             with contextlib.suppress(seafoam.LeadershipLost):
                 async with (
-                    self._cluster.leadership(job="mailer") as tenure,
-                    self._working(Hold("job", "job", tenure.term, tenure.held)),
+                    self._cluster.leadership(job=name) as tenure,
+                    self._working(Hold(name, name, tenure.term, tenure.held)),
                 ):
                     await asyncio.Event().wait()
+
+    async def hold_plain_row(self) -> None:
+        """Do the same without seafoam."""
+        with competing(ARBITER, LEASE_S) as is_held:
+            while True:
+                hold = Hold("plain row", "plain row", 0, is_held)
+                was_held = hold.sample()
+                await asyncio.sleep(SAMPLE_S)
+                while was_held and hold.sample():  # noqa: ASYNC110
+                    await asyncio.sleep(SAMPLE_S)
 
     async def resign(self) -> None:
         """Give the lead up while its work runs."""
@@ -212,6 +231,15 @@ class Replica:
                     won.add(number)
                     report("win", kind="claim", number=number, at=time.monotonic())
 
+    @contextlib.contextmanager
+    def _calling(self, number: int, *, has_retries: bool) -> Iterator[None]:
+        begin = time.monotonic()
+        with contextlib.suppress(seafoam.SeafoamError):
+            yield
+        if not self._is_leaving:
+            end = time.monotonic()
+            report("task call", has_retries=has_retries, number=number, begin=begin, end=end)
+
     async def schedule(self) -> None:
         """Run an occurrence of a task in each period."""
 
@@ -221,10 +249,11 @@ class Replica:
                 await asyncio.sleep(PERIOD_S / 2)
 
         async for number in periods(PERIOD_S):
-            with contextlib.suppress(seafoam.SeafoamError):
+            with self._calling(number, has_retries=False):
+                await asyncio.sleep(2 * GRACE_S if DEFECT == "is late" else 0)
                 function = partial(occurrence, number)
                 await self._cluster.run_task(
-                    "tick", number * PERIOD_S, function, grace=LEASE_S, lease=LEASE_S
+                    "tick", number * PERIOD_S, function, grace=GRACE_S, lease=CHOSEN_LEASE_S
                 )
 
     async def retry(self) -> None:
@@ -253,24 +282,26 @@ class Replica:
             if DEFECT == "hides success" or not (succeeds or DEFECT == "hides failure"):
                 raise AttemptError
 
-        with contextlib.suppress(seafoam.SeafoamError):
+        with self._calling(number, has_retries=True):
             # A call raises the failure of its own last attempt, even if another replica succeeds.
             with contextlib.suppress(AttemptError, seafoam.LeadershipLost):
                 await self._cluster.run_task(
-                    name, scheduled, attempt, retries=100, grace=2 * LEASE_S, lease=LEASE_S
+                    name, scheduled, attempt, retries=100, lease=CHOSEN_LEASE_S
                 )
             if not self._is_leaving:
                 report_step("return")
 
     async def lock(self) -> None:
         """Hold a lock again and again, for long enough that it needs a renewal."""
-        for acquire in itertools.cycle([self._try_lock, self._wait_for_lock]):
+        timed = partial(self._try_lock, at_most=LEASE_S)
+        ways: list[Callable[[], Awaitable[None]]] = [self._try_lock, self._wait_for_lock, timed]
+        for acquire in itertools.cycle(ways):
             with contextlib.suppress(seafoam.SeafoamError):
                 await acquire()
             await asyncio.sleep(PERIOD_S)
 
-    async def _try_lock(self) -> None:
-        async with await self._cluster.try_lock("lock") as lock:
+    async def _try_lock(self, at_most: float | None = None) -> None:
+        async with await self._cluster.try_lock("lock", at_most=at_most) as lock:
             if lock:
                 async with self._working(Hold("lock", "lock", lock.token, lock.held)):
                     with contextlib.suppress(asyncio.TimeoutError):
@@ -302,16 +333,19 @@ async def main(keys: Sequence[str]) -> None:
     async with seafoam.Cluster() as cluster:
         replica = Replica(cluster)
         parts = [follow_input(replica)]
-        if keys:
-            messenger = Messenger(cluster, report, DEFECT)
-            parts += [messenger.serve(), messenger.talk()]
-            parts += [replica.sample(), replica.lead(), replica.hold_job(), replica.claim()]
+        if "--jobs" in keys:
             parts += [
-                replica.work_on_keys(keys),
-                replica.schedule(),
-                replica.retry(),
-                replica.lock(),
+                replica.sample(REPORT_S),
+                *map(replica.hold_job, ("job", "outbox", "cleanup")),
             ]
+        elif keys:
+            parts += [replica.sample(), replica.lead(), replica.hold_job(), replica.claim()]
+            parts += [replica.schedule(), replica.retry(), replica.lock()]
+            if HAS_PLAIN_ROW:
+                parts.append(replica.hold_plain_row())
+            if HAS_PEERS:
+                messenger = Messenger(cluster, report, DEFECT)
+                parts += [messenger.serve(), messenger.talk(), replica.work_on_keys(keys)]
         tasks = [asyncio.create_task(part) for part in parts]
         report("ready")
         done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)

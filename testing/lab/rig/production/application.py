@@ -23,11 +23,15 @@ class Application:
     """Records each of its operations in the history."""
 
     def __init__(self, database: Database, history: History) -> None:
-        """Create the application's table."""
+        """Create the application's tables."""
         self.tables = ["seafoam_records"]
         self._database = database
         self._history = history
-        database.execute("SET ROLE shop", "CREATE TABLE orders (id bigserial PRIMARY KEY)")
+        database.execute(
+            "SET ROLE shop",
+            "CREATE TABLE orders (id bigserial PRIMARY KEY)",
+            "CREATE TABLE plain_job AS SELECT '' AS holder, now() AS until",
+        )
 
     def _connect(self) -> psycopg.Connection:
         return psycopg.connect(
@@ -66,11 +70,18 @@ class Application:
             with self._recorded("login"), self._connect() as connection:
                 connection.execute("SELECT max(id) FROM orders")
 
+    def fill_pools(self, count: int) -> None:
+        """Have this number of connections open together."""
+        with contextlib.ExitStack() as stack:
+            for _ in range(count):
+                with self._recorded("login"):
+                    stack.enter_context(self._connect())
+
     def migrate(self, seconds: float) -> None:
-        """Change the schema in a transaction that locks seafoam's table for some time."""
+        """Change the schema in a transaction that locks seafoam's table and the plain row."""
         with self._recorded("migration"), self._connect() as connection, connection.transaction():
             connection.execute("SET LOCAL lock_timeout = '20s'")
-            connection.execute(f"LOCK TABLE {self.tables[-1]}")
+            connection.execute(f"LOCK TABLE {self.tables[-1]}, plain_job")
             time.sleep(seconds)
             connection.execute("ALTER TABLE orders DROP IF EXISTS note, ADD note text")
 

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
-from rig.periods import WAKING_S, Period, awake, violations
+from rig.periods import WAKING_S, Period, awake, longest_idle, violations
 from rig.production.conditions import CONNECTION_BUDGET
 from rig.production.history import (
     Breakdown,
@@ -21,18 +21,24 @@ from rig.production.history import (
     Operation,
     Stall,
     Step,
+    TaskCall,
     Win,
     Window,
 )
 from rig.production.map_checks import MAP_CHECKS
 from rig.production.message_checks import MESSAGE_CHECKS
 
-NEED_ALL_WRITES = {"claim", "occurrence", "run", "lock"}
+NEED_ALL_WRITES = {"claim", "occurrence"}
 """The manual promises nothing about these kinds if the store loses writes."""
 NEED_PERMITS = {"job", "key"}
 RECORDING_S = 2.0
 """Longest time for which a call waits until its success is recorded."""
 SLOW_OPERATION_S = 30.0
+PLAIN = "plain row"
+REPRIEVE_S = 15.0
+"""Longest time for which others wait for a holder that may have survived an outage."""
+SECOND_CONNECTION_S = 5.0
+"""Time for the additional login that checks where the URL leads."""
 
 
 def period(hold: Hold, end: float) -> Period:
@@ -44,10 +50,19 @@ def _conflicts(history: History, parts: Callable[[Hold], list[Period]]) -> Itera
     by_kind = defaultdict[str, list[Period]](list)
     for hold in history.all(Hold):
         by_kind[hold.kind] += parts(hold)
-    for kind, periods in by_kind.items():
-        for at, text in violations(periods):
-            is_lost = kind in NEED_ALL_WRITES and history.excuses(Excuse.LOST_WRITES, at, at)
-            yield Finding(at, text, is_lost)
+    by_kind.pop(PLAIN, None)
+    for periods in by_kind.values():
+        yield from (Finding(at, text) for at, text in violations(periods))
+
+
+def _absences(history: History, process: str, begin: float, end: float) -> list[float]:
+    """Return the durations of the cuts and stalls of a process between `begin` and `end`."""
+    absences: list[CutOff | Stall] = [*history.all(CutOff), *history.all(Stall)]
+    return [
+        absence.end - absence.begin
+        for absence in absences
+        if absence.process == process and absence.begin <= end and begin <= absence.end + WAKING_S
+    ]
 
 
 def one_holder(history: History) -> Iterator[Finding]:
@@ -58,15 +73,21 @@ def one_holder(history: History) -> Iterator[Finding]:
 def one_worker(history: History) -> Iterator[Finding]:
     """Work has really stopped before its successor begins, unless its process was stalled.
 
-    If a lease is lost during a slow stop, only the first fifth of a lease is guaranteed.
+    If a cut or stall ends a lease during a slow stop, only its first fifth is guaranteed.
     """
     stalls = defaultdict(list)
     for stall in history.all(Stall):
         stalls[stall.process].append((stall.begin, stall.end))
-    losses = history.all(LostTerm)
+    losses = [
+        loss
+        for loss in history.all(LostTerm)
+        if _absences(history, loss.process, loss.at - loss.lease_s, loss.at)
+    ]
     leaders_terms = {hold.token for hold in history.all(Hold) if hold.kind == "lead"}
 
     def guaranteed_until(hold: Hold) -> float:
+        if hold.kind == "lead" and not history.conditions.has_new_defaults:
+            return hold.held_until
         for loss in losses:
             # A leader's permits end with its lease. It can warn a little later.
             ends_permit = (
@@ -79,15 +100,13 @@ def one_worker(history: History) -> Iterator[Finding]:
                 return min(hold.worked_until, hold.held_until + loss.lease_s / 5)
         return hold.worked_until
 
-    def overlaps(end: Callable[[Hold], float]) -> Iterator[Finding]:
-        return _conflicts(
-            history, lambda hold: awake(period(hold, end(hold)), stalls[hold.process])
-        )
+    def guaranteed(hold: Hold) -> list[Period]:
+        return awake(period(hold, guaranteed_until(hold)), stalls[hold.process])
 
-    findings = list(overlaps(guaranteed_until))
+    findings = list(_conflicts(history, guaranteed))
     yield from findings
     times = {finding.at for finding in findings}
-    for finding in overlaps(lambda hold: hold.worked_until):
+    for finding in _conflicts(history, lambda hold: [period(hold, hold.worked_until)]):
         if finding.at not in times:
             yield replace(finding, is_excused=True)
 
@@ -116,13 +135,10 @@ def _may_be_unrecorded(history: History, success: Step) -> bool:
         and step.at >= success.at
     ]
     begin, end = success.at, min([success.at + RECORDING_S, *returns])
-    absences: list[CutOff | Stall] = [*history.all(CutOff), *history.all(Stall)]
-    return history.excuses(Excuse.LOST_WRITES, begin, end) or any(
-        absence.process == success.process
-        and absence.begin <= end
-        and begin <= absence.end + WAKING_S
-        for absence in absences
-    )
+    longest_s = max(_absences(history, success.process, begin, end), default=0)
+    # The lease has begun at the last renewal, and the next one needs time too.
+    has_expired = longest_s > history.conditions.task_lease_s / 2
+    return has_expired or history.excuses(Excuse.LOST_WRITES, begin, end)
 
 
 def one_success(history: History) -> Iterator[Finding]:
@@ -150,24 +166,77 @@ def retries_continue(history: History) -> Iterator[Finding]:
             yield Finding(step.at, f"{step.process} dropped the retries of {step.number}", is_lost)
 
 
-def connection_budget(history: History) -> Iterator[Finding]:
-    """No node exceeds its budget of server connections. Each excess is reported with its peak."""
-    windows = [window for window in history.all(Window) if window.cause is Excuse.LOST_RESETS]
+def each_occurrence_runs(history: History) -> Iterator[Finding]:
+    """An occurrence runs if one of its callers stays. Only one without retries has an excuse."""
+    seen = {(True, step.number) for step in history.all(Step) if step.kind == "attempt"}
+    seen |= {(False, win.number) for win in history.all(Win) if win.kind == "occurrence"}
+    reported_until = _end_of_run(history) - RECORDING_S
+    for call in history.all(TaskCall):
+        if (call.has_retries, call.number) not in seen and call.end < reported_until:
+            seen.add((call.has_retries, call.number))
+            is_excused = not call.has_retries and _is_troubled(history, call.begin, call.end)
+            text = f"occurrence {call.number} never ran, although {call.process} called for it"
+            yield Finding(call.begin, text, is_excused)
 
-    def finding(excess: list[Connections], end: float) -> Finding:
-        peak = max(excess, key=lambda sample: sample.count)
-        is_excused = any(window.begin <= excess[0].at and end <= window.end for window in windows)
-        return Finding(peak.at, f"{peak.process} had {peak.count} server connections", is_excused)
 
-    excesses = defaultdict(list)
-    for sample in history.all(Connections):
-        if sample.count > CONNECTION_BUDGET:
+def _end_of_run(history: History) -> float:
+    return max(history.last_done.values(), default=math.inf)
+
+
+def _is_troubled(history: History, begin: float, end: float) -> bool:
+    return history.is_disrupted(begin, end) or history.is_stalled(begin, end)
+
+
+def idle_times(history: History, *kinds: str) -> list[float]:
+    """Return for each fault the longest time for which work of these kinds had no holder."""
+    work = [period(hold, hold.held_until) for hold in history.all(Hold) if hold.kind in kinds]
+    names, last, times = {part.key for part in work}, _end_of_run(history), []
+    for fault in history.faults():
+        near = [part for part in work if part.begin <= fault.end and fault.begin <= part.end]
+        times.append(longest_idle(near, names, fault.begin, min(fault.end, last)))
+    return times
+
+
+def as_steady_as_a_plain_row(history: History) -> Iterator[Finding]:
+    """The job is idle no longer than the plain row, apart from the documented waits."""
+    if PLAIN not in history.last_done:
+        return
+    # A fault can hit only the job's holder. An expiry, a recovery and a reprieve then follow.
+    allowed_s = 3 * history.conditions.lease_s + REPRIEVE_S
+    times = idle_times(history, "job"), idle_times(history, PLAIN)
+    for fault, job_s, plain_s in zip(history.faults(), *times, strict=True):
+        if job_s > plain_s + allowed_s:
+            text = f"the job was idle for {job_s:.1f} s, and the plain row for {plain_s:.1f} s"
+            yield Finding(fault.begin, text)
+
+
+def _excesses(history: History, limit: int) -> Iterator[tuple[float, float, Connections]]:
+    """Yield the begin, end and peak of each period in which a node had more connections."""
+    samples, excesses = history.all(Connections), defaultdict(list)
+    processes, end = {sample.process for sample in samples}, _end_of_run(history)
+    for sample in samples + [Connections(process, 0, end) for process in processes]:
+        if sample.count > limit:
             excesses[sample.process].append(sample)
-        elif sample.process in excesses:
-            yield finding(excesses.pop(sample.process), sample.at)
-    end_of_run = max(history.last_done.values(), default=math.inf)
-    for excess in excesses.values():
-        yield finding(excess, max(end_of_run, excess[-1].at))
+        elif excess := excesses.pop(sample.process, None):
+            yield excess[0].at, sample.at, max(excess, key=lambda sample: sample.count)
+
+
+def one_connection(history: History) -> Iterator[Finding]:
+    """A node keeps a second server connection only in failures."""
+    for begin, end, peak in _excesses(history, 1):
+        late = end - SECOND_CONNECTION_S
+        if begin < late and not _is_troubled(history, late, late):
+            yield Finding(late, f"{peak.process} kept up to {peak.count} server connections")
+
+
+def connection_budget(history: History) -> Iterator[Finding]:
+    """No node exceeds its budget of server connections."""
+    windows = [window for window in history.all(Window) if window.cause is Excuse.LOST_RESETS]
+    for begin, end, peak in _excesses(history, CONNECTION_BUDGET):
+        is_excused = peak.count <= 2 * CONNECTION_BUDGET and any(
+            window.begin <= begin and end <= window.end for window in windows
+        )
+        yield Finding(peak.at, f"{peak.process} had {peak.count} server connections", is_excused)
 
 
 def application_unharmed(history: History) -> Iterator[Finding]:
@@ -192,9 +261,23 @@ CHECKS = (
     one_winner,
     one_success,
     retries_continue,
+    each_occurrence_runs,
+    as_steady_as_a_plain_row,
+    one_connection,
     connection_budget,
     application_unharmed,
     progress,
     *MESSAGE_CHECKS,
     *MAP_CHECKS,
 )
+CEILINGS = {
+    "one_worker": 100,  # a paused replica can have all keys, and each can move several times
+    "one_winner": 10,
+    "one_success": 3,
+    "retries_continue": 6,
+    "each_occurrence_runs": 20,
+    "connection_budget": 6,
+    "application_unharmed": 100,
+    "no_needless_lagged": 20,
+}
+"""Maximum number of excused findings of a check in one fault. Further ones are violations."""

@@ -8,7 +8,8 @@ DATABASES = ("postgres", "pgbouncer")
 ARBITERS = (*DATABASES, "kubernetes")
 DECIDERS = (*ARBITERS, "voters")
 ROUND_TRIPS_MS = (70, 1, 5, 30, 2)
-SHORTEST_LEASE_S = 1.0
+DEFAULT_LEASES_S = {"postgres": 5.0, "pgbouncer": 5.0, "kubernetes": 10.0, "voters": 3.0}
+TASK_LEASE_BONUS_S = 85.0
 ROUND_TRIPS_PER_LEASE = 30
 
 CONNECTION_BUDGET = 3
@@ -24,13 +25,26 @@ class Conditions:
     round_trip_ms: int
     lease_s: float
     has_new_defaults: bool
+    has_peers: bool = True
 
     @classmethod
     def of(cls, decider: str, seed: int, lease_s: float | None = None) -> Conditions:
         """Any five consecutive seeds have all distances, and both kinds of defaults."""
         round_trip_ms = ROUND_TRIPS_MS[seed % len(ROUND_TRIPS_MS)] if decider in ARBITERS else 0
-        shortest_s = max(SHORTEST_LEASE_S, ROUND_TRIPS_PER_LEASE * round_trip_ms / 1000)
-        return cls(decider, seed, round_trip_ms, lease_s or shortest_s, seed % 3 != 0)
+        shortest_s = ROUND_TRIPS_PER_LEASE * round_trip_ms / 1000
+        lease_s = max(lease_s or DEFAULT_LEASES_S[decider], shortest_s)
+        return cls(decider, seed, round_trip_ms, lease_s, seed % 3 != 0)
+
+    @property
+    def has_default_leases(self) -> bool:
+        """Whether the replicas set no lease and no grace period."""
+        return self.lease_s == DEFAULT_LEASES_S[self.decider]
+
+    @property
+    def task_lease_s(self) -> float:
+        """The time for which a crashed run blocks its task."""
+        is_longer = self.has_default_leases and self.has_new_defaults
+        return self.lease_s + TASK_LEASE_BONUS_S * is_longer
 
     @property
     def has_rows(self) -> bool:
@@ -40,4 +54,4 @@ class Conditions:
     @property
     def name(self) -> str:
         """The name of the rig in its output, and of its directory."""
-        return f"{self.decider}-{self.seed}"
+        return f"{self.decider}-{self.seed}" + ("" if self.has_peers else "-without-peers")

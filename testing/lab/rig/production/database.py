@@ -1,4 +1,4 @@
-"""PostgreSQL as a managed service: one endpoint, a synchronous standby and a connection limit."""
+"""PostgreSQL as a managed service: one endpoint, a synchronous standby and default limits."""
 
 from __future__ import annotations
 
@@ -8,18 +8,9 @@ from typing import Any
 import psycopg
 
 from harness import until
-from rig.production.conditions import CONNECTION_BUDGET
 from stores import Postgres, Servers, call
 
 ENDPOINT_PORT = 5432
-USUAL_NODES = 6
-"""Number of nodes during a blue-green deployment."""
-APPLICATION_CONNECTIONS = 4
-
-
-def connection_limit(nodes: int = USUAL_NODES) -> int:
-    """Return a limit that is just enough if each node stays within its budget."""
-    return nodes * CONNECTION_BUDGET + APPLICATION_CONNECTIONS
 
 
 class Database:
@@ -35,14 +26,12 @@ class Database:
         self.execute(
             "ALTER SYSTEM SET wal_retrieve_retry_interval = 500", "SELECT pg_reload_conf()"
         )
-        self.limit_connections(connection_limit())
         self._route()
         self.add_standby()
         endpoint = Postgres(servers, port=ENDPOINT_PORT)
         self.direct_url = self.url = endpoint.url()
         if is_pooled:
-            settings = f"default_pool_size = {connection_limit()}\n"
-            settings += "application_name_add_host = 1\nserver_login_retry = 0.2\n"
+            settings = "application_name_add_host = 1\nserver_login_retry = 0.2\n"
             self.url = endpoint.pooler(settings).partition("?")[0]  # libpq rejects the parameter
             log = servers.directory / "pooler.log"
             until("PgBouncer listens", lambda: "process up" in log.read_text())
@@ -67,7 +56,7 @@ class Database:
             return cursor.fetchall() if cursor.description else []
 
     def limit_connections(self, count: int) -> None:
-        """Set the limit that the application and seafoam share."""
+        """Set the limit that the application and seafoam share. -1 leaves the server's."""
         self.execute(f"ALTER ROLE shop CONNECTION LIMIT {count}")
 
     def replicate(self, *, synchronously: bool) -> None:

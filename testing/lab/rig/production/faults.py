@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import math
 import random
 import secrets
 import signal
@@ -13,15 +14,15 @@ from collections.abc import Callable, Iterator, Sequence
 
 from harness import until
 from rig.production.conditions import ARBITERS, DATABASES, DECIDERS, Conditions
-from rig.production.database import connection_limit
 from rig.production.history import CutOff, Excuse
-from rig.production.replicas import KEYS, Replica
-from rig.production.site import STORE, VOTERS, Site
+from rig.production.replicas import KEYS, WORKER, Replica
+from rig.production.site import HOSTS, STORE, VOTERS, Site
 from stores import convert_store
 
 Fault = Callable[[Site], None]
 FAULTS: dict[Fault, Sequence[str]] = {}
 """Each fault, and the deciders with which it can occur."""
+CROWD = 40
 RECONNECT_S = 1.0
 """Time that PgBouncer gets to notice that the server is back."""
 KEEPALIVE_S = 15.0
@@ -72,8 +73,8 @@ def _cut_off(site: Site, *hosts: str) -> Iterator[None]:
 
 
 def _kill(site: Site, victim: Replica) -> None:
-    with _cut_off(site, victim.host):
-        site.kill(victim)
+    site.history.add(CutOff(victim.name, time.monotonic(), math.inf))
+    site.kill(victim)
 
 
 # Deployments
@@ -112,15 +113,25 @@ def _resize(site: Site, count: int) -> None:
 @fault(*ARBITERS)
 def scale(site: Site) -> None:
     """The service scales to between zero and ten replicas, and then to between one and three."""
-    count, has_limit = site.random.choice([0, 0, 1, 4, 10]), site.conditions.decider in DATABASES
-    if has_limit:
-        site.database.limit_connections(connection_limit(nodes=10))
+    count = site.random.choice([0, 0, 1, 4, 10])
     _resize(site, count)
     if count:
         site.await_progress()
     _resize(site, site.random.choice([1, 2, 3, 3, 3, 3]))
-    if has_limit:
-        site.database.limit_connections(connection_limit())
+
+
+@fault(*DATABASES)
+def crowd(site: Site) -> None:
+    """Forty workers wait for three jobs, and the application needs a connection for each."""
+    workers = []
+    for host in itertools.islice(itertools.cycle(HOSTS), CROWD):
+        workers.append(site.spawn(host, WORKER, site.variables))
+        until("the worker starts", lambda: workers[-1].is_ready)
+    time.sleep(2 * site.lease_s)
+    site.application.fill_pools(CROWD)
+    for worker in workers:
+        worker.process.terminate()
+        worker.await_exit()
 
 
 @fault(*ARBITERS)
@@ -349,7 +360,19 @@ def no_free_connection(site: Site) -> None:
     with _outage(site):
         site.database.limit_connections(0)
         site.linger()
-        site.database.limit_connections(connection_limit())
+        site.database.limit_connections(-1)
+
+
+@fault("postgres")
+def stall_at_limit(site: Site) -> None:
+    """The database stalls while it rejects logins. The job must resume on an open connection."""
+    with _outage(site):
+        site.database.limit_connections(0)
+        with site.store.servers.paused(site.store.name):
+            time.sleep(site.leases(0.6, 2))
+        expired = time.monotonic() + site.lease_s
+        until("the job resumes", lambda: site.history.last_done.get("job", math.inf) > expired)
+        site.database.limit_connections(-1)
 
 
 @fault(*DATABASES)

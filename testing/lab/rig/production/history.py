@@ -14,6 +14,14 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Literal, TypeVar
 
+from rig.production.conditions import Conditions
+
+ORDERLY = {"resign", "deploy", "blue_green", "scale", "crowd", "new_key", "rolling_restart"}
+"""The faults in which no process is killed, paused or cut off."""
+AFTERMATH_S = 15.0
+"""Time for which any other fault, or a long stall, can still have effects."""
+LONG_STALL_S = 1.0
+
 
 class Excuse(enum.Enum):
     """An effect of a fault, during which a check does not apply."""
@@ -68,6 +76,17 @@ class Step:
 
 
 @dataclass(frozen=True)
+class TaskCall:
+    """A call for an occurrence has returned or failed, in a process that was not leaving."""
+
+    process: str
+    has_retries: bool
+    number: int
+    begin: float
+    end: float
+
+
+@dataclass(frozen=True)
 class Traffic:
     """A process did something in its group. `sender` and `number` identify a message or request."""
 
@@ -107,7 +126,7 @@ class MapState:
 
 @dataclass(frozen=True)
 class CutOff:
-    """A fault killed a process, or dropped its writes while others could reach the decider."""
+    """A process could not write while others could reach the decider. A kill has no end."""
 
     process: str
     begin: float
@@ -173,6 +192,7 @@ Record = (
     | LostTerm
     | Win
     | Step
+    | TaskCall
     | Traffic
     | MapCall
     | MapState
@@ -189,8 +209,9 @@ R = TypeVar("R", bound=Record)
 class History:
     """The records of one rig. All threads may use it."""
 
-    def __init__(self) -> None:
+    def __init__(self, conditions: Conditions) -> None:
         """Begin without records."""
+        self.conditions = conditions
         self.latest_holds: dict[str, Hold] = {}
         self.map_states: dict[str, MapState] = {}
         self.last_done: dict[str, float] = {}
@@ -240,6 +261,16 @@ class History:
     def faults(self) -> list[Window]:
         """Return the windows of the faults."""
         return [window for window in self.all(Window) if isinstance(window.cause, str)]
+
+    def is_disrupted(self, begin: float, end: float) -> bool:
+        """Return whether a fault that is not orderly had effects between `begin` and `end`."""
+        faults = (fault for fault in self.faults() if fault.cause not in ORDERLY)
+        return any(fault.begin <= end and begin <= fault.end + AFTERMATH_S for fault in faults)
+
+    def is_stalled(self, begin: float, end: float) -> bool:
+        """Return the same for a long stall of any process."""
+        stalls = (stall for stall in self.all(Stall) if stall.end - stall.begin > LONG_STALL_S)
+        return any(stall.begin <= end and begin <= stall.end + AFTERMATH_S for stall in stalls)
 
     def counts(self) -> Counter[str]:
         """Count the holds, wins, steps and operations by kind, and the stalls."""

@@ -9,8 +9,7 @@ from collections.abc import Iterator
 from dataclasses import asdict
 from pathlib import Path
 
-from rig.production.history import Excuse, Finding, History, MapCall, Window
-from rig.production.message_checks import ORDERLY
+from rig.production.history import ORDERLY, Excuse, Finding, History, MapCall, Window
 
 CHECKER = Path(__file__).resolve().parents[3] / "histories"
 MICROS = 1_000_000

@@ -6,17 +6,12 @@ import bisect
 from collections import defaultdict
 from collections.abc import Iterator
 
-from rig.production.history import Finding, History, Stall, Traffic
+from rig.production.history import Finding, History, Traffic
 
 JOINING_S = 5.0
 """Time after which a newcomer must get the messages of all senders, even before `ready`."""
 REPORT_S = 30.0
 """Time in which a message must arrive or be reported, and in which presence must converge."""
-AFTERMATH_S = 15.0
-"""Time for which a fault explains `lagged`."""
-LONG_STALL_S = 1.0
-ORDERLY = {"resign", "deploy", "blue_green", "scale", "new_key", "rolling_restart"}
-"""The faults in which no process is killed, paused or cut off."""
 
 
 def once_in_order(history: History) -> Iterator[Finding]:
@@ -81,15 +76,11 @@ def _has_missed_a_newcomer(steps: list[Traffic], report: Traffic) -> bool:
 
 def no_needless_lagged(history: History) -> Iterator[Finding]:
     """An orderly deployment causes no `lagged`, unless the machine has stalled a process."""
-    faults = [fault for fault in history.faults() if fault.cause not in ORDERLY]
-    stalls = [stall for stall in history.all(Stall) if stall.end - stall.begin > LONG_STALL_S]
     steps = list(history.all(Traffic))
     for step in (step for step in steps if step.kind == "lagged"):
-        if _has_missed_a_newcomer(steps, step):
-            continue
-        if not any(fault.begin <= step.at <= fault.end + AFTERMATH_S for fault in faults):
-            is_busy = any(stall.begin <= step.at <= stall.end + AFTERMATH_S for stall in stalls)
-            yield Finding(step.at, f"{step.process} got lagged", is_busy)
+        at = step.at
+        if not history.is_disrupted(at, at) and not _has_missed_a_newcomer(steps, step):
+            yield Finding(at, f"{step.process} got lagged", history.is_stalled(at, at))
 
 
 def presence_converges(history: History) -> Iterator[Finding]:

@@ -22,6 +22,7 @@ from rig.production.history import (
     Record,
     Stall,
     Step,
+    TaskCall,
     Traffic,
     Win,
 )
@@ -33,6 +34,7 @@ REPORTS: dict[str, type[Record]] = {
     "lost term": LostTerm,
     "win": Win,
     "step": Step,
+    "task call": TaskCall,
     "stall": Stall,
     "traffic": Traffic,
     "call": MapCall,
@@ -63,6 +65,7 @@ def _parse(process: str, line: str) -> Record | None:
 
 COORDINATION = Workload((AGENT, *KEYS), _parse, ("lead", "job", "claim", "run", "lock", *KEYS))
 MAP_USER = Workload((AGENT.with_name("map_user.py"),), _parse, ())
+WORKER = Workload((AGENT, "--jobs"), _parse, ())
 MEMBER_ONLY = Workload((AGENT,), _parse, ())
 
 

@@ -51,20 +51,23 @@ class Site:
         self.lease_s = conditions.lease_s
         self.has_voters = conditions.decider == "voters"
         self.size = 5 if self.has_voters else 3
-        self.history, self.network = History(), netns.Network()
+        self.history, self.network = History(conditions), netns.Network()
         self.random = random.Random(conditions.seed)
         self.running: list[Replica] = []
         self.all: list[Replica] = []
         self.variables = {
             "SEAFOAM_KEYS": secrets.token_hex(32),
             "SEAFOAM_CLUSTER_NAME": "shop",
-            "SEAFOAM_LEADER_LEASE_MILLIS": f"{self.lease_s * 1000:.0f}",
             "RIG_PERIOD_S": str(self.lease_s),
         }
+        if not conditions.has_default_leases:
+            self.variables["SEAFOAM_LEADER_LEASE_MILLIS"] = f"{self.lease_s * 1000:.0f}"
+        if not conditions.has_peers:
+            self.variables["SEAFOAM_PEERS_ENABLED"] = "false"
         if conditions.has_new_defaults:
             self.variables["SEAFOAM_DEFAULTS"] = "0.3"
         self._vacant = deque(HOSTS[: self.size] if self.has_voters else HOSTS)
-        self._subjects = list(workload.subjects)
+        self._subjects = [it for it in workload.subjects if conditions.has_peers or it not in KEYS]
         self._kubernetes: Kubernetes | None = None
         self._stack = contextlib.ExitStack()
 
@@ -106,8 +109,9 @@ class Site:
         self.database = Database(running, is_pooled=self.conditions.decider == "pgbouncer")
         self.application = Application(self.database, self.history)
         self.variables["SEAFOAM_ARBITER"] = self.database.url
+        if self.conditions.has_rows != self.conditions.has_new_defaults:
+            convert_store("rows" if self.conditions.has_rows else "records", **self.variables)
         if self.conditions.has_rows:
-            convert_store("rows", **self.variables)
             self.application.tables.append("seafoam_names")
         self._subjects += ["query", "login"]
         self._in_background(self.application.keep_querying)
@@ -219,7 +223,7 @@ class Site:
         """Let a fault last: mostly for about the lease, sometimes for much longer."""
         time.sleep(self.leases(0, self.random.choice([2, 2, 2, 6])))
 
-    def await_progress(self, within_s: float = LONG_S) -> None:
+    def await_progress(self, within_s: float | None = None) -> None:
         """Wait until each kind of work is done again."""
         since = time.monotonic()
 
@@ -228,7 +232,7 @@ class Site:
             return not self._idle(since)
 
         try:
-            until("work resumes", has_resumed, within_s)
+            until("work resumes", has_resumed, within_s or LONG_S + self.conditions.task_lease_s)
         except StuckError as error:
             raise StuckError(f"{error}: {', '.join(self._idle(since))}") from None
 

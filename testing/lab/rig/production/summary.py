@@ -7,9 +7,8 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from rig.periods import longest_idle
-from rig.production.checks import CHECKS, period
-from rig.production.history import Connections, History, Hold, MapCall
+from rig.production.checks import CEILINGS, CHECKS, PLAIN, idle_times
+from rig.production.history import Connections, History, MapCall
 from rig.production.map_checks import longest_call
 
 SHOWN = 6
@@ -25,8 +24,8 @@ class Summary:
     name: str
     counts: Counter[str]
     most_connections: int
-    idle_s: dict[str, list[float]] = field(default_factory=dict)
-    """For each fault, the longest time without a worker of continuous work, or the longest call."""
+    idle_s: dict[str, list[tuple[float, ...]]] = field(default_factory=dict)
+    """For each fault, the longest idle time or call, and those of the job and the plain row."""
     violations: dict[str, list[str]] = field(default_factory=dict)
     excused: Counter[str] = field(default_factory=Counter)
 
@@ -35,38 +34,37 @@ def summarize(name: str, history: History) -> Summary:
     """Run all checks."""
     most = max((sample.count for sample in history.all(Connections)), default=0)
     summary, faults = Summary(name, history.counts(), most), history.faults()
-    work = [period(hold, hold.held_until) for hold in history.all(Hold) if hold.kind in CONTINUOUS]
-    names, last = {part.key for part in work}, max((part.end for part in work), default=0)
-    calls = history.all(MapCall)
-    for fault in faults:
-        near = [part for part in work if part.begin <= fault.end and fault.begin <= part.end]
-        idle_s = (
-            longest_call(calls, fault)
-            if calls
-            else longest_idle(near, names, fault.begin, min(fault.end, last))
-        )
-        summary.idle_s.setdefault(str(fault.cause), []).append(idle_s)
+    times = [idle_times(history, *kinds) for kinds in (CONTINUOUS, ["job"], [PLAIN])]
+    if calls := history.all(MapCall):
+        times[0] = [longest_call(calls, fault) for fault in faults]
+    for fault, *idle_s in zip(faults, *times, strict=True):
+        summary.idle_s.setdefault(str(fault.cause), []).append(tuple(idle_s))
     for check in CHECKS:
+        excused_by_fault = Counter[int]()
         for finding in check(history):
-            if finding.is_excused:
+            begun = [fault for fault in faults if fault.begin <= finding.at]
+            if finding.is_excused and excused_by_fault[len(begun)] < CEILINGS[check.__name__]:
+                excused_by_fault[len(begun)] += 1
                 summary.excused[check.__name__] += 1
                 continue
-            begun = [fault for fault in faults if fault.begin <= finding.at]
             when = f"fault {len(begun)} ({begun[-1].cause})" if begun else "the start"
             text = f"{when}, at {finding.at:.2f}: {finding.text}"
+            text += ", beyond the ceiling of its excuse" * finding.is_excused
             summary.violations.setdefault(check.__name__, []).append(text)
     return summary
 
 
 def describe(summaries: Sequence[Summary]) -> str:
     """Return the tables of faults and checks, the counts, and the first violations."""
-    lines = ["", "| fault | times | longest idle time, s: median | most |", "| --- " * 4 + "|"]
+    lines = ["", "Longest idle time in seconds, as median and maximum:", ""]
+    lines += ["| fault | times | any work | job | plain row |", "| --- " * 5 + "|"]
     total = 0
     for fault in sorted({fault for summary in summaries for fault in summary.idle_s}):
         idle_s = [seconds for summary in summaries for seconds in summary.idle_s.get(fault, ())]
         total += len(idle_s)
-        median = statistics.median(idle_s)
-        lines.append(f"| {fault} | {len(idle_s)} | {median:.1f} | {max(idle_s):.1f} |")
+        columns = zip(*idle_s, strict=True)
+        cells = (f"{statistics.median(column):.1f}, {max(column):.1f}" for column in columns)
+        lines.append(f"| {fault} | {len(idle_s)} | {' | '.join(cells)} |")
     lines += ["", "| check | violations | excused |", "| --- " * 3 + "|"]
     for check in (function.__name__ for function in CHECKS):
         found = sum(len(summary.violations.get(check, ())) for summary in summaries)
