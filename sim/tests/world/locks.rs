@@ -114,12 +114,36 @@ fn a_recovery_ends_while_no_node_runs() {
 }
 
 #[test]
-fn a_long_recovery_does_not_prolong_a_timeout() {
+fn a_long_recovery_prolongs_only_the_default_timeout() {
     let world = &mut running(store().leader_lease_millis(60_000), 1);
     world.store().restart();
     let began = world.now;
-    Call::lock(world, 0, NAME, leased()).acquire(world).unwrap_err();
-    assert_eq!(world.now.since(began).as_secs(), 5);
+    Call::lock(world, 0, NAME, leased().timeout(seconds(6))).acquire(world).unwrap_err();
+    assert_eq!(world.now.since(began).as_secs(), 6);
+    assert!(is_free(world, 0));
+}
+
+#[test]
+fn a_waiter_without_a_timeout_outlasts_an_outage() {
+    let world = &mut running(store(), 1);
+    world.store().down_until = world.now + seconds(120);
+    Call::waiter(world, 0, NAME, None).held(world);
+}
+
+#[test]
+fn a_release_wakes_the_next_waiter() {
+    for config in [store(), voters(), plain()] {
+        let world = &mut running(config, 3);
+        let mut holder = Call::lock(world, 0, NAME, leased()).held(world);
+        for turn in 1..9 {
+            let waiter = Call::waiter(world, turn % 3, NAME, None);
+            world.run(millis(3000 + 37 * turn as u64));
+            holder.release(world);
+            let released = world.now;
+            holder = waiter.held(world);
+            assert!(world.now.since(released) < millis(40), "{:?}", world.now.since(released));
+        }
+    }
 }
 
 #[test]
@@ -217,7 +241,7 @@ fn a_node_whose_waiters_keep_timing_out_gets_its_turns() {
 
 #[test]
 fn waiters_fail_in_time_if_the_store_does_not_respond() {
-    for (timeout, expected) in [(Some(seconds(1)), 1), (None, 30), (Some(seconds(50)), 50)] {
+    for (timeout, expected) in [(Some(seconds(1)), 1), (Some(seconds(50)), 50)] {
         let world = &mut running(store(), 1);
         world.store().unreachable_from.insert(0);
         let began = world.now;

@@ -1,7 +1,7 @@
 //! A call with retries ends only by a success, its last attempt, a later occurrence or an error.
 // Safety tests: never retried.
 
-use seafoam_proto::api::task::TaskOptions;
+use seafoam_proto::api::task::{Overlap, TaskOptions};
 use seafoam_proto::unstable::{EngineExt, Finding, RunStatus};
 use seafoam_proto::{Engine, ErrorCode, Result, Time};
 use seafoam_sim::World;
@@ -185,5 +185,20 @@ fn an_operator_removes_a_task_unless_it_runs() {
         world.command(0, |engine, now| engine.list_tasks(now, 1));
         assert_eq!(finding(world), Ok(Finding::Tasks(Vec::new())));
         start_run(world, retried());
+    }
+}
+
+#[test]
+fn without_peers_a_crash_does_not_cost_the_next_run() {
+    for (later, longest_delay) in [(35, 16), (4000, 0)] {
+        let world = &mut World::new(1, store().peers_enabled(false));
+        (0..2).for_each(|_| _ = world.start(&[]));
+        let options = TaskOptions::default().overlap(Overlap::Skip).grace(seconds(1));
+        start_run(world, options);
+        world.crash(1);
+        world.run(seconds(later));
+        let (began, scheduled) = (world.now, world.wall_millis());
+        Call::report(world, 0, scheduled, options).held(world);
+        assert!(world.now.since(began).as_secs() <= longest_delay);
     }
 }

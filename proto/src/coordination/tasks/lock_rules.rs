@@ -176,11 +176,12 @@ impl LockRequest {
         if !lock.is_held_by(self.caller) {
             if self.job.as_ref().is_some_and(|job| lock.is_open_to(ctx, job)) {
                 lock.held = Duration::ZERO;
-            } else if self.job.is_none()
+            } else if ctx.has_peers && self.job.is_none()
                 || lock.entry.state != LockState::Leased
                 || found.follows_outage(ctx)
             {
-                // Otherwise a job moves before the crash of its holder is detected.
+                // Otherwise the expiry counts as a crash: a job must move before that is detected, and a node
+                // without peers detects none.
                 lock.review_holder(ctx, found);
             }
         } else if !found.recovery.is_zero() && lock.entry.state != LockState::Promised {

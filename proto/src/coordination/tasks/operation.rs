@@ -223,7 +223,7 @@ impl<'a> Found<'a> {
         // Without peers, no crash is detected. The slow login of each new process must not protect a dead one.
         let may_be_login = *is_overdue && self.own_delay <= lease && self.recovery.is_zero();
         let may_live =
-            is_living(ctx, holder) || (!ctx.has_peers && self.follows_outage(ctx) && !may_be_login);
+            is_living(ctx, holder) || (!ctx.has_peers && !self.is_forsaken && !may_be_login);
         if *is_overdue && has_exited(ctx, holder) {
             Duration::ZERO
         } else if earns_reprieve && may_live {

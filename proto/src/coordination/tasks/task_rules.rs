@@ -209,6 +209,7 @@ pub(super) fn remove(
     if entry.record.name.is_empty() {
         return (None, if entry.holder == caller { Verdict::Removed } else { Verdict::Over(None) });
     }
+    entry.is_overdue |= !ctx.has_peers; // a reprieve that is not written would never end
     let held = review_holder(ctx, found, &mut entry);
     if !held.is_zero() {
         return (None, Verdict::Blocked(held));
