@@ -205,7 +205,7 @@ pub fn within(limit: Duration, mut measure: impl FnMut() -> Duration) {
 
 /// Detects pauses of the engine thread of 250 ms or more, which can make a leader lose its lease.
 pub struct Pauses {
-    /// Runs on the same engine thread, and enters quarantine after a pause of half a lease.
+    /// Runs on the same engine thread, and counts each pause of half a lease.
     lighthouse: Cluster,
     before: u64,
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::support::seconds;
+use crate::support::{millis, seconds};
 use seafoam_proto::{Config, Event, NodeRank};
-use seafoam_sim::{Tenure, World};
+use seafoam_sim::{Random, Tenure, World};
 
 fn config(lighthouses: usize) -> Config {
     let list: Vec<_> = (0..lighthouses).map(|node| World::address(node).to_string()).collect();
@@ -175,6 +175,31 @@ fn failed_transfers_do_not_interrupt_the_leader_repeatedly() {
     assert!(all > seconds(70), "{:?}", world.tenures());
     assert!(world.tenures().iter().all(|tenure| tenure.node != seeker), "{:?}", world.tenures());
     sound(&world, 2);
+}
+
+#[test]
+fn pauses_below_the_lease_rarely_depose_a_leader() {
+    let shares = Vec::from_iter((0..10).map(|seed| {
+        let (mut world, _) = led(seed, 7, 3);
+        let mut random = Random::new(seed);
+        let mut pauses = [(); 7].map(|()| world.now + random.span(seconds(0), seconds(8)));
+        let samples = (0..1000).filter(|_| {
+            for (node, next) in pauses.iter_mut().enumerate() {
+                if *next <= world.now {
+                    let pause = random.span(millis(500), seconds(2));
+                    world.pause(node, pause);
+                    *next = world.now + pause + random.span(seconds(4), seconds(12));
+                }
+            }
+            world.run(millis(100));
+            world.leading().next().is_some()
+        });
+        let permille = samples.count();
+        sound(&world, seed);
+        permille
+    }));
+    println!("permille of the time with a leader: {shares:?}");
+    assert!(shares.iter().sum::<usize>() >= 9700);
 }
 
 #[test]

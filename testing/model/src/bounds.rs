@@ -29,6 +29,10 @@ pub struct Bounds {
     /// Number of restarts of a lighthouse with an empty disk. Only one lighthouse at a time loses
     /// its disk.
     pub lost_disks: u8,
+    /// Number of pauses of a lighthouse in which its clock jumps by the length of a record.
+    pub pauses: u8,
+    /// Whether a lighthouse lets its record expire by such a jump.
+    pub trusts_jumps: bool,
     /// Number of accepted messages that are lost, or that a lighthouse has only in memory.
     pub lost_grants: u8,
     /// Length of a lease, a record and a silence in ticks.
@@ -102,6 +106,8 @@ impl Bounds {
             candidate_restarts: 1,
             lighthouse_restarts: 1,
             lost_disks: 0,
+            pauses: 0,
+            trusts_jumps: false,
             lost_grants: 1,
             spans: (2, 2, 2),
             durable: true,

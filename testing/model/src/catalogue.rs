@@ -38,6 +38,13 @@ pub fn rules() -> Vec<Case> {
             lost_grants: 0,
             ..Bounds::right("three ballots, no restart")
         }),
+        right(Bounds {
+            pauses: 2,
+            candidate_restarts: 0,
+            lost_grants: 0,
+            releases: 0,
+            ..small("two pauses and a restart")
+        }),
         right(Bounds { lighthouses: 1, ballots: 3, ..Bounds::right("one lighthouse") }),
         right(Bounds { lighthouses: 2, candidate_restarts: 0, ..small("two lighthouses") }),
         right(Bounds {
@@ -128,6 +135,7 @@ pub fn broken() -> Vec<Case> {
     };
     let case = |bounds, expected| Case { bounds, expected };
     let mut cases = vec![
+        case(Bounds { pauses: 1, trusts_jumps: true, ..plain("a pause counts", 2) }, TWO),
         case(Bounds { spans: (2, 1, 2), ..plain("a record shorter than the lease", 2) }, TWO),
         case(Bounds { spans: (2, 2, 0), lighthouse_restarts: 1, ..plain("no silence", 2) }, TWO),
         case(

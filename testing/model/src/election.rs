@@ -43,6 +43,8 @@ pub enum Step {
     RestartLighthouse(usize, bool),
     /// A lighthouse restarts with an empty disk. It must ask the others for the highest term.
     LoseDisk(usize),
+    /// A lighthouse is paused. Its clock advances by the length of a record, and the others by this number of ticks.
+    Pause(usize, u32),
     /// A candidate switches to the next list.
     ChangeCandidate(usize),
     /// A lighthouse switches to the next list.
@@ -103,6 +105,9 @@ impl Model for Election {
                 if !state.sites[site].written {
                     steps.push(Step::RestartLighthouse(site, true));
                 }
+            }
+            if state.left[6] > 0 {
+                steps.extend((0..=self.0.spans.1).map(|ticks| Step::Pause(site, ticks)));
             }
             if self.may_lose_disk(state, site) {
                 steps.push(Step::LoseDisk(site));
@@ -210,10 +215,22 @@ impl Election {
                 site.lighthouse = Acceptor::new(NOW, &timing, Some(HighestTerm::default()));
                 site.settled = false;
             }
+            Step::Pause(site, ticks) => self.pause(state, site, ticks),
             Step::ChangeLighthouse(site) => self.change_lighthouse(state, site),
             Step::WriteList(site) => state.sites[site].written = true,
             Step::Settle(site, asked) => self.settle(state, site, asked),
         }
+    }
+
+    fn pause(&self, state: &mut State, site: usize, ticks: u32) {
+        state.left[6] -= 1;
+        let (mut paused, jump) = (state.sites[site].lighthouse, self.0.timing().record);
+        if !self.0.trusts_jumps {
+            paused.discount_pause(NOW, jump);
+        }
+        paused.age(NOW, jump);
+        (0..ticks).for_each(|_| state.tick(&self.0));
+        state.sites[site].lighthouse = paused;
     }
 
     /// Returns true if a lighthouse may lose its disk. Only one may do so at a time.

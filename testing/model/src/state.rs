@@ -74,8 +74,8 @@ pub struct State {
     /// Releases in transit.
     pub releases: Few<Ballot, 4>,
     /// Remaining events: ballots, releases, restarts of candidates, restarts of lighthouses, lost
-    /// accepted messages, lost disks.
-    pub left: [u8; 6],
+    /// accepted messages, lost disks, pauses.
+    pub left: [u8; 7],
     /// Ticks of the wall clock, if they matter.
     pub wall: u8,
     /// Terms that were used, as bits that start at the term `base`.
@@ -125,6 +125,7 @@ impl State {
                 bounds.lighthouse_restarts,
                 bounds.lost_grants,
                 bounds.lost_disks,
+                bounds.pauses,
             ],
             wall: 0,
             spent: Few::default(),

@@ -204,23 +204,23 @@ impl Voter {
             .is_some_and(|successor| successor.short_id != short_id && now < successor.until)
     }
 
-    /// Makes this voter silent if the process did nothing for more than half a lease. After
-    /// such a pause its own clock may not show when a granted lease ends.
+    /// Prolongs all records if the process did nothing for more than half a lease. Its clock may have jumped
+    /// instead, so that time does not count.
     ///
     /// This does not detect a pause by the hypervisor, which no clock of the guest shows. Such a
     /// pause only makes records last longer, which is safe.
     pub(super) fn detect_pause(&mut self, ctx: &mut Context, now: Time) {
-        let pause = now.since(self.last_active);
-        self.last_active = now;
+        let began = std::mem::replace(&mut self.last_active, now);
+        let pause = now.since(began);
         if pause <= self.timing.lease / 2 {
             return;
         }
-        self.restart_silence(now);
+        self.acceptor.discount_pause(began, pause);
+        self.jobs.discount_pause(began, pause);
         ctx.stats.quarantines += 1;
         let text = format!(
-            "this lighthouse was paused for {} ms: it takes no part in elections for {} ms",
-            pause.as_millis(),
-            self.timing.silence.as_millis()
+            "this lighthouse was paused for {} ms: the leases that it has granted last that much longer",
+            pause.as_millis()
         );
         ctx.log(LogLevel::Warn, text);
     }

@@ -66,6 +66,10 @@ impl JobRecords {
         job.on_request(now, holder, row.intent, row.version, record)
     }
 
+    pub(crate) fn discount_pause(&mut self, began: Time, pause: Duration) {
+        self.0.values_mut().for_each(|record| record.discount_pause(began, pause));
+    }
+
     pub(crate) fn on_holder_ended(&mut self, holder: u64) {
         self.0.values_mut().for_each(|record| record.on_holder_ended(holder));
     }

@@ -55,6 +55,13 @@ impl JobRecord {
         true
     }
 
+    /// Prolongs the record if it was live when a pause `began`.
+    pub(crate) fn discount_pause(&mut self, began: Time, pause: Duration) {
+        if self.is_live(began) {
+            self.until = self.until + pause;
+        }
+    }
+
     /// Releases the lease of a process that has certainly ended.
     pub fn on_holder_ended(&mut self, holder: u64) {
         self.holder.take_if(|own| *own == holder);

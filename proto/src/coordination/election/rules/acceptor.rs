@@ -79,13 +79,20 @@ impl Acceptor {
 
     /// Drops the promise and the record, and stops answering for `timing.silence`.
     ///
-    /// This is for a process that was paused, perhaps for longer than its clock shows: it cannot
-    /// tell whether a lease that it granted has expired. The highest term stays, because it does
-    /// not depend on time.
+    /// This is for a process that cannot tell which leases were granted under its name. The highest
+    /// term stays, because it does not depend on time.
     pub fn reset(&mut self, now: Time, timing: &Timing) {
         self.promised = Ballot::default();
         self.record = None;
         self.silent_until = self.silent_until.max(now + timing.silence);
+    }
+
+    /// Prolongs the record and the silence that had not ended when a pause `began`.
+    pub fn discount_pause(&mut self, began: Time, pause: std::time::Duration) {
+        let record = self.record.as_mut().map(|record| &mut record.until);
+        for end in record.into_iter().chain([&mut self.silent_until]).filter(|end| **end > began) {
+            *end = *end + pause;
+        }
     }
 
     /// Stops answering until this time at least.
