@@ -19,6 +19,7 @@ use crate::coordination::arbiter::budget::StorePolicy;
 use crate::coordination::tasks::operation::RecentEnds;
 use crate::hash;
 use crate::membership::members::{Member, MemberId, Members, SELF};
+use crate::membership::pauses::Pauses;
 use crate::membership::roles::RoleRecords;
 use crate::output::{GrantedLease, LeaseReport, Notice, Transmit, WorkNotice};
 use crate::support::buffer_pool::Spare;
@@ -60,6 +61,7 @@ pub(crate) struct Context {
     /// When the last gossip round took place.
     pub(crate) last_gossip: Time,
     pub(crate) timers: Timers,
+    pub(crate) pauses: Pauses,
     pub(crate) rng: Xoshiro256StarStar,
     pub(crate) stats: Stats,
     /// Outputs for the network and the disk, in the order in which the driver takes them.
@@ -119,6 +121,7 @@ impl Context {
             has_new_updates: false,
             last_gossip: Time::ZERO,
             timers: Timers::default(),
+            pauses: Pauses::default(),
             rng: Xoshiro256StarStar::seed_from_u64(seed),
             stats: Stats::default(),
             transmits: VecDeque::new(),

@@ -86,6 +86,8 @@ pub(crate) enum Timer {
     GroupState(GroupId),
     /// Reports that the application may have missed messages of a group.
     GroupLagged(GroupId),
+    /// Ends the wait for the return of a dead sender.
+    GroupAbsence(GroupId),
     /// Decides whether a cut has hidden a sender.
     Departures,
     /// Continues the calls about the subjects of a group that wait for members, and the work on its tables.

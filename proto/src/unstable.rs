@@ -112,6 +112,7 @@ engine_ext! {
         fn is_namesake_at(address: SocketAddr) -> bool;
         fn voter_report(now: Time) -> Option<VoterReport>;
         fn link_faults() -> Vec<(Arc<str>, LinkFault)>;
+        fn is_overloaded(now: Time) -> bool;
         fn local_end() -> LocalEnd;
         fn group_route(token: u64) -> Option<Route>;
         fn has_group_stalled(token: u64) -> bool;

@@ -25,6 +25,11 @@ impl World {
     #[doc(hidden)]
     pub fn start_filled_shared(&mut self, count: usize) {
         let nodes: Vec<usize> = (0..count).map(|_| self.start(&[])).collect();
+        self.share_entries(nodes);
+    }
+
+    /// Fills the tables of these running nodes with each other.
+    pub(crate) fn share_entries(&mut self, nodes: Vec<usize>) {
         let entry_of = |&node: &usize| Some((node, self.engine(node)?.bench_entry(self.now)));
         let entries: Vec<_> = nodes.iter().filter_map(entry_of).collect();
         for node in nodes {

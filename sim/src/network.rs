@@ -123,7 +123,7 @@ pub struct Network {
     tcp_cuts: BTreeSet<(usize, usize)>,
     clogs: BTreeMap<(usize, usize), Time>,
     silent: BTreeSet<usize>,
-    far: BTreeSet<usize>,
+    far: BTreeMap<usize, u8>,
     /// Loss of outgoing and incoming packets by host, per thousand.
     lossy: BTreeMap<usize, (u64, u64)>,
     uplinks: Vec<Uplink>,
@@ -164,7 +164,7 @@ impl Network {
             tcp_cuts: BTreeSet::new(),
             clogs: BTreeMap::new(),
             silent: BTreeSet::new(),
-            far: BTreeSet::new(),
+            far: BTreeMap::new(),
             lossy: BTreeMap::new(),
             uplinks: Vec::new(),
             random: Random::new(seed),
@@ -248,7 +248,12 @@ impl Network {
     /// Moves a node to the second datacenter. The link between the two datacenters has its own
     /// delay and loss.
     pub fn move_far(&mut self, node: usize) {
-        self.far.insert(node);
+        self.move_to(node, 1);
+    }
+
+    /// Moves a node to one of several distant datacenters.
+    pub(crate) fn move_to(&mut self, node: usize, datacenter: u8) {
+        self.far.insert(node, datacenter);
     }
 
     /// Removes all cuts, and the delays that [`clog`](Self::clog) has set. Hosts that are off the
@@ -375,7 +380,7 @@ impl Network {
     }
 
     pub(crate) fn is_far(&self, from: usize, to: usize) -> bool {
-        !self.far.is_empty() && self.far.contains(&from) != self.far.contains(&to)
+        !self.far.is_empty() && self.far.get(&from) != self.far.get(&to)
     }
 
     /// Returns the one-way delay between two nodes, including reordering and clogs.

@@ -67,12 +67,28 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let tables = fills.iter().filter(|fill| fill.is_nearly_full()).map(of_fill);
     let is_led = cluster.leader()?.is_some();
     let arbiter = cluster.arbiter_trouble()?.map(|trouble| of_arbiter(trouble, is_led));
-    let faults = cluster.shared.with_engine(|engine, _| Ok(engine.link_faults()))?;
+    let (faults, is_overloaded) = cluster
+        .shared
+        .with_engine(|engine, now| Ok((engine.link_faults(), engine.is_overloaded(now))))?;
     let links = [LinkFault::Cut, LinkFault::NoTcp, LinkFault::NoUdp, LinkFault::NoInboundUdp]
         .into_iter()
-        .filter_map(|kind| of_links(&faults, kind));
+        .filter_map(|kind| of_links(&faults, kind))
+        .map(|problem| Problem { fix: problem.fix.filter(|_| !is_overloaded), ..problem });
+    let links = is_overloaded.then(of_overload).into_iter().chain(links);
     let maps = cluster.maps()?.into_iter().filter_map(of_map);
     Ok(voters.into_iter().flatten().chain(arbiter).chain(tables).chain(links).chain(maps).collect())
+}
+
+fn of_overload() -> Problem {
+    Problem {
+        check: "links",
+        is_severe: false,
+        title: "This node is overloaded".to_owned(),
+        detail: "Its timers run late, so other members may wrongly seem dead or unreachable"
+            .to_owned(),
+        fix: Some("give the process more processor time".to_owned()),
+        blocks_election: false,
+    }
 }
 
 fn of_map(map: MapInfo) -> Option<Problem> {

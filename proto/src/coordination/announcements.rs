@@ -194,12 +194,12 @@ impl LeaderAnnouncements {
     }
 
     /// Adds the latest announcement to a packet, if it has transmits left or is so old that this node
-    /// must have missed a later one. At rest there are few packets, so each carries it.
-    pub(crate) fn write(&mut self, now: Time, is_at_rest: bool, packet: &mut PacketWriter<'_>) {
+    /// must have missed a later one.
+    pub(crate) fn write(&mut self, now: Time, always: bool, packet: &mut PacketWriter<'_>) {
         let Some((announcement, received)) = self.latest else { return };
         let age = now.since(received);
         let counts = announcement.leader != 0 && age <= self.lifetime();
-        let is_due = self.transmits_left > 0 || (counts && (age > STALE || is_at_rest));
+        let is_due = self.transmits_left > 0 || (counts && (age > STALE || always));
         if is_due && self.records().all(|record| packet.push(&record)) {
             self.transmits_left = self.transmits_left.saturating_sub(1);
             self.is_new_leader &= self.transmits_left > 0;

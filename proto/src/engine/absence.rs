@@ -68,7 +68,7 @@ impl Engine {
             self.absence.silence = None;
         }
         if was_there && !self.was_paused(id) {
-            self.end_cut(now, Some(id));
+            self.end_cut(now, Some(id), Some(since));
             if ended.since(since) >= LONG {
                 self.report_absence(now, since);
             }
@@ -82,7 +82,7 @@ impl Engine {
     pub(super) fn note_return(&mut self, now: Time, id: MemberId, separated: Option<Time>) {
         let was_dead = self.ctx.members.get(id).is_some_and(|member| member.healthy_since == now);
         if separated.is_some_and(|since| was_dead || now.since(since) >= SHORT) {
-            self.end_cut(now, Some(id));
+            self.end_cut(now, Some(id), separated);
         }
         let Some(since) = separated.filter(|since| now.since(*since) >= LONG) else { return };
         let is_together = |(other, at): (MemberId, Time)| other != id && now.since(at) < TOGETHER;

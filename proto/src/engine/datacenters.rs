@@ -114,6 +114,10 @@ impl Datacenters {
         self.bridged.iter().any(|(other, _)| *other == number)
     }
 
+    pub(super) fn is_bridge(&self) -> bool {
+        !self.bridged.is_empty()
+    }
+
     pub(super) fn is_lost(&self, number: u8) -> bool {
         self.views.get(&number).is_some_and(|view| view.lost)
     }
@@ -364,8 +368,8 @@ impl Engine {
         let me = self.ctx.short_id();
         let view = self.datacenters.view(number);
         let since = view.heard.max(view.bridge_since.unwrap_or(now));
-        let silent = now.since(since) >= patience && view.failed >= TRIES;
-        let is_postponed = now < self.no_verdict_until(since);
+        let silent = self.ctx.ran_since(now, since) >= patience && view.failed >= TRIES;
+        let is_postponed = now < self.no_verdict_until;
         if !silent || is_postponed || now.since(self.newest_of(number)) < patience {
             return;
         }

@@ -13,7 +13,7 @@
 use std::time::Duration;
 
 use super::Engine;
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::{Member, MemberId, SELF};
 use crate::messaging::groups::losses;
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
@@ -24,6 +24,11 @@ use crate::wire::{FrameWriter, Record, Status};
 /// Time for which a table exchange is remembered.
 const EXCHANGE_KEPT: Duration = Duration::from_secs(6);
 
+/// Time for which a cut may have lasted before this node noticed it.
+const UNNOTICED: Duration = Duration::from_secs(5);
+/// Time within which all members on the other side of a cut are suspected.
+const SAME_CUT: Duration = Duration::from_secs(30);
+
 /// A table exchange with another node.
 struct Exchange {
     at: Time,
@@ -33,6 +38,8 @@ struct Exchange {
 
 /// A cut that has just ended.
 struct Cut {
+    /// When this node noticed it, if it did.
+    noticed: Option<Time>,
     ended: Time,
     /// The short ids of the members that have returned.
     returned: PagedSet<u32>,
@@ -101,7 +108,7 @@ impl Engine {
     }
 
     /// Handles the end of a cut, and asks the member on its other side for a statement.
-    pub(super) fn end_cut(&mut self, now: Time, id: Option<MemberId>) {
+    pub(super) fn end_cut(&mut self, now: Time, id: Option<MemberId>, noticed: Option<Time>) {
         let Some(member) = id.and_then(|id| self.ctx.members.get(id)) else {
             return self.report_departure(now, now);
         };
@@ -109,7 +116,12 @@ impl Engine {
             return;
         }
         let (short_id, address) = (member.short_id, member.address());
-        let cut = self.departures.cut.get_or_insert(Cut { ended: now, returned: PagedSet::new() });
+        let cut = self.departures.cut.get_or_insert(Cut {
+            noticed,
+            ended: now,
+            returned: PagedSet::new(),
+        });
+        cut.noticed = cut.noticed.into_iter().chain(noticed).min();
         if cut.returned.insert(short_id) {
             self.ctx.timers.arm_by(now + losses::REPORT_DELAY, Timer::Departures);
             self.sync_with(now, address);
@@ -118,23 +130,31 @@ impl Engine {
 
     /// Judges a cut. A missing statement, or a member that has not returned, counts as a departure at its end.
     pub(super) fn departures_timer(&mut self, now: Time) {
-        let Some(Cut { ended, returned }) = self.departures.cut.take() else { return };
+        let Some(Cut { noticed, ended, returned }) = self.departures.cut.take() else { return };
         let unwitnessed_until = |member: &u32| {
             let exchange = self.departures.exchanges.get(member);
             exchange.filter(|exchange| exchange.at >= ended).and_then(|exchange| exchange.started)
         };
         let lacks_statement = returned.iter().any(|member| unwitnessed_until(member).is_none());
         // A node that lacks processor time needs longer for the exchanges.
-        if lacks_statement && self.has_paused_since(ended) && now.since(ended) < EXCHANGE_KEPT {
-            self.departures.cut = Some(Cut { ended, returned });
+        if lacks_statement
+            && !self.ctx.paused_since(now, ended).is_zero()
+            && now.since(ended) < EXCHANGE_KEPT
+        {
+            self.departures.cut = Some(Cut { noticed, ended, returned });
             return self.ctx.timers.arm(now + losses::REPORT_DELAY, Timer::Departures);
         }
-        let is_missing = |status| matches!(status, Status::Suspected | Status::Dead);
-        let lacks_member = self.ctx.members.iter().any(|(_, member)| is_missing(member.status));
+        let began = noticed.map_or(Time::ZERO, |noticed| noticed - UNNOTICED);
+        let is_missing = |member: &Member| {
+            matches!(member.status, Status::Suspected | Status::Dead)
+                && member.since >= began - SAME_CUT
+        };
+        let lacks_member = self.ctx.members.iter().any(|(_, member)| is_missing(member));
         let departure = returned
             .iter()
             .map(|member| unwitnessed_until(member).filter(|_| !lacks_member).unwrap_or(ended))
             .fold(self.ctx.last_departure, Time::max);
+        let departure = if departure < began { Time::ZERO } else { departure };
         self.with_groups(now, |groups, env| {
             groups.each(env, |group, io| losses::after_cut(group, io, departure));
         });

@@ -64,6 +64,8 @@ pub(super) struct Attachments {
     pub(super) digest: bool,
     /// Beacons, broadcasts and updates, as many as fit. Only for members.
     pub(super) piggyback: bool,
+    /// Whether the datagram responds to a PING.
+    pub(super) is_response: bool,
 }
 
 impl Engine {
@@ -179,7 +181,7 @@ impl Engine {
         now: Time,
         to: SocketAddr,
         message: &Message,
-        Attachments { link, repeat, watch, first, digest, piggyback }: Attachments,
+        Attachments { link, repeat, watch, first, digest, piggyback, is_response }: Attachments,
     ) {
         // Do not use up the limited number of transmissions on nodes that are not members.
         let receiver = self.ctx.members.by_address(to);
@@ -211,18 +213,21 @@ impl Engine {
         if digest {
             packet.push(&Record::Digest(self.ctx.members.digest()));
         }
-        if piggyback && self.leaving.is_none() {
-            self.quorum.write_beacons(&self.ctx, now, to, &mut packet);
+        let is_probe = matches!(message, Message::Ping { .. } | Message::Ack { .. });
+        let tells_all = is_response && self.uses_hubs();
+        let relies_on_hub = is_probe && !is_response && self.has_hub() && self.is_at_rest();
+        if piggyback && self.leaving.is_none() && !relies_on_hub {
+            self.quorum.write_beacons(&self.ctx, now, to, tells_all, &mut packet);
         }
-        if piggyback && matches!(message, Message::Ping { .. } | Message::Ack { .. }) {
+        if piggyback && is_probe {
             self.broadcasts.write_offers(now, &mut packet);
             if let Some(short_id) = short_id {
                 self.broadcasts.write_tally(&self.ctx, now, short_id, &mut packet);
             }
         }
         if piggyback {
-            if let Some(datacenter) = living {
-                self.write_announcement(now, datacenter, &mut packet);
+            if let Some(datacenter) = living.filter(|_| !relies_on_hub) {
+                self.write_announcement(now, datacenter, tells_all, &mut packet);
             }
             let far = receiver.and_then(|id| self.far_of(id)).is_some();
             if !far {

@@ -173,7 +173,8 @@ impl Engine {
     /// Returns the time until the next probe interval starts. At rest it is as long as that between
     /// two heartbeats, because each time at which a process wakes up costs processor time.
     pub(super) fn next_interval(&self) -> Duration {
-        let is_calm = self.is_at_rest() && self.heartbeats.watched.is_some() && !self.is_split();
+        let is_bridge = self.is_split() && self.datacenters.is_bridge();
+        let is_calm = self.is_at_rest() && self.heartbeats.watched.is_some() && !is_bridge;
         let millis = self.ctx.settings.heartbeat_millis;
         let millis = if is_calm { self.rest_interval_millis() } else { millis };
         Duration::from_millis(u64::from(millis))

@@ -19,6 +19,7 @@ pub(crate) mod frame_path;
 mod full_table;
 mod gossip;
 mod heartbeat;
+mod hubs;
 mod introductions;
 mod join_wave;
 mod leave;
@@ -28,7 +29,6 @@ mod local_node;
 mod merge;
 mod multicast;
 mod name_conflict;
-mod pauses;
 mod pending_leaves;
 mod probe;
 mod reap;
@@ -99,7 +99,6 @@ use heartbeat::Heartbeats;
 use join_wave::JoinWave;
 use leave::Leaving;
 use name_conflict::OwnName;
-use pauses::{PAUSE_DETECTED, Pauses};
 use pending_leaves::PendingLeaves;
 use probe::Probing;
 use reconnect::Reconnection;
@@ -175,9 +174,9 @@ pub struct Engine {
     /// The two members that were heard last, newest first, and when. Two are enough to tell when
     /// any member other than a given one was heard.
     heard: [(MemberId, Time); 2],
-    /// When a member was last heard after a time of isolation.
-    isolation_ended: Option<Time>,
-    pauses: Option<Pauses>,
+    /// Until when members get time to respond after this node was isolated.
+    no_verdict_until: Time,
+    hub: hubs::Hub,
     /// Whether other nodes may know this instance. From then on, its generation is fixed.
     established: bool,
     name_taken: bool,
@@ -263,8 +262,8 @@ impl Engine {
             arbiter: None,
             election,
             heard: [(SELF, Time::ZERO); 2],
-            isolation_ended: None,
-            pauses: None,
+            no_verdict_until: Time::ZERO,
+            hub: hubs::Hub::default(),
             established: false,
             name_taken: false,
             own_name: OwnName::default(),
@@ -307,9 +306,9 @@ impl Engine {
             channel.set_time(now);
         }
         self.join_wave.note_timers(now, self.ctx.timers.next());
-        let late = now.since(self.ctx.timers.next());
-        if late > PAUSE_DETECTED {
-            self.note_pause(now, late);
+        if let Some(pause) = self.ctx.detect_pause(now) {
+            self.links.restart();
+            self.extend_own_probes(now, pause);
         }
         while let Some(timer) = self.ctx.timers.pop_due(now) {
             match timer {
@@ -347,6 +346,9 @@ impl Engine {
                 Timer::MissingBroadcasts => self.broadcasts.missing_timer(&mut self.ctx, now),
                 Timer::LostOrigin(id) => self.broadcasts.lost_origin_timer(&mut self.ctx, now, id),
                 Timer::GroupLagged(id) => self.group_loss_timer(now, id),
+                Timer::GroupAbsence(id) => {
+                    self.with_groups(now, |it, env| it.absence_timer(env, id));
+                }
                 Timer::Departures => self.departures_timer(now),
                 Timer::Roles => self.ctx.request_roles(now),
                 Timer::GroupConnect => self.group_connect_timer(now),

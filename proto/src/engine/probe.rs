@@ -55,7 +55,7 @@ pub(super) enum ProbeKind {
     CrossDatacenter,
     /// A member is suspected, and this node checks it as well.
     Confirm,
-    /// Checks whether a DEAD member, or a lighthouse that has been silent, is back.
+    /// Checks whether a DEAD member is back, or asks a member for beacons.
     Reconnect,
     /// Delivers this node's own record.
     Introduction,
@@ -206,15 +206,12 @@ impl Engine {
             let next = self.successor_on_ring().filter(|id| !self.is_watched(now, *id));
             self.probe_periodically(now, next);
         }
+        let lacks_beacons = self.fetch_beacons(now);
         let is_turn = match self.is_at_rest() {
-            true => {
-                self.probing.intervals.is_multiple_of(TURN_AT_REST)
-                    || self.quorum.needs_ping(&self.ctx, now)
-                    || self.misses_announcement(now)
-            }
+            true => self.probing.intervals.is_multiple_of(TURN_AT_REST),
             false => !self.probing.intervals.is_multiple_of(2),
         };
-        if is_turn {
+        if is_turn || lacks_beacons {
             let next = self.next_in_turn();
             self.probe_periodically(now, next);
         }
@@ -241,7 +238,7 @@ impl Engine {
             && self.probing.digest_intervals == 0
             && self.awareness.score() == 0
             && self.ctx.members.status_count(Status::Suspected) == 0
-            && (self.quorum.len() == 0 || self.quorum.allows_rest(&self.ctx) && !self.is_split())
+            && (self.quorum.len() == 0 || self.beacons_allow_rest())
             && !self.broadcasts.is_repairing()
             && self.histories.get(&datacenter).is_some_and(PingHistory::is_measured)
     }
@@ -620,7 +617,8 @@ impl Engine {
         let member = member.filter(|id| self.speaks_at(*id, from));
         let repeat = member.and_then(|id| self.begin_heartbeats(now, id, sequence));
         let watch = member.is_some_and(|id| self.agrees_to_watch(id));
-        let attached = Attachments { link, repeat, watch, ..Attachments::default() };
+        let attached =
+            Attachments { link, repeat, watch, is_response: true, ..Attachments::default() };
         self.send_ack(now, from, sequence, member, attached);
     }
 

@@ -321,6 +321,8 @@ impl Engine {
         self.heard[0] = (id, now);
         if was_deaf {
             self.end_isolation(now);
+        }
+        if now.since(last_heard) > self.isolation_delay() {
             self.end_silence(now, last_heard);
         }
         self.explain_silence(now, id);

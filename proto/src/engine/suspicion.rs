@@ -99,7 +99,7 @@ impl Engine {
         let Some(member) = self.ctx.members.get(id) else { return };
         let incarnation = member.incarnation;
         if member.status != Status::Alive
-            || now.since(self.heard_other_than(id))
+            || self.ctx.ran_since(now, self.heard_other_than(id))
                 <= MIN_ISOLATED_SUSPICION.max(self.probe_interval() * 4)
         {
             return;
@@ -126,7 +126,7 @@ impl Engine {
     /// node raised alone, and declares nobody dead until the others had time to answer.
     pub(super) fn end_isolation(&mut self, now: Time) {
         self.restart_probes(now);
-        self.isolation_ended = Some(now);
+        self.no_verdict_until = now + self.ctx.settings.suspicion_floor();
         let private = |held: Suspicion| held.private;
         let withdrawn: Vec<_> = self
             .ctx
@@ -176,7 +176,7 @@ impl Engine {
 
     /// Returns the silence after which this node counts as isolated. With a long probe interval,
     /// silence means less.
-    fn isolation_delay(&self) -> Duration {
+    pub(super) fn isolation_delay(&self) -> Duration {
         MIN_ISOLATION.max(self.probe_interval() * 3)
     }
 
@@ -186,7 +186,7 @@ impl Engine {
     }
 
     fn is_isolated_except(&self, now: Time, id: MemberId) -> bool {
-        now.since(self.heard_other_than(id)) > self.isolation_delay()
+        self.ctx.ran_since(now, self.heard_other_than(id)) > self.isolation_delay()
     }
 
     /// Applies a suspicion that another member reported.
@@ -425,7 +425,8 @@ impl Engine {
         let Some(held) = suspected.and_then(|member| member.suspicion()) else {
             return;
         };
-        let due = held.since + self.suspicion_timeout_of(id, &held, self.awareness.factor());
+        let timeout = self.suspicion_timeout_of(id, &held, self.awareness.factor());
+        let due = held.since + timeout + self.ctx.paused_since(now, held.since);
         if now < due {
             // The timer was set for an earlier time than the one that now applies.
             if held.deadline <= now {
@@ -489,14 +490,13 @@ impl Engine {
         if self.leaving.is_some() {
             return Some(now + LONGEST); // whoever knows that it left answers it no more
         }
-        let postponed = self.no_verdict_until(held.since);
-        if now < postponed {
-            return Some(postponed);
+        if now < self.no_verdict_until {
+            return Some(self.no_verdict_until);
         }
         // In a cluster of two, no third member could be heard.
         let alone = self.running_beside(id) <= 2;
         let deaf = self.is_isolated_except(now, id);
-        let outlived = now.since(held.since) >= self.isolation_timeout(id);
+        let outlived = self.ctx.ran_since(now, held.since) >= self.isolation_timeout(id);
         (deaf && !alone && !outlived).then(|| now + RECHECK_INTERVAL)
     }
 

@@ -13,7 +13,6 @@ use super::peers::Peers;
 use super::register::MapRegister;
 use super::replica::Replica;
 use crate::api::map::MapOptions;
-use crate::coordination::claims::has_exited;
 use crate::coordination::map_record::{Intent, ListedCopy, MapRecord};
 use crate::limits::map::{CALLS, SLICE};
 use crate::support::paged::PagedMap;
@@ -412,5 +411,5 @@ impl Primary {
 
 /// A member that is DEAD without having exited may return before a leave times out.
 fn may_run(io: &Io<'_>, id: u32) -> bool {
-    member(io.ctx, id).is_some_and(|member| !has_exited(member))
+    member(io.ctx, id).is_some_and(|member| !member.has_exited())
 }

@@ -306,8 +306,10 @@ impl LinkMonitor {
                 {
                     let text = format!(
                         "the link to {} at {} is broken in both directions: it responds only through other \
-                         members. Check firewalls and routes",
-                        node.name, node.address
+                         members. {}",
+                        node.name,
+                        node.address,
+                        ctx.network_advice(now, "Check firewalls and routes")
                     );
                     ctx.log(LogLevel::Warn, text);
                 }

@@ -5,6 +5,7 @@ pub(crate) mod key_rotation;
 pub(crate) mod links;
 pub(crate) mod members;
 pub(crate) mod owners;
+pub(crate) mod pauses;
 pub(crate) mod roles;
 pub(crate) mod rtt;
 pub(crate) mod seed_evidence;

@@ -1,59 +1,79 @@
 //! Pauses of this process, which late timers reveal.
 //!
-//! What a node did not read during a pause proves nothing about other members, so it drops its probes and
-//! postpones its verdicts. A node that lacks processor time pauses again and again. Once that has lasted for the
-//! longest suspicion timeout, it is *starved*, and judges members in the time that it gets.
+//! What a node did not read during a pause proves nothing about other members. So the failure detector counts only
+//! the time in which the process has run.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::Engine;
-use super::suspicion::LONGEST;
+use crate::api::level::LogLevel;
+use crate::context::Context;
 use crate::time::Time;
 
-/// Delay of a call after its deadline from which the process counts as paused.
-pub(super) const PAUSE_DETECTED: Duration = Duration::from_millis(100);
-/// Longest time between the ends of two pauses of one series. A longer pause begins a new series.
-const SERIES_GAP: Duration = Duration::from_secs(3);
+/// Delay of a timer that is no pause yet. It counts as running time, so that even a starved process gets some.
+const TOLERATED: Duration = Duration::from_millis(100);
+/// Number of pauses that are remembered.
+const KEPT: usize = 64;
+/// A process is overloaded if at least [`OVERLOAD_PAUSES`] pauses took a third of this time.
+const OVERLOAD_WINDOW: Duration = Duration::from_secs(15);
+const OVERLOAD_PAUSES: usize = 4;
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The ends of the first and the last pause in the latest series.
-#[derive(Clone, Copy)]
-pub(super) struct Pauses {
-    first: Time,
-    last: Time,
+const OVERLOADED: &str = "This node is overloaded, so other members may wrongly seem dead or unreachable. \
+                          Give it more processor time";
+
+#[derive(Default)]
+pub(crate) struct Pauses {
+    /// The start and the end of each recent pause, oldest first.
+    recent: VecDeque<(Time, Time)>,
+    next_warning: Time,
 }
 
-impl Pauses {
-    /// Returns whether the node has run between pauses for the longest suspicion timeout after `since`.
-    fn is_starved_since(self, since: Time) -> bool {
-        self.last.since(self.first.max(since)) >= LONGEST
-    }
-}
-
-impl Engine {
-    /// Reacts to timers that run `late`.
-    pub(super) fn note_pause(&mut self, now: Time, late: Duration) {
-        self.ctx.stats.stalls += 1;
-        self.awareness.worse();
-        self.links.restart();
-        let series = self.pauses.filter(|series| now.since(series.last) <= SERIES_GAP);
-        let series = Pauses { first: series.map_or(now, |series| series.first), last: now };
-        self.pauses = Some(series);
-        if series.is_starved_since(series.first) {
-            self.extend_own_probes(now, late);
-        } else {
-            self.drop_probes(|probe| probe.kind.judges());
+impl Context {
+    /// Records a pause if the timers are late, and returns their delay. Call this before they are handled.
+    pub(crate) fn detect_pause(&mut self, now: Time) -> Option<Duration> {
+        let late = Some(now.since(self.timers.next())).filter(|late| *late > TOLERATED)?;
+        self.stats.stalls += 1;
+        if self.pauses.recent.len() == KEPT {
+            self.pauses.recent.pop_front();
         }
+        self.pauses.recent.push_back((now - late, now));
+        if now >= self.pauses.next_warning && self.is_overloaded(now) {
+            self.pauses.next_warning = now + WARNING_INTERVAL;
+            self.log(
+                LogLevel::Warn,
+                format!("timers run {} ms late. {OVERLOADED}", late.as_millis()),
+            );
+        }
+        Some(late)
     }
 
-    /// Returns whether a pause has ended after this time.
-    pub(super) fn has_paused_since(&self, since: Time) -> bool {
-        self.pauses.is_some_and(|series| series.last > since)
+    /// Returns the part of each recorded pause that lies after `since`.
+    fn pauses_since(&self, since: Time) -> impl Iterator<Item = Duration> {
+        let later = self.pauses.recent.iter().rev().take_while(move |(_, end)| *end > since);
+        later.map(move |(start, end)| end.since(since.max(*start)))
     }
 
-    /// Returns until when pauses and isolation postpone the verdict on a silence that began at `since`.
-    pub(super) fn no_verdict_until(&self, since: Time) -> Time {
-        let pauses = self.pauses.filter(|series| !series.is_starved_since(since));
-        let resumed = pauses.map(|series| series.last).max(self.isolation_ended);
-        resumed.map_or(Time::ZERO, |resumed| resumed + self.ctx.settings.suspicion_floor())
+    /// Returns for how long this process was paused after `since`.
+    pub(crate) fn paused_since(&self, now: Time, since: Time) -> Duration {
+        // Datagrams are read before the timers run, so the last pause may not be recorded yet.
+        let recorded = self.pauses.recent.back().map_or(since, |(_, end)| since.max(*end));
+        let open = now.since(self.timers.next().max(recorded));
+        self.pauses_since(since).chain([open]).map(|pause| pause.saturating_sub(TOLERATED)).sum()
+    }
+
+    /// Returns for how long this process has run after `since`.
+    pub(crate) fn ran_since(&self, now: Time, since: Time) -> Duration {
+        now.since(since).saturating_sub(self.paused_since(now, since))
+    }
+
+    pub(crate) fn is_overloaded(&self, now: Time) -> bool {
+        let recent = || self.pauses_since(now - OVERLOAD_WINDOW);
+        recent().count() >= OVERLOAD_PAUSES && recent().sum::<Duration>() >= OVERLOAD_WINDOW / 3
+    }
+
+    /// Returns `advice` about the network, unless this node's own load is the more likely cause.
+    pub(crate) fn network_advice(&self, now: Time, advice: &'static str) -> &'static str {
+        if self.is_overloaded(now) { OVERLOADED } else { advice }
     }
 }

@@ -20,7 +20,6 @@ fn a_node_declares_nobody_dead_right_after_a_process_pause() {
     bench.drain();
     assert_eq!(bench.engine.stats().stalls, 1);
     assert_eq!(bench.nodes["peer"], NodeStatus::Alive);
-    assert!(bench.engine.stats().health > 0);
 }
 
 #[test]

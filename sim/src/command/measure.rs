@@ -33,7 +33,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     ("wills", scenario::wills, &[10], 10, 10),
     ("ask", scenario::ask, &[100], 20, 1),
     ("groups", scenario::groups, &[10], 3, 1),
-    ("lead", scenario::lead, &[10, 100], 1, 1),
+    ("lead", scenario::lead, &[100, 1000], 1, 1),
     ("across", scenario::across, &[100, 1000], 3, 5),
     ("apart", scenario::apart, &[100], 10, 10),
     ("scale", scenario::scale, &[10, 30, 100, 300], 1, 5),

@@ -5,7 +5,6 @@ use std::time::Duration;
 use seafoam_proto::Engine;
 
 use super::{Plan, Report, Sample, config, two};
-use crate::happening::Happening;
 use crate::parallel::each_seed;
 use crate::random::Random;
 use crate::world::World;
@@ -278,82 +277,4 @@ fn stayed(plan: &Plan, seed: u64, nodes: usize, links: Links) -> Stayed {
     }
     let changes = world.tenures().len() - moved;
     Stayed { changes, first, not_led, violations: world.leader_violations().len() }
-}
-
-/// Measures what the leader, the lighthouses and the other nodes send at rest in 60 s.
-#[must_use]
-#[allow(clippy::cast_precision_loss)] // figures for people
-pub fn lead(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "A cluster at rest with a leader: datagrams and bytes a second that one node sends, with \
-                28 of IP and UDP"
-            .into(),
-        columns: vec![
-            "nodes",
-            "lighthouses",
-            "who",
-            "datagrams/s p50",
-            "datagrams/s max",
-            "bytes/s p50",
-            "bytes/s max",
-        ],
-        axes: ("nodes", "bytes a second that the leader sends"),
-        ..Report::default()
-    };
-    let mut line = Vec::new();
-    for &nodes in &plan.nodes {
-        let lighthouses = 5.min(nodes);
-        let mut world = led(plan, plan.seeds.start, nodes, lighthouses);
-        // With encryption, two nodes that communicate for the first time exchange two more
-        // datagrams.
-        rest(&mut world, Duration::from_secs(20) + Duration::from_millis(nodes as u64 * 1100));
-        let leader = world.leading().next().map_or(0, |(node, _)| node);
-        let sent = rest(&mut world, Duration::from_secs(60));
-        let of = |who: &dyn Fn(usize) -> bool| {
-            let some = sent.iter().enumerate().filter(|(node, _)| who(*node));
-            let some: Vec<_> = some.map(|(_, sent)| *sent).collect();
-            let datagrams = some.iter().map(|(count, _)| *count as f64 / 60.0).collect();
-            let bytes = some.iter().map(|(_, bytes)| *bytes as f64 / 60.0).collect();
-            (Sample::of(datagrams), Sample::of(bytes))
-        };
-        let groups: [(&str, &dyn Fn(usize) -> bool); 3] = [
-            ("leader", &|node| node == leader),
-            ("lighthouses", &|node| node < lighthouses && node != leader),
-            ("others", &|node| node >= lighthouses && node != leader),
-        ];
-        for (name, who) in groups {
-            let (datagrams, bytes) = of(who);
-            report.rows.push(vec![
-                nodes.to_string(),
-                lighthouses.to_string(),
-                name.into(),
-                two(datagrams.at(50)),
-                two(datagrams.at(100)),
-                format!("{:.0}", bytes.at(50)),
-                format!("{:.0}", bytes.at(100)),
-            ]);
-        }
-        line.push((nodes as f64, of(&|node| node == leader).1.at(50)));
-    }
-    report.lines.push(("leader".into(), line));
-    report
-}
-
-/// Advances the time. Returns the datagrams and bytes that each node sent.
-fn rest(world: &mut World, span: Duration) -> Vec<(u64, u64)> {
-    world.watch();
-    let end = world.now + span;
-    let mut sent = vec![(0, 0); world.nodes()];
-    while world.now < end {
-        world.run(end.since(world.now).min(Duration::from_secs(1)));
-        for happened in world.take_happened() {
-            if let (Happening::Sent { bytes }, Some(sent)) =
-                (&happened.what, sent.get_mut(happened.by))
-            {
-                *sent = (sent.0 + 1, sent.1 + *bytes as u64 + 28);
-            }
-        }
-        world.seen.clear();
-    }
-    sent
 }

@@ -5,6 +5,7 @@ mod datacenters;
 mod detection;
 #[cfg(feature = "command")]
 mod large;
+mod lead;
 mod leading;
 mod scale;
 mod spread;
@@ -22,7 +23,8 @@ pub use datacenters::{across, apart};
 pub use detection::{crash, pause, silent};
 #[cfg(feature = "command")]
 pub use large::large;
-pub use leading::{failover, lead, tenures};
+pub use lead::lead;
+pub use leading::{failover, tenures};
 pub use scale::scale;
 pub use spread::{broadcast, join, partition, steady};
 pub use stress::loss;

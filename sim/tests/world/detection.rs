@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::support::{deaths, in_some_phase, millis, plain, seconds, status_events, whole};
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Event, LogLevel, NodeStatus};
 use seafoam_proto::{Notice, TcpProbeResult};
 use seafoam_sim::{Delay, Happened, Happening, World};
@@ -289,6 +290,30 @@ fn nodes_that_all_lack_processor_time_report_a_death_and_no_other() {
             });
             print(&format!("1 of {count}, period {period}, silent: {is_silent}"), times.collect());
         }
+    }
+}
+
+#[test]
+fn regularly_paused_nodes_report_a_crash_and_their_overload() {
+    for seed in 0..5 {
+        let mut world = in_some_phase(seed, 5);
+        let (others, gone) = split(5, 4);
+        for round in 0..12 {
+            if round == 9 {
+                world.crash(4);
+            }
+            for node in &others {
+                world.pause(*node, millis(2500));
+                world.run(millis(3500 / 4));
+            }
+        }
+        assert!(all_dead(&world, &gone, &others), "{world:?}");
+        assert_eq!(deaths(&world), others.len(), "{world:?}");
+        let is_overloaded =
+            |world: &mut World| world.command(0, |engine, now| engine.is_overloaded(now));
+        assert_eq!(is_overloaded(&mut world), Some(true));
+        world.run(seconds(15));
+        assert_eq!(is_overloaded(&mut world), Some(false));
     }
 }
 

@@ -87,6 +87,36 @@ fn only_the_crash_of_a_sender_is_reported() {
 }
 
 #[test]
+fn a_sender_that_returns_from_a_short_cut_causes_no_report() {
+    for cut_millis in [1500, 2000, 3000, 4000, 5000] {
+        let (mut world, groups) = chat(cut_millis, 7);
+        leave_and_exit(&mut world, 5);
+        world.crash(6);
+        post(&mut world, 4, groups[4], 1, 10);
+        world.run(seconds(60));
+        world.network.silence(4, true);
+        post(&mut world, 4, groups[4], 1, 10);
+        world.run(millis(cut_millis));
+        world.network.silence(4, false);
+        world.run(seconds(20));
+        let reports = Vec::from_iter((0..5).map(|node| received(&world, node)));
+        assert_eq!(reports, [(2, 0), (2, 0), (2, 0), (2, 0), (0, 0)], "{cut_millis} ms");
+    }
+}
+
+#[test]
+fn a_sender_that_does_not_return_is_reported() {
+    for (end, within) in [(World::crash as fn(&mut World, usize), 2), (World::vanish, 9)] {
+        let (mut world, groups) = chat(1, 5);
+        post(&mut world, 4, groups[4], 1, 10);
+        world.run(seconds(20));
+        end(&mut world, 4);
+        world.run(seconds(within));
+        assert!((0..4).all(|node| received(&world, node) == (1, 1)), "within {within} s");
+    }
+}
+
+#[test]
 fn a_leave_waits_for_a_busy_reader_until_its_timeout() {
     for timeout in [30, 5] {
         let (mut world, groups) = chat(2, 2);

@@ -83,9 +83,13 @@ fn a_leader_is_replaced_in_time_and_survives_bad_links() {
     let tenures = scenario::tenures(&tails);
     assert_eq!((tenures.rows.len(), cell(&tenures, 0, "runs")), (1, 2.0));
     assert_eq!(cell(&tenures, 0, "changes"), 0.0, "{tenures:?}");
-    let lead = scenario::lead(&plan(8, 1));
-    let bytes = |row| cell(&lead, row, "bytes/s p50");
-    assert!(bytes(0) > bytes(1) && bytes(1) > bytes(2) && bytes(0) < 2048.0, "{lead:?}");
+}
+
+#[test]
+fn a_large_cluster_with_voters_rests_and_loses_its_quorum_in_time() {
+    let lead = scenario::lead(&Plan { sealed: true, seeds: 0..1, ..plan(300, 1) });
+    assert!(lead.broken.is_empty() && cell(&lead, 0, "median bytes/s") <= 300.0, "{lead:?}");
+    assert!(cell(&lead, 0, "quorum lost, s") <= 5.0 + 9.0 / 4.0, "{lead:?}");
 }
 
 /// The traffic of a node at rest does not depend on the size of the cluster.

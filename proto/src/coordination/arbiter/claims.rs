@@ -22,9 +22,7 @@ use super::rows::{MARKER, Moved};
 use super::store::{Access, Lane, ReadTime, Record, RecordWrite, Snapshot, StoreResponse};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
-use crate::coordination::claims::{
-    cancelled, check_call, has_exited, not_decided, not_decided_before_leave,
-};
+use crate::coordination::claims::{cancelled, check_call, not_decided, not_decided_before_leave};
 use crate::coordination::tasks::registers::Finding;
 use crate::hash;
 use crate::ids::Ticket;
@@ -670,7 +668,8 @@ fn is_abandoned(ctx: &Context, now: Time, call: &mut Call, rival: u64) -> bool {
     let missing_since = earlier.filter(|_| !is_healthy).map_or(now, |(_, since)| since);
     call.rival = Some((rival, missing_since));
     // A node that has left can still run, and complete its last write.
-    let patience = ctx.settings.leader_lease() / if member.is_some_and(has_exited) { 5 } else { 1 };
+    let patience =
+        ctx.settings.leader_lease() / if member.is_some_and(|it| it.has_exited()) { 5 } else { 1 };
     now.since(missing_since) >= patience
 }
 

@@ -18,7 +18,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::io::{ClaimAttempt, Io, VOTE_RESEND, VOTE_VALID};
-use super::keepers::has_exited;
 use super::reports::{AttemptEnd, Reports};
 use super::table::ClaimTable;
 use crate::api::error::{Error, ErrorCode, Result};
@@ -454,7 +453,7 @@ fn describe(io: &Io<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> Strin
 fn running_caller(ctx: &Context, bid: Bid) -> Option<&Member> {
     ctx.members
         .get(ctx.members.by_short_id(bid.caller as u32)?)
-        .filter(|member| !has_exited(member))
+        .filter(|member| !member.has_exited())
 }
 
 pub(crate) fn not_decided(name: &str, timeout: Duration, why: &str) -> Error {

@@ -4,14 +4,13 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::validity::Hint;
 use crate::context::Context;
 use crate::coordination::election::rules::majority;
 use crate::hash;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
-use crate::wire::{ClaimKey, Evidence, Status};
+use crate::wire::{ClaimKey, Status};
 
 /// Number of members that keep a claim if there are no voters, besides its caller.
 const KEEPERS: usize = 3;
@@ -169,16 +168,6 @@ pub(super) fn candidates_without(ctx: &Context, excluded: &[u32]) -> Vec<u32> {
     let is_included = |member: &Member| !excluded.contains(&member.short_id);
     let staying = healthy(ctx, |member| is_included(member) && !is_short_lived(member));
     if staying.is_empty() { healthy(ctx, is_included) } else { staying }
-}
-
-/// Returns whether the process of a member is known to have exited. A member that is DEAD without a
-/// refused connection may only be cut off.
-pub(crate) fn has_exited(member: &Member) -> bool {
-    let was_refused = member.suspicion_report().is_some_and(|report| {
-        report.own_hint == Hint::Gone
-            || report.confirmations.iter().any(|witness| witness.evidence == Evidence::Gone)
-    });
-    member.status == Status::Left || (member.status == Status::Dead && was_refused)
 }
 
 fn is_short_lived(member: &Member) -> bool {

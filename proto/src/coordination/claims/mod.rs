@@ -55,7 +55,6 @@ use survey::Surveys;
 use table::ClaimTable;
 
 pub(crate) use caller::{cancelled, check_call, not_decided, not_decided_before_leave};
-pub(crate) use keepers::has_exited;
 pub use table::{ClaimWrite, Memory, StoredClaims};
 
 /// The claims of one node, as a caller and as a keeper.

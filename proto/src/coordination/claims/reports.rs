@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::io::{ClaimAttempt, Io, RESEND};
-use super::keepers::{candidates, has_exited, healthy, highest};
+use super::keepers::{candidates, healthy, highest};
 use crate::limits;
 use crate::membership::members::Member;
 use crate::support::compact_sort::CompactSort;
@@ -144,7 +144,7 @@ impl OutcomeReport {
         let mut all = io.voters.keepers(io.ctx, &self.key);
         let asked = self.asked.iter().filter_map(|short_id| io.ctx.members.by_short_id(*short_id));
         all.extend(
-            asked.filter(|id| io.ctx.members.get(*id).is_some_and(|keeper| !has_exited(keeper))),
+            asked.filter(|id| io.ctx.members.get(*id).is_some_and(|keeper| !keeper.has_exited())),
         );
         if self.outcome == AttemptEnd::Failed {
             let heirs = self.heirs(io).into_iter();

@@ -16,7 +16,7 @@ use crate::time::Time;
 use crate::wire::{PacketWriter, Status};
 
 /// Minimum time between two beacons of a lighthouse.
-pub(super) const MIN_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// Minimum number of probe intervals between two beacons, because beacons travel on PINGs.
 const MIN_PROBE_INTERVALS: u32 = 2;
 /// Number of times that a member passes on one beacon. The next beacon follows soon.
@@ -27,12 +27,6 @@ const PASS_ON_INTERVALS: u32 = 3;
 /// Beacon intervals, plus the propagation time, after which a node at rest pings members for a newer
 /// beacon.
 const OLD_INTERVALS: u32 = 2;
-/// Number of members above which a lighthouse at rest pings one in each probe interval. That costs
-/// fewer datagrams than the PINGs of members with old beacons.
-const LARGE_CLUSTER: usize = 32;
-/// Maximum number of members of a cluster with lighthouses that comes to rest. Announcements of the
-/// leader expire after a fixed time, and need longer to reach more members.
-const MOST_MEMBERS_AT_REST: usize = 256;
 /// Unit of the age in a beacon record.
 const AGE_UNIT: Duration = Duration::from_millis(10);
 /// Beacon intervals, plus the propagation time, without a beacon after which members probe a
@@ -66,6 +60,8 @@ pub(super) struct BeaconState {
     /// Time at which the lighthouse counted the beacon, derived from the age in the record. `None`
     /// if no beacon of this instance has arrived, or only after a process pause.
     counted: Option<Time>,
+    /// Whether `counted` belongs to `sequence`. After a process pause, it is that of an earlier beacon.
+    is_timed: bool,
     /// Number of times that this node still passes on the beacon.
     copies_left: u16,
     /// The last interval that came with a beacon of this instance.
@@ -80,13 +76,17 @@ impl BeaconState {
         self.counted.filter(|_| self.short_id == short_id)
     }
 
+    fn is_older(&self, now: Time, age: Duration) -> bool {
+        self.counted.is_some_and(|at| now.since(at) > age)
+    }
+
     pub(super) fn is_silent(&self, ctx: &Context, now: Time) -> bool {
         self.counted.is_none_or(|at| now.since(at) > self.span(ctx, SILENT_INTERVALS))
     }
 }
 
 /// Time between two beacons of a lighthouse.
-pub(super) fn beacon_interval(settings: &Settings) -> Duration {
+pub(crate) fn beacon_interval(settings: &Settings) -> Duration {
     MIN_INTERVAL.max(probe_interval(settings) * MIN_PROBE_INTERVALS)
 }
 
@@ -159,22 +159,25 @@ impl Quorum {
         Some(self.update(ctx, now, leaving))
     }
 
-    /// Returns whether beacons and the leader's announcements arrive in time with the fewer probes of
-    /// a cluster at rest. All lighthouses must be included.
-    pub(crate) fn allows_rest(&self, ctx: &Context) -> bool {
-        self.validity.missing.is_empty()
-            && beacon_interval(&ctx.settings) == MIN_INTERVAL
-            && ctx.members.healthy() <= MOST_MEMBERS_AT_REST
+    /// Returns whether there are beacons, and this node expects them at the shortest interval.
+    pub(crate) fn has_default_beacons(&self, ctx: &Context) -> bool {
+        self.enabled && self.len() > 0 && beacon_interval(&ctx.settings) == MIN_INTERVAL
     }
 
-    /// Returns whether a node at rest pings a member in this probe interval, to spread beacons: its
-    /// beacon of some lighthouse is old, or it is a lighthouse of a large cluster.
-    pub(crate) fn needs_ping(&self, ctx: &Context, now: Time) -> bool {
-        let is_old = |beacon: &BeaconState| {
-            beacon.counted.is_some_and(|at| now.since(at) > beacon.span(ctx, OLD_INTERVALS))
-        };
-        self.lighthouses.values().any(is_old)
-            || self.enabled && self.is_lighthouse && ctx.members.healthy() > LARGE_CLUSTER
+    /// Returns whether the beacon of an included lighthouse is so old that this node must ask for a newer one.
+    pub(crate) fn has_old_beacon(&self, ctx: &Context, now: Time) -> bool {
+        self.included().any(|beacon| beacon.is_older(now, beacon.span(ctx, OLD_INTERVALS)))
+    }
+
+    /// Returns the included lighthouses that must have counted a beacon since the one that this node has.
+    pub(crate) fn lighthouses_with_newer_beacons(&self, ctx: &Context, now: Time) -> Vec<MemberId> {
+        let outdated =
+            self.included().filter(|it| it.is_older(now, it.interval.unwrap_or(MIN_INTERVAL)));
+        outdated.filter_map(|beacon| ctx.members.by_short_id(beacon.short_id)).collect()
+    }
+
+    fn included(&self) -> impl Iterator<Item = &BeaconState> {
+        self.validity.seen.iter().filter_map(|name| self.lighthouses.get(name))
     }
 
     /// Returns the other lighthouses that are ALIVE.
@@ -214,12 +217,14 @@ impl Quorum {
     }
 
     /// Writes beacons into a datagram to `to`. A lighthouse always writes its own beacon, so that
-    /// each of its answers carries one. A node that leaves must not call this.
+    /// each of its answers carries one. With `all`, the number of copies has no limit. A node that leaves must not
+    /// call this.
     pub(crate) fn write_beacons(
         &mut self,
         ctx: &Context,
         now: Time,
         to: SocketAddr,
+        all: bool,
         packet: &mut PacketWriter<'_>,
     ) {
         if !self.enabled {
@@ -235,13 +240,17 @@ impl Quorum {
         // A copy to a DEAD member does not count, because nobody may receive it.
         let is_healthy = |id| ctx.members.get(id).is_some_and(Member::is_healthy);
         let copies = u16::from(ctx.members.by_address(to).is_some_and(is_healthy));
-        for beacon in self.lighthouses.values_mut().filter(|beacon| beacon.copies_left > 0) {
+        for beacon in self
+            .lighthouses
+            .values_mut()
+            .filter(|beacon| beacon.copies_left > 0 || all && beacon.is_timed)
+        {
             let BeaconState { short_id: lighthouse, sequence, interval, .. } = *beacon;
             let max_age = beacon.span(ctx, PASS_ON_INTERVALS);
             let age = beacon.counted.map(|at| now.since(at)).filter(|age| *age <= max_age);
             let copy = age.map(|age| record(lighthouse, sequence, encode_age(age), interval));
             if copy.is_some_and(|copy| packet.push(&copy)) {
-                beacon.copies_left -= copies;
+                beacon.copies_left = beacon.copies_left.saturating_sub(copies);
             }
         }
     }
@@ -288,7 +297,15 @@ impl Quorum {
             false => (before.max(Some(now - AGE_UNIT * age)), COPIES),
         };
         let interval = interval.or(beacon.interval);
-        *beacon = BeaconState { short_id, sequence, counted, copies_left, interval, ..*beacon };
+        *beacon = BeaconState {
+            short_id,
+            sequence,
+            counted,
+            is_timed: !is_paused,
+            copies_left,
+            interval,
+            ..*beacon
+        };
         self.update(ctx, now, leaving)
     }
 }

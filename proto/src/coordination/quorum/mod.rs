@@ -23,8 +23,8 @@ use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::Status;
-pub(crate) use beacon::Beacon;
-use beacon::{BeaconState, MIN_INTERVAL, beacon_interval, ticks_per_beacon};
+pub(crate) use beacon::{Beacon, MIN_INTERVAL, beacon_interval};
+use beacon::{BeaconState, ticks_per_beacon};
 
 /// Beacon intervals for which a lighthouse is included after its newest beacon. The propagation
 /// time is added.

@@ -396,19 +396,21 @@ impl Engine {
         self.announcements().is_some_and(|announcements| announcements.is_expiring(now))
     }
 
-    /// Adds the leader announcement to a packet for a member of `datacenter`, if it is due.
+    /// Adds the leader announcement to a packet for a member of `datacenter`, if it is due. At rest there are few
+    /// packets, so each carries it.
     pub(in crate::engine) fn write_announcement(
         &mut self,
         now: Time,
         datacenter: u8,
+        always: bool,
         packet: &mut PacketWriter<'_>,
     ) {
-        let is_at_rest = self.announcements().is_some() && self.is_at_rest();
+        let always = always || self.announcements().is_some() && self.is_at_rest();
         let of_election = self.election.as_mut().and_then(|it| it.announcements_for(datacenter));
         if let Some(all) =
             of_election.or(self.arbiter.as_deref_mut().map(Arbiter::announcements_mut))
         {
-            all.write(now, is_at_rest, packet);
+            all.write(now, always, packet);
         }
     }
 }

@@ -16,6 +16,10 @@ use crate::time::Time;
 use crate::wire::Status;
 
 impl Engine {
+    pub(crate) fn is_overloaded(&self, now: Time) -> bool {
+        self.ctx.is_overloaded(now)
+    }
+
     /// Lets datagrams travel over TCP. The driver must then call [`poll_tunneled`](Self::poll_tunneled) after
     /// [`poll_transmit`](Self::poll_transmit).
     pub(crate) const fn enable_tunnels(&mut self) {

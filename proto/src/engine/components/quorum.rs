@@ -13,6 +13,9 @@ use crate::engine::probe::ProbeKind;
 use crate::membership::members::MemberId;
 use crate::time::Time;
 
+/// Expected number of members that probe the lighthouses after a cut, at most.
+const CUT_PROBERS: u64 = 256;
+
 impl Engine {
     /// Whether this side of a partition is VALID by the configured list of lighthouses. Elections
     /// require it.
@@ -83,11 +86,14 @@ impl Engine {
     /// Probes the lighthouses after another member was silent. The network may be cut, and the few
     /// probes of a cluster at rest would reach them late.
     pub(in crate::engine) fn probe_lighthouses_at_rest(&mut self, now: Time, silent: MemberId) {
-        if !self.is_at_rest() {
+        let members = self.near() as u64;
+        if !self.is_at_rest() || members > CUT_PROBERS && self.ctx.below(members) >= CUT_PROBERS {
             return;
         }
-        for id in self.quorum.alive_lighthouses(&self.ctx).into_iter().filter(|id| *id != silent) {
-            self.probe(now, id, ProbeKind::Confirm);
+        for id in self.quorum.alive_lighthouses(&self.ctx) {
+            if id != silent && self.monitors(id) {
+                self.probe(now, id, ProbeKind::Confirm);
+            }
         }
     }
 

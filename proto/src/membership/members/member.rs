@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::node::{Node, NodeRank, NodeStatus, PING_NO_DATA, PING_TIMED_OUT};
+use crate::api::validity::Hint;
 use crate::hash;
 use crate::membership::members::suspicion::Suspicion;
 use crate::membership::members::suspicion::SuspicionReport;
 use crate::membership::members::tags::Tags;
 use crate::membership::rtt::PeerTimes;
 use crate::time::Time;
-use crate::wire::{Candidacy, Identity, MemberRecord, Status, StatusClass, WitnessSet};
+use crate::wire::{Candidacy, Evidence, Identity, MemberRecord, Status, StatusClass, WitnessSet};
 
 /// The public constants as the type in which ping times are stored.
 #[allow(clippy::cast_possible_truncation)] // small integers
@@ -253,6 +254,16 @@ impl Member {
     pub(crate) fn move_to(&mut self, address: SocketAddr) {
         self.address = address.into();
         self.address_text = text_of(address, &self.identity.name);
+    }
+
+    /// Returns whether the process is known to have exited. A member that is DEAD without a
+    /// refused connection may only be cut off.
+    pub(crate) fn has_exited(&self) -> bool {
+        let was_refused = self.suspicion_report().is_some_and(|report| {
+            report.own_hint == Hint::Gone
+                || report.confirmations.iter().any(|witness| witness.evidence == Evidence::Gone)
+        });
+        self.status == Status::Left || (self.status == Status::Dead && was_refused)
     }
 
     pub(crate) fn is_healthy(&self) -> bool {

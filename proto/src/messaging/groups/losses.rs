@@ -5,7 +5,7 @@
 //! - while the link to a member is broken (`reach`);
 //! - if a member that meets this node late has published since this node joined ([`Extension::Start`]);
 //! - if a member was silent during `ready`, and is gone or has a version without that frame;
-//! - if a member that has sent messages is gone without an [`Extension::End`].
+//! - if a member that has sent messages is gone without an [`Extension::End`], and does not return soon.
 //!
 //! [`Extension::Start`]: crate::messaging::transport::Extension::Start
 //! [`Extension::End`]: crate::messaging::transport::Extension::End
@@ -19,6 +19,7 @@ use crate::messaging::groups::group::{Group, Io};
 use crate::messaging::ready::Ready;
 use crate::messaging::transport::cost;
 use crate::support::paged::PagedSet;
+use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
 
@@ -27,6 +28,9 @@ pub(crate) const REPORT_DELAY: Duration = Duration::from_millis(500);
 /// Time after its first member at which reports begin for an application that does not call `ready`.
 const JOINING_WITH_MEMBER: Duration = Duration::from_secs(2);
 
+/// Time for which a sender that was declared dead may return. It then delivers or reports what is missing.
+const RETURN_TIME: Duration = Duration::from_secs(6);
+
 /// The times that decide whether a message was meant for the application, and whether its loss is reported.
 pub(super) struct Losses {
     /// When the application has joined the group, or last got `lagged`. Earlier messages need no report.
@@ -34,11 +38,18 @@ pub(super) struct Losses {
     /// When reports begin even without `ready`.
     joining_until: Time,
     ready: Option<Ready>,
+    /// The dead senders that may still return: their instance id, and until when.
+    absent: SortedMap<MemberId, (u64, Time)>,
 }
 
 impl Losses {
     pub(super) fn new(now: Time) -> Self {
-        Self { reported: now, joining_until: now + limits::JOINING, ready: None }
+        Self {
+            reported: now,
+            joining_until: now + limits::JOINING,
+            ready: None,
+            absent: SortedMap::new(),
+        }
     }
 
     pub(super) fn on_new_member(&mut self, now: Time) {
@@ -75,9 +86,45 @@ pub(super) fn suspect_loss(group: &Group, io: &mut Io<'_>) {
     io.ctx.timers.arm_by(io.now + REPORT_DELAY, Timer::GroupLagged(group.id));
 }
 
+/// Handles a sender that is gone without the mark of its last message.
+pub(super) fn on_sender_gone(group: &mut Group, io: &mut Io<'_>, id: MemberId, instance: u64) {
+    if !may_return(io, id, instance) {
+        return suspect_loss(group, io);
+    }
+    group.losses.absent.insert(id, (instance, io.now + RETURN_TIME));
+    io.ctx.timers.arm_by(io.now + RETURN_TIME, Timer::GroupAbsence(group.id));
+}
+
+fn may_return(io: &Io<'_>, id: MemberId, instance: u64) -> bool {
+    let member = io.ctx.members.get(id).filter(|member| member.identity.instance == instance);
+    member.is_some_and(|member| !member.is_healthy() && !member.has_exited())
+}
+
+/// Ends the wait for an absent sender if it has returned, or never will.
+pub(super) fn on_member_changed(group: &mut Group, io: &mut Io<'_>, id: MemberId) {
+    let Some(&(instance, _)) = group.losses.absent.get(&id) else { return };
+    match group.peers.get_mut(&id).filter(|peer| peer.channel.instance() == instance) {
+        Some(peer) => peer.lacks_end = true,
+        None if may_return(io, id, instance) => return,
+        None => suspect_loss(group, io),
+    }
+    group.losses.absent.remove(&id);
+}
+
+pub(super) fn absence_timer(group: &mut Group, io: &mut Io<'_>) {
+    match group.losses.absent.values().map(|(_, until)| *until).min() {
+        Some(until) if until > io.now => io.ctx.timers.arm(until, Timer::GroupAbsence(group.id)),
+        Some(_) => {
+            group.losses.absent.clear();
+            report_loss(group, io);
+        }
+        None => {}
+    }
+}
+
 /// Handles a sender that may have departed unseen, at `departure` or earlier.
 pub(crate) fn on_departure(group: &Group, io: &mut Io<'_>, departure: Time) {
-    let Losses { reported, joining_until, ready } = &group.losses;
+    let Losses { reported, joining_until, ready, .. } = &group.losses;
     let is_owed =
         departure > *joining_until || ready.as_ref().is_some_and(|ready| departure > ready.at);
     if is_owed && departure >= *reported {
@@ -96,12 +143,13 @@ pub(crate) fn after_cut(group: &mut Group, io: &mut Io<'_>, departure: Time) {
 /// Notes that the application gets `lagged` now, which covers all earlier causes.
 pub(super) fn note_report(group: &mut Group, io: &mut Io<'_>) {
     group.losses.reported = io.now;
+    group.losses.absent.clear();
     io.ctx.timers.disarm(Timer::GroupLagged(group.id));
 }
 
 /// Handles the first frame of a member that last published `age` before it met this node.
 pub(super) fn on_start(group: &mut Group, io: &mut Io<'_>, member: MemberId, age: Duration) {
-    let Losses { reported, joining_until, ready } = &group.losses;
+    let Losses { reported, joining_until, ready, .. } = &group.losses;
     let sender = io.ctx.members.get(member).map_or(0, |member| member.short_id);
     let is_owed =
         io.now > *joining_until || ready.as_ref().is_some_and(|it| it.covers(sender, io.now - age));

@@ -69,6 +69,7 @@ impl Group {
         if let Some(role) = role {
             self.add_peer(io, id, role, has_newer_frames);
         }
+        losses::on_member_changed(self, io, id);
     }
 
     fn add_peer(&mut self, io: &mut Io<'_>, id: MemberId, role: Role, has_newer_frames: bool) {
@@ -164,13 +165,15 @@ impl Group {
     pub(crate) fn remove_peer(&mut self, io: &mut Io<'_>, id: MemberId) {
         let Some(peer) = self.peers.get(&id) else { return };
         let was_reader = peer.reads() || self.routing.subjects.has_subscriptions(id);
+        let (has_left, instance) = (peer.left.is_some(), peer.channel.instance());
         // Earlier versions leave without marking the end.
-        if peer.is_unaware
-            || peer.lacks_end && (peer.left.is_none() || io.ctx.roles_of(id).has_revision_3)
-        {
+        let lacks_end = peer.lacks_end && (!has_left || io.ctx.roles_of(id).has_revision_3);
+        if peer.is_unaware {
             losses::suspect_loss(self, io);
+        } else if lacks_end {
+            losses::on_sender_gone(self, io, id, instance);
         }
-        if peer.left.is_none() {
+        if !has_left {
             self.clear_role(io, id);
         }
         let Some(mut peer) = self.peers.remove(&id).invariant("it is still a peer") else { return };

@@ -225,6 +225,10 @@ impl Groups {
         }
     }
 
+    pub(crate) fn absence_timer(&mut self, env: Env<'_>, id: GroupId) {
+        self.with(env, id, losses::absence_timer);
+    }
+
     pub(crate) fn loss_timer(&mut self, env: Env<'_>, id: GroupId) {
         self.with(env, id, losses::report_loss);
     }

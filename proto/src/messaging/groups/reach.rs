@@ -132,6 +132,7 @@ impl Peer {
             true => "Connections open, so the path may drop only long packets: check the MTU",
             false => "Check firewalls, routes and the MTU",
         };
+        let advice = io.ctx.network_advice(io.now, advice);
         self.log(io.ctx, LogLevel::Warn, |name, group| {
             format!(
                 "{name} is healthy, but this node cannot reach it by TCP. Its messages in the group {group:?} stay \
