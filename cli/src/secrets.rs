@@ -36,7 +36,7 @@ pub struct Secrets {
 impl Secrets {
     /// Adopts the `defaults` of a configuration.
     pub fn follow_defaults(&mut self, config: &Config) {
-        self.hides_by_default = config.has_defaults_0_3() && !self.hide_keys && !self.pass_keys;
+        self.hides_by_default = config.policy().hide_secrets && !self.hide_keys && !self.pass_keys;
     }
 
     /// Changes the environment of a command that is about to start.

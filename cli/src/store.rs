@@ -42,7 +42,7 @@ impl Store {
             .map_err(|why| Failure::new(REFUSED, why))?;
         let format = match target.or(before.format) {
             Some(StoreFormat::Rows) => "rows",
-            Some(_) if target.is_none() && !before.is_used && settings.has_defaults_0_3() => {
+            Some(_) if target.is_none() && !before.is_used && settings.policy().start_with_rows => {
                 "no format yet"
             }
             Some(_) => "records",

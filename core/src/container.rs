@@ -22,7 +22,7 @@ impl Shared {
         self.check()?;
         let text = || format!("no arbiter is set inside a container. {CONTAINER_ADVICE}");
         let was_reported = self.machine.is_container_reported.swap(true, Ordering::Relaxed);
-        if self.settings.read().has_defaults_0_3() {
+        if self.settings.read().policy().reject_unsafe_setups {
             return Err(Error::new(ErrorCode::NotValid, text()));
         }
         if !was_reported {

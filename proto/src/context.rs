@@ -10,6 +10,7 @@ use rand_xoshiro::Xoshiro256StarStar;
 use rand_xoshiro::rand_core::SeedableRng;
 
 use crate::api::config::Settings;
+use crate::api::defaults::Policy;
 use crate::api::event::Event;
 use crate::api::level::LogLevel;
 use crate::api::node::Node;
@@ -87,7 +88,7 @@ pub(crate) struct Context {
     pub(crate) has_arbiter: bool,
     /// Whether this node can communicate with other nodes.
     pub(crate) has_peers: bool,
-    pub(crate) has_defaults_0_3: bool,
+    pub(crate) policy: Policy,
     /// When any process has last exited or left a group, as far as this node knows. Zero if none has.
     pub(crate) last_departure: Time,
     /// The name of the host or pod, if that of this node is only its address.
@@ -136,7 +137,7 @@ impl Context {
             accepts_aes: false,
             has_arbiter: false,
             has_peers: true,
-            has_defaults_0_3: false,
+            policy: Policy::default(),
             last_departure: Time::ZERO,
             host: None,
             store_policy: StorePolicy::default(),

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use crate::api::arbiter::{ArbiterAddress, ArbiterKind};
-pub use crate::api::defaults::{objections, pending_changes};
+pub use crate::api::defaults::{Policy, objections, pending_changes};
 pub use crate::api::fill::Fill;
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::api::task::{LockOptions, LockRecord, TaskOptions, TaskRecord};

@@ -80,7 +80,7 @@ impl<'text> File<'text> {
                 "this file has the database's password, and {why}; or use arbiter_password_file"
             );
             let failure = self.refused(value.span().start, &why);
-            if config.has_defaults_0_3() {
+            if config.policy().reject_unsafe_setups {
                 return Err(failure);
             }
             log(LogLevel::Warn, &failure.message);

@@ -68,7 +68,7 @@ pub async fn check_arbiter(
     time: Duration,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
-    if settings.has_defaults_0_3() {
+    if settings.policy().read_only_doctor {
         match inspect_arbiter(settings).await {
             Ok(finding) => findings.push(finding),
             Err(finding) => return vec![finding],
@@ -78,7 +78,7 @@ pub async fn check_arbiter(
         Ok(cluster) => cluster,
         Err(finding) => return vec![finding],
     };
-    if !settings.has_defaults_0_3() {
+    if !settings.policy().read_only_doctor {
         findings.push(claim_at_arbiter(&cluster).await);
     }
     let _ = cluster.settled(JOIN_TIMEOUT).await; // the members show how it has ended

@@ -54,7 +54,8 @@ fn of_fallback(cluster: &Cluster) -> Result<Option<Headline>> {
         return Ok(Some(Headline::new("fallback", HealthState::Warning, title, detail)));
     }
     // A single container is right, and its health check may depend on the exit code of the command.
-    let state = if settings.has_defaults_0_3() { HealthState::Warning } else { HealthState::Ok };
+    let state =
+        if settings.policy().reject_unsafe_setups { HealthState::Warning } else { HealthState::Ok };
     let title = "No arbiter is set inside a container";
     let headline = || Headline::new("fallback", state, title, CONTAINER_ADVICE);
     Ok(cluster.shared.machine.is_container_reported.load(Ordering::Relaxed).then(headline))

@@ -194,7 +194,7 @@ impl Exchange {
                 if let GroupEvent::Member { node, joined: true } = &*event
                     && self.common.group.members()?.iter().any(|member| member.name == node.name)
                 {
-                    if !self.cluster.shared.settings.read().has_defaults_0_3() {
+                    if !self.cluster.shared.settings.read().policy().keep_caches_at_joins {
                         deliver(bridge.cleared_at_each_join());
                     }
                     continue;

@@ -96,7 +96,8 @@ impl Shared {
         }
         // Applications of version 0.2 resign from within a tenure, which not every language can detect.
         // They would wait for themselves.
-        let is_patient = resigner == Resigner::Operator || self.settings.read().has_defaults_0_3();
+        let is_patient =
+            resigner == Resigner::Operator || self.settings.read().policy().give_work_time_to_stop;
         let (promise, pending) = pending();
         let call = promise.delivery();
         let ticket = self.calls.add(Call::Resign(promise));

@@ -76,7 +76,7 @@ async fn choose(settings: &AllSettings, listen: IpAddr) -> Result<Choice> {
     let mut host = host::look(listen.is_ipv4(), &seeds);
     // A network of databases may not carry traffic between its clients, so a default route, which
     // version 0.2.0 followed, yields only with the new defaults.
-    if waits && (settings.has_defaults_0_3() || host.default.is_none()) {
+    if waits && (settings.policy().route_by_store || host.default.is_none()) {
         let to_store = store_route::source(settings, listen.is_ipv4()).await;
         host.default = to_store.filter(|ip| !host.is_tunnel(*ip)).or(host.default);
     }

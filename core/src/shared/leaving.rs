@@ -110,7 +110,7 @@ impl Shared {
 
     /// Returns the result of a completed leave. The engine has logged what is `undelivered`.
     pub(super) fn leave_result(&self, undelivered: Option<String>) -> Result<()> {
-        let failure = undelivered.filter(|_| self.settings.read().has_defaults_0_3());
+        let failure = undelivered.filter(|_| self.settings.read().policy().fail_undelivered);
         failure.map_or(Ok(()), |text| Err(Error::new(ErrorCode::Timeout, text)))
     }
 

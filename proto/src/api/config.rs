@@ -426,7 +426,7 @@ impl Config {
     #[must_use]
     pub fn with_environment_copy(mut self, variables: Vec<(String, String)>) -> Self {
         self.environment = Environment::with_copy(variables);
-        self.environment.prefers_copy = self.has_defaults_0_3();
+        self.environment.prefers_copy = self.policy().prefer_environment_copy;
         self
     }
 
@@ -496,6 +496,13 @@ impl Config {
             Some(text) => text.is_empty(),
             None => self.reads_environment() && self.environment.exists(key),
         })
+    }
+
+    /// Returns what `defaults` selects.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn policy(&self) -> defaults::Policy {
+        defaults::Policy::new(self.has_defaults_0_3())
     }
 
     /// Returns whether `defaults` is 0.3 or later. The other keys need not be valid.
@@ -627,6 +634,13 @@ fn show(f: &mut fmt::Formatter<'_>, get: impl Fn(&str) -> Result<String>) -> fmt
 }
 
 impl AllSettings {
+    /// Returns what `defaults` selects.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn policy(&self) -> defaults::Policy {
+        defaults::Policy::new(self.has_defaults_0_3())
+    }
+
     /// Returns whether `defaults` is 0.3 or later.
     #[must_use]
     pub fn has_defaults_0_3(&self) -> bool {

@@ -5,6 +5,73 @@ use crate::api::arbiter::ArbiterKind;
 use crate::api::config::AllSettings;
 use crate::api::value::LeaderScope;
 
+/// The behaviours that the key `defaults` selects. No other code asks for a version.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Policy {
+    /// A copy of the environment, such as `process.env` in Jest, takes precedence.
+    pub prefer_environment_copy: bool,
+    /// An unsafe setup is an error instead of a warning.
+    pub reject_unsafe_setups: bool,
+    /// Commands that seafoam starts inherit neither the keys nor the arbiter.
+    pub hide_secrets: bool,
+    /// `seafoam doctor` writes nothing to the store.
+    pub read_only_doctor: bool,
+    /// The advertised address follows the route to the store.
+    pub route_by_store: bool,
+    /// Calls fail if their messages cannot be delivered.
+    pub fail_undelivered: bool,
+    /// A new member clears no cache.
+    pub keep_caches_at_joins: bool,
+    /// A tenure expires early, and a resignation waits for its work.
+    pub give_work_time_to_stop: bool,
+    /// A run has a long lease, and `leave` waits until its end is stored.
+    pub tasks_outlast_outages: bool,
+    /// A call that waits for a retry fails when its node leaves.
+    pub fail_abandoned_retries: bool,
+    /// A voter with an empty disk decides nothing while absent voters may store claims.
+    pub await_absent_voters: bool,
+    /// A node decides nothing while a cluster with other keys uses its records.
+    pub respect_incumbent: bool,
+    /// An application's own store gets concurrent operations.
+    pub concurrent_store: bool,
+    /// A job is a lock in the store.
+    pub jobs_in_store: bool,
+    /// Calls wait for the write budget of Kubernetes.
+    pub enforce_write_budget: bool,
+    /// A database URL means what it means to its driver.
+    pub follow_driver_url: bool,
+    /// Only the owner can write to a new table.
+    pub private_tables: bool,
+    /// A new cluster in PostgreSQL has one row per name.
+    pub start_with_rows: bool,
+}
+
+impl Policy {
+    pub(super) const fn new(since_0_3: bool) -> Self {
+        Self {
+            prefer_environment_copy: since_0_3,
+            reject_unsafe_setups: since_0_3,
+            hide_secrets: since_0_3,
+            read_only_doctor: since_0_3,
+            route_by_store: since_0_3,
+            fail_undelivered: since_0_3,
+            keep_caches_at_joins: since_0_3,
+            give_work_time_to_stop: since_0_3,
+            tasks_outlast_outages: since_0_3,
+            fail_abandoned_retries: since_0_3,
+            await_absent_voters: since_0_3,
+            respect_incumbent: since_0_3,
+            concurrent_store: since_0_3,
+            jobs_in_store: since_0_3,
+            enforce_write_budget: since_0_3,
+            follow_driver_url: since_0_3,
+            private_tables: since_0_3,
+            start_with_rows: since_0_3,
+        }
+    }
+}
+
 /// One difference from the defaults of version 0.2.
 struct Change {
     /// Whether it concerns a node with these settings.
@@ -19,7 +86,7 @@ enum Effect {
     Default { key: &'static str, value: &'static str },
     /// The text is an error at the start, instead of a warning.
     Rejection,
-    /// Code outside of the configuration checks `has_defaults_0_3`.
+    /// A field of [`Policy`] is set.
     Behaviour,
 }
 

@@ -193,11 +193,11 @@ impl Engine {
         self.own_name.waits = settings.wait_for_name;
         self.ctx.store_policy = StorePolicy::of(settings);
         self.ctx.has_peers = settings.peers_enabled;
-        self.ctx.has_defaults_0_3 = settings.has_defaults_0_3();
+        self.ctx.policy = settings.policy();
         self.tasks.apply_settings(settings);
         // The kernel lock does not expire.
         let can_expire = settings.arbiter.is_some() || self.election.is_some();
-        self.reserve_stop_time(can_expire && settings.has_defaults_0_3());
+        self.reserve_stop_time(can_expire && settings.policy().give_work_time_to_stop);
         if let Some(election) = self.election.as_mut().filter(|_| settings.job_leases) {
             election.use_job_leases(&mut self.ctx);
         }

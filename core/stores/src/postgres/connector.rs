@@ -74,7 +74,7 @@ impl Connector {
             options: Options::parse(
                 url,
                 &Environment::of_node(settings),
-                settings.has_defaults_0_3(),
+                settings.policy().follow_driver_url,
             )?,
             driver: None,
             password_file: settings.arbiter_password_file.as_ref().map(PathBuf::from),

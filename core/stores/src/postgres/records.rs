@@ -7,6 +7,7 @@ use std::time::Duration;
 use seafoam_os::sync::Mutex;
 use seafoam_proto::api::config::AllSettings;
 use seafoam_proto::hash::checksum;
+use seafoam_proto::unstable::Policy;
 use tokio::time::Instant;
 
 use super::connection::Failure;
@@ -35,7 +36,7 @@ pub(super) const LOCK_NOT_AVAILABLE: &str = "55P03";
 pub(super) struct Records {
     pub(super) pool: Pool,
     pub(super) cluster: String,
-    has_defaults_0_3: bool,
+    policy: Policy,
     /// Whether the next write may be the first of a cluster that starts with rows.
     pub(super) may_start_rows: AtomicBool,
     /// The schema of the table. It is looked up again only if the table is missing or hidden.
@@ -48,20 +49,15 @@ impl Records {
         Ok(Self {
             pool: Pool::new(Connector::new(settings, url)?),
             cluster: settings.cluster_name.clone(),
-            has_defaults_0_3: settings.has_defaults_0_3(),
-            may_start_rows: settings.has_defaults_0_3().into(),
+            policy: settings.policy(),
+            may_start_rows: settings.policy().start_with_rows.into(),
             schema: Mutex::default(),
             missing_since: Mutex::default(),
         })
     }
 
     pub(super) fn setup(&self, table: Table) -> TableSetup<'_> {
-        TableSetup {
-            table,
-            pool: &self.pool,
-            cluster: &self.cluster,
-            has_defaults_0_3: self.has_defaults_0_3,
-        }
+        TableSetup { table, pool: &self.pool, cluster: &self.cluster, policy: self.policy }
     }
 
     pub(super) fn schema(&self) -> io::Result<String> {

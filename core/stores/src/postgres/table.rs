@@ -7,6 +7,8 @@
 use std::io;
 use std::time::Duration;
 
+use seafoam_proto::unstable::Policy;
+
 use super::connection::{Failure, Row};
 use super::migration::{Table, Writers, create_table, shortest_migration};
 use super::pool::Pool;
@@ -52,7 +54,7 @@ pub(super) struct TableSetup<'a> {
     pub(super) table: Table,
     pub(super) pool: &'a Pool,
     pub(super) cluster: &'a str,
-    pub(super) has_defaults_0_3: bool,
+    pub(super) policy: Policy,
 }
 
 impl TableSetup<'_> {
@@ -93,7 +95,7 @@ impl TableSetup<'_> {
             "the table could be in the schema {by_default:?} or {of_session:?}, because a pooler or \
              another of its clients has set search_path. Add schema=NAME to the URL"
         );
-        if self.has_defaults_0_3 || !is_first_start {
+        if self.policy.reject_unsafe_setups || !is_first_start {
             return Err(problem(text));
         }
         logged!(Warn, "arbiter: {text}");
@@ -155,7 +157,7 @@ impl TableSetup<'_> {
              Add schema=NAME to the URL, or give each environment its own cluster_name",
             self.cluster
         );
-        if self.has_defaults_0_3 {
+        if self.policy.reject_unsafe_setups {
             return Err(problem(text));
         }
         logged!(Warn, "arbiter: {text}");
@@ -192,10 +194,10 @@ impl TableSetup<'_> {
         if !self.needs_creation(schema).await? {
             return Ok(());
         }
-        let writers = if self.has_defaults_0_3 { Writers::OwnerOnly } else { Writers::Logins };
+        let writers = if self.policy.private_tables { Writers::OwnerOnly } else { Writers::Logins };
         // A table of names is not added later, because a tool may manage the schema.
         let is_first_start = self.table == Table::Records && missing_for.is_none();
-        let names = (is_first_start && self.has_defaults_0_3).then_some(Table::Names);
+        let names = (is_first_start && self.policy.start_with_rows).then_some(Table::Names);
         let tables = std::iter::once(self.table).chain(names);
         let sql = Vec::from_iter(tables.map(|table| create_table(table, Some(schema), writers)));
         match self.pool.write(&Vec::from_iter(sql.iter().map(|sql| (&**sql, &[][..])))).await {
@@ -224,7 +226,9 @@ impl TableSetup<'_> {
     async fn not_created(&self, schema: &str, why: &str) -> Failure {
         let commands = match self.table {
             Table::Names => "`seafoam sql --rows`",
-            Table::Records if self.has_defaults_0_3 => "`seafoam sql` and `seafoam sql --rows`",
+            Table::Records if self.policy.start_with_rows => {
+                "`seafoam sql` and `seafoam sql --rows`"
+            }
             Table::Records => "`seafoam sql`",
         };
         let mut text = format!(

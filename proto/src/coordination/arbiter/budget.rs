@@ -49,12 +49,12 @@ impl StorePolicy {
         let kind = settings.arbiter.as_ref().map(ArbiterAddress::kind);
         let is_kubernetes = kind == Some(ArbiterKind::Kubernetes);
         Self {
-            respects_incumbent: settings.has_defaults_0_3(),
+            respects_incumbent: settings.policy().respect_incumbent,
             is_kubernetes,
             batches: kind == Some(ArbiterKind::Postgres),
-            is_sequential: kind == Some(ArbiterKind::Custom) && !settings.has_defaults_0_3(),
-            prefers_job_locks: settings.has_defaults_0_3() || !settings.peers_enabled,
-            enforces_budget: is_kubernetes && settings.has_defaults_0_3(),
+            is_sequential: kind == Some(ArbiterKind::Custom) && !settings.policy().concurrent_store,
+            prefers_job_locks: settings.policy().jobs_in_store || !settings.peers_enabled,
+            enforces_budget: is_kubernetes && settings.policy().enforce_write_budget,
         }
     }
 }

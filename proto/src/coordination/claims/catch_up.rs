@@ -80,7 +80,7 @@ impl CatchUp {
 
     /// Checks whether this voter may vote, and otherwise starts the copies that it needs.
     pub(super) fn advance(&mut self, io: &mut Io<'_>, kept: &mut KeptRows, pulls: &mut Pulls) {
-        let is_wary = io.ctx.has_defaults_0_3 || io.ctx.list_conflict.is_some();
+        let is_wary = io.ctx.policy.await_absent_voters || io.ctx.list_conflict.is_some();
         if is_wary && kept.table.memory() == Memory::New && !self.expects_earlier_claims {
             self.expects_earlier_claims = true;
             self.is_needed = true; // by the time of the first claim, a voter may be down

@@ -91,8 +91,8 @@ pub(crate) struct Tasks {
 
 impl Tasks {
     pub(crate) fn apply_settings(&mut self, settings: &AllSettings) {
-        self.reports_retries = settings.has_defaults_0_3();
-        if settings.has_defaults_0_3() && has_arbiter_or_voters(settings) {
+        self.reports_retries = settings.policy().fail_abandoned_retries;
+        if settings.policy().tasks_outlast_outages && has_arbiter_or_voters(settings) {
             self.extra_lease = OUTAGE_ALLOWANCE;
             self.open_releases.get_or_insert_default();
         }

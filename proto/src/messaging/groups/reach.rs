@@ -81,7 +81,9 @@ impl Peer {
 
     /// Whether requests and `send` fail. Version 0.2.0 has promised that they wait for a healthy member.
     pub(super) fn has_lasting_cut(&self, ctx: &Context) -> bool {
-        ctx.has_defaults_0_3 && self.is_unreachable() && self.reach.silence >= REQUEST_PATIENCE
+        ctx.policy.fail_undelivered
+            && self.is_unreachable()
+            && self.reach.silence >= REQUEST_PATIENCE
     }
 
     fn measure_silence(&mut self, io: &mut Io<'_>) {

@@ -41,7 +41,7 @@ impl Options {
     pub(super) fn parse(
         url: &str,
         environment: &Environment,
-        has_defaults_0_3: bool,
+        follows_driver: bool,
     ) -> Result<Self, String> {
         let driver = syntax::parse(url).map(|parameters| environment.complete(parameters));
         let released = released::parse(url);
@@ -51,13 +51,13 @@ impl Options {
         };
         let destination = driver.as_ref().map_err(String::clone);
         if let Err(why) = destination.and_then(|driver| options.destination.reconcile(driver)) {
-            if has_defaults_0_3 {
+            if follows_driver {
                 return Err(why);
             }
             options.warn(&format!("{why}. This node connects as 0.2 does"), "rejects the URL");
         }
         let Ok(driver) = driver else { return Ok(options) };
-        if has_defaults_0_3 {
+        if follows_driver {
             options.protection = Protection::of(&driver)?;
         } else {
             options.keep_protection(&released, &driver);

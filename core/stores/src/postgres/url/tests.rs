@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use super::*;
 
 /// A case is a URL, optionally after `VARIABLE=value | `. The only file is `/user/.postgresql/root.crt`.
-fn parse(case: &str, has_defaults_0_3: bool) -> Result<Options, String> {
+fn parse(case: &str, follows_driver: bool) -> Result<Options, String> {
     let (variable, url) = case.split_once(" | ").unwrap_or(("", case));
     let variable = variable.to_owned();
     let environment = Environment {
@@ -16,15 +16,15 @@ fn parse(case: &str, has_defaults_0_3: bool) -> Result<Options, String> {
         user: || Some("me".to_owned()),
         exists: |path| path.as_os_str() == "/user/.postgresql/root.crt",
     };
-    Options::parse(url, &environment, has_defaults_0_3)
+    Options::parse(url, &environment, follows_driver)
 }
 
-fn accepted(case: &str, has_defaults_0_3: bool) -> Options {
-    parse(case, has_defaults_0_3).unwrap_or_else(|error| panic!("{case}: {error}"))
+fn accepted(case: &str, follows_driver: bool) -> Options {
+    parse(case, follows_driver).unwrap_or_else(|error| panic!("{case}: {error}"))
 }
 
-fn rejected(case: &str, has_defaults_0_3: bool) -> String {
-    parse(case, has_defaults_0_3).err().unwrap_or_else(|| panic!("{case} is accepted"))
+fn rejected(case: &str, follows_driver: bool) -> String {
+    parse(case, follows_driver).err().unwrap_or_else(|| panic!("{case} is accepted"))
 }
 
 fn destination(options: &Options) -> String {
@@ -59,8 +59,8 @@ fn urls_of_providers_and_drivers_reach_their_database() {
         ("PGPORT=7 | jdbc:postgresql:shop?user=u", "u localhost:5432 shop"),
         ("host = db hostaddr=::1 dbname='a \\'b' user=c\\ d", "c d [::1]:5432 a 'b"),
     ] {
-        for has_defaults_0_3 in [false, true] {
-            let options = accepted(case, has_defaults_0_3);
+        for follows_driver in [false, true] {
+            let options = accepted(case, follows_driver);
             assert_eq!(destination(&options), expected, "{case}");
             assert!(options.warnings.is_empty(), "{case}: {:?}", options.warnings);
         }
