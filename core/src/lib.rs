@@ -87,88 +87,32 @@ pub mod batch;
 pub use seafoam_proto::{api, limits};
 
 #[cfg(feature = "runtime")]
-mod about;
-#[cfg(feature = "runtime")]
 mod admin;
-#[cfg(feature = "runtime")]
-mod any_event;
 #[cfg(feature = "runtime")]
 pub mod arbiter;
 #[cfg(feature = "runtime")]
-mod bench;
-#[cfg(feature = "runtime")]
-mod caches;
-#[cfg(feature = "runtime")]
-mod callbacks;
-#[cfg(feature = "runtime")]
-mod cancellation;
-#[cfg(feature = "runtime")]
-mod claims;
-#[cfg(feature = "runtime")]
-mod clock;
-#[cfg(feature = "runtime")]
 mod cluster;
 #[cfg(feature = "runtime")]
-mod container;
-#[cfg(feature = "runtime")]
-mod early;
+mod coordination;
 #[cfg(feature = "runtime")]
 mod events;
 #[cfg(feature = "runtime")]
-mod fork;
-#[cfg(feature = "runtime")]
-mod group;
-#[cfg(feature = "runtime")]
-mod handle;
-#[cfg(feature = "runtime")]
-mod hook;
-#[cfg(feature = "runtime")]
-mod hub;
-#[cfg(feature = "runtime")]
-mod keyring;
-#[cfg(feature = "runtime")]
-mod leadership;
-#[cfg(feature = "runtime")]
-mod links;
-#[cfg(feature = "runtime")]
 mod log;
 #[cfg(feature = "runtime")]
-mod map;
+mod maps;
 #[cfg(feature = "runtime")]
-mod operator;
+mod membership;
 #[cfg(feature = "runtime")]
-mod pending;
-#[cfg(feature = "runtime")]
-mod prepared;
-#[cfg(feature = "runtime")]
-mod presence;
-#[cfg(feature = "runtime")]
-mod process_cluster;
-#[cfg(feature = "runtime")]
-mod queue;
+mod messaging;
 #[cfg(feature = "runtime")]
 mod runtime;
 #[cfg(feature = "runtime")]
-mod serve;
-#[cfg(feature = "runtime")]
 mod shared;
-#[cfg(feature = "runtime")]
-mod start;
-#[cfg(feature = "runtime")]
-mod subjects;
 #[cfg(feature = "runtime")]
 mod system;
 #[cfg(feature = "runtime")]
-mod tasks;
-#[cfg(feature = "runtime")]
-mod thread_mark;
-#[cfg(feature = "runtime")]
 #[doc(hidden)]
 pub mod unstable;
-#[cfg(feature = "runtime")]
-mod view;
-#[cfg(feature = "runtime")]
-mod wakeups;
 
 #[cfg(feature = "runtime")]
 use seafoam_os::sync;
@@ -215,56 +159,56 @@ pub use seafoam_proto::{
     MEMBER_KEYS_FIELDS, NODE_FIELDS, PROCESS_CALLS, VALIDITY_FIELDS, WHY_FIELDS,
 };
 
-#[cfg(feature = "runtime")]
-pub use about::set_language;
 /// For the command `seafoam`.
 #[cfg(feature = "runtime")]
 #[doc(hidden)]
 pub use admin::{event_json, play};
-/// For the bindings of other languages.
 #[cfg(feature = "runtime")]
-#[doc(hidden)]
-pub use any_event::{AnyEvent, AnyEvents};
+pub use cluster::prepared::Prepared;
 #[cfg(feature = "runtime")]
-pub use caches::Invalidator;
-#[cfg(feature = "runtime")]
-pub use callbacks::{Callback, CallbackHandle};
+pub use cluster::process_cluster::shared;
 #[cfg(feature = "runtime")]
 pub use cluster::{Cluster, local_ip, now_millis};
 #[cfg(feature = "runtime")]
+pub use coordination::leadership::{Job, Leadership, LeadershipHandle, Tenure};
+/// For the bindings of other languages.
+#[cfg(feature = "runtime")]
+#[doc(hidden)]
+pub use coordination::tasks::Runner;
+#[cfg(feature = "runtime")]
+pub use coordination::tasks::{Lock, Run, TryLock};
+/// For the bindings of other languages.
+#[cfg(feature = "runtime")]
+#[doc(hidden)]
+pub use events::any_event::{AnyEvent, AnyEvents};
+#[cfg(feature = "runtime")]
+pub use events::callbacks::{Callback, CallbackHandle};
+#[cfg(feature = "runtime")]
+#[doc(hidden)]
+pub use events::queue::EventType;
+#[cfg(feature = "runtime")]
 pub use events::{EventOptions, Events, Wake};
-#[cfg(feature = "runtime")]
-pub use group::{Group, GroupOptions};
-#[cfg(feature = "runtime")]
-pub use keyring::{Keyring, generate_key};
-#[cfg(feature = "runtime")]
-pub use leadership::{Job, Leadership, LeadershipHandle, Tenure};
 #[cfg(feature = "runtime")]
 pub use log::{
     ClusterLogger, LogLine, LogLines, LogRecord, Logger, flush_log, log, log_level, set_log_level,
     set_logger,
 };
 #[cfg(feature = "runtime")]
-pub use map::{Map, MapWatch};
+pub use maps::{Map, MapWatch};
 #[cfg(feature = "runtime")]
-pub use pending::{Pending, WakeOnce};
+pub use membership::about::set_language;
 #[cfg(feature = "runtime")]
-pub use prepared::Prepared;
+pub use membership::keyring::{Keyring, generate_key};
 #[cfg(feature = "runtime")]
-pub use presence::PresenceEntry;
+pub use messaging::caches::Invalidator;
 #[cfg(feature = "runtime")]
-pub use process_cluster::shared;
+pub use messaging::group::{Group, GroupOptions};
 #[cfg(feature = "runtime")]
-#[doc(hidden)]
-pub use queue::EventType;
+pub use messaging::presence::PresenceEntry;
 #[cfg(feature = "runtime")]
-pub use serve::{AsyncHandlerResult, AsyncHandlers, HandlerResult, Handlers};
-/// For the bindings of other languages.
+pub use messaging::serve::{AsyncHandlerResult, AsyncHandlers, HandlerResult, Handlers};
 #[cfg(feature = "runtime")]
-#[doc(hidden)]
-pub use tasks::Runner;
-#[cfg(feature = "runtime")]
-pub use tasks::{Lock, Run, TryLock};
+pub use shared::pending::{Pending, WakeOnce};
 
 /// Version of the library.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -7,10 +7,10 @@ pub use crate::admin::wording::{count, list};
 pub use crate::arbiter::open::check_arbiter;
 #[cfg(feature = "postgres")]
 pub use crate::arbiter::postgres::{convert_store, with_driver};
-pub use crate::caches::{CacheLink, Invalidation};
+pub use crate::events::wakeups::wake_soon;
+pub use crate::messaging::caches::{CacheLink, Invalidation};
+pub use crate::messaging::serve::{Concurrency, Dispatcher, Handled, serve_on_threads};
 pub use crate::runtime::{choose_family, preview_defaults, setup_warnings};
-pub use crate::serve::{Concurrency, Dispatcher, Handled, serve_on_threads};
-pub use crate::wakeups::wake_soon;
 pub use seafoam_proto::unstable::{MAP_VALUE_BYTES, is_valid_map_key};
 pub use seafoam_stores::unstable::Readiness;
 #[cfg(feature = "postgres")]

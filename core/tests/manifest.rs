@@ -226,27 +226,27 @@ fn differences(committed: &str, made: &str) -> String {
 /// Compares the source of the public API with the tables of calls in both directions.
 #[test]
 fn the_tables_list_every_public_method() {
-    let cluster = include_str!("../src/cluster.rs");
-    let (of_cluster, of_keyring) = include_str!("../src/keyring.rs")
+    let cluster = include_str!("../src/cluster/mod.rs");
+    let (of_cluster, of_keyring) = include_str!("../src/membership/keyring.rs")
         .split_once("impl Keyring {")
         .expect("the methods of the keyring");
-    let (of_leadership, _) = include_str!("../src/leadership/mod.rs")
+    let (of_leadership, _) = include_str!("../src/coordination/leadership/mod.rs")
         .split_once("impl Shared {")
         .expect("the methods for leadership");
-    let (to_start, _) = include_str!("../src/prepared.rs")
+    let (to_start, _) = include_str!("../src/cluster/prepared.rs")
         .split_once("impl Prepared {")
         .expect("the methods that start a cluster");
-    let of_group = include_str!("../src/group.rs");
+    let of_group = include_str!("../src/messaging/group.rs");
     let (to_join, _) = of_group.split_once("impl Group {").expect("the methods of groups");
-    let (to_find, of_job) = include_str!("../src/leadership/job.rs")
+    let (to_find, of_job) = include_str!("../src/coordination/leadership/job.rs")
         .split_once("impl Job {")
         .expect("the methods of jobs");
-    let (to_open, _) = include_str!("../src/map.rs").split_once("impl Map {").expect("maps");
-    let of_claims = include_str!("../src/claims.rs");
-    let (of_tasks, _) = include_str!("../src/tasks/mod.rs")
+    let (to_open, _) = include_str!("../src/maps.rs").split_once("impl Map {").expect("maps");
+    let of_claims = include_str!("../src/coordination/claims.rs");
+    let (of_tasks, _) = include_str!("../src/coordination/tasks/mod.rs")
         .split_once("    #[doc(hidden)]")
         .expect("the methods for tasks that all languages have");
-    let (of_locks, _) = include_str!("../src/tasks/lock.rs")
+    let (of_locks, _) = include_str!("../src/coordination/tasks/lock.rs")
         .split_once("impl Cluster {")
         .and_then(|(_, methods)| methods.split_once("    #[doc(hidden)]"))
         .expect("the methods for locks that all languages have");
@@ -285,7 +285,7 @@ fn the_tables_list_every_public_method() {
 
 #[test]
 fn the_table_of_maps_lists_every_public_method() {
-    let (_, of_map) = include_str!("../src/map.rs").split_once("impl Map {").expect("maps");
+    let (_, of_map) = include_str!("../src/maps.rs").split_once("impl Map {").expect("maps");
     compare(
         MAP_CALLS,
         &[of_map],
@@ -295,7 +295,8 @@ fn the_table_of_maps_lists_every_public_method() {
 
 #[test]
 fn the_table_of_groups_lists_every_public_method() {
-    let (_, of_group) = include_str!("../src/group.rs").split_once("impl Group {").expect("groups");
+    let (_, of_group) =
+        include_str!("../src/messaging/group.rs").split_once("impl Group {").expect("groups");
     // Other languages have optional arguments instead of these.
     let within = ["publish_within", "send_within", "publish_to", "post_to", "settled"];
     let beside = ["name", "events", "any_events", "ask_some", "publish_all"];
@@ -307,7 +308,7 @@ fn the_table_of_groups_lists_every_public_method() {
         "presence_events",
         "include_older_members",
     ];
-    let sources = [of_group, include_str!("../src/subjects.rs")];
+    let sources = [of_group, include_str!("../src/messaging/subjects.rs")];
     compare(GROUP_CALLS, &sources, &[&beside[..], &within, &for_bindings, &of_subjects].concat());
 }
 

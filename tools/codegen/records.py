@@ -23,7 +23,7 @@ _STRUCTS = {
     "MapInfo": f"{_API}/map.rs",
     "MapOptions": f"{_API}/map.rs",
     "MemberKeys": f"{_API}/keys.rs",
-    "PresenceEntry": "core/src/presence.rs",
+    "PresenceEntry": "core/src/messaging/presence.rs",
     "Receipt": f"{_API}/receipt.rs",
     "RunRecord": f"{_API}/task.rs",
     "TaskOptions": f"{_API}/task.rs",

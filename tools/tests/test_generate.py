@@ -12,7 +12,7 @@ from generate import TREE, generate
 
 PROMISE = "Gossip about the removed process does not bring it back,"
 DOCUMENTED = {
-    "core/src/cluster.rs",
+    "core/src/cluster/mod.rs",
     "ffi-c/src/members.rs",
     "go/calls_gen.go",
     "include/seafoam/cluster.hpp",
@@ -135,7 +135,7 @@ def test_fields_are_described_by_their_comments_in_rust() -> None:
 def test_a_new_call_that_waits_takes_three_files() -> None:
     heading = "### drain(node: node argument) -> nothing; waits; generated"
     sources = edited(TABLE, "### validity()", f"{heading}\n\nDrains a node.\n\n### validity()")
-    core, library = "core/src/claims.rs", "ffi-c/src/leadership.rs"
+    core, library = "core/src/coordination/claims.rs", "ffi-c/src/leadership.rs"
     method = "impl Cluster {\n    pub fn drain(&self, node: &str) -> Pending<()> {}\n}\n"
     sources.write(core, sources.read(core) + method)
     (model,) = re.findall(r"pub [^\n]*_transfer_leadership\(.*?\n}\n", sources.read(library), re.S)

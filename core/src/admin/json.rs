@@ -15,8 +15,8 @@ use crate::api::map::MapInfo;
 use crate::api::node::Node;
 use crate::api::receipt::Receipt;
 use crate::api::validity::{Hint, Lease, Validity, Why};
-use crate::links::Links;
-use crate::presence::PresenceEntry;
+use crate::membership::links::Links;
+use crate::messaging::presence::PresenceEntry;
 
 pub(super) fn node(node: &Node) -> Value {
     object!({

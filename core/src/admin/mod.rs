@@ -41,7 +41,7 @@ use tokio::sync::{Semaphore, oneshot};
 use crate::api::config::AllSettings;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::Event;
-use crate::handle::Handle;
+use crate::cluster::handle::Handle;
 use crate::limits;
 use crate::log::logged;
 use connection::State;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use tokio::sync::{Semaphore, oneshot};
 
 pub use super::source::{Feed, File, Leader, Member, Simulation, Source};
-pub use crate::links::Links;
+pub use crate::membership::links::Links;
 
 use super::connection::{State, accept};
 use super::guard::Guard;

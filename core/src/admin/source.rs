@@ -13,9 +13,9 @@ use crate::api::event::Event;
 use crate::api::node::Node;
 use crate::api::validity::{Lease, Validity, Why};
 use crate::cluster::Cluster;
+use crate::cluster::handle::Handle;
 use crate::events::{EventOptions, Events};
-use crate::handle::Handle;
-use crate::links::Links;
+use crate::membership::links::Links;
 
 /// The leader that a member knows.
 pub struct Leader {

@@ -10,7 +10,7 @@ use super::source::Member;
 use super::value::{Value, list, object};
 use crate::api::error::Result;
 use crate::cluster::Cluster;
-use crate::container::CONTAINER_ADVICE;
+use crate::coordination::container::CONTAINER_ADVICE;
 
 /// Returns the response to `GET /status`.
 pub(super) fn health(member: &dyn Member) -> Result<Value> {

@@ -14,8 +14,8 @@ use super::value::{list, object};
 use crate::api::event::GroupEvent;
 use crate::api::receipt::Receipt;
 use crate::cluster::Cluster;
-use crate::pending::Pending;
 use crate::shared::calls::Call;
+use crate::shared::pending::Pending;
 
 /// Number of presence entries in a response, if the client gives no limit.
 const USUAL_ENTRIES: usize = 1000;

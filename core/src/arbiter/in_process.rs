@@ -5,8 +5,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use super::{Record, RecordWrite, Snapshot, Store, StoreFuture};
-use crate::fork::ForkLocal;
 use crate::sync::Mutex;
+use crate::system::fork::ForkLocal;
 use crate::system::wall_millis;
 
 /// The number of writes and the value of each record.

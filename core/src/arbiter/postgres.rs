@@ -6,7 +6,7 @@ use seafoam_stores::unstable::{DriverCommand, StoreFormat, StoreSurvey};
 
 use super::open::clients;
 use crate::api::config::AllSettings;
-use crate::prepared::Prepared;
+use crate::cluster::prepared::Prepared;
 
 /// Makes a cluster reach PostgreSQL through a driver. The URL in `arbiter` then only names the schema, and the
 /// hosts whose route determines the advertised address. The channel ends when the cluster is dropped.

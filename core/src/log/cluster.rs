@@ -9,8 +9,8 @@ use std::time::SystemTime;
 use super::lines::Lines;
 use super::{ClusterLogger, LogLines, LogRecord, process};
 use crate::api::level::LogLevel;
-use crate::fork::{ForkLocal, Home};
 use crate::sync::Mutex;
+use crate::system::fork::{ForkLocal, Home};
 
 /// The logs of all clusters, for [`flush_log`](super::flush_log).
 static ALL: ForkLocal<Mutex<Vec<Weak<Lines>>>> = ForkLocal::new(Mutex::default);

@@ -23,8 +23,8 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use seafoam_os::write_to_stderr;
 
 use crate::api::level::LogLevel;
-use crate::fork::{ForkLocal, Home};
 use crate::limits;
+use crate::system::fork::{ForkLocal, Home};
 pub(crate) use cluster::{ClusterLog, carried, write};
 pub(crate) use limiter::LogLimiter;
 use lines::Lines;

@@ -10,9 +10,9 @@ use crate::api::environment::names;
 use crate::api::seed::SeedSource;
 use crate::api::text::closest;
 use crate::api::value::split_host;
-use crate::fork::ForkLocal;
 use crate::log::logged;
 use crate::sync::Mutex;
+use crate::system::fork::ForkLocal;
 use seafoam_proto::unstable::{objections, pending_changes};
 
 /// What a start needs to know about the origin of its settings.

@@ -17,8 +17,8 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::joined::{JoinFailure, JoinReason, Joined};
 use crate::api::node::{Node, NodeStatus};
 use crate::limits;
-use crate::pending::{Pending, Promise, pending};
 use crate::shared::Shared;
+use crate::shared::pending::{Pending, Promise, pending};
 use crate::shared::seeds::{Failure, loopback_hint};
 use crate::system::host::is_elsewhere;
 

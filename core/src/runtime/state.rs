@@ -11,10 +11,10 @@ use seafoam_os::{Inherited, create_private_folder, inherited, replace_file, sync
 use siphasher::sip::SipHasher24;
 
 use crate::api::error::{Cause, Error, ErrorCode, Result};
-use crate::fork::Home;
 use crate::log::logged;
 use crate::sync::Mutex;
 use crate::system::executor::waiting_for_disk;
+use crate::system::fork::Home;
 use seafoam_proto::SortedMap;
 
 /// A file of the folder with one entry per line.

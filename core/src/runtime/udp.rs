@@ -16,9 +16,9 @@ use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
 
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::fork::ForkLocal;
 use crate::sync::Mutex;
 use crate::system::address::{Scope, plain, scoped};
+use crate::system::fork::ForkLocal;
 use crate::system::host::interface_of;
 
 /// Maximum number of connections that wait to be accepted. It is large enough for all members of a

@@ -8,9 +8,9 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::node::NodeStatus;
 use crate::api::value::split_host;
 use crate::limits;
-use crate::pending::{Pending, pending};
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
+use crate::shared::pending::{Pending, pending};
 use seafoam_proto::{Engine, Time};
 
 /// The node that a name or an address refers to.

@@ -19,10 +19,10 @@ use tokio::time::timeout;
 use super::channel::Channel;
 use super::dial::Dialer;
 use super::udp::CloseOnFork;
-use crate::fork::ForkLocal;
 use crate::limits;
 use crate::shared::Shared;
 use crate::sync::Mutex;
+use crate::system::fork::ForkLocal;
 
 /// Number of file descriptors that are not counted for watch connections.
 const RESERVED_DESCRIPTORS: usize = 128;

@@ -16,11 +16,11 @@ use crate::api::map::{MapChanges, MapCounter, MapEntry};
 use crate::api::receipt::Receipt;
 use crate::api::task::{LockRecord, TaskRecord};
 use crate::api::work::WorkReport;
-use crate::cancellation::{Cancellations, Canceller};
+use crate::events::queue::Queue;
 use crate::limits;
-use crate::pending::Promise;
-use crate::presence::PresenceEntry;
-use crate::queue::Queue;
+use crate::messaging::presence::PresenceEntry;
+use crate::shared::cancellation::{Cancellations, Canceller};
+use crate::shared::pending::Promise;
 use crate::sync::Mutex;
 use seafoam_proto::Ordered;
 use seafoam_proto::unstable::{Finding, MapReply};
@@ -366,7 +366,7 @@ fn no_successor() -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pending::{Pending, pending};
+    use crate::shared::pending::{Pending, pending};
 
     fn claim(calls: &Calls) -> (u64, Pending<bool>) {
         let (promise, pending) = pending();

@@ -2,8 +2,8 @@
 
 use crate::api::validity::Lease;
 use crate::limits;
-use crate::pending::Delivery;
-use crate::thread_mark::ThreadMark;
+use crate::shared::pending::Delivery;
+use crate::system::thread_mark::ThreadMark;
 use seafoam_proto::SortedMap;
 use seafoam_proto::unstable::WorkState;
 

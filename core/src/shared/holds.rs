@@ -7,8 +7,8 @@ use super::holders::{Holders, Sign};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::validity::Lease;
 use crate::limits;
-use crate::pending::{Delivery, Promise, Sleepers};
-use crate::thread_mark::ThreadMark;
+use crate::shared::pending::{Delivery, Promise, Sleepers};
+use crate::system::thread_mark::ThreadMark;
 use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{Engine, Time};
 

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use crate::api::error::Error;
 use crate::api::event::GroupEvent;
-use crate::queue::{Batch, Queue};
+use crate::events::queue::{Batch, Queue};
 use crate::sync::Mutex;
-use crate::thread_mark::ThreadMark;
+use crate::system::thread_mark::ThreadMark;
 use seafoam_proto::SortedMap;
 
 struct Inbox {

@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use super::Shared;
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::pending::{Pending, pending};
+use crate::shared::pending::{Pending, pending};
 use crate::sync::Mutex;
-use crate::thread_mark::ThreadMark;
+use crate::system::thread_mark::ThreadMark;
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{SortedMap, Time};
 

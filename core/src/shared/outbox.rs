@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 use crate::api::error::Error;
 use crate::api::receipt::Receipt;
 use crate::limits;
-use crate::pending::{Pending, Promise, pending};
+use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::Mutex;
 
 #[derive(Default)]

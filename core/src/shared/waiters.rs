@@ -8,9 +8,9 @@ use super::calls::left_group;
 use crate::api::error::{Cause, Error, ErrorCode, Result};
 use crate::api::validity::Validity;
 use crate::limits;
-use crate::pending::Promise;
+use crate::shared::pending::Promise;
 use crate::sync::Mutex;
-use crate::thread_mark::ThreadMark;
+use crate::system::thread_mark::ThreadMark;
 use seafoam_proto::{SortedMap, Time};
 
 /// Interval at which a call of `settled` is checked. The search for members ends without an event.

@@ -12,10 +12,10 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::task::JoinSet;
 
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::fork::{ForkLocal, Home};
+use crate::events::wakeups;
 use crate::log::{LogLimiter, carried, logged};
 use crate::sync::Mutex;
-use crate::wakeups;
+use crate::system::fork::{ForkLocal, Home};
 
 /// Maximum number of threads that wait for the system's resolver.
 const LOOKUP_THREADS: usize = 16;

@@ -1,9 +1,12 @@
 //! Services of the system for all clusters of a process: addresses, threads, time and random bytes.
 
 pub(crate) mod address;
+pub(crate) mod clock;
 pub(crate) mod container;
 pub(crate) mod executor;
+pub(crate) mod fork;
 pub(crate) mod host;
+pub(crate) mod thread_mark;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};

@@ -1,0 +1,844 @@
+//! [`Cluster`], the public API. Every binding calls it.
+
+pub(crate) mod bench;
+pub(crate) mod handle;
+pub(crate) mod operator;
+pub(crate) mod prepared;
+pub(crate) mod process_cluster;
+pub(crate) mod start;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::config::AllSettings;
+use crate::api::config::Settings;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::event::EventKinds;
+use crate::api::joined::Joined;
+use crate::api::node::{META_TAG, Node, NodeRank, NodeStatus};
+use crate::api::receipt::Receipt;
+use crate::api::stats::{AllStats, Stats};
+use crate::api::validity::{Validity, Why};
+use crate::api::value::Arg;
+use crate::cluster::handle::Handle;
+use crate::events::callbacks::{Callback, CallbackHandle, broadcast_call, status_call};
+use crate::events::{EventOptions, Events};
+use crate::log::{ClusterLogger, LogLines};
+use crate::shared::pending::Pending;
+use crate::shared::waiters::Wanted;
+use seafoam_proto::unstable::EngineExt;
+
+/// This node's membership in a cluster.
+///
+/// A `Cluster` can be cloned cheaply and used from any thread. All clones refer to the same
+/// membership. Only methods that return a [`Pending`] wait for other nodes or for the system; all
+/// others return at once.
+///
+/// Call [`leave`](Self::leave) before you drop the last clone. Without it, the other members
+/// regard the node as crashed.
+///
+/// After [`close`](Self::close), every method fails with `closed`. In a forked child process,
+/// every method fails with `forked`: start a new cluster there.
+#[derive(Clone)]
+pub struct Cluster {
+    pub(crate) shared: Arc<Handle>,
+}
+
+/// **Start and end**
+impl Cluster {
+    /// Waits until the cluster has `min_members` healthy members, including this node.
+    ///
+    /// With `valid`, the call also waits until this node has a quorum (see
+    /// [`is_valid`](Self::is_valid)).
+    ///
+    /// The call then waits up to 1 s until the members know this node. From its return, each
+    /// broadcast arrives or a [`Lagged`](crate::Event::Lagged) event follows.
+    ///
+    /// Note: [`settled`](Self::settled) waits without a number.
+    ///
+    /// # Errors
+    /// `timeout`, with the number of members, the missing voters and the state of each seed in the
+    /// message; `not_valid`, immediately, if `valid` is set and the configuration does not allow a
+    /// quorum; `closed`, `forked`.
+    pub fn ready(&self, min_members: usize, valid: bool, timeout: Duration) -> Pending<()> {
+        self.shared.ready(Wanted { min_members, valid, ..Wanted::ANY }, timeout)
+    }
+
+    /// Waits until the other members are found, or it is clear that there are none.
+    ///
+    /// Use it instead of [`ready`](Self::ready) if the number of members is not known. The wait
+    /// ends when each seed has responded or refused the connection, which usually takes
+    /// milliseconds. A silent seed, a failed lookup or a failed arbiter delays it until 1 s after
+    /// the start, or 3 s if no member is found. With multicast, it lasts one `heartbeat_millis` and
+    /// 0.1 s, unless the node finds an older member.
+    ///
+    /// # Errors
+    /// `timeout` if the search is not complete in time; `closed`, `forked`.
+    pub fn settled(&self, timeout: Duration) -> Pending<()> {
+        self.settled_with(false, timeout)
+    }
+
+    /// Like [`settled`](Self::settled), and with `valid` also waits for a quorum. A separate call of `ready` could
+    /// return before the search has ended, and all broadcasts since then would be owed to this node.
+    #[doc(hidden)]
+    pub fn settled_with(&self, valid: bool, timeout: Duration) -> Pending<()> {
+        self.shared.ready(Wanted { settled: true, valid, ..Wanted::ANY }, timeout)
+    }
+
+    /// Announces that this node leaves, so that members do not report it as dead.
+    ///
+    /// The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive
+    /// keys move when the application has stopped that work, or after `work_timeout_millis` with a
+    /// warning. Groups and locks remain usable until then, but the node first leaves a group on
+    /// whose events a thread of that work blocks. The timeout begins after that.
+    ///
+    /// The node delivers its broadcasts and messages as far as the timeout allows, and logs a
+    /// warning about the rest. The call completes when enough members have acknowledged the
+    /// announcement, or if no other member is reachable. It is safe to call it again. Read-only
+    /// calls work until [`close`](Self::close).
+    ///
+    /// # Errors
+    /// `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if members lack
+    /// messages: the node has left nevertheless; `closed`, `forked`.
+    pub fn leave(&self, timeout: Duration) -> Pending<()> {
+        self.shared.leave(timeout, true)
+    }
+
+    /// Stops the node and releases its sockets, timers and threads.
+    ///
+    /// Without an earlier [`leave`](Self::leave), the other members report the node as
+    /// [`Dead`](crate::NodeStatus::Dead). A leave that is in progress has another 500 ms to reach
+    /// them. The call does not wait for the application's work, which has only the rest of its
+    /// lease to stop.
+    ///
+    /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+    /// respond. Waiting and later calls fail with `closed`, and subscriptions end with a
+    /// [`Closed`](crate::Event::Closed) event. Callbacks have up to 1 s to handle the waiting
+    /// events, and are not called afterwards. It is safe to call it again, and from a callback.
+    ///
+    /// # Errors
+    /// `forked`.
+    pub fn close(&self) -> Pending<()> {
+        self.shared.close()
+    }
+
+    /// Sets the logger that receives the log lines of this cluster.
+    ///
+    /// With `None`, the lines go to the logger of the process again. If the logger is too slow,
+    /// lines are dropped and counted in `log_lines_lost`. [`set_log_level`](crate::set_log_level)
+    /// sets the threshold, for the whole process.
+    ///
+    /// Note: The logger runs on a thread of its own, and is dropped after the last line.
+    /// [`Prepared::set_logger`](crate::Prepared::set_logger) also receives the lines of the start.
+    ///
+    /// This method waits for a running call of the old logger, which is not called again. A logger
+    /// must not call it.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn set_logger(&self, logger: Option<ClusterLogger>) -> Result<()> {
+        self.shared.check().map(|()| self.shared.log.set_logger(logger))
+    }
+
+    /// Takes over the log of this cluster, for programs that read the lines instead of setting a
+    /// logger.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn log_lines(&self) -> Result<Arc<LogLines>> {
+        self.shared.check().map(|()| self.shared.log.read())
+    }
+
+    /// Returns whether the cluster is closed, by the application or by itself.
+    ///
+    /// In a forked child process, the cluster of the parent counts as closed.
+    #[must_use]
+    pub fn is_closed(&self) -> bool {
+        self.shared.check().is_err()
+    }
+}
+
+/// **Members**
+///
+/// ```
+/// use std::collections::BTreeMap;
+/// # use std::time::Duration;
+/// # use seafoam::{Cluster, Config};
+/// # fn main() -> Result<(), seafoam::Error> {
+/// # let config = || Config::new().listen_port(0_u16).multicast_enabled(false).cluster_name("members");
+/// # let cluster = Cluster::start(config()).wait()?;
+/// # let seed = cluster.local_node()?.address.to_string();
+/// # let other = Cluster::start(config().initial_hosts(vec![seed])).wait()?;
+///
+/// cluster.ready(2, false, Duration::from_secs(5)).wait()?;
+/// for node in cluster.healthy_nodes()? {
+///     println!("{} is {}", node.name, node.status);
+/// }
+///
+/// // All nodes with the same members choose the same owner.
+/// let owner = cluster.owner(b"customer 42", &BTreeMap::new())?;
+/// # other.ready(2, false, Duration::from_secs(5)).wait()?;
+/// # assert_eq!(owner.map(|node| node.name.clone()), other.owner(b"customer 42", &BTreeMap::new())?.map(|node| node.name.clone()));
+/// # other.close().wait()?;
+/// # cluster.close().wait()
+/// # }
+/// ```
+impl Cluster {
+    /// Returns this node.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn local_node(&self) -> Result<Arc<Node>> {
+        self.shared.local_node()?.ok_or_else(|| {
+            Error::new(ErrorCode::Internal, "the local node is missing from its own table")
+        })
+    }
+
+    /// Returns every node in the member table, sorted by name.
+    ///
+    /// A node that has left stays in the table for 60 s. A dead node stays for
+    /// `forget_dead_after_seconds`, or forever if that is 0.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn all_nodes(&self) -> Result<Vec<Arc<Node>>> {
+        self.shared.check()?;
+        Ok(self.shared.view.read().all(self.shared.now()))
+    }
+
+    /// Returns the alive and suspected nodes, including this one, sorted by name.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn healthy_nodes(&self) -> Result<Vec<Arc<Node>>> {
+        self.shared.check()?;
+        Ok(self.shared.view.read().healthy(self.shared.now()))
+    }
+
+    /// Returns a positive number that increases with each change of the member table, so that a
+    /// binding can cache its copy.
+    #[doc(hidden)]
+    pub fn table_revision(&self) -> Result<u64> {
+        self.shared.check()?;
+        Ok(self.shared.view.read().revision)
+    }
+
+    /// Returns the node with this name or address.
+    ///
+    /// Returns `None` if the table does not contain it.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn node(&self, name_or_address: &str) -> Result<Option<Arc<Node>>> {
+        self.shared.check()?;
+        Ok(self.shared.view.read().find(name_or_address, self.shared.now()))
+    }
+
+    /// Adds a node by its address, and contacts it until it responds.
+    ///
+    /// The address is `host`, `host:port` or `[v6]:port`. The default port is the `listen_port` of
+    /// this node, or 9999 if that is 0.
+    ///
+    /// The call returns the node immediately. Until the node responds, its status is
+    /// [`Unknown`](crate::NodeStatus::Unknown) and its address serves as its name. A
+    /// [`Node`](crate::Event::Node) event reports the response.
+    ///
+    /// # Errors
+    /// `invalid_address`; `busy` if the table is full; `closed`, `forked`.
+    pub fn add_node(&self, address: &str) -> Result<Arc<Node>> {
+        self.shared.check_peers("add_node")?;
+        self.shared.add_node(address)
+    }
+
+    /// Contacts addresses once, and returns the members that responded and the failures.
+    ///
+    /// The call waits until each address has responded or failed, or until the timeout. An address
+    /// is written as for [`add_node`](Self::add_node). A host name counts as reached as soon as one
+    /// of its addresses responds. The address of this node is left out, so all nodes can have the
+    /// same list.
+    ///
+    /// An address that did not respond is listed with the reason, and is not contacted again. Use
+    /// [`add_node`](Self::add_node) or `initial_hosts` for nodes that may start later.
+    ///
+    /// A node that has left cannot join again, so the call fails: close the cluster and start a new
+    /// one.
+    ///
+    /// # Errors
+    /// `invalid_address` if a text is not an address; `invalid_config` for more than 256 addresses;
+    /// `busy` if other calls are contacting too many addresses; `closed`, `forked`. No address was
+    /// contacted in these cases.
+    pub fn join(&self, addresses: &[impl AsRef<str>], timeout: Duration) -> Pending<Joined> {
+        self.with_peers("join", || self.shared.join(addresses, timeout))
+    }
+
+    /// Removes a node from this node's member table only, and returns it.
+    ///
+    /// Gossip about the removed process does not bring it back, but a packet from the process
+    /// itself does.
+    ///
+    /// The argument `node` is a name or an address.
+    ///
+    /// # Errors
+    /// `unknown_node`; `invalid_address` for the local node; `closed`, `forked`.
+    pub fn remove_node(&self, node: &str) -> Result<Arc<Node>> {
+        self.shared
+            .with_engine(|engine, now| engine.remove_node(now, node))
+            .map(|it| self.unlist(it))
+    }
+
+    /// Removes a member that is dead or has left from all tables, and returns it.
+    ///
+    /// Members that are cut off remove it when they return, within 24 hours. Gossip does not bring
+    /// the member back, but if its process still runs or starts again, it joins as usual.
+    ///
+    /// The argument `node` is a name or an address.
+    ///
+    /// # Errors
+    /// `unknown_node`; `invalid_config` if the member is alive or suspected; `closed`, `forked`.
+    pub fn forget(&self, node: &str) -> Result<Arc<Node>> {
+        self.shared.with_engine(|engine, now| engine.forget(now, node)).map(|it| self.unlist(it))
+    }
+
+    /// Removes a node from the peers that are stored in `state_dir`.
+    fn unlist(&self, removed: Node) -> Arc<Node> {
+        if let Some(ip) = removed.ip {
+            self.shared.peers.remove(SocketAddr::new(ip, removed.port));
+        }
+        Arc::new(removed)
+    }
+
+    /// Pings a node and returns the round-trip time.
+    ///
+    /// The node can be a member, or the address of a node that is not a member.
+    ///
+    /// The argument `node` is a name or an address. The result is in milliseconds.
+    ///
+    /// # Errors
+    /// `timeout` after 2 s without a response; `unknown_node` if `node` is neither a member nor an
+    /// address; `resolve_failed`, `busy`, `closed`, `forked`.
+    pub fn ping_node(&self, node: &str) -> Pending<f64> {
+        self.with_peers("ping_node", || self.shared.ping_node(node))
+    }
+
+    /// Reports the status of another member to the cluster.
+    ///
+    /// [`Dead`](crate::NodeStatus::Dead) and [`Suspected`](crate::NodeStatus::Suspected) start a
+    /// suspicion, which the member can refute. [`Alive`](crate::NodeStatus::Alive) starts a probe.
+    /// Only the member itself can change its `rank` and `datacenter`.
+    ///
+    /// The argument `node` is a name or an address.
+    ///
+    /// # Errors
+    /// `unknown_node`; `invalid_config` for the local node, or for any other status;
+    /// `invalid_config` if `rank` or `datacenter` is given; `closed`, `forked`.
+    pub fn update_node_status(
+        &self,
+        node: &str,
+        status: NodeStatus,
+        rank: Option<NodeRank>,
+        datacenter: Option<u8>,
+    ) -> Result<()> {
+        if rank.is_some() || datacenter.is_some() {
+            return Err(Error::new(
+                ErrorCode::InvalidConfig,
+                "rank and datacenter of a peer are its own claims: only the peer can change them",
+            ));
+        }
+        self.shared.with_engine(|engine, now| engine.update_node_status(now, node, status))
+    }
+
+    /// Sets the local timestamp of a node to the current time.
+    ///
+    /// The argument `node` is a name or an address.
+    ///
+    /// # Errors
+    /// `unknown_node`, `closed`, `forked`.
+    pub fn touch_node(&self, node: &str) -> Result<()> {
+        self.shared.with_engine(|engine, now| engine.touch_node(now, node))
+    }
+
+    /// Explains why this node regards another one as suspected or dead.
+    ///
+    /// The argument `node` is a name or an address.
+    ///
+    /// # Errors
+    /// `unknown_node`, `closed`, `forked`.
+    pub fn why(&self, node: &str) -> Result<Why> {
+        self.shared.with_engine(|engine, now| engine.why(now, node))
+    }
+
+    /// Returns the healthy member that owns a key, by rendezvous hashing.
+    ///
+    /// Nodes that see the same members get the same owner, in every language. Only members that
+    /// have all of the given tags are considered.
+    ///
+    /// Returns `None` if there is no such member.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn owner(&self, key: &[u8], tags: &BTreeMap<String, String>) -> Result<Option<Arc<Node>>> {
+        Ok(self.owners(key, 1, tags)?.into_iter().next())
+    }
+
+    /// Returns the first `count` owners of a key, in order of preference.
+    ///
+    /// The list is shorter if there are not enough members. [`owner`](Self::owner) returns its
+    /// first entry, and considers the tags in the same way.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn owners(
+        &self,
+        key: &[u8],
+        count: usize,
+        tags: &BTreeMap<String, String>,
+    ) -> Result<Vec<Arc<Node>>> {
+        self.shared.check_peers("the owner of a key")?;
+        Ok(self.shared.view.read().owners(key, count, tags, self.shared.now()))
+    }
+}
+
+/// **Events and callbacks**
+///
+/// ```
+/// # use std::time::Duration;
+/// use seafoam::{Event, EventKind, EventKinds, EventOptions};
+/// # use seafoam::{Cluster, Config};
+/// # fn main() -> Result<(), seafoam::Error> {
+/// # let config = Config::new().listen_port(0_u16).multicast_enabled(false);
+/// # let cluster = Cluster::start(config).wait()?;
+///
+/// // A subscription is read on a thread, or as a `futures` stream.
+/// let kinds = EventKinds::of(&[EventKind::Status]);
+/// let events = cluster.events(EventOptions { kinds, initial: true, ..Default::default() })?;
+/// while let Some(event) = events.next_timeout(Duration::from_millis(10))? {
+///     if let Event::Status { node, status, .. } = &*event {
+///         println!("{} is {status}", node.name);
+///     }
+/// }
+///
+/// // A callback runs on a thread of the cluster until its handle is dropped.
+/// let handle = cluster.on_status(|node, status| println!("{} is {status}", node.name))?;
+/// # drop(handle);
+/// # cluster.close().wait()
+/// # }
+/// ```
+impl Cluster {
+    /// Opens a subscription to the events that follow.
+    ///
+    /// Every subscription also receives each [`Lagged`](crate::Event::Lagged) event and the
+    /// [`Closed`](crate::Event::Closed) event.
+    ///
+    /// The first subscription to broadcasts or messages also receives those that arrived earlier,
+    /// until 60 s after the start. To receive every event, subscribe before the start.
+    ///
+    /// Note: [`prepare`](Self::prepare) returns a cluster that has not started yet.
+    ///
+    /// # Errors
+    /// `invalid_config` if the capacity is not 1 to 1,048,576; `busy` if 1024 subscriptions are
+    /// open; `closed`, `forked`.
+    pub fn events(&self, options: EventOptions) -> Result<Events> {
+        self.shared.subscribe(&options)
+    }
+
+    /// Calls a function for each event of the selected kinds.
+    ///
+    /// The function gets one event at a time, and can make any call of the cluster. The returned
+    /// handle removes the callback.
+    ///
+    /// Note: All callbacks of a cluster run one after the other on the same thread, each until its
+    /// handle is dropped. If one panics, the panic is logged and the callback stays installed.
+    /// [`CallbackHandle::take_panic`] returns it.
+    ///
+    /// # Errors
+    /// `busy` if too many subscriptions and callbacks are open; `closed`, `forked`.
+    pub fn on_event(&self, kinds: EventKinds, callback: Callback) -> Result<CallbackHandle> {
+        self.shared.check()?;
+        self.shared.callbacks.add(kinds, callback, |options| self.shared.subscribe(options))
+    }
+
+    /// Calls a function at each change of a node's status.
+    ///
+    /// The function gets the node and its new status. Otherwise it works like
+    /// [`on_event`](Self::on_event).
+    ///
+    /// # Errors
+    /// `busy` if too many subscriptions and callbacks are open; `closed`, `forked`.
+    pub fn on_status(
+        &self,
+        callback: impl FnMut(&Arc<Node>, NodeStatus) + Send + 'static,
+    ) -> Result<CallbackHandle> {
+        let (kinds, call) = status_call(callback);
+        self.on_event(kinds, call)
+    }
+
+    /// Calls a function for each broadcast of another member.
+    ///
+    /// The function gets the sender and the payload. Otherwise it works like
+    /// [`on_event`](Self::on_event).
+    ///
+    /// # Errors
+    /// `busy` if too many subscriptions and callbacks are open; `closed`, `forked`.
+    pub fn on_broadcast(
+        &self,
+        callback: impl FnMut(&Arc<Node>, &[u8]) + Send + 'static,
+    ) -> Result<CallbackHandle> {
+        let (kinds, call) = broadcast_call(callback);
+        self.on_event(kinds, call)
+    }
+}
+
+/// **Broadcasts and messages**
+///
+/// ```
+/// # use std::time::Duration;
+/// # use seafoam::{Cluster, Config, Event, EventOptions};
+/// # fn main() -> Result<(), seafoam::Error> {
+/// # let config = || Config::new().listen_port(0_u16).multicast_enabled(false).cluster_name("messages");
+/// # let cluster = Cluster::start(config()).wait()?;
+/// # let seed = cluster.local_node()?.address.to_string();
+/// # let other = Cluster::start(config().name("other").initial_hosts(vec![seed])).wait()?;
+/// # let events = other.events(EventOptions::default())?;
+/// # cluster.ready(2, false, Duration::from_secs(5)).wait()?;
+/// // To all members: at most 1024 bytes (`max_broadcast_bytes`, 256 by default).
+/// cluster.broadcast(b"configuration changed")?;
+///
+/// // To all members, with a receipt that names those that did not confirm it.
+/// let receipt = cluster.broadcast_with_receipt(b"new key", Duration::from_secs(5)).wait()?;
+/// assert!(receipt.is_complete());
+///
+/// // To one member: at most 64 KiB. The receiver gets an `Event::Message`.
+/// cluster.send("other", b"hello").wait()?;
+/// # while let Some(event) = events.next_timeout(Duration::from_secs(5))? {
+/// #     if let Event::Message { bytes, .. } = &*event {
+/// #         assert_eq!(&**bytes, b"hello");
+/// #         break;
+/// #     }
+/// # }
+/// # other.close().wait()?;
+/// # cluster.close().wait()
+/// # }
+/// ```
+impl Cluster {
+    /// Sends a short payload to every other healthy member, and returns its label.
+    ///
+    /// The label is `ip:port:index`, and is unique until this node restarts. The call does not wait
+    /// for the network.
+    ///
+    /// Each member receives the broadcast at most once, as a [`Broadcast`](crate::Event::Broadcast)
+    /// event. Members that join later do not receive it. Broadcasts can arrive out of order; the
+    /// index in the event shows the order in which they were sent.
+    ///
+    /// Broadcasts are meant for short notices, up to about a hundred per second. For longer or more
+    /// frequent payloads, use [`send`](Self::send) or [`group`](Self::group).
+    ///
+    /// # Errors
+    /// `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default, 1024 at
+    /// most); `busy` if the queue is full; `closed`, `forked`. On failure, nothing was sent.
+    pub fn broadcast(&self, bytes: &[u8]) -> Result<String> {
+        self.shared.check_peers("broadcast")?;
+        self.shared.broadcast(bytes)
+    }
+
+    /// Sends a broadcast, and returns which members confirmed it and which did not.
+    ///
+    /// The call waits until every member has confirmed the broadcast, has died or has left, or
+    /// until the timeout. Only members that are healthy at the time of the call count. The node
+    /// retransmits the payload directly to members that have not confirmed it. A missing
+    /// confirmation is not an error, and the member may have received the broadcast nevertheless.
+    ///
+    /// # Errors
+    /// `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue is
+    /// full or 64 receipts are pending; `closed`, `forked`. On failure, nothing was sent.
+    pub fn broadcast_with_receipt(&self, bytes: &[u8], timeout: Duration) -> Pending<Receipt> {
+        self.with_peers("broadcast", || self.shared.broadcast_with_receipt(bytes, timeout))
+    }
+
+    /// Sends up to 64 KiB to one node, and waits for its acknowledgement.
+    ///
+    /// The node can be a member, or the address of a node that is not a member yet. It receives the
+    /// payload at most once, as a [`Message`](crate::Event::Message) event.
+    ///
+    /// The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
+    /// arrive out of order. If the receiving application reads too slowly, its queue can still drop
+    /// the message and report a [`Lagged`](crate::Event::Lagged) event.
+    ///
+    /// The argument `node` is a name or an address.
+    ///
+    /// # Errors
+    /// `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too many messages are
+    /// waiting; `timeout` if the message was not acknowledged, although the node may have received
+    /// it; `closed`, `forked`.
+    pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
+        self.with_peers("send", || self.shared.send(node, bytes))
+    }
+
+    /// Starts a call that needs other members, unless this node has no peers.
+    pub(crate) fn with_peers<T>(
+        &self,
+        what: &str,
+        call: impl FnOnce() -> Pending<T>,
+    ) -> Pending<T> {
+        match self.shared.check_peers(what) {
+            Ok(()) => call(),
+            Err(error) => Pending::ready(Err(error)),
+        }
+    }
+}
+
+/// **Tags**
+///
+/// ```
+/// # use std::collections::BTreeMap;
+/// # use seafoam::{Cluster, Config};
+/// # fn main() -> Result<(), seafoam::Error> {
+/// # let config = Config::new().listen_port(0_u16).multicast_enabled(false);
+/// # let cluster = Cluster::start(config).wait()?;
+/// let tags = BTreeMap::from([("role".to_owned(), "api".to_owned())]);
+/// cluster.set_tags(&tags)?;
+/// assert_eq!(cluster.local_node()?.tags["role"], "api");
+///
+/// cluster.set_tag("zone", "a")?; // the tag `role` stays
+/// assert_eq!(cluster.get("tags")?, "role=api,zone=a");
+/// cluster.remove_tag("zone")?;
+/// # assert_eq!(cluster.get("tags")?, "role=api");
+/// # cluster.close().wait()
+/// # }
+/// ```
+impl Cluster {
+    /// Replaces the tags of this node, which all members see.
+    ///
+    /// Members receive a [`Node`](crate::Event::Node) event. Tags can take up to 512 bytes in the
+    /// form `k=v,k=v`. A name must not be empty or contain `=` or a comma. A value must not contain
+    /// a comma.
+    ///
+    /// # Errors
+    /// `invalid_config` if the tags are not accepted; `closed`, `forked`. On failure, the tags are
+    /// unchanged.
+    pub fn set_tags(&self, tags: &BTreeMap<String, String>) -> Result<()> {
+        self.shared.check()?;
+        // A program may pass the tags of a `Node` back. Their entry with the metadata is no tag.
+        let mut own = tags.clone();
+        own.remove(META_TAG);
+        self.set("tags", &crate::api::rules::tags_text(&own)?)
+    }
+
+    /// Sets one tag of this node and leaves the others as they are.
+    ///
+    /// This lets several libraries of an application each have their own tags.
+    ///
+    /// # Errors
+    /// `invalid_config` if the tag is not accepted, or if all tags together are too long (see
+    /// [`set_tags`](Self::set_tags)); `closed`, `forked`. On failure, the tags are unchanged.
+    pub fn set_tag(&self, name: &str, value: &str) -> Result<()> {
+        self.shared.change_tags([(name, Some(value))]).map(drop)
+    }
+
+    /// Removes one tag of this node, if it has one with this name.
+    ///
+    /// # Errors
+    /// `invalid_config` if no tag can have this name; `closed`, `forked`.
+    pub fn remove_tag(&self, name: &str) -> Result<()> {
+        self.shared.change_tags([(name, None)]).map(drop)
+    }
+
+    /// Sets the metadata of this node: up to 512 bytes, which all members see.
+    ///
+    /// The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
+    /// this node, with a [`Node`](crate::Event::Node) event. An empty payload removes the metadata.
+    /// If it is configured as `meta`, no member ever sees the node without it.
+    ///
+    /// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
+    /// Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
+    /// leaves 127 bytes for tags.
+    ///
+    /// # Errors
+    /// `payload_too_large`, `closed`, `forked`. On failure, the metadata is unchanged.
+    pub fn set_meta(&self, bytes: &[u8]) -> Result<()> {
+        self.shared.set_meta(bytes)
+    }
+}
+
+/// **Quorum**
+///
+/// A cluster is *valid* if this side of a partition has a quorum of the voters (`lighthouses`).
+impl Cluster {
+    /// Returns the state of the quorum: which voters are present, missing and needed.
+    ///
+    /// The state is that of this node's side of a network partition. A
+    /// [`Validity`](crate::Event::Validity) event reports each change.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn validity(&self) -> Result<Arc<Validity>> {
+        self.shared.check().map(|()| Arc::clone(&self.shared.view.read().validity))
+    }
+
+    /// Returns whether this node's side of a partition has a quorum at this instant.
+    ///
+    /// Each call reads the clock, so the result is correct even after the process was paused. With
+    /// an arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
+    /// (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
+    /// cluster is not running.
+    ///
+    /// This is the view of one node. It does not prevent two nodes from acting at the same time:
+    /// use the leader's [`lease`](Self::lease) and its term for that.
+    #[must_use]
+    pub fn is_valid(&self) -> bool {
+        self.shared.is_valid()
+    }
+}
+
+/// **Configuration and statistics**
+///
+/// ```
+/// # use seafoam::{Cluster, Config};
+/// # fn main() -> Result<(), seafoam::Error> {
+/// # let config = Config::new().listen_port(0_u16).multicast_enabled(false);
+/// # let cluster = Cluster::start(config).wait()?;
+/// cluster.set_heartbeat_millis(250_u32)?;
+/// cluster.set("max_broadcast_bytes", "512")?; // the same by name and text
+/// assert_eq!(cluster.get("heartbeat_millis")?, "250");
+/// assert_eq!(cluster.settings()?.max_broadcast_bytes, 512);
+/// # cluster.close().wait()
+/// # }
+/// ```
+impl Cluster {
+    /// Returns the current value of a configuration key.
+    ///
+    /// The value of `keys` describes the encryption keys without revealing them.
+    ///
+    /// # Errors
+    /// `invalid_config` if there is no such key; `closed`, `forked`.
+    pub fn get(&self, key: &str) -> Result<String> {
+        self.all_settings()?.get(key)
+    }
+
+    /// Returns the current values of the configuration keys of version 0.1.0.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn settings(&self) -> Result<Settings> {
+        self.all_settings().map(|settings| settings.base)
+    }
+
+    /// Returns the current value of every configuration key.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn all_settings(&self) -> Result<AllSettings> {
+        self.shared.all_settings()
+    }
+
+    /// Changes a configuration key that is not fixed at start.
+    ///
+    /// # Errors
+    /// `invalid_config` if the key is unknown or fixed at start, or if the value is not accepted;
+    /// `closed`, `forked`. On failure, the configuration is unchanged.
+    pub fn set(&self, key: &str, value: &str) -> Result<()> {
+        self.shared.set(key, value)
+    }
+
+    /// Returns the counters and gauges of this node.
+    ///
+    /// Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of
+    /// the admin endpoint describes each one.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn stats(&self) -> Result<Stats> {
+        self.shared.check()?;
+        Ok(self.shared.stats())
+    }
+
+    /// Returns [`stats`](Self::stats) together with the statistics that were added after version
+    /// 0.1.0, such as the number of claims.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn all_stats(&self) -> Result<AllStats> {
+        let base = self.stats()?;
+        let mut all = self.shared.engine.lock().all_stats();
+        all.base = base;
+        Ok(all)
+    }
+}
+
+macro_rules! live_setters {
+    ($($setter:ident $key:ident: $type:ty, $doc:literal;)*) => {
+        /// **Typed setters**, one for each configuration key that can be changed at run time
+        impl Cluster {
+            $(
+                #[doc = $doc]
+                ///
+                /// # Errors
+                /// Those of [`set`](Self::set).
+                pub fn $setter(&self, value: impl Into<Arg<$type>>) -> Result<()> {
+                    self.set(stringify!($key), &value.into().text)
+                }
+            )*
+        }
+
+        /// Keys that have a typed setter. A test compares them with the configuration table.
+        #[cfg(test)]
+        const LIVE_SETTERS: &[&str] = &[$(stringify!($key)),*];
+    };
+}
+
+live_setters! {
+    set_heartbeat_millis heartbeat_millis: u32, "Changes the probe interval of the failure detector, in milliseconds.";
+    set_max_broadcast_bytes max_broadcast_bytes: u32, "Changes the maximum size of a broadcast payload, in bytes.";
+    set_multicast_announce_interval_seconds multicast_announce_interval_seconds: u32, "Changes the interval between multicast announcements, in seconds.";
+    set_ping_history_frontload_millis ping_history_frontload_millis: u32, "Changes the round-trip time that is assumed before there are measurements, in milliseconds.";
+    set_min_ping_time_millis min_ping_time_millis: u32, "Changes the lower bound of the timeout of a ping, in milliseconds.";
+    set_lighthouses lighthouses: Vec<String>, "Adds one voter to the list of the whole cluster, or removes one. Only the leader can do this (see `docs/reference/operations.md`).";
+    set_leader_eligible leader_eligible: bool, "Changes whether this node may become the leader.";
+    set_leader_priority leader_priority: u8, "Changes the priority of this node in elections. Candidates with a higher priority campaign first.";
+    set_log_level log_level: crate::api::level::LogLevel, "Changes the threshold of the log for the whole process.";
+}
+
+impl fmt::Debug for Cluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Cluster").field("local", &self.shared.local_name()).finish_non_exhaustive()
+    }
+}
+
+/// Returns the address of this machine.
+///
+/// It is the address of the default route. Without such a route, global addresses come before
+/// private ones and those before link-local ones, and IPv6 comes before IPv4.
+///
+/// Returns `None` if the machine has only loopback addresses.
+///
+/// # Errors
+/// `invalid_address` if there is no default route and the system does not list its addresses.
+pub fn local_ip() -> Result<Option<std::net::IpAddr>> {
+    crate::system::address::local_ip()
+}
+
+/// Returns the wall clock in milliseconds since the epoch.
+#[must_use]
+pub fn now_millis() -> u64 {
+    crate::system::wall_millis()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::LIVE_SETTERS;
+    use crate::api::config::ALL_CONFIG_KEYS;
+
+    #[test]
+    fn every_live_key_has_a_setter() {
+        let live: Vec<_> =
+            ALL_CONFIG_KEYS.iter().filter(|key| key.live).map(|key| key.name).collect();
+        let mut setters = LIVE_SETTERS.to_vec();
+        setters.push("tags"); // `set_tags` takes a map and is not generated
+        setters.sort_unstable();
+        let mut expected = live;
+        expected.sort_unstable();
+        assert_eq!(setters, expected);
+    }
+}

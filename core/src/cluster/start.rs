@@ -1,0 +1,139 @@
+//! Starts a cluster with its runtime and its admin endpoint, and releases them when it closes.
+
+use std::sync::Arc;
+
+use seafoam_stores::unstable::StoreFactory;
+
+use crate::admin;
+use crate::api::config::{ALL_CONFIG_KEYS, AllSettings, Config};
+use crate::api::error::Result;
+use crate::arbiter::Store;
+use crate::arbiter::open::open_store;
+use crate::cluster::Cluster;
+use crate::cluster::handle::{Handle, Values};
+use crate::events::callbacks::Callbacks;
+use crate::log::ClusterLog;
+use crate::membership::about;
+use crate::runtime::{Launch, Origins, StandIns, look_for_predecessor, prepare_settings};
+use crate::shared::pending::{Pending, pending};
+use crate::shared::{Outlets, Shared};
+use crate::system::executor::{EngineThread, Tasks};
+use crate::system::fork::Home;
+
+/// The outlets of a cluster that has not started yet.
+pub(crate) struct Listeners {
+    pub(crate) home: Home,
+    pub(crate) outlets: Outlets,
+}
+
+impl Listeners {
+    pub(crate) fn new() -> Self {
+        let log = ClusterLog::new();
+        let callbacks = Arc::new(Callbacks::new(Arc::clone(&log)));
+        Self { home: Home::here(), outlets: Outlets { hub: Arc::default(), callbacks, log } }
+    }
+}
+
+impl Drop for Listeners {
+    /// Ends the subscriptions of a cluster that never started.
+    fn drop(&mut self) {
+        if self.home.is_here() {
+            self.outlets.hub.close_unless_running();
+        }
+    }
+}
+
+/// One attempt to start a cluster. If it is dropped before the cluster runs, another attempt is
+/// possible.
+struct Attempt(Arc<Listeners>);
+
+impl Drop for Attempt {
+    fn drop(&mut self) {
+        self.0.outlets.hub.end_attempt();
+    }
+}
+
+/// Starts a cluster on the engine thread of the process. Does not block, because host names are
+/// looked up there. `store` is the application's own arbiter.
+pub(crate) fn start(
+    config: &Config,
+    store: Option<StoreFactory>,
+    listeners: &Arc<Listeners>,
+) -> Pending<Cluster> {
+    let Outlets { hub, log, .. } = &listeners.outlets;
+    if let Err(error) = listeners.home.check().and_then(|()| hub.begin_attempt()) {
+        return Pending::ready(Err(error));
+    }
+    let attempt = Attempt(Arc::clone(listeners));
+    let prepare = |mut settings: AllSettings| {
+        log.set_cluster(&settings.cluster_name);
+        let origins = prepare_settings(config, &mut settings);
+        let store = open_store(&settings, store)?;
+        Ok((settings, origins, store, EngineThread::acquire()?))
+    };
+    let (settings, origins, store, thread) =
+        match log.mark(|| config.resolve_all().and_then(prepare)) {
+            Ok(prepared) => prepared,
+            Err(error) => return Pending::ready(Err(error)),
+        };
+    let (promise, pending) = pending();
+    let engine_thread = thread.handle().clone();
+    let stand_ins = StandIns::of(config, &settings);
+    let keys = ALL_CONFIG_KEYS.iter().filter(|_| config.is_for_workers());
+    let values = keys.filter_map(|key| Some((key.name, config.value(key.name).ok()?))).collect();
+    engine_thread.spawn(log.mark_task(async move {
+        let started = bring_up(settings, values, origins, store, thread, attempt).await;
+        if let (Ok(cluster), Some(stand_ins)) = (&started, stand_ins) {
+            stand_ins.watch(&cluster.shared, start_stand_in);
+        }
+        promise.deliver(started);
+    }));
+    pending
+}
+
+fn start_stand_in(config: &Config) -> impl Future<Output = Result<(Arc<Shared>, Cluster)>> + use<> {
+    let starting = start(config, None, &Arc::new(Listeners::new()));
+    async move { starting.await.map(|cluster| (Arc::clone(&**cluster.shared), cluster)) }
+}
+
+/// Binds the sockets and starts all tasks of a cluster. If this fails, nothing is left running.
+async fn bring_up(
+    settings: AllSettings,
+    values: Values,
+    origins: Origins,
+    store: Option<Arc<dyn Store>>,
+    thread: EngineThread,
+    attempt: Attempt,
+) -> Result<Cluster> {
+    let outlets = &attempt.0.outlets;
+    let mut launch = Launch::bind(settings, origins, store, &outlets.log).await?;
+    let endpoint = admin::Prepared::new(&launch.settings)?;
+    launch.settings.admin_address = endpoint.as_ref().map(admin::Prepared::address);
+    let engine_thread = thread.handle().clone();
+    let tasks = Tasks::new(engine_thread.clone());
+    let running = launch.run(tasks, outlets.clone(), about::of_this_process)?;
+    let shared = Arc::clone(&running.shared);
+    look_for_predecessor(&shared); // no task has run yet, because all share this thread
+    let handle = Arc::new(Handle::new(Arc::clone(&shared), values));
+    let leadership_callbacks = Arc::clone(&handle.leadership_callbacks);
+    let started = endpoint.map(|endpoint| endpoint.start(Arc::downgrade(&handle))).transpose();
+    let (endpoint, outcome) = match started {
+        Ok(endpoint) => (endpoint, Ok(Cluster { shared: handle })),
+        Err(error) => (None, Err(error)), // the last handle is dropped, which closes the cluster
+    };
+    // Releases everything when the cluster closes, and then completes the calls of `close`.
+    engine_thread.spawn(outlets.log.mark_task(async move {
+        shared.stop.notified().await;
+        running.end().await;
+        if let Some(endpoint) = endpoint {
+            endpoint.end().await;
+        }
+        shared.waiters.freed().deliver();
+        shared.callbacks.join().await;
+        leadership_callbacks.join().await;
+        drop(thread);
+        shared.log.end();
+        shared.waiters.released().deliver();
+    }));
+    outcome
+}

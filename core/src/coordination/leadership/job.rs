@@ -1,0 +1,155 @@
+//! Jobs: named leaders, of which a cluster can have several.
+
+use std::fmt;
+use std::sync::Arc;
+
+use super::{Leadership, LeadershipHandle};
+use crate::api::error::Result;
+use crate::api::validity::Lease;
+use crate::cluster::Cluster;
+use crate::shared::pending::Pending;
+use seafoam_proto::unstable::HoldKey;
+
+impl Cluster {
+    /// Returns a job: a named leadership, independent of all others.
+    ///
+    /// The name has 1 to 64 letters, digits and `._:/@-`. At most one node leads each job. The call
+    /// itself changes nothing: a node can get a job only while its application waits for it.
+    ///
+    /// # Errors
+    /// `invalid_config` for a name that is not accepted; `closed`, `forked`.
+    pub fn job(&self, name: &str) -> Result<Job> {
+        self.shared.check()?;
+        seafoam_proto::check_job_name(name)?;
+        Ok(Job { cluster: self.clone(), name: name.into() })
+    }
+}
+
+/// A named leadership, as [`Cluster::job`] returns it. Keeps the cluster open.
+///
+/// The leader of the cluster assigns each job to one of the nodes whose programs wait for it. That
+/// node keeps the job while its permit is renewed, even if the cluster elects another leader. The
+/// terms of one job rise from tenure to tenure. They are not comparable with those of other jobs.
+///
+/// With voters, the setting `job_leases` lets a job move sooner after a crash.
+///
+/// All values with the same name, of one cluster, refer to the same job and share its tenures.
+///
+/// ```no_run
+/// # async fn example(cluster: seafoam::Cluster) -> Result<(), seafoam::Error> {
+/// let mut leadership = cluster.job("mailer")?.leadership();
+/// loop {
+///     let tenure = leadership.next().await?; // waits until this node has the job
+///     let work = async { /* send the mails, and `tenure.term()` with each write */ };
+///     if let Err(lost) = tenure.run(work).await {
+///         eprintln!("{lost}");
+///     }
+/// }
+/// # }
+/// ```
+#[derive(Clone)]
+pub struct Job {
+    cluster: Cluster,
+    name: Arc<str>,
+}
+
+impl Job {
+    /// Returns the name of the job.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns this node's tenures of the job, one by one.
+    ///
+    /// The node asks for the job while the application waits for a tenure. Another node can begin
+    /// as soon as the tenure ends, so the work must have stopped by then. The terms of different
+    /// jobs are not comparable. Otherwise the call works like [`Cluster::leadership`].
+    #[must_use]
+    pub fn leadership(&self) -> Leadership {
+        Leadership { cluster: self.cluster.clone(), key: self.key(), after: 0 }
+    }
+
+    /// Calls `elected` when this node gets the job, and `lost` with the term when that tenure ends,
+    /// as [`Cluster::on_leadership`] does.
+    ///
+    /// Removing the callbacks does not end a tenure. Call [`step_down`](Self::step_down) when the
+    /// work has stopped.
+    ///
+    /// # Errors
+    /// Those of [`Cluster::on_leadership`].
+    pub fn on_leadership(
+        &self,
+        elected: impl FnMut(&Lease) + Send + 'static,
+        lost: impl FnMut(u64) + Send + 'static,
+    ) -> Result<LeadershipHandle> {
+        let shared = &self.cluster.shared;
+        shared.can_lead()?;
+        shared.check_container()?;
+        shared.leadership_callbacks.add(shared, self.key(), Box::new(elected), Box::new(lost))
+    }
+
+    /// Returns whether this node leads the job at this instant.
+    ///
+    /// Each call reads the clock. The result is false if the cluster is not running.
+    #[must_use]
+    pub fn is_leader(&self) -> bool {
+        self.cluster.shared.lease(&self.key()).is_some()
+    }
+
+    /// Returns this node's permit for the job at this instant, with its term.
+    ///
+    /// The quality of the term is always `clock_floor`, because a permit does not say whether the
+    /// voters have disks. The terms are as reliable as those of the cluster's leaders.
+    ///
+    /// Returns `None` if this node does not lead the job.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn lease(&self) -> Result<Option<Lease>> {
+        let shared = &self.cluster.shared;
+        shared.check().map(|()| shared.lease(&self.key()))
+    }
+
+    /// Waits until this node leads the job in a term higher than `after_term`, and returns its
+    /// permit. Pass 0 for any term, or the last term to wait for the next tenure.
+    ///
+    /// The node asks for the job until the result is taken or dropped. After it was taken, the node
+    /// keeps the job until [`step_down`](Self::step_down). If it is dropped instead, the node gives
+    /// the job back.
+    ///
+    /// # Errors
+    /// `not_valid`, at once, if the cluster can never elect a leader; `busy` if this node waits for
+    /// or holds too many jobs, or if 1024 calls wait for this one; `closed`, `forked`.
+    pub fn elected(&self, after_term: u64) -> Pending<Lease> {
+        self.cluster.shared.elected(&self.key(), after_term)
+    }
+
+    /// Waits until this node no longer leads the job in `term`. Completes at once if it does not
+    /// lead in that term now. A tenure that was reported as ended never continues.
+    ///
+    /// # Errors
+    /// `busy` if 1024 calls wait for this job; `forked`.
+    pub fn deposed(&self, term: u64) -> Pending<()> {
+        self.cluster.shared.deposed(&self.key(), term)
+    }
+
+    /// Gives the job back if this node leads it in `term`, or has just lost that tenure. Call it
+    /// when the work has stopped: another node can begin at once. Completes at once.
+    ///
+    /// # Errors
+    /// `forked`.
+    pub fn step_down(&self, term: u64) -> Pending<()> {
+        self.cluster.shared.step_down(&self.key(), term)
+    }
+
+    fn key(&self) -> HoldKey {
+        HoldKey::Job(Arc::clone(&self.name))
+    }
+}
+
+impl fmt::Debug for Job {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Job").field("name", &self.name).finish_non_exhaustive()
+    }
+}

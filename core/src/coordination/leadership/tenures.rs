@@ -1,0 +1,115 @@
+//! The calls behind all views of a tenure, of the lead or of a job.
+
+use std::sync::Arc;
+
+use crate::api::validity::Lease;
+use crate::shared::Shared;
+use crate::shared::calls::{Call, Reply};
+use crate::shared::holders::{Holders, Sign};
+use crate::shared::holds::Waiter;
+use crate::shared::pending::{Pending, pending};
+use seafoam_proto::unstable::{EngineExt, HoldKey, WorkState};
+
+/// Returns the key of a job, or that of the lead.
+pub(crate) fn key_of(job: Option<&str>) -> HoldKey {
+    job.map_or(HoldKey::Lead, |name| HoldKey::Job(name.into()))
+}
+
+/// Who gives up the lead.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Resigner {
+    Application,
+    Operator,
+}
+
+impl Shared {
+    /// Returns the lease at this instant. A job counts only once the application has received it.
+    pub(crate) fn lease(&self, key: &HoldKey) -> Option<Lease> {
+        self.check().ok()?;
+        // The clock is read under the lock, so that no renewal revives a lease that was seen expired.
+        let engine = self.engine.lock();
+        let lease = engine.hold_lease(self.now(), key)?;
+        let is_received =
+            || self.holds.lock().holders(key, lease.term).is_some_and(Holders::is_used);
+        (*key == HoldKey::Lead || is_received()).then_some(lease)
+    }
+
+    pub(crate) fn elected(self: &Arc<Self>, key: &HoldKey, after: u64) -> Pending<Lease> {
+        // The engine explains why it cannot get a job.
+        let checked = if *key == HoldKey::Lead { self.can_lead() } else { self.check() };
+        if let Err(error) = checked.and_then(|()| self.check_container()) {
+            return Pending::ready(Err(error));
+        }
+        let pending = self.await_hold(key, |promise| Waiter::Elected { after, promise });
+        self.fail_candidates(); // a seed may have resolved since the check above
+        let shared = Arc::downgrade(self);
+        let key = key.clone();
+        pending.notify_on_drop(move || {
+            if let Some(shared) = shared.upgrade() {
+                shared.holds.lock().mark_stale(&key);
+                shared.wake.notify_one();
+            }
+        })
+    }
+
+    pub(crate) fn deposed(self: &Arc<Self>, key: &HoldKey, term: u64) -> Pending<()> {
+        self.note_work(key, term, Sign::Watches);
+        let pending = self.await_hold(key, |promise| Waiter::Deposed { term, promise });
+        let shared = Arc::downgrade(self);
+        let key = key.clone();
+        pending.check_before_timeout(move || {
+            if let Some(shared) = shared.upgrade() {
+                shared.feed(|_, _| shared.holds.lock().mark_stale(&key));
+            }
+        })
+    }
+
+    /// Notes what a call of the application shows about its work in a tenure, without ending the tenure.
+    pub(crate) fn note_work(&self, key: &HoldKey, term: u64, sign: Sign) {
+        if self.check().is_ok() {
+            self.holds.lock().note(key, term, sign);
+            self.check_holds();
+        }
+    }
+
+    /// Ends a tenure whose work has returned. The release waits for functions that share the tenure.
+    pub(crate) fn step_down(&self, key: &HoldKey, term: u64) -> Pending<()> {
+        if self.check().is_err() {
+            return Pending::ready(self.check_home());
+        }
+        let work = self.holds.lock().note(key, term, Sign::SteppedDown);
+        // If a function still runs, it may be the caller, which must not wait for itself.
+        if work == WorkState::Running || *key != HoldKey::Lead {
+            self.feed(|engine, now| engine.release_hold(now, key, term, None));
+            return Pending::ready(Ok(()));
+        }
+        self.call(Call::Resign, |engine, now, ticket| {
+            engine.release_hold(now, key, term, Some(ticket));
+            Ok(())
+        })
+    }
+
+    /// Ends the leader's tenure, and gives up the lead when its work has stopped.
+    pub(crate) fn resign(&self, successor: Option<&str>, resigner: Resigner) -> Pending<()> {
+        if let Err(error) = self.check() {
+            return Pending::ready(Err(error));
+        }
+        // Applications of version 0.2 resign from within a tenure, which not every language can detect.
+        // They would wait for themselves.
+        let is_patient =
+            resigner == Resigner::Operator || self.settings.read().policy().give_work_time_to_stop;
+        let (promise, pending) = pending();
+        let call = promise.delivery();
+        let ticket = self.calls.add(Call::Resign(promise));
+        let result = self.with_engine(|engine, now| {
+            engine.resign_after_work(now, successor, ticket, is_patient)?;
+            self.holds.lock().set_resignation(call);
+            Ok(())
+        });
+        if let Err(error) = result {
+            self.calls.complete(ticket, Reply::Failed(error));
+        }
+        self.wake.notify_one(); // the driver checks whether the caller is the work
+        pending
+    }
+}

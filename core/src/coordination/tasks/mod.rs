@@ -1,0 +1,177 @@
+//! Scheduled tasks, locks, and functions that run while this node leads.
+
+mod lock;
+mod runner;
+mod supervisor;
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::task::{TaskOptions, TaskRecord};
+use crate::cluster::Cluster;
+use crate::coordination::leadership::{key_of, run_until_lost};
+use crate::shared::calls::Call;
+use crate::shared::pending::Pending;
+pub use lock::{Lock, TryLock};
+use runner::Source;
+pub use runner::{Run, Runner};
+use seafoam_proto::unstable::EngineExt;
+use supervisor::Supervisor;
+
+/// Closes a runner when a future is dropped or its function panics.
+struct Closing(Runner);
+
+impl Drop for Closing {
+    fn drop(&mut self) {
+        self.0.close();
+    }
+}
+
+impl Closing {
+    /// Calls `function` for each run. Returns the result of the last one, or `None` if there was none.
+    async fn drive<E: From<Error> + Display, F: Future<Output = Result<(), E>>>(
+        &self,
+        mut function: impl FnMut(Run) -> F,
+        reports_loss: bool,
+    ) -> Result<Option<Result<(), E>>> {
+        let mut last = None;
+        while self.0.ready().await? {
+            let Some(run) = self.0.start()? else { continue };
+            let result = match while_held(&run, function(run.clone())).await {
+                None if reports_loss => Err(lost(&run).into()),
+                result => result.unwrap_or(Ok(())),
+            };
+            let failure = result.as_ref().err().map(ToString::to_string);
+            self.0.end(failure.as_deref()).await?;
+            last = Some(result);
+        }
+        Ok(last)
+    }
+}
+
+/// Polls `work` until it completes or the run is lost.
+async fn while_held<T>(run: &Run, work: impl Future<Output = T>) -> Option<T> {
+    run_until_lost(run.lost(), || run.is_held(), work).await.ok().flatten()
+}
+
+fn lost(run: &Run) -> Error {
+    let text = format!("the run with the token {} has lost its lease", run.token());
+    Error::new(ErrorCode::NotLeader, text)
+}
+
+/// **Scheduled tasks**
+impl Cluster {
+    /// Runs one occurrence of a scheduled task in one process of the cluster.
+    ///
+    /// Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
+    /// The result is true if the function has succeeded in this process, and false if it did not
+    /// run here.
+    ///
+    /// The run starts within a grace period after the scheduled time, by default 60 s, or is
+    /// recorded as missed. By default, it waits for an earlier run of the task to end. With
+    /// retries, a run that fails or whose process is lost starts again, in another process if one
+    /// is waiting. The call then lasts until no retry is left to do. If the last attempt in this
+    /// process has failed, so does the call.
+    ///
+    /// A run holds a lease, and must stop when that is lost. [`leave`](Self::leave) waits for runs
+    /// in progress.
+    ///
+    /// Note: With `None` as `scheduled`, the call requests an extra run. If the lease is lost, the future of
+    /// `function` is dropped at its current `await`, and the attempt fails with `not_leader`.
+    ///
+    /// Example:
+    ///
+    /// ```no_run
+    /// # async fn send_report(token: u64) -> Result<(), Box<dyn std::error::Error>> { Ok(()) }
+    /// # async fn example(cluster: seafoam::Cluster, due: std::time::SystemTime) -> Result<(), Box<dyn std::error::Error>> {
+    /// let options = seafoam::TaskOptions::default().retries(2);
+    /// cluster.run_task("report", Some(due), options, |run| send_report(run.token())).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn run_task<E: From<Error> + Display, F: Future<Output = Result<(), E>>>(
+        &self,
+        name: &str,
+        scheduled: Option<SystemTime>,
+        options: TaskOptions,
+        function: impl FnMut(Run) -> F,
+    ) -> impl Future<Output = Result<bool, E>> {
+        let millis = |time: SystemTime| {
+            let since = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+            u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+        };
+        async move {
+            let runner = Closing(self.task_runner(name, scheduled.map(millis), options)?);
+            Ok(runner.drive(function, true).await?.transpose()?.is_some())
+        }
+    }
+
+    /// Runs a function whenever this node leads the cluster or a job.
+    ///
+    /// If the function fails, the error is logged and the node gives up the lead. It takes part
+    /// again after 1 s, which doubles up to 60 s with each failure in a row. If the function
+    /// returns, the same happens after 1 s. The function must stop when its tenure ends, and
+    /// [`leave`](Self::leave) waits for that.
+    ///
+    /// With a progress timeout, the function must report progress at least that often. Otherwise it
+    /// is told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later
+    /// with the default leases.
+    ///
+    /// Note: The future completes when the cluster closes. When a tenure ends, the future
+    /// of `function` is dropped at its current `await`.
+    pub fn run_as_leader<E: From<Error> + Display, F: Future<Output = Result<(), E>>>(
+        &self,
+        job: Option<&str>,
+        progress_timeout: Option<Duration>,
+        function: impl FnMut(Run) -> F,
+    ) -> impl Future<Output = Result<()>> {
+        let runner = self.leader_runner(job, progress_timeout).map(Closing);
+        async move { runner?.drive(function, false).await.map(drop) }
+    }
+
+    /// Returns what the cluster has recorded about its tasks, sorted by name.
+    ///
+    /// # Errors
+    /// `timeout` if the arbiter or too many voters do not respond; `busy` if too many such calls
+    /// are waiting; `closed`, `forked`.
+    pub fn tasks(&self) -> Pending<Vec<TaskRecord>> {
+        self.shared.call(Call::Tasks, |engine, now, ticket| engine.list_tasks(now, ticket))
+    }
+
+    /// Begins [`run_task`](Self::run_task) for a binding.
+    #[doc(hidden)]
+    pub fn task_runner(
+        &self,
+        name: &str,
+        scheduled_millis: Option<u64>,
+        options: TaskOptions,
+    ) -> Result<Runner> {
+        self.shared.check_container()?;
+        let id = self
+            .shared
+            .with_engine(|it, now| it.begin_task(now, name, scheduled_millis, options))?;
+        Ok(Runner::new(self, Source::Engine(id)))
+    }
+
+    /// Begins [`run_as_leader`](Self::run_as_leader) for a binding.
+    #[doc(hidden)]
+    pub fn leader_runner(
+        &self,
+        job: Option<&str>,
+        progress_timeout: Option<Duration>,
+    ) -> Result<Runner> {
+        job.map_or(Ok(()), seafoam_proto::check_job_name)?;
+        if progress_timeout.is_some_and(|timeout| timeout.is_zero()) {
+            let text = "progress_timeout = 0: it must be positive, or be left out";
+            return Err(Error::new(ErrorCode::InvalidConfig, text));
+        }
+        self.shared.can_lead()?;
+        self.shared.check_container()?;
+        let role = key_of(job);
+        let progress_timeout = progress_timeout.map(|timeout| timeout.min(crate::limits::WAIT));
+        let supervisor = Supervisor::new(Arc::clone(&self.shared), role, progress_timeout);
+        Ok(Runner::new(self, Source::Leadership(Arc::new(supervisor))))
+    }
+}

@@ -1,0 +1,274 @@
+//! The rules for a function that runs while this node leads: backoff after failures, and the progress timeout.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::validity::Lease;
+use crate::limits;
+use crate::log::logged;
+use crate::shared::Shared;
+use crate::shared::holders::Sign;
+use crate::shared::pending::{Pending, Promise, pending};
+use crate::sync::Mutex;
+use seafoam_proto::Time;
+use seafoam_proto::unstable::HoldKey;
+
+/// Bounds of the pause between two runs. It doubles with each failure in a row.
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+
+pub(super) struct Supervisor {
+    shared: Arc<Shared>,
+    key: HoldKey,
+    /// Distinguishes the functions that share a tenure.
+    id: u64,
+    progress_timeout: Option<Duration>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    is_cancelled: bool,
+    /// The term of the last run.
+    after: u64,
+    failures: u32,
+    not_before: Time,
+    /// The request for the next tenure.
+    elected: Option<Arc<Pending<Lease>>>,
+    ready: Option<Promise<bool>>,
+    run: Option<Running>,
+}
+
+struct Running {
+    term: u64,
+    began: Time,
+    progress: Time,
+    is_stalled: bool,
+    is_lost: bool,
+    lost: Vec<Promise<bool>>,
+}
+
+/// Reports the loss of a tenure when its task ends, which also happens when the cluster closes.
+struct Watch(Arc<Supervisor>, u64);
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        self.0.lose(self.1);
+    }
+}
+
+impl Supervisor {
+    pub(super) fn new(
+        shared: Arc<Shared>,
+        key: HoldKey,
+        progress_timeout: Option<Duration>,
+    ) -> Self {
+        let id = shared.calls.ticket();
+        Self { shared, key, id, progress_timeout, state: Mutex::default() }
+    }
+
+    fn title(&self) -> String {
+        format!("the function of {}", self.key)
+    }
+
+    fn step_down(&self, term: u64) {
+        self.shared.note_work(&self.key, term, Sign::FunctionReturned(self.id));
+        drop(self.shared.step_down(&self.key, term));
+    }
+
+    fn with_run<R>(&self, term: Option<u64>, call: impl FnOnce(&mut Running) -> R) -> Option<R> {
+        self.shared.check_home().ok()?;
+        self.state.lock().run.as_mut().filter(|run| term.is_none_or(|it| it == run.term)).map(call)
+    }
+
+    pub(super) fn ready(self: &Arc<Self>) -> Pending<bool> {
+        if let Err(forked) = self.shared.check_home() {
+            return Pending::ready(Err(forked));
+        }
+        let (promise, pending) = pending();
+        let mut state = self.state.lock();
+        if state.is_cancelled {
+            return Pending::ready(Ok(false));
+        }
+        let _replaced = state.ready.replace(promise);
+        let (after, pause) = (state.after, state.not_before.since(self.shared.now()));
+        drop(state);
+        let wake = Wake(Arc::clone(self));
+        if !pause.is_zero() && self.shared.check().is_ok() {
+            self.shared.tasks.spawn(Box::pin(async move {
+                sleep(pause).await;
+                drop(wake);
+            }));
+            return pending;
+        }
+        // `start` takes the result, so that `leave` knows the thread of the work.
+        let elected = Arc::new(self.shared.elected(&self.key, after));
+        let mut state = self.state.lock();
+        let _replaced = state.elected.take();
+        state.elected = (!state.is_cancelled).then(|| Arc::clone(&elected));
+        drop(state);
+        elected.set_wake(Box::new(move || drop(wake)));
+        pending
+    }
+
+    /// Returns the term and the number of the attempt, if a tenure has begun.
+    pub(super) fn start(self: &Arc<Self>) -> Result<Option<(u64, u32)>> {
+        self.shared.check_home()?;
+        let elected = self.state.lock().elected.take();
+        let now = self.shared.now();
+        let term = match elected.and_then(|elected| elected.try_take()) {
+            Some(Ok(lease)) => lease.term,
+            Some(Err(error)) => return self.on_error(error, now).map(|()| None),
+            None => return Ok(None),
+        };
+        self.shared.note_work(&self.key, term, Sign::FunctionBegan(self.id));
+        let deposed = self.shared.deposed(&self.key, term);
+        let mut state = self.state.lock();
+        let lost = Vec::new();
+        state.run = Some(Running {
+            term,
+            began: now,
+            progress: now,
+            is_stalled: false,
+            is_lost: false,
+            lost,
+        });
+        state.after = term;
+        let (attempt, is_cancelled) = (state.failures.saturating_add(1), state.is_cancelled);
+        drop(state);
+        if is_cancelled || !self.is_held() {
+            self.end(None);
+            return Ok(None);
+        }
+        self.shared.tasks.spawn(Box::pin(Watch(Arc::clone(self), term).run(deposed)));
+        Ok(Some((term, attempt)))
+    }
+
+    fn on_error(&self, error: Error, now: Time) -> Result<()> {
+        if error.code() == ErrorCode::Busy {
+            logged!(Warn, "{} waits: {error}", self.title());
+            self.state.lock().not_before = now + LONGEST_PAUSE / 10;
+            return Ok(());
+        }
+        self.cancel();
+        if error.code() == ErrorCode::Closed && self.shared.reason().is_none() {
+            return Ok(());
+        }
+        logged!(Error, "{} will not run again: {error}", self.title());
+        Err(error)
+    }
+
+    pub(super) fn is_held(&self) -> bool {
+        let term = self.with_run(None, |run| (!run.is_lost).then_some(run.term)).flatten();
+        term.is_some() && self.shared.lease(&self.key).map(|lease| lease.term) == term
+    }
+
+    pub(super) fn lost(&self) -> Pending<bool> {
+        let (promise, pending) = pending();
+        let mut promise = Some(promise);
+        let waits = self.with_run(None, |run| {
+            run.lost.retain(|promise| !promise.is_abandoned());
+            run.lost.extend(
+                promise.take_if(|_| !run.is_lost && run.lost.len() < limits::TENURE_WAITERS),
+            );
+            !run.is_lost
+        });
+        let busy = || Error::new(ErrorCode::Busy, "too many calls wait for the end of this run");
+        if let Some(promise) = promise {
+            promise.deliver(if waits == Some(true) { Err(busy()) } else { Ok(true) });
+        }
+        pending
+    }
+
+    pub(super) fn progress(&self) {
+        self.with_run(None, |run| run.progress = self.shared.now());
+    }
+
+    pub(super) fn stop_run(&self) {
+        self.with_run(None, |run| run.term).into_iter().for_each(|term| self.lose(term));
+    }
+
+    fn lose(&self, term: u64) {
+        let waiting = self.with_run(Some(term), |run| {
+            run.is_lost = true;
+            std::mem::take(&mut run.lost)
+        });
+        waiting.into_iter().flatten().for_each(|promise| promise.deliver(Ok(true)));
+    }
+
+    /// Gives up the tenure, because its function has returned.
+    pub(super) fn end(&self, failure: Option<&str>) {
+        let (was_held, now) = (self.is_held(), self.shared.now());
+        let Some(term) = self.with_run(None, |run| run.term) else { return };
+        self.lose(term);
+        let mut state = self.state.lock();
+        let Some(run) = state.run.take() else { return };
+        let has_failed = run.is_stalled || (failure.is_some() && was_held);
+        let earlier = if now.since(run.began) < LONGEST_PAUSE { state.failures } else { 0 };
+        state.failures = if has_failed { earlier.saturating_add(1) } else { 0 };
+        let pause = FIRST_PAUSE.saturating_mul(1 << state.failures.saturating_sub(1).min(16));
+        let pause = if has_failed || was_held { pause.min(LONGEST_PAUSE) } else { Duration::ZERO };
+        state.not_before = now + pause;
+        drop(state);
+        if let Some(failure) = failure {
+            logged!(
+                Error,
+                "{} failed; this node takes part again in {pause:?}: {failure}",
+                self.title()
+            );
+        }
+        self.step_down(term);
+    }
+
+    /// Asks for no further tenure.
+    pub(super) fn cancel(&self) {
+        if self.shared.check_home().is_err() {
+            return;
+        }
+        let mut state = self.state.lock();
+        state.is_cancelled = true;
+        let (ready, _elected) = (state.ready.take(), state.elected.take());
+        drop(state);
+        ready.into_iter().for_each(|promise| promise.deliver(Ok(false)));
+    }
+}
+
+/// Completes `ready` when it is dropped, which also happens to its task when the cluster closes.
+struct Wake(Arc<Supervisor>);
+
+impl Drop for Wake {
+    fn drop(&mut self) {
+        let ready = self.0.shared.check_home().ok().and_then(|()| self.0.state.lock().ready.take());
+        ready.into_iter().for_each(|promise| promise.deliver(Ok(true)));
+    }
+}
+
+impl Watch {
+    async fn run(self, mut deposed: Pending<()>) {
+        let (supervisor, term) = (&self.0, self.1);
+        let Some(limit) = supervisor.progress_timeout else { return drop(deposed.await) };
+        loop {
+            let silence =
+                supervisor.with_run(Some(term), |it| supervisor.shared.now().since(it.progress));
+            match silence.map(|silence| limit.checked_sub(silence)) {
+                Some(Some(left)) if timeout(left, &mut deposed).await.is_err() => {}
+                Some(None) => break,
+                Some(Some(_)) | None => return,
+            }
+        }
+        logged!(
+            Error,
+            "{} has reported no progress for {limit:?}, and is stopped",
+            supervisor.title()
+        );
+        supervisor.with_run(Some(term), |run| run.is_stalled = true);
+        supervisor.lose(term);
+        // A function that hangs cannot be stopped. It gets as long as after the end of a lease.
+        let patience = supervisor.shared.settings.read().leader_lease() / 3;
+        sleep(patience).await;
+        supervisor.step_down(term);
+    }
+}

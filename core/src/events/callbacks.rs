@@ -1,0 +1,370 @@
+//! Callbacks for events. Each cluster runs them on a thread of its own, never on the engine's
+//! thread.
+
+use std::any::Any;
+use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use tokio::sync::Notify;
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::event::{Event, EventKind, EventKinds};
+use crate::api::node::{Node, NodeStatus};
+use crate::events::{EventOptions, Events};
+use crate::limits;
+use crate::log::{ClusterLog, logged};
+use crate::sync::Mutex;
+use crate::system::fork::Home;
+use crate::system::thread_mark::ThreadMark;
+
+/// Function that is called for each event of the selected kinds.
+pub type Callback = Box<dyn FnMut(&Event) + Send>;
+
+/// Converts a function of a node and its new status to a callback.
+pub(crate) fn status_call(
+    mut call: impl FnMut(&Arc<Node>, NodeStatus) + Send + 'static,
+) -> (EventKinds, Callback) {
+    let adapted = move |event: &Event| {
+        if let Event::Status { node, status, .. } = event {
+            call(node, *status);
+        }
+    };
+    (EventKinds::of(&[EventKind::Status]), Box::new(adapted))
+}
+
+/// Converts a function of the sender and the payload of a broadcast to a callback.
+pub(crate) fn broadcast_call(
+    mut call: impl FnMut(&Arc<Node>, &[u8]) + Send + 'static,
+) -> (EventKinds, Callback) {
+    let adapted = move |event: &Event| {
+        if let Event::Broadcast { origin, bytes, .. } = event {
+            call(origin, bytes);
+        }
+    };
+    (EventKinds::of(&[EventKind::Broadcast]), Box::new(adapted))
+}
+
+/// Maximum number of events that are delivered before the list of callbacks is read again.
+const BATCH: usize = 256;
+/// Interval at which a removal checks whether the running call has returned.
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
+
+/// All callbacks of one cluster.
+pub(crate) struct Callbacks {
+    home: Home,
+    log: Arc<ClusterLog>,
+    entries: Mutex<Entries>,
+    thread: Mutex<Option<ThreadMark>>,
+    /// Whether the dispatch thread runs. Changes only under the lock of `entries`.
+    running: AtomicBool,
+    /// Whether no further call may start.
+    detached: AtomicBool,
+    ended: Notify,
+    next: AtomicU64,
+}
+
+#[derive(Default)]
+struct Entries {
+    all: Vec<Arc<Entry>>,
+    /// The subscription that feeds the callbacks. `None` if there are no callbacks.
+    feed: Option<Arc<Events>>,
+    /// Whether the cluster has closed, so that no callback will be called any more.
+    over: bool,
+}
+
+struct Entry {
+    number: u64,
+    kinds: EventKinds,
+    /// Whether the callback was removed. Checked before each call.
+    removed: AtomicBool,
+    /// Whether the removal has stopped waiting. The dispatch thread then drops the callback.
+    abandoned: AtomicBool,
+    /// The callback, or `None` after its removal. Locked while it runs. If it is the only callback,
+    /// one lock covers a whole batch of events.
+    call: Mutex<Option<Callback>>,
+    /// Payload of the last panic of the callback, until the program takes it.
+    panic: Mutex<Option<Panic>>,
+}
+
+type Panic = Box<dyn Any + Send>;
+
+/// Keeps a callback installed until it is dropped.
+///
+/// Removal waits up to 1 s for a running call, unless the callback removes itself. No call starts
+/// afterwards. The values that the callback captured are dropped by then, unless the wait timed
+/// out.
+#[must_use = "dropping the handle removes the callback"]
+pub struct CallbackHandle {
+    entry: Arc<Entry>,
+    all: Arc<Callbacks>,
+    removes: bool,
+}
+
+/// Starts a thread that calls callbacks of the program.
+///
+/// The thread keeps the signal mask of the calling thread, because a process that a callback starts
+/// inherits the mask. Its stack is as large as that of the program's own threads, because callbacks
+/// run functions of the program.
+///
+/// # Errors
+/// `busy` if the system refuses the thread. The message contains the reason.
+pub(crate) fn spawn_for_callbacks(name: &str, run: impl FnOnce() + Send + 'static) -> Result<()> {
+    let thread = std::thread::Builder::new()
+        .name(name.to_owned())
+        .stack_size(seafoam_os::usual_stack_bytes());
+    thread.spawn(run).map(drop).map_err(|error| {
+        let text = format!("the system refuses a thread for callbacks: {error}");
+        Error::new(ErrorCode::Busy, text)
+    })
+}
+
+impl Callbacks {
+    pub(crate) fn new(log: Arc<ClusterLog>) -> Self {
+        Self {
+            home: Home::here(),
+            log,
+            entries: Mutex::default(),
+            thread: Mutex::default(),
+            running: AtomicBool::new(false),
+            detached: AtomicBool::new(false),
+            ended: Notify::new(),
+            next: AtomicU64::new(0),
+        }
+    }
+
+    /// Installs a callback. For the first one, `open` opens the subscription that feeds all
+    /// callbacks.
+    pub(crate) fn add(
+        self: &Arc<Self>,
+        kinds: EventKinds,
+        call: Callback,
+        open: impl FnOnce(&EventOptions) -> Result<Events>,
+    ) -> Result<CallbackHandle> {
+        let entry = Arc::new(Entry {
+            number: self.next.fetch_add(1, Ordering::Relaxed),
+            kinds,
+            removed: AtomicBool::new(false),
+            abandoned: AtomicBool::new(false),
+            call: Mutex::new(Some(call)),
+            panic: Mutex::default(),
+        });
+        let mut entries = self.entries.lock();
+        if entries.over {
+            return Err(Error::closed());
+        }
+        if entries.all.len() >= limits::SUBSCRIPTIONS {
+            return Err(Error::new(
+                ErrorCode::Busy,
+                format!("{} callbacks are installed, which is the limit", limits::SUBSCRIPTIONS),
+            ));
+        }
+        if let Some(feed) = &entries.feed {
+            feed.add_kinds(kinds);
+        } else {
+            let feed = Arc::new(open(&EventOptions { kinds, ..EventOptions::default() })?);
+            // The thread of callbacks that were removed may still run. It switches to the new feed.
+            if !self.running.load(Ordering::Acquire) {
+                let (all, feed) = (Arc::clone(self), Arc::clone(&feed));
+                let run = move || all.log.mark(|| all.dispatch(feed));
+                spawn_for_callbacks("seafoam-calls", run)?;
+                self.running.store(true, Ordering::Release);
+            }
+            entries.feed = Some(feed);
+        }
+        entries.all.push(Arc::clone(&entry));
+        drop(entries);
+        Ok(CallbackHandle { entry, all: Arc::clone(self), removes: true })
+    }
+
+    /// Runs the dispatch thread, from the first callback until the last one is removed or the
+    /// cluster closes.
+    fn dispatch(&self, mut feed: Arc<Events>) {
+        *self.thread.lock() = Some(ThreadMark::current());
+        let left = loop {
+            self.call_all(&feed);
+            let mut entries = self.entries.lock();
+            match &entries.feed {
+                // All callbacks were removed, and new ones have been installed since.
+                Some(next) if !Arc::ptr_eq(next, &feed) => feed = Arc::clone(next),
+                Some(_) => {
+                    entries.over = true;
+                    entries.feed = None;
+                    break std::mem::take(&mut entries.all);
+                }
+                None => return self.end_thread(&entries),
+            }
+        };
+        // Drop the callbacks before closing completes, on this thread and without the lock, because
+        // the values that they captured can call back.
+        for entry in left {
+            entry.end();
+        }
+        self.end_thread(&self.entries.lock());
+    }
+
+    /// Calls the callbacks for each event until the feed ends or is replaced.
+    fn call_all(&self, feed: &Arc<Events>) {
+        let mut batch = Vec::with_capacity(BATCH);
+        while feed.drain_timeout(&mut batch, BATCH, limits::WAIT).is_ok() {
+            let entries = {
+                let entries = self.entries.lock();
+                if !entries.feed.as_ref().is_some_and(|own| Arc::ptr_eq(own, feed)) {
+                    return;
+                }
+                entries.all.clone()
+            };
+            match &*entries {
+                // A single callback, the usual case, is locked once for the whole batch.
+                [only] => only.call(&batch, &self.detached),
+                // All callbacks receive an event before any of them receives the next one.
+                several => {
+                    for event in &batch {
+                        for entry in several.iter().filter(|entry| entry.wants(event)) {
+                            entry.call(std::slice::from_ref(event), &self.detached);
+                        }
+                    }
+                }
+            }
+            feed.recycle(&mut batch);
+        }
+    }
+
+    /// Marks the thread as ended. The caller holds the lock, so that no new thread starts before
+    /// that.
+    fn end_thread(&self, _entries: &Entries) {
+        *self.thread.lock() = None;
+        self.running.store(false, Ordering::Release);
+        self.ended.notify_one();
+    }
+
+    /// Waits, after the cluster has closed, until the last call has returned, at most for
+    /// [`limits::CALLBACK_WAIT`]. No call starts afterwards.
+    pub(crate) async fn join(&self) {
+        let deadline = tokio::time::Instant::now() + limits::CALLBACK_WAIT;
+        // `ended` may still hold the notification of an earlier thread, so check again.
+        while self.running.load(Ordering::Acquire) {
+            if tokio::time::timeout_at(deadline, self.ended.notified()).await.is_err() {
+                return self.detach();
+            }
+        }
+    }
+
+    /// Prevents further calls. A running call continues.
+    pub(crate) fn detach(&self) {
+        self.detached.store(true, Ordering::Release);
+    }
+
+    /// Returns whether the current thread calls the callbacks.
+    pub(crate) fn is_own_thread(&self) -> bool {
+        *self.thread.lock() == Some(ThreadMark::current())
+    }
+}
+
+impl Entry {
+    fn wants(&self, event: &Event) -> bool {
+        // Broadcasts that this node has missed concern only callbacks that receive broadcasts.
+        let is_about_broadcasts = matches!(event, Event::Lagged { missed: 0 });
+        self.kinds.contains(if is_about_broadcasts { EventKind::Broadcast } else { event.kind() })
+    }
+
+    fn call(&self, events: &[Arc<Event>], detached: &AtomicBool) {
+        // The lock is held during the call, so that a removal waits for it.
+        let mut slot = self.call.lock();
+        let Some(call) = slot.as_mut() else { return };
+        for event in events.iter().filter(|event| self.wants(event)) {
+            if self.removed.load(Ordering::Acquire) || detached.load(Ordering::Acquire) {
+                break;
+            }
+            if let Err(panic) = catch_unwind(AssertUnwindSafe(|| call(event))) {
+                let earlier = self.panic.lock().replace(panic);
+                drop(earlier); // without the lock, because it can be any value of the program
+                let kind = event.kind();
+                logged!(Error, "a callback panicked on a {kind} event; it stays installed");
+            }
+        }
+        drop(slot);
+        if self.abandoned.load(Ordering::Acquire) {
+            self.end(); // the callback removed itself, or the removal has stopped waiting
+        }
+    }
+
+    /// Drops the callback, after a running call has returned.
+    fn end(&self) {
+        self.removed.store(true, Ordering::Release);
+        let call = self.call.lock().take();
+        Self::drop_callback(call);
+    }
+
+    /// Drops the callback if it is not running. Returns whether it did.
+    fn try_end(&self) -> bool {
+        let Some(mut slot) = self.call.try_lock() else { return false };
+        let call = slot.take();
+        drop(slot);
+        Self::drop_callback(call);
+        true
+    }
+
+    /// Drops a callback. Must run without locks, because the values that it captured can call back.
+    fn drop_callback(call: Option<Callback>) {
+        if catch_unwind(AssertUnwindSafe(|| drop(call))).is_err() {
+            logged!(Error, "a value captured by a callback panicked when it was dropped");
+        }
+    }
+}
+
+impl CallbackHandle {
+    /// Removes the callback.
+    pub fn remove(self) {
+        drop(self);
+    }
+
+    /// Returns what the last panic of the callback carried, if it panicked since the last call. A
+    /// test can pass it to [`std::panic::resume_unwind`].
+    #[must_use]
+    pub fn take_panic(&self) -> Option<Box<dyn Any + Send>> {
+        self.entry.panic.lock().take()
+    }
+
+    /// Keeps the callback installed until the cluster closes.
+    pub fn detach(mut self) {
+        self.removes = false;
+    }
+}
+
+impl Drop for CallbackHandle {
+    fn drop(&mut self) {
+        if !self.removes || !self.all.home.is_here() {
+            return;
+        }
+        self.entry.removed.store(true, Ordering::Release);
+        let number = self.entry.number;
+        let unused = {
+            let mut entries = self.all.entries.lock();
+            entries.all.retain(|entry| entry.number != number);
+            if entries.all.is_empty() { entries.feed.take() } else { None }
+        };
+        if let Some(feed) = unused {
+            feed.close(); // there is no callback left, so the dispatch thread ends
+        }
+        let deadline = Instant::now() + limits::CALLBACK_WAIT;
+        while !self.entry.try_end() {
+            // The callback is running. If it removes itself, or if time is up, the dispatch thread
+            // drops it after the call.
+            if self.all.is_own_thread() || Instant::now() >= deadline {
+                self.entry.abandoned.store(true, Ordering::Release);
+                self.entry.try_end(); // the call may have returned in the meantime
+                return;
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+}
+
+impl fmt::Debug for CallbackHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("CallbackHandle").field("number", &self.entry.number).finish()
+    }
+}

@@ -1,0 +1,358 @@
+//! [`Map`]: entries that all members share, with expiry and atomic operations.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::error::Result;
+use crate::api::map::{MapChanges, MapCounter, MapEntry, MapEvent, MapInfo, MapOptions};
+use crate::cluster::Cluster;
+use crate::cluster::handle::Handle;
+use crate::runtime::spawn;
+use crate::shared::calls::Call;
+use crate::shared::pending::{Pending, Promise, pending};
+use crate::system::host::machine_id;
+use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation, MapPage};
+
+/// A map from text to bytes in the memory of the members, for caches, rate limits and one-time tokens.
+///
+/// Calls that wait are linearizable. The map stays open until the cluster closes, even without a handle.
+///
+/// ```no_run
+/// # use std::time::Duration;
+/// # fn main() -> seafoam::Result<()> {
+/// # let cluster = seafoam::Cluster::start(seafoam::Config::new()).wait()?;
+/// let requests = cluster.map("requests")?;
+/// let count = requests.add("203.0.113.7", 1, Some(Duration::from_secs(60))).wait()?;
+/// println!("allowed: {}", count.value <= 100);
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Clone)]
+pub struct Map {
+    shared: Arc<Handle>,
+    id: MapId,
+    name: Arc<str>,
+    timeout: Duration,
+}
+
+/// **Shared maps**
+impl Cluster {
+    /// Opens a map that all members share.
+    ///
+    /// The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
+    /// repeatedly. A map stays open until the cluster closes.
+    ///
+    /// # Errors
+    /// `invalid_config` for a name or option that is not accepted; `conflict` if this node has
+    /// opened the map with other options, apart from the timeout; `not_valid` if the cluster can
+    /// span hosts but has no arbiter or voters; `not_available` if the node runs without peers;
+    /// `busy` if too many maps are open; `closed`, `forked`.
+    pub fn map(&self, name: &str) -> Result<Map> {
+        self.map_with(name, MapOptions::default())
+    }
+
+    /// Opens a map, as [`map`](Self::map) does, with these options.
+    ///
+    /// # Errors
+    /// Those of [`map`](Self::map).
+    pub fn map_with(&self, name: &str, options: MapOptions) -> Result<Map> {
+        self.open_map(name, options, false)
+    }
+
+    /// Opens a map for `seafoam map`, whose node must never have the only copy.
+    #[doc(hidden)]
+    pub fn map_for_observing(&self, name: &str, options: MapOptions) -> Result<Map> {
+        self.open_map(name, options, true)
+    }
+
+    fn open_map(&self, name: &str, options: MapOptions, only_observes: bool) -> Result<Map> {
+        self.shared.check_peers("a map")?;
+        self.shared.check_container()?;
+        let machine = machine_id();
+        let id = self.shared.with_engine(|engine, now| {
+            let id = engine.open_map(now, name, options, machine)?;
+            if only_observes {
+                engine.only_observe_maps(now);
+            }
+            Ok(id)
+        })?;
+        Ok(Map {
+            shared: Arc::clone(&self.shared),
+            id,
+            name: name.into(),
+            timeout: options.timeout,
+        })
+    }
+
+    /// Returns the maps that this node has opened, sorted by name.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn maps(&self) -> Result<Vec<MapInfo>> {
+        self.shared.read_engine(|engine, now| Ok(engine.map_infos(now)))
+    }
+}
+
+impl Map {
+    /// Returns the name of the map.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Waits until the map accepts calls, and this process has its copy.
+    ///
+    /// A replica should not report that it is ready before that, because its predecessor may have
+    /// the only copy.
+    ///
+    /// # Errors
+    /// `timeout`, with the reason; `closed`, `forked`.
+    pub fn ready(&self, timeout: Duration) -> Pending<()> {
+        self.call(Call::Change, MapCall::Ready { timeout })
+    }
+
+    /// Returns the entry of a key.
+    ///
+    /// The result reflects each write that has completed before the call, in any process.
+    ///
+    /// Returns `None` if the key has no entry.
+    ///
+    /// # Errors
+    /// `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` after the map's
+    /// timeout; `not_available`, immediately, if the map has been unavailable for longer than that;
+    /// `busy` if too many calls wait; `closed`, `forked`.
+    pub fn get(&self, key: &str) -> Pending<Option<MapEntry>> {
+        self.operate(Call::MapEntry, key, MapOperation::Get)
+    }
+
+    /// Writes an entry of up to 1 MiB, and returns its version.
+    ///
+    /// The entry expires after `ttl`. With `if_version`, the call writes only if the entry has that
+    /// version, where 0 stands for no entry.
+    ///
+    /// Returns `None` if `if_version` does not match.
+    ///
+    /// # Errors
+    /// The same as [`get`](Self::get); `payload_too_large` for a longer value; `invalid_config`
+    /// unless `ttl` is 1 ms to 3650 days; `busy` if the map is full. After a timeout, a
+    /// cancellation or a shutdown, the write may have happened.
+    pub fn set(
+        &self,
+        key: &str,
+        value: &[u8],
+        ttl: Option<Duration>,
+        if_version: Option<u64>,
+    ) -> Pending<Option<u64>> {
+        self.operate(Call::MapVersion, key, MapOperation::Set { value, ttl, if_version })
+    }
+
+    /// Removes an entry and returns it, to one caller only.
+    ///
+    /// With `if_version`, the call removes the entry only if it has that version.
+    ///
+    /// Returns `None` if nothing was removed.
+    ///
+    /// # Errors
+    /// The same as [`get`](Self::get). After a timeout, a cancellation or a shutdown, the entry may
+    /// have been removed.
+    pub fn delete(&self, key: &str, if_version: Option<u64>) -> Pending<Option<MapEntry>> {
+        self.operate(Call::MapEntry, key, MapOperation::Delete { if_version })
+    }
+
+    /// Adds to a counter, and returns the sum.
+    ///
+    /// The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at
+    /// 0, and only then does `ttl` apply.
+    ///
+    /// # Errors
+    /// The same as [`set`](Self::set); `conflict` if the value or the sum is no such integer.
+    pub fn add(&self, key: &str, amount: i64, ttl: Option<Duration>) -> Pending<MapCounter> {
+        self.operate(Call::MapCounter, key, MapOperation::Add { amount, ttl })
+    }
+
+    /// Changes only the expiry of an entry, and returns its new version.
+    ///
+    /// The entry then expires after `ttl`, or never if there is none.
+    ///
+    /// Returns `None` if the key has no entry.
+    ///
+    /// # Errors
+    /// The same as [`get`](Self::get); `invalid_config` unless `ttl` is 1 ms to 3650 days. After a
+    /// timeout, a cancellation or a shutdown, the expiry may have been changed.
+    pub fn touch(&self, key: &str, ttl: Option<Duration>) -> Pending<Option<u64>> {
+        self.operate(Call::MapVersion, key, MapOperation::Touch { ttl })
+    }
+
+    /// Returns the entries whose keys begin with a prefix, sorted by key.
+    ///
+    /// The result reflects each write that has completed before the call, in any process. A long
+    /// list is no snapshot: it can include writes that happen during the call.
+    ///
+    /// # Errors
+    /// The same as [`get`](Self::get); `not_available` if this process keeps no copy.
+    pub fn scan(&self, prefix: &str) -> Pending<Vec<MapEntry>> {
+        if let Err(error) = self.shared.check_home() {
+            return Pending::ready(Err(error));
+        }
+        let caught_up = self.call(Call::Change, MapCall::CatchUp { prefix, timeout: self.timeout });
+        let (pages, (promise, result)) = (self.pages(prefix), pending());
+        let list = async move {
+            caught_up.await?;
+            let mut entries = Vec::new();
+            for page in pages {
+                entries.extend(page?.into_entries());
+                tokio::task::yield_now().await;
+            }
+            Ok(entries)
+        };
+        spawn(&self.shared, async move { promise.deliver(list.await) });
+        result
+    }
+
+    /// Returns the entry of a key from this process's copy.
+    ///
+    /// The copy is usually some milliseconds behind the writes of other processes. It stays behind
+    /// while this process is cut off.
+    ///
+    /// Returns `None` if the key has no entry.
+    ///
+    /// # Errors
+    /// `invalid_config` for a key that is not accepted; `not_available` if this process has no
+    /// copy, or has not loaded it yet; `closed`, `forked`.
+    pub fn peek(&self, key: &str) -> Result<Option<MapEntry>> {
+        self.shared.read_engine(|engine, now| engine.peek_map(now, self.id, key))
+    }
+
+    /// Returns the entries of this process's copy whose keys begin with a prefix.
+    ///
+    /// They are sorted by key. A long list is no snapshot: it can include writes that happen during
+    /// the call.
+    ///
+    /// # Errors
+    /// The same as [`peek`](Self::peek).
+    pub fn entries(&self, prefix: &str) -> Result<Vec<MapEntry>> {
+        let mut entries = Vec::new();
+        for page in self.pages(prefix) {
+            entries.extend(page?.into_entries());
+        }
+        Ok(entries)
+    }
+
+    /// Reports the entries whose keys begin with a prefix, and then each change, in order.
+    ///
+    /// The watch begins when it is first read. A watch that is not read keeps at most 1024 events,
+    /// and starts over if it falls too far behind. Reading fails with `not_available` if this
+    /// process keeps no copy.
+    #[must_use]
+    pub fn watch(&self, prefix: &str) -> MapWatch {
+        MapWatch {
+            map: self.clone(),
+            prefix: prefix.into(),
+            cursor: Vec::new(),
+            events: VecDeque::new(),
+            call: None,
+        }
+    }
+
+    /// Waits for the events of a watch that follow a cursor.
+    ///
+    /// The empty cursor is the start. A cancelled call loses nothing, because it can be retried
+    /// with the same cursor.
+    ///
+    /// # Errors
+    /// `invalid_config` for a prefix or cursor that is not accepted; `not_available` if this
+    /// process keeps no copy; `busy` if too many watches wait; `closed`, `forked`.
+    pub fn changes(&self, prefix: &str, cursor: &[u8]) -> Pending<MapChanges> {
+        self.call(Call::MapChanges, MapCall::Changes { prefix, cursor })
+    }
+
+    /// For the adapters: a map that evicts then takes the entry that was not used for longest.
+    #[doc(hidden)]
+    pub fn serve_as_cache(&self) -> Result<()> {
+        self.shared.with_engine(|engine, _| {
+            engine.serve_map_as_cache(self.id);
+            Ok(())
+        })
+    }
+
+    /// Returns the local entries in parts, between which the engine is not locked.
+    fn pages(&self, prefix: &str) -> impl Iterator<Item = Result<MapPage>> + use<> {
+        let (shared, id, prefix) = (Arc::clone(&**self.shared), self.id, prefix.to_owned());
+        let mut after = Some(String::new());
+        std::iter::from_fn(move || {
+            let key = after.take()?;
+            let page = shared.read_engine(|engine, now| engine.list_map(now, id, &prefix, &key));
+            Some(page.inspect(|page| after.clone_from(&page.continues_after)))
+        })
+    }
+
+    fn operate<T>(
+        &self,
+        kind: fn(Promise<T>) -> Call,
+        key: &str,
+        operation: MapOperation<'_>,
+    ) -> Pending<T> {
+        self.call(kind, MapCall::Operate { key, operation, timeout: self.timeout })
+    }
+
+    fn call<T>(&self, kind: fn(Promise<T>) -> Call, call: MapCall<'_>) -> Pending<T> {
+        self.shared.call(kind, |engine, now, ticket| engine.map_call(now, self.id, ticket, call))
+    }
+}
+
+impl fmt::Debug for Map {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Map").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+/// The events of [`Map::watch`].
+#[derive(Debug)]
+pub struct MapWatch {
+    map: Map,
+    prefix: String,
+    cursor: Vec<u8>,
+    events: VecDeque<MapEvent>,
+    /// It outlasts a timeout, because it keeps passing the changes of other keys.
+    call: Option<Pending<MapChanges>>,
+}
+
+impl MapWatch {
+    /// Waits for the next event. The future is cancel safe.
+    ///
+    /// # Errors
+    /// Those of [`Map::changes`].
+    pub async fn recv(&mut self) -> Result<MapEvent> {
+        loop {
+            if let Some(event) = self.events.pop_front() {
+                return Ok(event);
+            }
+            let changes = self.call().await;
+            self.store(changes)?;
+        }
+    }
+
+    /// Blocks this thread until the next event. Returns `None` after the timeout.
+    ///
+    /// # Errors
+    /// Those of [`Map::changes`].
+    pub fn next_timeout(&mut self, timeout: Duration) -> Result<Option<MapEvent>> {
+        if self.events.is_empty()
+            && let Some(changes) = self.call().wait_for(timeout)
+        {
+            self.store(changes)?;
+        }
+        Ok(self.events.pop_front())
+    }
+
+    fn call(&mut self) -> &mut Pending<MapChanges> {
+        self.call.get_or_insert_with(|| self.map.changes(&self.prefix, &self.cursor))
+    }
+
+    fn store(&mut self, changes: Result<MapChanges>) -> Result<()> {
+        self.call = None;
+        changes.map(|changes| (self.events, self.cursor) = (changes.events.into(), changes.cursor))
+    }
+}

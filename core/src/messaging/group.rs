@@ -1,0 +1,678 @@
+//! [`Group`]: members that exchange ordered messages, requests and answers.
+
+use std::fmt;
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
+
+use crate::api::error::Result;
+use crate::api::event::GroupEvent;
+use crate::api::node::Node;
+use crate::api::receipt::Receipt;
+use crate::cluster::Cluster;
+use crate::cluster::handle::Handle;
+use crate::events::Events;
+use crate::events::any_event::AnyEvents;
+use crate::events::queue::Queue;
+use crate::limits;
+use crate::messaging::serve::Serving;
+use crate::shared::Shared;
+use crate::shared::calls::{Call, Reply};
+use crate::shared::pending::{Pending, Promise};
+use crate::shared::waiters::Wanted;
+use seafoam_proto::unstable::{EngineExt, SubjectCall};
+use seafoam_proto::{Engine, Time};
+
+/// This program's membership in a group: processes that run the same service, for example.
+///
+/// Only members of the group exchange messages, and groups do not affect each other. Messages can
+/// have any size up to 64 MiB. Each member receives those of a sender in the order in which they
+/// were sent, and none twice.
+///
+/// Call [`serve`](Self::serve) with handlers, or read [`events`](Self::events) for what arrives:
+/// [`GroupEvent::Message`], [`GroupEvent::Request`],
+/// [`GroupEvent::State`], [`GroupEvent::Work`], and [`GroupEvent::Member`] for each member that joins or
+/// leaves, those that are in the group already first. A program that does not read for too long misses
+/// messages, and gets [`GroupEvent::Lagged`] with their number.
+///
+/// Clones share one membership and one queue of events. Dropping the last clone, or
+/// [`leave`](Self::leave) on any of them, ends the membership.
+///
+/// ```
+/// # use std::time::Duration;
+/// use seafoam::{Group, GroupEvent};
+/// # use seafoam::{Cluster, Config};
+/// # fn main() -> Result<(), seafoam::Error> {
+/// # let config = || Config::new().listen_port(0_u16).multicast_enabled(false).cluster_name("groups");
+/// # let cluster = Cluster::start(config()).wait()?;
+/// # let seed = cluster.local_node()?.address.to_string();
+/// # let other = Cluster::start(config().initial_hosts(vec![seed])).wait()?;
+/// # let service = std::thread::spawn(move || {
+/// #     let chat = other.group("chat")?;
+/// fn serve(chat: &Group) -> Result<(), seafoam::Error> {
+///     while let Some(event) = chat.events().next_timeout(Duration::from_secs(5))? {
+///         match &*event {
+///             GroupEvent::Message { sender, bytes } => println!("{}: {bytes:?}", sender.name),
+///             GroupEvent::Request { id, .. } => chat.reply(*id, b"42")?,
+///             _ => {}
+///         }
+/// #         if matches!(&*event, GroupEvent::Request { .. }) { break }
+///     }
+///     Ok(())
+/// }
+/// #     serve(&chat)?;
+/// #     std::thread::sleep(Duration::from_millis(200));
+/// #     other.close().wait()
+/// # });
+///
+/// let chat = cluster.group("chat")?;
+/// chat.ready(2, Duration::from_secs(5)).wait()?;
+/// let receipt = chat.publish(b"hello").wait()?;
+/// assert!(receipt.is_complete());
+/// let answers = chat.ask(b"how many clients?", Duration::from_secs(5))?;
+/// while let Some(event) = answers.next_timeout(Duration::from_secs(5))? {
+///     match &*event {
+///         GroupEvent::Answer { bytes, error: None, .. } => assert_eq!(**bytes, *b"42"),
+///         GroupEvent::Answer { node, error: Some(error), .. } => println!("{}: {error}", node.name),
+///         _ => break, // the end
+///     }
+/// }
+/// # service.join().expect("no panic")?;
+/// # cluster.close().wait()
+/// # }
+/// ```
+#[derive(Clone)]
+pub struct Group {
+    pub(crate) membership: Arc<Membership>,
+    pub(crate) shared: Arc<Handle>,
+    pub(crate) id: u64,
+    name: Arc<str>,
+    pub(crate) events: Arc<Events<GroupEvent>>,
+}
+
+/// Ends the membership when the last clone of a [`Group`] is dropped.
+pub(crate) struct Membership {
+    shared: Arc<Handle>,
+    id: u64,
+    pub(crate) serving: OnceLock<Arc<Serving>>,
+}
+
+/// Options of a [`Group`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct GroupOptions {
+    /// Whether this program exchanges its state with other members that do: when it joins, after
+    /// the network was cut, and once a minute. It must reply to each [`GroupEvent::State`].
+    pub shares_state: bool,
+}
+
+/// **Groups**
+impl Cluster {
+    /// Joins a group, whose members exchange ordered messages and requests.
+    ///
+    /// The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
+    ///
+    /// # Errors
+    /// `invalid_config` for a name that is not accepted; `conflict` if this node is already in the
+    /// group; `busy` if this node is in too many groups; `closed`, `forked`.
+    pub fn group(&self, name: &str) -> Result<Group> {
+        self.group_with(name, GroupOptions::default())
+    }
+
+    /// Joins a group, as [`group`](Self::group) does, with these options.
+    ///
+    /// # Errors
+    /// Those of [`group`](Self::group).
+    pub fn group_with(&self, name: &str, options: GroupOptions) -> Result<Group> {
+        self.join_group(name, Some(options), true, None)
+    }
+
+    /// Joins a group only to send messages and requests.
+    ///
+    /// The application never has to read: members send it nothing and do not wait for it, and it
+    /// owns no keys.
+    ///
+    /// # Errors
+    /// The same as [`group`](Self::group).
+    pub fn group_for_sending(&self, name: &str) -> Result<Group> {
+        self.join_group(name, None, false, None)
+    }
+
+    /// Joins a group as a sender that can also subscribe and watch presence. Members send it no requests and no
+    /// messages without a subject, so that `seafoam subscribe` does not disturb a service.
+    #[doc(hidden)]
+    pub fn group_for_observing(&self, name: &str) -> Result<Group> {
+        let group = self.join_group(name, None, true, None)?;
+        self.shared
+            .with_engine(|engine, now| engine.subject_call(now, group.id, SubjectCall::Observe))?;
+        Ok(group)
+    }
+
+    /// Joins a group and subscribes to `>` in one step. Between two calls, members could learn that this one has no
+    /// subscriptions, and omit it. The integrations use this.
+    #[doc(hidden)]
+    pub fn group_with_all_subjects(&self, name: &str) -> Result<Group> {
+        self.join_group(name, Some(GroupOptions { shares_state: false }), true, Some(">"))
+    }
+
+    /// `reader` has the options of an application that reads everything.
+    fn join_group(
+        &self,
+        name: &str,
+        reader: Option<GroupOptions>,
+        has_events: bool,
+        pattern: Option<&str>,
+    ) -> Result<Group> {
+        let shared = &self.shared;
+        shared.check_peers("a group")?;
+        let (id, queue) = shared.with_engine(|engine, now| {
+            let id = match reader {
+                Some(options) => engine.join_group(now, name, options.shares_state)?,
+                None => engine.join_group_for_sending(now, name)?,
+            };
+            // Under the engine's lock, so that the queue receives the first events.
+            let queue = Arc::new(queue_of(id, Arc::downgrade(shared)));
+            shared.leaving.add_group(id);
+            let shares_state = reader.is_some_and(|options| options.shares_state);
+            shared.inboxes.open(id, Arc::clone(&queue), has_events, shares_state);
+            if let Some(pattern) = pattern {
+                let ticket = shared.calls.ticket(); // no call waits for the result
+                engine.subject_call(now, id, SubjectCall::Subscribe { pattern, ticket })?;
+            }
+            Ok((id, queue))
+        })?;
+        let events = Arc::new(Events { queue, hub: Arc::clone(&shared.hub) });
+        let membership =
+            Arc::new(Membership { shared: Arc::clone(shared), id, serving: OnceLock::new() });
+        Ok(Group { membership, shared: Arc::clone(shared), id, name: name.into(), events })
+    }
+}
+
+impl Group {
+    /// Returns the name of the group.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns the members of the group, including this node, sorted by name.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn members(&self) -> Result<Vec<Arc<Node>>> {
+        self.shared.with_engine(|engine, _| Ok(engine.group_members(self.id)))
+    }
+
+    /// Waits until the group has `min_members` members, including this node.
+    ///
+    /// If the group shares state and has other members, the call also waits until this application
+    /// has merged the state of one.
+    ///
+    /// The call then waits up to 1 s until the members know this one. From its return, each message
+    /// arrives or a [`Lagged`](crate::GroupEvent::Lagged) event follows.
+    ///
+    /// # Errors
+    /// `timeout`, with the number of members in the message; `closed`, `forked`.
+    pub fn ready(&self, min_members: usize, timeout: Duration) -> Pending<()> {
+        self.shared.ready(Wanted { min_members, group: Some(self.id), ..Wanted::ANY }, timeout)
+    }
+
+    /// Waits until the other members are found, or it is clear that there are none.
+    ///
+    /// Use it instead of [`ready`](Self::ready) if the number of members is not known. If the group
+    /// shares state and has other members, the call also waits until this application has merged
+    /// the state of one. A message that is published afterwards reaches the members that were
+    /// running when this node started.
+    ///
+    /// # Errors
+    /// `timeout`, `closed`, `forked`.
+    pub fn settled(&self, timeout: Duration) -> Pending<()> {
+        self.shared.ready(Wanted { settled: true, group: Some(self.id), ..Wanted::ANY }, timeout)
+    }
+
+    /// Returns the member that owns a key, among those of the group that read.
+    ///
+    /// The owner is chosen as in [`Cluster::owner`].
+    ///
+    /// Returns `None` if no member reads.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn owner(&self, key: &[u8]) -> Result<Option<Arc<Node>>> {
+        self.shared.with_engine(|engine, _| Ok(engine.group_owner(self.id, key)))
+    }
+
+    /// Returns the events of the group. Each goes to one reader. Async code awaits
+    /// [`recv`](Events::recv), or uses the reference as a `futures` stream.
+    #[must_use]
+    pub fn events(&self) -> &Events<GroupEvent> {
+        &self.events
+    }
+
+    /// Returns the same events, for a binding that reads them in another place.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn any_events(&self) -> AnyEvents {
+        AnyEvents::Group(Arc::clone(&self.events))
+    }
+
+    /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
+    ///
+    /// The call applies backpressure: it completes when each member has queued the message for its
+    /// application, or is gone. It waits only 0.1 s for a member whose application does not read,
+    /// and 4 s for one that this node cannot reach. The receipt then names that member as missing,
+    /// and the message stays queued for it.
+    ///
+    /// # Errors
+    /// `payload_too_large`; `busy` if the send queue for a member is full (64 MiB); `closed`,
+    /// `forked`. Nothing was sent in these cases.
+    pub fn publish(&self, bytes: &[u8]) -> Pending<Receipt> {
+        self.shared.publish_to_group(self.id, bytes.into())
+    }
+
+    /// Sends a message as [`publish`](Self::publish) does, but waits up to `timeout` for every member,
+    /// also for those whose programs do not read. The receipt names the others as missing; they can
+    /// still get the message.
+    ///
+    /// # Errors
+    /// Those of `publish`.
+    pub fn publish_within(&self, bytes: &[u8], timeout: Duration) -> Pending<Receipt> {
+        self.publish_all(&[bytes.into()], Some(timeout))
+    }
+
+    /// Sends a message as [`publish`](Self::publish) does, without waiting.
+    ///
+    /// # Errors
+    /// The same as [`publish`](Self::publish).
+    pub fn post(&self, bytes: &[u8]) -> Result<()> {
+        let messages = [bytes.into()];
+        self.shared.with_engine(|engine, now| engine.post_to_group(now, self.id, &messages))
+    }
+
+    /// Sends a message as [`publish`](Self::publish) does, but only to some members.
+    ///
+    /// They are given by name or address. This node and names that are not those of members are
+    /// skipped, so an empty list sends nothing.
+    ///
+    /// # Errors
+    /// The same as [`publish`](Self::publish).
+    pub fn publish_to(
+        &self,
+        members: &[impl AsRef<str>],
+        bytes: &[u8],
+        timeout: Option<Duration>,
+    ) -> Pending<Receipt> {
+        let (names, messages) = (names(members), [bytes.into()]);
+        self.shared.call(Call::Receipt, |engine, now, ticket| {
+            engine.send_to_part_of_group(now, (self.id, &names), &messages, Some((ticket, timeout)))
+        })
+    }
+
+    /// Sends a message as [`publish_to`](Self::publish_to) does, without waiting.
+    ///
+    /// # Errors
+    /// The same as [`publish`](Self::publish).
+    pub fn post_to(&self, members: &[impl AsRef<str>], bytes: &[u8]) -> Result<()> {
+        let (names, messages) = (names(members), [bytes.into()]);
+        let to = (self.id, &*names);
+        self.shared
+            .with_engine(|engine, now| engine.send_to_part_of_group(now, to, &messages, None))
+    }
+
+    /// Sends several messages to all other members, for a binding that collects them. One receipt
+    /// is for all of them, with the label of the last one.
+    #[doc(hidden)]
+    pub fn publish_all(
+        &self,
+        messages: &[Arc<[u8]>],
+        timeout: Option<Duration>,
+    ) -> Pending<Receipt> {
+        publish(&self.shared, self.id, messages, timeout)
+    }
+
+    /// Sends up to 64 MiB to one member, in order.
+    ///
+    /// The call applies backpressure: it completes when the member has queued the message for its
+    /// application. It waits only 0.1 s for an application that does not read, and the message then
+    /// stays queued for it.
+    ///
+    /// The argument `node` is a name or an address.
+    ///
+    /// # Errors
+    /// `unknown_node` if the node is not a member of the group; `timeout` if the member has died or
+    /// left; `timeout` if this node cannot reach the member for 10 s and `defaults` is 0.3,
+    /// although it can still get the message; `not_available` if the member only sends;
+    /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB); `closed`,
+    /// `forked`.
+    pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
+        self.send_with(node, bytes, None)
+    }
+
+    /// Sends a message as [`send`](Self::send) does, but waits up to `timeout` for the member's program
+    /// to have room.
+    ///
+    /// # Errors
+    /// `timeout` also if the program has no room in time: it can still get the message. Those of
+    /// `send`.
+    pub fn send_within(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<()> {
+        self.send_with(node, bytes, Some(timeout))
+    }
+
+    fn send_with(&self, node: &str, bytes: &[u8], timeout: Option<Duration>) -> Pending<()> {
+        let (to, messages) = ((self.id, Some(node)), [bytes.into()]);
+        self.shared.call(Call::send(node), |engine, now, ticket| {
+            engine.send_to_group_within(now, to, &messages, (ticket, timeout))
+        })
+    }
+
+    /// Sends a request to one member and returns its response.
+    ///
+    /// The member can be this node, such as when it owns a key.
+    ///
+    /// The argument `node` is a name or an address.
+    ///
+    /// # Errors
+    /// `timeout` if the member has died, has left, is unreachable or did not respond in time;
+    /// `not_available` if its application rejected the request; `busy` if 16,384 requests wait for
+    /// the member; those of [`send`](Self::send).
+    pub fn request(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<Arc<[u8]>> {
+        self.request_as(Call::Request, node, bytes, timeout)
+    }
+
+    /// Sends a request as [`request`](Self::request) does, and returns the whole event of the response.
+    #[doc(hidden)]
+    pub fn request_event(
+        &self,
+        node: &str,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Pending<GroupEvent> {
+        self.request_as(Call::RequestEvent, node, bytes, timeout)
+    }
+
+    fn request_as<T>(
+        &self,
+        kind: fn(Promise<T>) -> Call,
+        node: &str,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Pending<T> {
+        let (to, bytes) = ((self.id, Some(node)), bytes.into());
+        self.shared.call(kind, |engine, now, ticket| {
+            engine.ask_group(now, to, &bytes, (ticket, timeout.min(limits::WAIT)))
+        })
+    }
+
+    /// Sends a request to all other members, and yields their responses.
+    ///
+    /// There is one [`Answer`](crate::GroupEvent::Answer) event for each member. It has an error if
+    /// the member dies, leaves, rejects the request, or does not respond in time.
+    ///
+    /// # Errors
+    /// `payload_too_large`, `busy`, `closed`, `forked`.
+    pub fn ask(&self, bytes: &[u8], timeout: Duration) -> Result<Events<GroupEvent>> {
+        self.ask_some(None, bytes, timeout)
+    }
+
+    /// Asks all other members, or the one with this name or address.
+    #[doc(hidden)]
+    pub fn ask_some(
+        &self,
+        node: Option<&str>,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Result<Events<GroupEvent>> {
+        ask(&self.shared, (self.id, node), bytes, timeout)
+    }
+
+    /// Replies to a request or to an exchange of state.
+    ///
+    /// The `id` is that of the [`Request`](crate::GroupEvent::Request) event, the
+    /// [`SubjectRequest`](crate::GroupEvent::SubjectRequest) event or the
+    /// [`State`](crate::GroupEvent::State) event. The call does nothing if the application has
+    /// replied already, or if the other member is gone.
+    ///
+    /// With the id of a [`Work`](crate::GroupEvent::Work) event and an empty payload, it confirms
+    /// that this application has stopped working on the removed keys of
+    /// [`share_exclusively`](Self::share_exclusively).
+    ///
+    /// # Errors
+    /// `payload_too_large`; `busy` if 64 MiB of responses are queued for that member; `closed`,
+    /// `forked`.
+    pub fn reply(&self, id: u64, bytes: &[u8]) -> Result<()> {
+        let answer = bytes.into();
+        self.shared.with_engine(|engine, now| engine.reply(now, id, Ok(answer)))
+    }
+
+    /// Rejects a request, an exchange of state, or work.
+    ///
+    /// The sender of a request gets `not_available` with the reason. An exchange of state is
+    /// retried later.
+    ///
+    /// With the id of a [`Work`](crate::GroupEvent::Work) event, another event removes all keys of
+    /// this application, and other members get them. The application takes part again after a pause
+    /// of 5 s, which doubles with each further failure, up to a minute.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn refuse(&self, id: u64, reason: &str) -> Result<()> {
+        self.shared.with_engine(|engine, now| engine.reply(now, id, Err(reason)))
+    }
+
+    /// Counts an event that this application could not handle.
+    ///
+    /// The count is the statistic `group_failures`.
+    pub fn count_failure(&self) {
+        let _ = self.shared.with_engine(|engine, _| {
+            engine.count_group_failure();
+            Ok(())
+        }); // this fails only if the cluster is closed
+    }
+
+    /// Divides keys of work among the members that list them.
+    ///
+    /// A [`Work`](crate::GroupEvent::Work) event reports the keys that this application gains and
+    /// loses. Each member gets a number of keys in proportion to its weight, 1 to 100. The first
+    /// keys arrive after a second, in which the node finds the other members. When a member joins
+    /// or leaves, only its own keys move. During a network partition, both sides work on all keys,
+    /// so the work must do no harm if it is done twice.
+    ///
+    /// A new list replaces the earlier one. An empty one ends the work of this application.
+    ///
+    /// # Errors
+    /// `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or for a key
+    /// that is empty or has more than one line or 1024 bytes; `closed`, `forked`.
+    pub fn share<Key: AsRef<str>>(
+        &self,
+        keys: impl IntoIterator<Item = Key>,
+        weight: u8,
+    ) -> Result<()> {
+        let keys = keys.into_iter().map(|key| key.as_ref().into()).collect();
+        self.shared.with_engine(|engine, now| engine.share_work(now, self.id, keys, weight))
+    }
+
+    /// Divides keys so that at most one member works on each, even in a partition.
+    ///
+    /// The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on
+    /// one machine.
+    ///
+    /// A [`Work`](crate::GroupEvent::Work) event reports changes. Other members get the removed
+    /// keys when this application confirms with [`reply`](Self::reply) that it has stopped working
+    /// on them. The keys of a member that is lost move within one lease (`leader_lease_millis`)
+    /// with an arbiter. With voters and the default lease, they move after 7 s, or 10 s if that
+    /// member also led the cluster. Send the result of [`token`](Self::token) with each write, so
+    /// that the store can reject late writes.
+    ///
+    /// A new list replaces the earlier one. An empty one ends the work of this application. When
+    /// the application leaves, a last event removes all of its keys, and they move when it has
+    /// replied. Release the group only after the work has stopped.
+    ///
+    /// # Errors
+    /// `not_valid` if this node listens on loopback without an arbiter or voters, but has a seed on
+    /// another machine; `not_available` if no node can lead for another reason, or if each
+    /// datacenter has a leader of its own; `conflict` if this application has called
+    /// [`share`](Self::share) in the group; those of [`share`](Self::share).
+    pub fn share_exclusively<Key: AsRef<str>>(
+        &self,
+        keys: impl IntoIterator<Item = Key>,
+        weight: u8,
+    ) -> Result<()> {
+        let keys = keys.into_iter().map(|key| key.as_ref().into()).collect();
+        self.shared.check_container()?;
+        self.shared
+            .with_engine(|engine, now| engine.share_work_exclusively(now, self.id, keys, weight))
+    }
+
+    /// Returns a fencing token of 63 bits, for stores that already have such numbers.
+    ///
+    /// The result of [`token`](Self::token) is this number divided by 2048, rounded down, so a
+    /// store must not mix the two. To switch a store, stop all workers, divide its numbers by 2048,
+    /// and start workers that use tokens.
+    ///
+    /// Returns `None` if this application must not work on the key at this moment.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn fence(&self, key: &str) -> Result<Option<u64>> {
+        self.shared.with_engine(|engine, now| {
+            engine.group_alive(now, self.id);
+            Ok(engine.fence(now, self.id, key))
+        })
+    }
+
+    /// Returns the fencing token to send with writes about a key of exclusive work.
+    ///
+    /// Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript
+    /// and the scripts of Redis keep them exact.
+    ///
+    /// Returns `None` if this application must not work on the key at this moment.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn token(&self, key: &str) -> Result<Option<u64>> {
+        Ok(self.fence(key)?.map(seafoam_proto::assignment::token_of))
+    }
+
+    /// Leaves the group, without waiting.
+    ///
+    /// Other members stop sending to this one. What they have sent before still arrives, and the
+    /// events end a fraction of a second later. The application can respond to the requests that it
+    /// has received for another 10 s at most. [`Cluster::leave`] waits for all of this. It is safe
+    /// to call it again.
+    pub fn leave(&self) {
+        let _ = self.shared.with_engine(|engine, now| {
+            engine.leave_group(now, self.id);
+            Ok(())
+        }); // this fails only if the cluster is closed
+    }
+
+    /// Leaves the group, and does not wait for a confirmation that the work has stopped, because nothing
+    /// can read the events. With `has_stopped`, the exclusive keys move immediately, and otherwise when
+    /// the permit expires.
+    #[doc(hidden)]
+    pub fn leave_unconfirmed(&self, has_stopped: bool) {
+        let _ = self.shared.with_engine(|engine, now| {
+            engine.leave_group(now, self.id);
+            engine.end_work_wait(now, self.id, has_stopped);
+            Ok(())
+        }); // this fails only if the cluster is closed
+    }
+
+    /// Returns whether the last read of events was on another thread, which is still running.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_read_elsewhere(&self) -> bool {
+        self.shared.check().is_ok() && self.shared.leaving.is_read_elsewhere(self.id)
+    }
+}
+
+impl Drop for Group {
+    // The trait is part of the released interface. The field `membership` does the work.
+    fn drop(&mut self) {}
+}
+
+impl Drop for Membership {
+    fn drop(&mut self) {
+        if self.shared.check_home().is_ok() {
+            if let Some(serving) = self.serving.get() {
+                serving.abandon();
+            }
+            self.shared.leaving.remove_group(self.id);
+            let _ = self.shared.with_engine(|engine, now| {
+                engine.abandon_group(now, self.id);
+                Ok(())
+            }); // this fails only if the cluster is closed
+        }
+    }
+}
+
+impl fmt::Debug for Group {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Group").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+/// Sends messages to all other members of a group that this node has joined.
+pub(crate) fn publish(
+    shared: &Handle,
+    group: u64,
+    messages: &[Arc<[u8]>],
+    timeout: Option<Duration>,
+) -> Pending<Receipt> {
+    shared.call(Call::Receipt, |engine, now, ticket| {
+        engine.send_to_group_within(now, (group, None), messages, (ticket, timeout))
+    })
+}
+
+fn names(members: &[impl AsRef<str>]) -> Vec<&str> {
+    members.iter().map(AsRef::as_ref).collect()
+}
+
+/// Asks all other members of a group that this node has joined, or the one with this name or address.
+pub(crate) fn ask(
+    shared: &Arc<Handle>,
+    (group, node): (u64, Option<&str>),
+    bytes: &[u8],
+    timeout: Duration,
+) -> Result<Events<GroupEvent>> {
+    let (bytes, timeout) = (bytes.into(), timeout.min(limits::WAIT));
+    results_as_events(shared, |engine, now, ticket| {
+        engine.ask_group(now, (group, node), &bytes, (ticket, timeout))
+    })
+}
+
+/// Runs a command whose results the engine reports one by one, with the ticket that `command` gets.
+pub(crate) fn results_as_events(
+    shared: &Handle,
+    command: impl FnOnce(&mut Engine, Time, u64) -> Result<()>,
+) -> Result<Events<GroupEvent>> {
+    shared.check()?;
+    let (ticket, queue) = shared.calls.add_queue();
+    shared
+        .with_engine(|engine, now| command(engine, now, ticket))
+        .inspect_err(|error| shared.calls.complete(ticket, Reply::Failed(error.clone())))?;
+    Ok(Events { queue, hub: Arc::clone(&shared.hub) })
+}
+
+/// Creates the event queue of a group, which reports to the engine what the program has read.
+fn queue_of(id: u64, shared: Weak<Handle>) -> Queue<GroupEvent> {
+    let on_read = move |cost, is_end| {
+        let Some(shared) = shared.upgrade() else { return };
+        shared.leaving.note_reader(id);
+        shared.note_read(id, cost, is_end);
+    };
+    Queue::lossless(Some(Box::new(on_read)))
+}
+
+impl Shared {
+    /// Reports that the application has looked for events of a group, and has freed this much memory.
+    pub(crate) fn note_read(&self, id: u64, cost: usize, is_end: bool) {
+        if !is_end {
+            self.feed_frames(|path| path.note_read(id, cost));
+            return;
+        }
+        self.feed(|engine, now| {
+            engine.group_alive(now, id);
+            engine.group_read(id, cost);
+            engine.group_read_to_end(now, id);
+        });
+    }
+}

@@ -1,0 +1,7 @@
+//! The second layer: groups, subjects, `serve` and caches.
+
+pub(crate) mod caches;
+pub(crate) mod group;
+pub(crate) mod presence;
+pub(crate) mod serve;
+pub(crate) mod subjects;

@@ -1,0 +1,206 @@
+//! Subjects and presence in a [`Group`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::error::Result;
+use crate::api::event::GroupEvent;
+use crate::api::receipt::Receipt;
+use crate::events::Events;
+use crate::limits;
+use crate::messaging::group::{Group, results_as_events};
+use crate::messaging::presence::PresenceEntry;
+use crate::shared::calls::Call;
+use crate::shared::pending::{Pending, Promise};
+use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+
+/// **Subjects and presence**
+impl Group {
+    /// Subscribes to the messages and requests that other members send to a subject.
+    ///
+    /// A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes
+    /// and no whitespace. The wildcard token `*` matches one token, and a last token `>` matches
+    /// one or more. A message arrives once, as a
+    /// [`SubjectMessage`](crate::GroupEvent::SubjectMessage) event, however many subscriptions
+    /// match. Subscribing twice changes nothing.
+    ///
+    /// When the call has completed, later messages of every healthy member arrive; a new process
+    /// first waits for [`ready`](Self::ready). The call does not wait for a member that has been
+    /// suspected for 1 s or has acknowledged nothing for 5 s. A
+    /// [`Lagged`](crate::GroupEvent::Lagged) event follows if that can have lost a message.
+    ///
+    /// # Errors
+    /// `invalid_config` for an invalid subject; `conflict` if this application only sends; `busy`
+    /// beyond 1,000,000 subscriptions, or 64 arrangements of wildcards; `closed`, `forked`.
+    pub fn subscribe(&self, subject: &str) -> Pending<()> {
+        self.wait_for(Call::Change, |ticket| SubjectCall::Subscribe { pattern: subject, ticket })
+    }
+
+    /// Removes the subscription that was made with exactly this subject, if there is one.
+    ///
+    /// Events that are already queued still arrive.
+    ///
+    /// # Errors
+    /// `invalid_config` for an invalid subject; `closed`, `forked`.
+    pub fn unsubscribe(&self, subject: &str) -> Result<()> {
+        self.apply(SubjectCall::Unsubscribe { pattern: subject })
+    }
+
+    /// Sends a message as [`publish`](Self::publish) does, but only to the other members that have
+    /// subscribed to a subject.
+    ///
+    /// It is no error if there are none. The receipt can also name members whose subscriptions were
+    /// not known yet.
+    ///
+    /// # Errors
+    /// `invalid_config` for an invalid subject, or one with a wildcard; those of
+    /// [`publish`](Self::publish).
+    pub fn publish_subject(
+        &self,
+        subject: &str,
+        bytes: &[u8],
+        timeout: Option<Duration>,
+    ) -> Pending<Receipt> {
+        let message = SubjectMessage::new(subject, bytes);
+        self.shared.call(Call::Receipt, |engine, now, ticket| {
+            engine.send_to_subject(now, self.id, &message?, Some(ticket), timeout)
+        })
+    }
+
+    /// Sends a message as [`publish_subject`](Self::publish_subject) does, without waiting.
+    ///
+    /// # Errors
+    /// The same as [`publish_subject`](Self::publish_subject).
+    pub fn post_subject(&self, subject: &str, bytes: &[u8]) -> Result<()> {
+        let message = SubjectMessage::new(subject, bytes)?;
+        self.shared
+            .with_engine(|engine, now| engine.send_to_subject(now, self.id, &message, None, None))
+    }
+
+    /// Sends a request to one other subscriber of a subject, and returns its response.
+    ///
+    /// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+    /// [`SubjectRequest`](crate::GroupEvent::SubjectRequest) event. A request that fails is not
+    /// retried.
+    ///
+    /// # Errors
+    /// `not_available`, immediately, if there is no subscriber; `not_available` if the subscriber
+    /// rejected the request; `timeout` if the subscriber has died or did not respond in time;
+    /// `invalid_config` for an invalid subject, or one with a wildcard; `payload_too_large`,
+    /// `busy`, `closed`, `forked`.
+    pub fn request_subject(
+        &self,
+        subject: &str,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Pending<Arc<[u8]>> {
+        self.wait_for(Call::Request, request(subject, bytes, timeout))
+    }
+
+    /// Sends a request as [`request_subject`](Self::request_subject) does, and returns the whole event of the
+    /// response.
+    #[doc(hidden)]
+    pub fn request_subject_event(
+        &self,
+        subject: &str,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Pending<GroupEvent> {
+        self.wait_for(Call::RequestEvent, request(subject, bytes, timeout))
+    }
+
+    /// Sends all later messages to subjects to the members of version 0.1.0 too, without the subject. The
+    /// integrations need this during an upgrade.
+    #[doc(hidden)]
+    pub fn include_older_members(&self) -> Result<()> {
+        self.apply(SubjectCall::IncludeOlderMembers)
+    }
+
+    /// Adds a presence entry of this node under a subject, or replaces its value.
+    ///
+    /// The entry vanishes when this node leaves the group or dies, and returns when a partition
+    /// heals. The call waits for the other members as [`subscribe`](Self::subscribe) does.
+    ///
+    /// # Errors
+    /// `invalid_config` for an invalid subject, or a key that is empty or has control characters or
+    /// more than 255 bytes; `payload_too_large` for a value of more than 1024 bytes; `busy` beyond
+    /// 100,000 entries; `closed`, `forked`.
+    pub fn announce(&self, subject: &str, key: &str, value: &[u8]) -> Pending<()> {
+        self.wait_for(Call::Change, |ticket| SubjectCall::Announce { subject, key, value, ticket })
+    }
+
+    /// Removes a presence entry of this node, if it exists.
+    ///
+    /// # Errors
+    /// `invalid_config` for an invalid subject or key; `closed`, `forked`.
+    pub fn withdraw(&self, subject: &str, key: &str) -> Result<()> {
+        self.apply(SubjectCall::Withdraw { subject, key })
+    }
+
+    /// Returns the presence entries of all members under a subject, which can have wildcards.
+    ///
+    /// They include those of this node, and are sorted by subject, key and node name. The call
+    /// waits only while the entries of a new member are arriving.
+    ///
+    /// # Errors
+    /// `invalid_config` for an invalid subject; `closed`, `forked`.
+    pub fn presence(&self, subject: &str) -> Pending<Vec<PresenceEntry>> {
+        self.wait_for(Call::presence, |ticket| SubjectCall::List { pattern: subject, ticket })
+    }
+
+    /// Lists entries as [`presence`](Self::presence) does, with an event for each. The event `Closed` follows,
+    /// with an error if the list is incomplete.
+    #[doc(hidden)]
+    pub fn presence_events(&self, subject: &str) -> Result<Events<GroupEvent>> {
+        results_as_events(&self.shared, |engine, now, ticket| {
+            engine.subject_call(now, self.id, SubjectCall::List { pattern: subject, ticket })
+        })
+    }
+
+    /// Reports the presence entries under a subject, which can have wildcards, as events.
+    ///
+    /// There is a [`Presence`](crate::GroupEvent::Presence) event for each entry that was not
+    /// watched before, and then for changes. Changes of an entry in quick succession can arrive as
+    /// one.
+    ///
+    /// # Errors
+    /// `invalid_config` for an invalid subject; `conflict` if this application only sends; `busy`
+    /// at the limits of [`subscribe`](Self::subscribe); `closed`, `forked`.
+    pub fn watch_presence(&self, subject: &str) -> Result<()> {
+        self.apply(SubjectCall::Watch { pattern: subject })
+    }
+
+    /// Removes the watch that was made with exactly this subject, if there is one.
+    ///
+    /// # Errors
+    /// `invalid_config` for an invalid subject; `closed`, `forked`.
+    pub fn unwatch_presence(&self, subject: &str) -> Result<()> {
+        self.apply(SubjectCall::Unwatch { pattern: subject })
+    }
+
+    fn apply(&self, call: SubjectCall<'_>) -> Result<()> {
+        self.shared.with_engine(|engine, now| engine.subject_call(now, self.id, call))
+    }
+
+    fn wait_for<'a, T>(
+        &self,
+        kind: fn(Promise<T>) -> Call,
+        call: impl FnOnce(u64) -> SubjectCall<'a>,
+    ) -> Pending<T> {
+        self.shared
+            .call(kind, |engine, now, ticket| engine.subject_call(now, self.id, call(ticket)))
+    }
+}
+
+fn request<'a>(
+    subject: &'a str,
+    bytes: &'a [u8],
+    timeout: Duration,
+) -> impl FnOnce(u64) -> SubjectCall<'a> {
+    move |ticket| SubjectCall::Request {
+        subject,
+        bytes,
+        ticket,
+        timeout: timeout.min(limits::WAIT),
+    }
+}
