@@ -56,9 +56,12 @@ impl World {
         let Some(host) = self.hosts.get_mut(node) else { return };
         let (now, run) = (host.clock.at(self.now), host.runs);
         let Some(engine) = &mut host.engine else { return };
-        self.claimed.extend(std::iter::from_fn(|| engine.poll_claim()));
+        self.claimed.extend(
+            std::iter::from_fn(|| engine.poll_claim()).inspect(|it| self.trace.output("claim", it)),
+        );
         if let Some(write) = engine.poll_claim_write(now) {
             let write = (write, engine.take_register_write());
+            self.trace.output("claim_write", &write);
             let at = self.now + self.leaders.disk_time;
             self.post(at, node, Arrival::ClaimsWritten { run, write });
         }

@@ -98,6 +98,7 @@ impl World {
     pub(crate) fn act_on_connections(&mut self, node: usize) {
         let mut has_written = false;
         while let Some(action) = self.engine_mut(node).and_then(|it| it.poll_group_action()) {
+            self.trace.output("group_action", &action);
             match action {
                 GroupAction::Connect { token, to, request } => {
                     self.open_connection(node, token, self.host_at(to), request);
@@ -205,6 +206,7 @@ impl World {
             Some(engine) => frames.extend(std::iter::from_fn(|| engine.next_group_frame(token))),
             None => {}
         }
+        frames.iter().for_each(|frame| self.trace.group_frame(frame));
         if let Some(end) = self.connections.end((number, end)) {
             end.unsent.extend(frames);
         }

@@ -48,7 +48,8 @@ pub mod swarm_leaders;
 pub mod swarm_options;
 #[cfg(feature = "command")]
 pub mod swarm_work;
-mod trace;
+#[doc(hidden)]
+pub mod trace;
 mod watches;
 mod wills;
 mod world;

@@ -341,6 +341,7 @@ impl World {
         while let Some(results) = &mut self.map_results
             && let Some((ticket, result)) = engine.poll_map_result()
         {
+            self.trace.output("map_result", &(ticket, &result));
             results.push((node, ticket, result));
         }
     }
@@ -348,6 +349,7 @@ impl World {
     /// An engine looks only for the marks of members on its own machine.
     fn check_exit_marks(&mut self, node: usize) {
         while let Some(mark) = self.engine_mut(node).and_then(|engine| engine.poll_exit_mark()) {
+            self.trace.output("exit_mark", &mark);
             let name = Some(mark.name());
             let exists = self.hosts.iter().any(|host| host.exit_mark == name);
             if let Some(Host { engine: Some(engine), clock, .. }) = self.hosts.get_mut(node) {
@@ -434,7 +436,11 @@ impl World {
             return;
         };
         while let Some(key) = engine.poll_hold_change(clock.at(self.now)) {
+            self.trace.output("hold_change", &key);
             self.changed_holds.insert((node, key));
+        }
+        while let Some(id) = engine.poll_run_change() {
+            self.trace.output("run_change", &id);
         }
     }
 
@@ -570,6 +576,7 @@ impl World {
         while let Some((to, packet)) =
             self.engine_mut(from).and_then(|engine| engine.poll_tunneled())
         {
+            self.trace.output("tunneled", &(to, &packet));
             self.stream_bytes += packet.len() as u64;
             if let Some(to) = self.host_at(to)
                 && let Some(delay) = self.network.stream(self.now, from, to, packet.len(), false)

@@ -3,10 +3,14 @@
 //!
 //! Log messages are not included, because their wording may change.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 use std::hash::Hasher;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
+use GroupFrame;
 use seafoam_proto::Node;
 use seafoam_proto::{Change, GroupEvent, Notice, Time, Transmit, WorkNotice};
 use siphasher::sip::SipHasher24;
@@ -15,9 +19,57 @@ use siphasher::sip::SipHasher24;
 /// all of them would take a third of the time of a run.
 const HASHED_BYTES: usize = 256;
 
+/// The outputs that are slow to hash, and count only within [`record`]: each by its `poll` function, and the frames of groups.
+pub const RECORDED_OUTPUTS: [&str; 13] = [
+    "claim",
+    "claim_write",
+    "exit_mark",
+    "finding",
+    "group_action",
+    "group_frame",
+    "hold_change",
+    "map_result",
+    "run_change",
+    "store",
+    "tunneled",
+    "watch",
+    "will",
+];
+
+thread_local! {
+    static RECORDING: RefCell<Option<Recording>> = const { RefCell::new(None) };
+}
+
+/// The result of [`record`].
+#[derive(Default, Debug)]
+pub struct Recording {
+    /// The hash of all outputs.
+    pub hash: u64,
+    /// Those of [`RECORDED_OUTPUTS`] that have occurred.
+    pub outputs: BTreeSet<&'static str>,
+}
+
+/// Hashes all outputs of the worlds that `run` creates and drops on this thread.
+pub fn record(run: impl FnOnce()) -> Recording {
+    RECORDING.set(Some(Recording::default()));
+    run();
+    RECORDING.take().unwrap_or_default()
+}
+
 /// The hash so far.
 #[derive(Default)]
 pub(crate) struct Trace(SipHasher24);
+
+impl Drop for Trace {
+    fn drop(&mut self) {
+        // A world can outlive the thread's variables.
+        let _ = RECORDING.try_with(|recording| {
+            if let Some(Recording { hash, .. }) = &mut *recording.borrow_mut() {
+                *hash = hash.rotate_left(1) ^ self.finish();
+            }
+        });
+    }
+}
 
 /// Hashes the text of a value without storing it.
 impl fmt::Write for Trace {
@@ -30,6 +82,25 @@ impl fmt::Write for Trace {
 impl Trace {
     pub(crate) fn finish(&self) -> u64 {
         self.0.finish()
+    }
+
+    /// Adds one of the [`RECORDED_OUTPUTS`].
+    pub(crate) fn output(&mut self, name: &'static str, value: &impl fmt::Debug) {
+        RECORDING.with_borrow_mut(|recording| {
+            if let Some(recording) = recording {
+                recording.outputs.insert(name);
+                self.text(format_args!("{name} {value:?}"));
+            }
+        });
+    }
+
+    pub(crate) fn group_frame(&mut self, frame: &GroupFrame) {
+        let (payload, head) =
+            (&*frame.payload, GroupFrame { payload: Arc::default(), ..frame.clone() });
+        self.output(
+            "group_frame",
+            &(head, payload.len(), payload.get(..HASHED_BYTES).unwrap_or(payload)),
+        );
     }
 
     /// Writing to a hash cannot fail.
@@ -154,6 +225,30 @@ impl Trace {
                 self.text(format_args!("name taken {other} {at_once}"));
             }
             Notice::Log(..) => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_output_of_the_engine_changes_the_hash() {
+        let engine = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../proto/src/engine");
+        let files = [engine.join("components"), engine].map(|it| it.read_dir().unwrap());
+        let code: String = files
+            .into_iter()
+            .flatten()
+            .flat_map(|file| std::fs::read_to_string(file?.path()))
+            .collect();
+        let polls = code.split("fn poll_").skip(1).filter_map(|rest| rest.split('(').next());
+        let hashed =
+            ["transmit", "notice", "work_notice", "change"].into_iter().chain(RECORDED_OUTPUTS);
+        assert_eq!(BTreeSet::from_iter(polls.chain(["group_frame"])), hashed.collect());
+        for name in RECORDED_OUTPUTS {
+            let hash = |value: u8| record(|| Trace::default().output(name, &value)).hash;
+            assert!(hash(1) == hash(1) && hash(1) != hash(2));
         }
     }
 }

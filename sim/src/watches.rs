@@ -76,7 +76,8 @@ impl World {
     /// Carries out what the engine of a node wants to do with its watch connections.
     pub(crate) fn act_on_watches(&mut self, node: usize) {
         while let Some(host) = self.hosts.get_mut(node) {
-            match host.engine.as_mut().and_then(|engine| engine.poll_watch()) {
+            let action = host.engine.as_mut().and_then(|engine| engine.poll_watch());
+            match action.inspect(|action| self.trace.output("watch", action)) {
                 Some(WatchAction::Connect { token, to, request }) => {
                     host.watches.insert(token, None);
                     let from = WatchSocket { node, run: host.runs, token };

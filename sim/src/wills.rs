@@ -100,6 +100,7 @@ impl World {
             let Some(action) = host.engine.as_mut().and_then(|it| it.poll_will(now)) else {
                 return;
             };
+            self.trace.output("will", &action);
             let (frame, custodian) = match action {
                 WillAction::Connect(names) => {
                     self.connect_to_custodian(node, &names);

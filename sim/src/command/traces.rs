@@ -11,6 +11,8 @@ use std::time::{Duration, Instant};
 use seafoam_proto::Config;
 use seafoam_proto::Goal;
 use seafoam_proto::secure::{Key, KeyList, Seeded};
+use seafoam_sim::matrix::{self, Cell};
+use seafoam_sim::trace::{RECORDED_OUTPUTS, Recording, record};
 use seafoam_sim::{World, parallel};
 
 use super::workloads::{Report, SCENARIOS, Scenario};
@@ -20,14 +22,20 @@ use super::{Asked, Failure};
 const FILE: &str = "build/traces.txt";
 /// Number of differing seeds that are listed for each scenario.
 const LISTED: usize = 5;
-const KEYS: Scenario = ("keys", 20, rotate_keys);
+/// What the workloads with random faults lack.
+const FURTHER: [Scenario; 2] = [("keys", 20, rotate_keys), ("matrix", 1, run_matrix)];
 
-/// Runs a cluster that replaces its key while packets are lost.
+fn run_matrix(seed: u64, _: &Asked) -> Report {
+    Cell::matching("").into_iter().for_each(|cell| drop(matrix::run(cell, seed, None)));
+    Report::default()
+}
+
+/// Runs a cluster that replaces its key while packets are lost. Every other one uses only TCP.
 fn rotate_keys(seed: u64, _: &Asked) -> Report {
     let key = |number| Key::generate(&mut Seeded::new(number));
     let keys: Vec<_> = [key(1), key(2)].into_iter().flatten().collect();
     let config = Config::new().listen_ip("10.0.0.0").keys(KeyList(keys.clone()));
-    let mut world = World::new(seed, config);
+    let mut world = World::new(seed, config.udp(seed.is_multiple_of(2)));
     world.network.loss_permille = 100;
     world.start_many(8);
     world.run(Duration::from_secs(10));
@@ -38,7 +46,7 @@ fn rotate_keys(seed: u64, _: &Asked) -> Report {
         });
     }
     world.run(Duration::from_secs(20));
-    Report { trace: world.trace(), ..Report::default() }
+    Report::default()
 }
 
 type Traces = BTreeMap<(String, u64), u64>;
@@ -50,22 +58,28 @@ type Traces = BTreeMap<(String, u64), u64>;
 pub(super) fn run(asked: &Asked) -> Result<bool, Failure> {
     let file = asked.json.clone().unwrap_or_else(|| PathBuf::from(FILE));
     let earlier = if asked.records { None } else { Some(read(&file)?) };
-    let mut equal = true;
+    let (mut equal, mut unseen) = (true, RECORDED_OUTPUTS.to_vec());
     let mut traces = Traces::new();
     // `--only` selects a scenario while a difference is examined.
     let chosen = |(name, ..): &&Scenario| asked.records || name.contains(&asked.only);
-    for (name, seeds, workload) in SCENARIOS.iter().chain([&KEYS]).filter(chosen) {
+    for (name, seeds, workload) in SCENARIOS.iter().chain(&FURTHER).filter(chosen) {
         let defaults = Asked { scenario: (*name).to_owned(), ..Asked::default() };
-        let work = |seed| workload(seed, &defaults).trace;
+        let work = |seed| record(|| drop(workload(seed, &defaults)));
         let began = Instant::now();
         let mut different = Vec::new();
-        parallel::each_seed(0..*seeds, asked.jobs, work, |seed, trace| {
-            let key = ((*name).to_owned(), seed);
-            if earlier.as_ref().is_some_and(|earlier| earlier.get(&key) != Some(&trace)) {
-                different.push(seed);
-            }
-            traces.insert(key, trace);
-        });
+        parallel::each_seed(
+            0..*seeds,
+            asked.jobs,
+            work,
+            |seed, Recording { hash: trace, outputs }| {
+                unseen.retain(|output| !outputs.contains(output));
+                let key = ((*name).to_owned(), seed);
+                if earlier.as_ref().is_some_and(|earlier| earlier.get(&key) != Some(&trace)) {
+                    different.push(seed);
+                }
+                traces.insert(key, trace);
+            },
+        );
         let seconds = began.elapsed().as_secs_f64();
         equal &= different.is_empty();
         match &different[..] {
@@ -78,6 +92,9 @@ pub(super) fn run(asked: &Asked) -> Result<bool, Failure> {
         }
     }
     if earlier.is_none() {
+        if !unseen.is_empty() {
+            return Err(format!("no scenario has the outputs {unseen:?}").into());
+        }
         write(&file, &traces)?;
     }
     Ok(equal)

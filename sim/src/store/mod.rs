@@ -237,6 +237,7 @@ impl World {
         while let Some(host) = self.hosts.get_mut(node)
             && let Some(request) = host.engine.as_mut().and_then(EngineExt::poll_store)
         {
+            self.trace.output("store", &request);
             let (run, token, response) = (host.runs, request.token, StoreResponse::TimedOut);
             host.exchanges.insert(token);
             self.post(
