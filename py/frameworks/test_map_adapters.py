@@ -5,15 +5,18 @@ from __future__ import annotations
 import asyncio
 import pickle
 from collections.abc import Iterator
+from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 import seafoam
+from django.utils.crypto import salted_hmac
 from limits import RateLimitItemPerYear, aio, strategies
 from limits.errors import StorageError
 from limits.storage import storage_from_string
 from seafoam import blocking
+from seafoam._map_link import MapLink
 from seafoam.django import Cache
 from seafoam.limits import AsyncStorage, Storage
 from support import SECONDS, python
@@ -43,6 +46,10 @@ def test_only_a_value_that_is_signed_for_its_key_is_unpickled(
     cache.set("a", ["signed"])
     signed = raw.get(":1:a")
     assert signed is not None
+    released = salted_hmac(
+        "seafoam.django", b"4::1:a" + signed.value[33:], "first", algorithm="sha256"
+    )
+    assert signed.value[:33] == b"p" + released.digest()
     unsigned = pickle.dumps("unsigned")
     for value in (signed.value, unsigned, signed.value[:33] + unsigned, b""):
         raw.set(":1:b", value)
@@ -62,6 +69,69 @@ def test_the_cache_takes_any_key_integer_and_timeout(cache: Cache) -> None:
     assert repr(cache.get_many(values)) == repr(values)
     cache.clear()
     assert cache.get_many(values) == {}
+
+
+@pytest.mark.parametrize(("max_bytes", "size"), [(2**26, 2**20), (2**16, 2**16)])
+async def test_an_oversized_value_removes_the_old_one(max_bytes: int, size: int) -> None:
+    cache = Cache(f"of-{max_bytes}", {"OPTIONS": {"max_bytes": max_bytes, "timeout": SECONDS}})
+    await cache.aset_many(dict.fromkeys("abcde", "old"))
+    others = dict.fromkeys(map(str, range(100)), "new")
+    with pytest.raises(seafoam.SeafoamError, match=r"payload_too_large.*no value now"):
+        cache.set("a", bytes(size))
+    with pytest.raises(seafoam.SeafoamError, match="payload_too_large"):
+        cache.set_many({"b": bytes(size), **others, "c": bytes(size)})
+    with pytest.raises(seafoam.SeafoamError, match="payload_too_large"):
+        cache.add("d", bytes(2**20))
+    await cache.adelete_many("e")
+    assert await cache.aget_many([*"abcde", *others]) == {"d": "old", **others}
+
+
+def test_oversized_pages_are_served_and_logged_once() -> None:
+    done = python("""
+        import django, django.conf
+        django.conf.settings.configure(
+            SECRET_KEY="a", ALLOWED_HOSTS=["*"],
+            CACHES={"default": {"BACKEND": "seafoam.django.Cache", "LOCATION": "pages"}},
+        )
+        from django import http, template, test
+        from django.core.cache import cache
+        from django.views.decorators.cache import cache_page
+        text = "x" * 2_000_000
+        view = cache_page(60)(lambda request: http.HttpResponse(text))
+        engine = template.Engine(builtins=["django.templatetags.cache"])
+        fragment = engine.from_string("{% cache 60 a %}{{ text }}{% endcache %}")
+        print(len(view(test.RequestFactory().get("/")).content))
+        print(len(fragment.render(template.Context({"text": text}))))
+        print(len(cache.get_or_set("a", lambda: text)))
+    """)
+    assert done.stdout.split() == ["2000000"] * 3, done.stderr
+    assert done.stderr.count("oversized") == 1
+
+
+def test_a_full_cache_keeps_what_is_read() -> None:
+    cache = Cache("small", {"OPTIONS": {"max_bytes": 2**16, "timeout": SECONDS}})
+    cache.set_many({"read": 1, "unread": 2})
+    for number in range(200):
+        cache.set(number, bytes(1000))
+        assert cache.get("read") == 1
+    assert cache.get("unread") is None
+
+
+@pytest.mark.parametrize(
+    ("problem", "has_copy", "seconds"), [(None, False, 30), (None, True, 2), ("outage", False, 2)]
+)
+def test_load_waits_only_for_a_copy_that_is_being_loaded(
+    monkeypatch: pytest.MonkeyPatch, problem: str | None, has_copy: bool, seconds: int
+) -> None:
+    now, info = 0, SimpleNamespace(name="slow", problem=problem, has_copy=has_copy)
+    monkeypatch.setattr("seafoam._map_link.time", SimpleNamespace(monotonic=lambda: now))
+    monkeypatch.setattr(blocking.Cluster, "maps", lambda _: [info])
+    steps = MapLink("slow", {}).load()
+    next(steps)
+    with suppress(StopIteration):
+        while (now := now + 1) < 100:
+            steps.throw(seafoam.SeafoamTimeoutError())
+    assert now == seconds
 
 
 async def test_concurrent_increments_all_count_and_keep_the_expiry(
@@ -101,6 +171,25 @@ async def test_each_call_raises_while_the_map_is_unavailable(seed: blocking.Clus
     with pytest.raises(StorageError):
         await storage.incr("a", 1)
     assert not await storage.check()
+    with pytest.raises(TimeoutError):
+        await storage.ready(0)
+    await storage.load()
+
+
+def test_django_starts_without_its_map_but_not_with_a_wrong_option() -> None:
+    done = python("""
+        import django.conf, django.test, seafoam.django
+        django.conf.settings.configure()
+        for options in ({"copy": False}, {"lease": 0}):
+            cache = {"BACKEND": "seafoam.django.Cache", "LOCATION": "absent", "OPTIONS": options}
+            with django.test.override_settings(CACHES={"default": cache}):
+                try:
+                    print(seafoam.django.load())
+                except seafoam.SeafoamError as error:
+                    print(error.code)
+    """)
+    assert done.stdout.split() == ["None", "invalid_config"], done.stderr
+    assert "the application starts, although" in done.stderr
 
 
 def test_a_forked_child_uses_the_storage_of_its_parent() -> None:

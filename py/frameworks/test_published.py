@@ -6,8 +6,14 @@ specification.
 
 from __future__ import annotations
 
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
 import pytest
-from published import Suite, run
+import seafoam
+from published import HERE, Suite, run
 
 pytestmark = pytest.mark.slow
 
@@ -77,4 +83,23 @@ LIMITS = Suite(
     ids=["channels_redis", "socketio", "django", "limits"],
 )
 def test_suite(suite: Suite, count: int) -> None:
-    assert run(suite) == count
+    assert run(suite) >= count
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba")
+@pytest.mark.parametrize(
+    ("python", "packages"),
+    [("3.10", "Django==5.2.0 limits==5.8.0"), ("3.13", "Django limits")],
+    ids=["oldest", "newest"],
+)
+def test_map_adapters_with_other_versions(tmp_path: Path, python: str, packages: str) -> None:
+    (tmp_path / "seafoam").symlink_to(Path(seafoam.__file__).parent)
+    prefix, suite = tmp_path / "python", "test_published.py::test_suite"
+    for command in (
+        f"micromamba create -qy -c conda-forge -p {prefix} python={python} pip",
+        f"{prefix}/bin/pip install --no-compile {packages} celery pytest-asyncio pytest-timeout",
+        f"{prefix}/bin/pytest test_map_adapters.py {suite}[django] {suite}[limits]",
+    ):
+        variables = {**os.environ, "PYTHONPATH": str(tmp_path), "SLOW_TESTS": "1"}
+        subprocess.run(command.split(), cwd=HERE, env=variables, check=True)

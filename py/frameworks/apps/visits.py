@@ -26,7 +26,7 @@ def visit(_: HttpRequest) -> HttpResponse:
 
 def wsgi() -> object:
     """Return the application for WSGI."""
-    seafoam.django.ready()
+    seafoam.django.load()
     return get_wsgi_application()
 
 

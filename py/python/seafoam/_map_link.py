@@ -10,9 +10,11 @@ from collections.abc import Callable, Generator, Mapping, Sequence
 from typing import Any, TypeAlias, TypeVar, cast
 
 from seafoam import _project, _shared
-from seafoam._errors import SeafoamTimeoutError
+from seafoam._errors import SeafoamError, SeafoamTimeoutError
+from seafoam._log import records
 from seafoam._loop import result
 from seafoam._native import MapEntry, NativeMap, Pending
+from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster, Map
 
 T = TypeVar("T")
@@ -26,6 +28,9 @@ _CONCURRENT_CALLS = 64
 _PATIENCE_SECONDS = 10.0
 _LONGEST_BACKOFF_SECONDS = 0.25
 _PROJECT_CHECK_SECONDS = 5.0
+_LOAD_POLL_SECONDS = 0.2
+_LOAD_IDLE_SECONDS = 2.0
+_LONGEST_LOAD_SECONDS = 30.0
 
 
 class MapLink:
@@ -37,7 +42,8 @@ class MapLink:
         self._config = dict(settings)
         self._options = {key: self._config.pop(key) for key in _MAP_OPTIONS if key in settings}
         self._opened: tuple[Cluster, Map] | None = None
-        self._check_at = 0.0
+        self._opened_at = self._check_at = 0.0
+        self._warnings = set[str]()
         Cluster(**self._config)
 
     def open(self) -> Map:
@@ -45,7 +51,9 @@ class MapLink:
         if self._opened is None or self._opened[0].is_closed():
             cluster = _shared.shared(**self._config)
             _project.mark(cluster)
-            self._opened = (cluster, cluster.map(self._name, **self._options))
+            opened = cluster.map(self._name, **self._options)
+            opened._native.serve_as_cache()
+            self._opened, self._opened_at = (cluster, opened), time.monotonic()
         if (now := time.monotonic()) >= self._check_at:
             self._check_at = now + _PROJECT_CHECK_SECONDS
             _project.check()
@@ -56,20 +64,47 @@ class MapLink:
         """The calls that `Steps` yield."""
         return self.open()._native
 
+    def warn_once(self, text: str, *arguments: object) -> None:
+        """Log a warning about the map, unless one with this format string was logged."""
+        if text not in self._warnings:
+            self._warnings.add(text)
+            records.warning("map %s %s", self._name, text % arguments)
+
+    def load(self) -> Steps[None]:
+        """Wait while this process receives its copy. Only log a warning if none arrives."""
+        native, cluster = self.native, _shared.shared()
+        # The idle time counts from the opening, so that the waits for several maps overlap.
+        active_at, deadline = self._opened_at, time.monotonic() + _LONGEST_LOAD_SECONDS
+        while True:
+            try:
+                yield native.ready(_LOAD_POLL_SECONDS)
+            except SeafoamTimeoutError as error:
+                info = next(info for info in cluster.maps() if info.name == self._name)
+                if info.problem is None and not info.has_copy:
+                    active_at = time.monotonic()
+                if time.monotonic() < min(active_at + _LOAD_IDLE_SECONDS, deadline):
+                    continue
+                records.warning("the application starts, although %s", error.message)
+            return
+
     def get_all(self, keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
         """Return the entry of each key."""
-        return _each(self.native.get, keys)
+        return self._each(self.native.get, keys)
+
+    def set_all(self, values: Mapping[str, bytes], ttl: float | None) -> Steps[list[int]]:
+        """Store each value, and return the versions."""
+        native = self.native
+        return self._each(lambda key: native.set(key, values[key], ttl, None), list(values))
 
     def delete_all(self, keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
         """Remove and return the entry of each key."""
         native = self.native
-        return _each(lambda key: native.delete(key, None), keys)
+        return self._each(lambda key: native.delete(key, None), keys)
 
     def clear(self) -> Steps[int]:
         """Remove all entries that were written before this call, and return their number."""
-        yield self.native.ready(_PATIENCE_SECONDS)
-        yield self.native.get("any")  # brings the local copy up to date
-        removed = yield from self.delete_all([entry.key for entry in self.open().entries()])
+        entries = yield self.native.scan("")
+        removed = yield from self.delete_all([entry.key for entry in entries])
         return sum(entry is not None for entry in removed)
 
     def update(
@@ -90,39 +125,53 @@ class MapLink:
             f"map {self._name}: other callers kept changing the entry for {_PATIENCE_SECONDS} s"
         )
 
-
-def _each(call: Callable[[str], Pending], keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
-    entries = []
-    for start in range(0, len(keys), _CONCURRENT_CALLS):
-        for pending in [call(key) for key in keys[start : start + _CONCURRENT_CALLS]]:
-            entry = yield pending
-            entries.append(entry)
-    return entries
+    def _each(self, call: Callable[[str], Pending], keys: Sequence[str]) -> Steps[list[Any]]:
+        """Overlap the calls. An oversized value removes the old one, and raises after all calls."""
+        results, oversized = [], None
+        for start in range(0, len(keys), _CONCURRENT_CALLS):
+            batch = keys[start : start + _CONCURRENT_CALLS]
+            for key, pending in [(key, call(key)) for key in batch]:
+                try:
+                    results.append((yield pending))
+                except SeafoamError as error:
+                    if error.code is not ErrorCode.PAYLOAD_TOO_LARGE:
+                        raise
+                    yield self.native.delete(key, None)
+                    reason = error.message.partition(";")[0]  # without "nothing was changed"
+                    error.args, oversized = (f"{reason}; the key has no value now",), error
+        if oversized:
+            raise oversized
+        return results
 
 
 def run_blocking(steps: Steps[T]) -> T:
     """Run an operation on this thread."""
-    outcome = None
-    while True:
-        try:
-            step = steps.send(outcome)
-        except StopIteration as end:
-            return cast("T", end.value)
-        if isinstance(step, Pending):
-            outcome = step.wait()
-        else:
-            time.sleep(step)
+    try:
+        step = next(steps)
+        while True:
+            try:
+                outcome = step.wait() if isinstance(step, Pending) else time.sleep(step)
+            except SeafoamError as error:
+                step = steps.throw(error)
+            else:
+                step = steps.send(outcome)
+    except StopIteration as end:
+        return cast("T", end.value)
 
 
 async def run_async(steps: Steps[T]) -> T:
     """Run an operation on the event loop."""
-    outcome = None
-    while True:
-        try:
-            step = steps.send(outcome)
-        except StopIteration as end:
-            return cast("T", end.value)
-        outcome = await (result(step) if isinstance(step, Pending) else asyncio.sleep(step))
+    try:
+        step = next(steps)
+        while True:
+            try:
+                outcome = await (result(step) if isinstance(step, Pending) else asyncio.sleep(step))
+            except SeafoamError as error:
+                step = steps.throw(error)
+            else:
+                step = steps.send(outcome)
+    except StopIteration as end:
+        return cast("T", end.value)
 
 
 def fitted_key(key: str) -> str:

@@ -10,6 +10,7 @@ import hmac
 import pickle
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from functools import lru_cache
 from typing import Any
 
 from asgiref.sync import sync_to_async
@@ -19,12 +20,13 @@ from django.core.cache.backends.base import DEFAULT_TIMEOUT, BaseCache
 from django.utils.crypto import salted_hmac
 
 from seafoam._duration import Duration
+from seafoam._errors import SeafoamError
 from seafoam._lifespan import run_lifespan
-from seafoam._log import records
 from seafoam._map_link import MapLink, fitted_key, fitted_ttl, run_blocking
 from seafoam._native import MapEntry
+from seafoam._words import ErrorCode
 
-__all__ = ["Cache", "ready", "with_lifespan"]
+__all__ = ["Cache", "load", "ready", "with_lifespan"]
 
 _Application = Callable[[Any, Any, Any], Awaitable[None]]
 
@@ -35,10 +37,11 @@ _SALT = "seafoam.django"
 _PICKLE_PROTOCOL = 5  # fixed, because replicas can have different versions of Python
 _COUNTER = re.compile(rb"-?[0-9]{1,19}")
 _MISSING = object()
+# Django itself writes the keys with these prefixes, so the application cannot catch an error.
+_DJANGOS_KEYS = ("views.decorators.cache.", "template.cache.", "django.contrib.sessions.cached_db")
 
 # Django creates a backend for each thread, and for each request under ASGI.
 _links: dict[tuple[str, str], MapLink] = {}
-_warned = set[str]()
 
 
 class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
@@ -55,11 +58,11 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         super().__init__(params)
         if not isinstance(location, str) or "://" in location:  # type: ignore[redundant-expr]
             raise ValueError("LOCATION is rejected: it takes the name of a map, not a server")
-        self._name = location or "django"
+        name = location or "django"
         options = {"evict": True, **params.get("OPTIONS", {})}
-        identity = (self._name, repr(options))
+        identity = (name, repr(options))
         if identity not in _links:
-            _links[identity] = MapLink(self._name, options)
+            _links[identity] = MapLink(name, options)
         self._link = _links[identity]
 
     def get(self, key: object, default: object = None, version: int | None = None) -> Any:  # noqa: ANN401
@@ -81,12 +84,26 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         timeout: float | None = DEFAULT_TIMEOUT,
         version: int | None = None,
     ) -> None:
-        """Store a value. Raises `payload_too_large` above 1 MiB."""
-        stored, ttl = self._key(key, version), self._ttl(timeout)
-        if ttl == 0:
-            self._link.open().delete(stored)
-        else:
-            self._link.open().set(stored, _encode(stored, value), ttl=ttl)
+        """Store a value. Raises `payload_too_large` above 1 MiB, and removes the old value.
+
+        For Django's own caches of pages, fragments and sessions, that error is only logged.
+        """
+        try:
+            self._store({key: value}, timeout, version)
+        except SeafoamError as error:
+            if not str(key).startswith(_DJANGOS_KEYS):
+                raise
+            self._raise_unless_oversized(error)
+
+    def set_many(
+        self,
+        data: Mapping[Any, object],
+        timeout: float | None = DEFAULT_TIMEOUT,
+        version: int | None = None,
+    ) -> list[Any]:
+        """Store several values. An oversized one raises as in `set`, but the others are stored."""
+        self._store(data, timeout, version)
+        return []
 
     def add(
         self,
@@ -110,13 +127,21 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         timeout: float | None = DEFAULT_TIMEOUT,
         version: int | None = None,
     ) -> Any:  # noqa: ANN401
-        """Return the value, or store the default. It also replaces a value that is not signed."""
+        """Return the value, or store the default. It also replaces a value that is not signed.
+
+        A default above 1 MiB is returned without being stored.
+        """
         entry = self._link.open().get(self._key(key, version))
         if (value := self._decode(entry)) is not _MISSING:
             return value
         if entry is not None:
             self._link.open().delete(entry.key, if_version=entry.version)
-        return super().get_or_set(key, default, timeout, version)
+        value = default() if callable(default) else default
+        try:
+            self.add(key, value, timeout, version)
+        except SeafoamError as error:
+            self._raise_unless_oversized(error)
+        return self.get(key, value, version)  # a concurrent caller may have been first
 
     async def aget_or_set(
         self,
@@ -135,7 +160,7 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         stored, ttl = self._key(key, version), self._ttl(timeout)
         if ttl == 0:
             return self._link.open().delete(stored) is not None
-        return self._link.native.touch(stored, ttl).wait() is not None
+        return self._link.open().touch(stored, ttl) is not None
 
     def incr(self, key: object, delta: int = 1, version: int | None = None) -> int:
         """Add to an integer atomically. Raises ValueError if the key does not exist."""
@@ -163,6 +188,40 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         """Remove all entries of the map, including those with another `KEY_PREFIX`."""
         run_blocking(self._link.clear())
 
+    async def aget_many(self, keys: Iterable[object], version: int | None = None) -> dict[Any, Any]:
+        """Call `get_many`. The base class makes a round trip for each key."""
+        return await sync_to_async(self.get_many)(keys, version)
+
+    async def aset_many(
+        self,
+        data: Mapping[Any, object],
+        timeout: float | None = DEFAULT_TIMEOUT,
+        version: int | None = None,
+    ) -> list[Any]:
+        """Call `set_many`."""
+        return await sync_to_async(self.set_many)(data, timeout, version)
+
+    async def adelete_many(self, keys: Iterable[object], version: int | None = None) -> None:
+        """Call `delete_many`."""
+        await sync_to_async(self.delete_many)(keys, version)
+
+    def _store(
+        self, data: Mapping[Any, object], timeout: float | None, version: int | None
+    ) -> None:
+        if (ttl := self._ttl(timeout)) == 0:
+            self.delete_many(data, version)
+            return
+        values = {}
+        for key, value in data.items():
+            stored = self._key(key, version)
+            values[stored] = _encode(stored, value)
+        run_blocking(self._link.set_all(values, ttl))
+
+    def _raise_unless_oversized(self, error: SeafoamError) -> None:
+        if error.code is not ErrorCode.PAYLOAD_TOO_LARGE:
+            raise error
+        self._link.warn_once("does not cache oversized values: %s", error.message)
+
     def _key(self, key: object, version: int | None) -> str:
         return fitted_key(self.make_and_validate_key(key, version))
 
@@ -183,13 +242,10 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         for secret in (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS):
             if hmac.compare_digest(header, _header(entry.key, pickled, secret)):
                 return pickle.loads(pickled)
-        if self._name not in _warned:
-            _warned.add(self._name)
-            records.warning(
-                "map %s has a value that is not signed with SECRET_KEY or SECRET_KEY_FALLBACKS. "
-                "Such values are cache misses",
-                self._name,
-            )
+        self._link.warn_once(
+            "has a value that is not signed with SECRET_KEY or SECRET_KEY_FALLBACKS. "
+            "Such values are cache misses"
+        )
         return _MISSING
 
 
@@ -202,24 +258,48 @@ def _encode(key: str, value: object) -> bytes:
 
 def _header(key: str, pickled: bytes, secret: str | bytes) -> bytes:
     """Sign the key too, so that a value is not valid under another one."""
-    signature: hmac.HMAC = salted_hmac(_SALT, f"{len(key)}:{key}", secret, algorithm="sha256")
+    signature = _signer(secret).copy()
+    signature.update(f"{len(key)}:{key}".encode())
     signature.update(pickled)
     return _SIGNED + signature.digest()
 
 
-def ready(timeout: Duration | None = 30.0) -> None:
-    """Wait until this process has a copy of each cache with this backend. Call it in `wsgi.py`.
+@lru_cache(maxsize=16)
+def _signer(secret: str | bytes) -> hmac.HMAC:
+    signer: hmac.HMAC = salted_hmac(_SALT, b"", secret, algorithm="sha256")
+    return signer
+
+
+def _open_links() -> list[MapLink]:
+    links = [cache._link for cache in caches.all() if isinstance(cache, Cache)]
+    for link in links:
+        link.open()
+    return links
+
+
+def load() -> None:
+    """Load a copy of each cache with this backend. Call it in `wsgi.py`.
 
     Otherwise a process loads a cache at its first use, and a deployment without traffic loses it.
+    If a map is unavailable, the call logs a warning and returns after about 2 s.
+
+    Raises the errors of `seafoam.shared` and `Cluster.map`.
+    """
+    for link in _open_links():
+        run_blocking(link.load())
+
+
+def ready(timeout: Duration | None = 30.0) -> None:
+    """Wait until this process has a copy of each cache with this backend, for a readiness probe.
 
     Raises the errors of `seafoam.shared`, `Cluster.map` and `Map.ready`.
     """
-    for opened in [cache._link.open() for cache in caches.all() if isinstance(cache, Cache)]:
-        opened.ready(timeout)
+    for link in _open_links():
+        link.open().ready(timeout)
 
 
 def with_lifespan(application: _Application) -> _Application:
-    """Wrap an ASGI application, so that it calls `ready` at startup, and leaves at shutdown."""
+    """Wrap an ASGI application, so that it calls `load` at startup, and leaves at shutdown."""
 
     async def wrapped(
         scope: Mapping[str, Any],
@@ -227,7 +307,7 @@ def with_lifespan(application: _Application) -> _Application:
         send: Callable[[dict[str, Any]], Awaitable[None]],
     ) -> None:
         if scope["type"] == "lifespan":
-            await run_lifespan(lambda: asyncio.to_thread(ready), receive, send)
+            await run_lifespan(lambda: asyncio.to_thread(load), receive, send)
         else:
             await application(scope, receive, send)
 

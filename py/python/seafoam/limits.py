@@ -48,6 +48,10 @@ class Storage(
         """Wait until this process has a copy, so that a deployment keeps the counts."""
         self._windows.open().ready(timeout)
 
+    def load(self) -> None:
+        """Like `ready`, for the start of a server: an unavailable map only causes a warning."""
+        run_blocking(self._windows.load())
+
     def check(self) -> bool:
         """Return whether the map is available."""
         try:
@@ -122,6 +126,10 @@ class AsyncStorage(
     async def ready(self, timeout: Duration | None = 30.0) -> None:
         """Wait until this process has a copy, so that a deployment keeps the counts."""
         await self._windows.open().asyncio.ready(timeout)
+
+    async def load(self) -> None:
+        """Like `ready`, for the start of a server: an unavailable map only causes a warning."""
+        await run_async(self._windows.load())
 
     async def check(self) -> bool:
         """Return whether the map is available."""
