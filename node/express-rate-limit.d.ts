@@ -29,7 +29,9 @@ export declare class RateLimitStore {
   prefix?: string
   /** Takes the options of the limiter, which calls this. */
   init(options: { windowMs: number; limit?: unknown }): void
-  /** Waits until this process has a copy. Await it before the server listens. */
+  /** Loads a copy, or logs a warning after 2 s if the map is unavailable. Await it before the server listens. */
+  load(): Promise<void>
+  /** Waits until this process has a copy, or rejects. For a readiness probe. */
   ready: SharedMap['ready']
   /** Returns the window of a client, if it has one. */
   get(key: string): Promise<Usage | undefined>

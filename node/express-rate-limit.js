@@ -2,11 +2,13 @@
 
 // A store for express-rate-limit on a shared map.
 
-const { createHash } = require('node:crypto')
-
 const args = require('./lib/args.js')
-const { LINK_OPTIONS, MapLink, fittedTtl } = require('./lib/map-link.js')
-const native = require('./native.js')
+const { log } = require('./lib/log.js')
+const { LINK_OPTIONS, MapLink, fittedKey, fittedTtl } = require('./lib/map-link.js')
+
+/** The default prefixes in use, with the names of their maps, by cluster. */
+const defaultPrefixes = new WeakMap()
+const MOST_PREFIXES = 1024
 
 class RateLimitStore {
   localKeys = false
@@ -22,7 +24,13 @@ class RateLimitStore {
 
   init({ windowMs, limit }) {
     this.#windowMillis = fittedTtl(windowMs)
-    this.prefix ??= `${typeof limit === 'number' ? limit : 'any'}/${windowMs}:`
+    if (this.prefix !== undefined) return
+    this.prefix = `${typeof limit === 'number' ? limit : 'any'}/${windowMs}:`
+    this.#link.call((map, cluster) => warnIfShared(cluster, map, this.prefix)).catch(() => {}) // it is logged
+  }
+
+  load() {
+    return this.#link.load()
   }
 
   ready(options) {
@@ -57,12 +65,17 @@ class RateLimitStore {
     await this.#link.clear(args.text('prefix', this.prefix))
   }
 
-  /** Hashes a key that the map would reject. With `passOnStoreError`, such a key would have no limit. */
   #stored(key) {
-    const whole = `${this.prefix}${key}`
-    if (whole.isWellFormed() && native.SharedMap.acceptsKey(whole)) return whole
-    return `${this.prefix}sha256:${createHash('sha256').update(whole, 'utf16le').digest('hex')}`
+    return fittedKey(`${this.prefix}${key}`, `${this.prefix}`.length)
   }
+}
+
+function warnIfShared(cluster, map, prefix) {
+  const used = defaultPrefixes.get(cluster) ?? new Set()
+  const place = `the prefix "${prefix}" in the map ${map.name}`
+  if (used.has(place))
+    log('warn', `two limiters share their counts, because both default to ${place}. Give each store a prefix`)
+  else if (used.size < MOST_PREFIXES) defaultPrefixes.set(cluster, used.add(place))
 }
 
 /** Converts a counter or its entry. */

@@ -7,23 +7,25 @@ import { EventEmitter } from 'node:events'
 import type { MapAdapterOptions, SharedMap } from './types/map.js'
 
 /**
- * Stores the entries of Keyv 5 in a map, by default in `keyv`. Each call rejects if the map is unavailable.
- * Keyv passes that error on only with its option `throwOnErrors`. Give each Keyv its own store.
+ * Stores the entries of Keyv 5 or 6 in a map, by default in `keyv`. Each call rejects if the map is unavailable.
+ * Keyv 5 passes that error on only with its option `throwOnErrors`. Give each Keyv its own store.
  */
 export declare class KeyvStore extends EventEmitter {
   /** Opens the map in the background. */
   constructor(options?: MapAdapterOptions)
   /** For Keyv. */
   opts: { dialect: string }
-  /** The namespace, which Keyv sets. */
+  /** The namespace, which Keyv 5 sets. */
   namespace?: string | undefined
-  /** Waits until this process has a copy. Await it before the server listens. */
+  /** Loads a copy, or logs a warning after 2 s if the map is unavailable. Await it before the server listens. */
+  load(): Promise<void>
+  /** Waits until this process has a copy, or rejects. For a readiness probe. */
   ready: SharedMap['ready']
   /** Returns the serialized value. */
   get<Value = string>(key: string): Promise<Value | undefined>
   /** Returns the serialized value of each key. */
   getMany<Value = string>(keys: string[]): Promise<(Value | undefined)[]>
-  /** Stores a serialized value, optionally for `ttl` milliseconds. */
+  /** Stores a serialized value, optionally for `ttl` milliseconds. An oversized one removes the old value. */
   set(key: string, value: string, ttl?: number): Promise<void>
   /** Removes an entry. Only one of concurrent callers gets true. */
   delete(key: string): Promise<boolean>

@@ -5,7 +5,10 @@
 const { EventEmitter } = require('node:events')
 
 const args = require('./lib/args.js')
-const { LINK_OPTIONS, MapLink, fittedTtl, inBatches } = require('./lib/map-link.js')
+const { LINK_OPTIONS, MapLink, fittedKey, fittedTtl, inBatches } = require('./lib/map-link.js')
+
+/** A hashed key keeps its beginning, where Keyv looks for its namespace. */
+const KEPT_KEY_LENGTH = 200
 
 class KeyvStore extends EventEmitter {
   /** Keyv 5 offers `iterator` only for the dialects of its own adapters. */
@@ -16,6 +19,10 @@ class KeyvStore extends EventEmitter {
   constructor(options) {
     super()
     this.#link = new MapLink('keyv', args.options(options, LINK_OPTIONS))
+  }
+
+  load() {
+    return this.#link.load()
   }
 
   ready(options) {
@@ -33,9 +40,7 @@ class KeyvStore extends EventEmitter {
   }
 
   async set(key, value, ttl) {
-    const stored = this.#stored(key)
-    const ttlMillis = ttl ? fittedTtl(ttl) : null
-    await this.#link.call((map) => map.set(stored, args.text('value', value), { ttlMillis }))
+    await this.#link.set(this.#stored(key), args.text('value', value), ttl ? fittedTtl(ttl) : null)
   }
 
   async delete(key) {
@@ -52,13 +57,17 @@ class KeyvStore extends EventEmitter {
   }
 
   async *iterator(namespace = this.namespace) {
-    const prefix = prefixOf(namespace)
-    for (const { key, value } of await this.#link.entries(prefix))
-      yield [key.slice(prefix.length), value.toString()]
+    const prefixes = [prefixOf(namespace)]
+    // Keyv 6 puts its namespace into the keys instead of the store, and clears what this method yields.
+    if (namespace && !this.namespace) prefixes.push(`/${namespace}:`)
+    for (const prefix of prefixes)
+      for (const { key, value } of await this.#link.scan(prefix))
+        yield [key.slice(key.indexOf('/') + 1), value.toString()]
   }
 
   #stored(key) {
-    return prefixOf(this.namespace) + key
+    const prefix = prefixOf(this.namespace)
+    return fittedKey(prefix + key, prefix.length + KEPT_KEY_LENGTH)
   }
 }
 

@@ -1,6 +1,6 @@
 // A storage for @nestjs/throttler on a shared map.
 
-import type { MapAdapterOptions } from './types/map.js'
+import type { MapAdapterOptions, SharedMap } from './types/map.js'
 
 /** The current window of a client. */
 export interface ThrottlerRecord {
@@ -18,8 +18,10 @@ export interface ThrottlerRecord {
 export declare class ThrottlerStore {
   /** Opens the map in the background. */
   constructor(options?: MapAdapterOptions)
-  /** Waits until this process has a copy. Nest calls this before the server listens. */
+  /** Loads a copy, or logs a warning after 2 s if the map is unavailable. Nest calls this before the server listens. */
   onApplicationBootstrap(): Promise<void>
+  /** Waits until this process has a copy, or rejects. For a readiness probe. */
+  ready: SharedMap['ready']
   /** Counts a request. With a `blockMillis` of 0, a block ends with the window. */
   increment(
     key: string,

@@ -15,7 +15,11 @@ class ThrottlerStore {
   }
 
   onApplicationBootstrap() {
-    return this.#link.call((map) => map.ready())
+    return this.#link.load()
+  }
+
+  ready(options) {
+    return this.#link.call((map) => map.ready(options))
   }
 
   increment(key, windowMillis, limit, blockMillis, throttlerName) {

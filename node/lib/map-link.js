@@ -2,14 +2,20 @@
 
 // The map of one object of an integration.
 
+const { createHash } = require('node:crypto')
+
+const native = require('../native.js')
+const { SeafoamError } = require('./errors.js')
 const { clusterOption, started } = require('./link.js')
 const { log } = require('./log.js')
-const { MAP_OPTIONS } = require('./map.js')
+const { MAP_OPTIONS, serveAsCache } = require('./map.js')
 const { checkProject, markProject } = require('./project.js')
 
 const LINK_OPTIONS = ['name', 'cluster', ...MAP_OPTIONS]
 const CONCURRENT_CALLS = 64
-const LIST_MILLIS = 10_000
+const LOAD_POLL_MILLIS = 200
+const LOAD_IDLE_MILLIS = 2000
+const LONGEST_LOAD_MILLIS = 30_000
 const PROJECT_CHECK_MILLIS = 5000
 const LONGEST_TTL_MILLIS = 3650 * 86_400_000
 
@@ -20,7 +26,9 @@ class MapLink {
   #options
   /** Resolves to the cluster and the map. After a failure it is null, and the next call tries again. */
   #opened = null
+  #openedAt = 0
   #isFailing = false
+  #hasSkippedValue = false
   #checkAt = 0
 
   constructor(defaultName, { name = defaultName, cluster, ...options }) {
@@ -30,12 +38,12 @@ class MapLink {
     this.call(() => {}).catch(() => {}) // `call` has logged the error
   }
 
-  /** Calls `action` with the map. Logs the first of consecutive failures, because frameworks can hide them. */
+  /** Calls `action` with the map and its cluster. Logs the first of consecutive failures, which frameworks can hide. */
   async call(action) {
     try {
       this.#opened ??= this.#open()
       const { cluster, map } = await this.#opened
-      const result = await action(map)
+      const result = await action(map, cluster)
       this.#isFailing = false
       if (performance.now() >= this.#checkAt) {
         this.#checkAt = performance.now() + PROJECT_CHECK_MILLIS
@@ -49,24 +57,57 @@ class MapLink {
     }
   }
 
-  /** Resolves to the entries with a prefix, including all that were written before this call. */
-  entries(prefix) {
-    return this.call(async (map) => {
-      await map.ready({ timeoutMillis: LIST_MILLIS })
-      await map.get('any') // brings the local copy up to date
-      return map.entries(prefix)
+  /** Waits while this process receives its copy. Only logs a warning if none arrives. */
+  load() {
+    return this.call(async (map, cluster) => {
+      const deadline = performance.now() + LONGEST_LOAD_MILLIS
+      // The idle time counts from the opening, so that the waits for several maps overlap.
+      for (let activeAt = this.#openedAt; ; ) {
+        try {
+          return await map.ready({ timeoutMillis: LOAD_POLL_MILLIS })
+        } catch (error) {
+          if (error.code !== 'timeout') throw error
+          const { problem, hasCopy } = cluster.maps().find(({ name }) => name === this.#name)
+          if (!problem && !hasCopy) activeAt = performance.now()
+          if (performance.now() >= Math.min(activeAt + LOAD_IDLE_MILLIS, deadline))
+            return log('warn', `the application starts, although ${error.message}`)
+        }
+      }
     })
   }
 
+  /** An oversized value removes the old one. That is an error, unless the map may evict any entry anyway. */
+  set(key, value, ttlMillis) {
+    return this.call(async (map) => {
+      try {
+        await map.set(key, value, { ttlMillis })
+      } catch (error) {
+        if (error.code !== 'payload_too_large') throw error
+        await map.delete(key)
+        const text = `${error.message.split(';')[0]}; the key has no value now` // not "nothing was changed"
+        if (!this.#options.evict) throw new SeafoamError(error.code, text)
+        if (!this.#hasSkippedValue) log('warn', `map ${this.#name} does not cache oversized values: ${text}`)
+        this.#hasSkippedValue = true
+      }
+    })
+  }
+
+  scan(prefix) {
+    return this.call((map) => map.scan(prefix))
+  }
+
   async clear(prefix) {
-    await inBatches(await this.entries(prefix), ({ key }) => this.call((map) => map.delete(key)))
+    await inBatches(await this.scan(prefix), ({ key }) => this.call((map) => map.delete(key)))
   }
 
   async #open() {
     try {
       const cluster = await started(this.#given)
       markProject(cluster)
-      return { cluster, map: cluster.map(this.#name, this.#options) }
+      const map = cluster.map(this.#name, this.#options)
+      serveAsCache(map)
+      this.#openedAt = performance.now()
+      return { cluster, map }
     } catch (error) {
       this.#opened = null
       throw error
@@ -83,7 +124,14 @@ async function inBatches(items, call) {
   return results
 }
 
+/** Returns the key, or its first characters and its hash if a map would reject it. Clients can choose keys. */
+function fittedKey(key, keptLength) {
+  if (key.isWellFormed() && native.SharedMap.acceptsKey(key)) return key
+  const kept = key.slice(0, keptLength).toWellFormed().replaceAll('\0', '')
+  return `${kept}sha256:${createHash('sha256').update(key, 'utf16le').digest('hex')}`
+}
+
 /** Returns the nearest time to live that a map accepts. */
 const fittedTtl = (millis) => Math.min(Math.max(millis, 1), LONGEST_TTL_MILLIS)
 
-module.exports = { LINK_OPTIONS, MapLink, fittedTtl, inBatches }
+module.exports = { LINK_OPTIONS, MapLink, fittedKey, fittedTtl, inBatches }

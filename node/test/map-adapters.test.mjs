@@ -1,8 +1,10 @@
 // The stores for Keyv, express-rate-limit and NestJS. The tests in nightly/ run them with those packages.
 
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 
+import { setLogger } from 'seafoam'
 import { RateLimitStore } from 'seafoam/express-rate-limit'
 import { KeyvStore } from 'seafoam/keyv'
 import { ThrottlerStore } from 'seafoam/nestjs-throttler'
@@ -20,6 +22,73 @@ function limitStore(node, limit) {
   store.init({ windowMs: HOUR, limit })
   return store
 }
+
+/** Resolves to the lines with a text that are logged during an action. */
+async function logged(text, action) {
+  const lines = []
+  setLogger((_, line) => lines.push(line))
+  await action().finally(() => setLogger(null))
+  return lines.filter((line) => line.includes(text))
+}
+
+test('load outlasts an unavailable map, unlike ready, but not a wrong option', async (t) => {
+  const [node] = await cluster(t)
+  const stores = [KeyvStore, RateLimitStore, ThrottlerStore].map(
+    (Store) => new Store({ cluster: node, copy: false }),
+  )
+  const start = () => Promise.all([stores[0].load(), stores[1].load(), stores[2].onApplicationBootstrap()])
+  assert.equal((await logged('the application starts', start)).length, 3)
+  for (const store of stores) await assert.rejects(store.ready({ timeoutMillis: 1 }), { code: 'timeout' })
+  await assert.rejects(new KeyvStore({ cluster: node, leaseMillis: 1 }).load(), { code: 'invalid_config' })
+})
+
+test('an oversized value leaves a miss, and fails only without evict', async (t) => {
+  const [node] = await cluster(t)
+  const [plain, cache] = [keyvStore(node), new KeyvStore({ cluster: node, name: 'cache', evict: true })]
+  const large = 'x'.repeat(2 ** 20 + 1)
+  for (const store of [plain, cache]) await store.set('a', 'old')
+  await assert.rejects(plain.set('a', large), { code: 'payload_too_large' })
+  const lines = await logged('oversized', () => Promise.all([cache.set('a', large), cache.set('b', large)]))
+  assert.deepEqual([await plain.get('a'), await cache.get('a'), lines.length], [undefined, undefined, 1])
+})
+
+test('a full cache keeps what is read', async (t) => {
+  const [node] = await cluster(t)
+  const cache = new KeyvStore({ cluster: node, evict: true, maxBytes: 2 ** 16, timeoutMillis: LONG })
+  for (let number = 0; number < 200; number++) {
+    await cache.set(`${number}`, 'x'.repeat(1000))
+    assert.ok(await cache.get('0'))
+  }
+  assert.equal(await cache.get('1'), undefined)
+})
+
+test('Keyv 6 can store any key, and clear its namespace through the iterator', async (t) => {
+  const store = keyvStore((await cluster(t))[0])
+  const keys = ['ab::', ...['', '€'.repeat(999), '€'.repeat(998), '\ud800', '\0'].map((key) => `a::${key}`)]
+  for (const [index, key] of keys.entries()) await store.set(key, `${index}`)
+  assert.equal((await store.getMany(keys)).join(''), '012345')
+  for await (const [key] of store.iterator('a')) if (key.startsWith('a::')) await store.delete(key)
+  assert.equal((await store.getMany(keys)).join(''), '0')
+})
+
+test('only limiters with the same default prefix cause a warning', async (t) => {
+  const [node] = await cluster(t)
+  const lines = await logged('share their counts', async () => {
+    for (const options of [{}, {}, { name: 'other' }, { prefix: 'a' }, { prefix: 'a' }]) {
+      const store = new RateLimitStore({ cluster: node, ...options })
+      store.init({ windowMs: HOUR, limit: () => 1 })
+      await store.ready()
+    }
+  })
+  assert.equal(lines.length, 1)
+})
+
+test('a limiter hashes keys as version 0.3.0 does', async (t) => {
+  const [node] = await cluster(t)
+  await limitStore(node, 5).increment('\0')
+  const hash = createHash('sha256').update(`5/${HOUR}:\0`, 'utf16le').digest('hex')
+  assert.ok(await node.map('express-rate-limit').get(`5/${HOUR}:sha256:${hash}`))
+})
 
 test('clear removes what another member has written, in its namespace only', async (t) => {
   const [first, second] = await cluster(t, 2, PATIENT)

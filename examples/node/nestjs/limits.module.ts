@@ -12,7 +12,7 @@ import { ThrottlerStore } from 'seafoam/nestjs-throttler'
       inject: [Cluster],
       useFactory: (cluster: Cluster) => ({
         throttlers: [{ limit: 3, ttl: 600_000 }],
-        storage: new ThrottlerStore({ cluster }),
+        storage: new ThrottlerStore({ cluster, leaseMillis: 15_000, timeoutMillis: 2000 }),
       }),
     }),
   ],

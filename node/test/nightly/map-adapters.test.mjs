@@ -7,23 +7,21 @@ import { test } from 'node:test'
 
 import { projectWith, root, succeed, usePackages } from '../packages.mjs'
 
-const PACKAGES = [
-  'keyv@5.6.0',
-  '@keyv/test-suite@2.1.2',
-  'vitest@4.1.12',
-  'express@5.3.0',
-  'express-rate-limit@8.7.6',
-  '@types/node@20',
-]
+const TOOLS = ['@keyv/test-suite@2.1.2', 'vitest@4.1.12', '@types/node@20']
+const VERSIONS = {
+  oldest: ['keyv@5.6.0', 'express@4', 'express-rate-limit@8.0.1'],
+  newest: ['keyv@latest', 'express@latest', 'express-rate-limit@latest'],
+}
 
 usePackages()
 
-test('the stores work with Keyv and express-rate-limit', async (t) => {
-  const project = await projectWith('adapters', '--ignore-scripts', ...PACKAGES)
-  cpSync(new URL('adapters', import.meta.url), project, { recursive: true })
-  const output = await succeed(project, 'npx', 'vitest', 'run', '--no-color', '--testTimeout=20000')
-  t.diagnostic(/Tests .*/.exec(output)[0])
-  assert.match(output, /Tests +\d\d passed/)
-  const strict = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']
-  await succeed(project, join(root, 'node_modules', '.bin', 'tsc'), ...strict, 'types.mts')
-})
+for (const [age, packages] of Object.entries(VERSIONS))
+  test(`the stores work with the ${age} Keyv and express-rate-limit`, async (t) => {
+    const project = await projectWith(age, '--ignore-scripts', '--legacy-peer-deps', ...TOOLS, ...packages)
+    cpSync(new URL('adapters', import.meta.url), project, { recursive: true })
+    const output = await succeed(project, 'npx', 'vitest', 'run', '--no-color', '--testTimeout=20000')
+    t.diagnostic(/Tests .*/.exec(output)[0])
+    assert.match(output, /Tests +\d\d passed/)
+    const strict = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']
+    await succeed(project, join(root, 'node_modules', '.bin', 'tsc'), ...strict, 'types.mts')
+  })

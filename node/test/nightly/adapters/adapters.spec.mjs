@@ -17,6 +17,20 @@ const cluster = await shared(config)
 keyvTestSuite(vitest, Keyv, () => new KeyvStore())
 keyvIteratorTests(vitest, Keyv, () => new KeyvStore())
 
+vitest.test('a namespace lists and clears its own keys, even long ones', async ({ expect }) => {
+  const [own, other] = ['a', 'ab'].map((namespace) => new Keyv(new KeyvStore(), { namespace }))
+  const keys = ['short', 'x'.repeat(2000)]
+  for (const keyv of [own, other]) await keyv.setMany(keys.map((key, value) => ({ key, value })))
+  const listed = []
+  for await (const [, value] of own.iterator()) listed.push(value)
+  await own.clear()
+  expect([listed, await other.getMany(keys)]).toEqual([
+    [0, 1],
+    [0, 1],
+  ])
+  expect(await own.hasMany(keys)).toEqual([false, false])
+})
+
 vitest.test('two limiters share a count, and failures reach the application', async ({ expect }) => {
   const keyv = new Keyv(new KeyvStore(), { throwOnErrors: true })
   const app = express()
