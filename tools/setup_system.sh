@@ -7,7 +7,7 @@ set -euo pipefail
 needed=(cargo cc python3 node npm git)
 # program:package
 wanted=(valgrind:valgrind clang:clang g++:g++ cmake:cmake pkg-config:pkg-config abidw:abigail-tools chromium:chromium mvn:maven)
-wanted+=(ip:iproute2 nft:nftables pgbouncer:pgbouncer openssl:openssl)
+wanted+=(ip:iproute2 nft:nftables pgbouncer:pgbouncer redis-server:redis-server openssl:openssl)
 # Only `make nightly` and `make packages` use these.
 if [[ -n ${SLOW_TESTS:-} ]]; then
   wanted+=(nginx:nginx-light haproxy:haproxy qemu-aarch64:qemu-user buildah:buildah bwrap:bubblewrap)

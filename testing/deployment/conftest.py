@@ -27,11 +27,18 @@ class Site:
         """Run a command that configures a host."""
         call(*self.network.inside(host), *command.split(), stdin=stdin)
 
-    def start(self, host: str, command: Sequence[str | Path], env: Mapping[str, str]) -> Process:
-        """Start a process that is killed after the test."""
+    def start(
+        self,
+        host: str,
+        command: Sequence[str | Path],
+        env: Mapping[str, str],
+        cwd: Path | None = None,
+    ) -> Process:
+        """Start a process that is killed after the test. In `cwd`, its children are killed too."""
         log = self.directory / f"{len(self.hosts)}.log"
         with self.network.entered(host):
-            process = self.cleanup.enter_context(Process(command, log=log, env=env))
+            process = Process(command, log=log, env=env, cwd=cwd, own_group=cwd is not None)
+        self.cleanup.enter_context(process)
         self.hosts[process] = host
         return process
 

@@ -609,6 +609,14 @@ _NIGHTLY = (
         replace(_deployment("failures"), env={"PYTEST_ADDOPTS": "-n 5"}),
         _deployment("containers", "buildah", "bwrap", "micromamba"),
     ),
+    *_part(
+        "map-recipes",
+        replace(
+            _deployment("recipes", "redis-server", "npm"),
+            covers=(*_PYTHON, *_NODE, "examples/*", "testing/deployment/*", "docs/*"),
+            env={"PYTEST_ADDOPTS": "-n 3"},
+        ),
+    ),
     *_part("go", _slow("go")),
     *_part("java", *map(_on_java, (17, 21, 25))),
     *_part(
