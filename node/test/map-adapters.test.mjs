@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 
-import { setLogger } from 'seafoam'
+import { setLogger, setLogLevel } from 'seafoam'
 import { RateLimitStore } from 'seafoam/express-rate-limit'
 import { KeyvStore } from 'seafoam/keyv'
 import { ThrottlerStore } from 'seafoam/nestjs-throttler'
@@ -26,6 +26,7 @@ function limitStore(node, limit) {
 /** Resolves to the lines with a text that are logged during an action. */
 async function logged(text, action) {
   const lines = []
+  setLogLevel('warn')
   setLogger((_, line) => lines.push(line))
   await action().finally(() => setLogger(null))
   return lines.filter((line) => line.includes(text))

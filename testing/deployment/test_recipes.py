@@ -13,15 +13,17 @@ from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 
 import pytest
+from recipe_projects import MANUAL, build
 
 from conftest import HOSTS, Site
 from harness import LONG_S, Process, is_running, until
-from recipe_projects import MANUAL, build
 from stores import call
 
 ROWS = re.findall(r"(?m)^\| \[?(\w+)\S* \| `(.*?)` \| `?(.*?)`? \| (kept|lost) \|$", MANUAL)
 SERVERS = {server: cells for server, *cells in ROWS}
 RECOVERY_S = 25
+SETTLING_S = 8
+"""After the database has started, no node leads for 5 s, and so new ones find no members."""
 OUTAGE_S = 35
 """Longer than the lease, and than the default timeout of `ready`."""
 
@@ -119,6 +121,7 @@ def test_a_recipe(site: Site, server: str, backend: str) -> None:
     service = Service(site, server, has_map=backend == "map")
     first = service.start(HOSTS[0])
     service.check("the start", first, "kept", RECOVERY_S)
+    time.sleep(SETTLING_S)
     service.recycle(first)
     first = service.reload(first)
     service.check("a reload", first, service.after_reload)
@@ -141,6 +144,7 @@ def test_a_recipe(site: Site, server: str, backend: str) -> None:
     for replica in (second, third):
         service.check("a database outage", replica, "kept", RECOVERY_S)
 
+    time.sleep(SETTLING_S)
     stop(second, third)
     fourth = service.start(HOSTS[3])
     service.check("a stop of all", fourth, "lost", pause_s)

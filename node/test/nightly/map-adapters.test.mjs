@@ -19,7 +19,17 @@ for (const [age, packages] of Object.entries(VERSIONS))
   test(`the stores work with the ${age} Keyv and express-rate-limit`, async (t) => {
     const project = await projectWith(age, '--ignore-scripts', '--legacy-peer-deps', ...TOOLS, ...packages)
     cpSync(new URL('adapters', import.meta.url), project, { recursive: true })
-    const output = await succeed(project, 'npx', 'vitest', 'run', '--no-color', '--testTimeout=20000')
+    // The suite is for Keyv 5. In version 6, `deleteMany` returns an array.
+    const filter = age === 'newest' ? ['-t', '^(?!.*deleteMany.*resolves to false)'] : []
+    const output = await succeed(
+      project,
+      'npx',
+      'vitest',
+      'run',
+      '--no-color',
+      '--testTimeout=20000',
+      ...filter,
+    )
     t.diagnostic(/Tests .*/.exec(output)[0])
     assert.match(output, /Tests +\d\d passed/)
     const strict = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']

@@ -10,7 +10,7 @@ import hmac
 import pickle
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 
 from asgiref.sync import sync_to_async
@@ -67,14 +67,14 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
 
     def get(self, key: object, default: object = None, version: int | None = None) -> Any:  # noqa: ANN401
         """Return the value, or the default."""
-        value = self._decode(self._link.open().get(self._key(key, version)))
+        value = self._decode(_signers(), self._link.open().get(self._key(key, version)))
         return default if value is _MISSING else value
 
     def get_many(self, keys: Iterable[object], version: int | None = None) -> dict[Any, Any]:
         """Return the values that exist, by key."""
         keys = list(keys)
         entries = run_blocking(self._link.get_all([self._key(key, version) for key in keys]))
-        found = zip(keys, map(self._decode, entries), strict=True)
+        found = zip(keys, map(partial(self._decode, _signers()), entries), strict=True)
         return {key: value for key, value in found if value is not _MISSING}
 
     def set(
@@ -132,7 +132,7 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         A default above 1 MiB is returned without being stored.
         """
         entry = self._link.open().get(self._key(key, version))
-        if (value := self._decode(entry)) is not _MISSING:
+        if (value := self._decode(_signers(), entry)) is not _MISSING:
             return value
         if entry is not None:
             self._link.open().delete(entry.key, if_version=entry.version)
@@ -232,15 +232,15 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
             return None
         return fitted_ttl(float(seconds)) if float(seconds) > 0 else 0
 
-    def _decode(self, entry: MapEntry | None) -> object:
+    def _decode(self, signers: list[hmac.HMAC], entry: MapEntry | None) -> object:
         if entry is None:
             return _MISSING
         value = entry.value
         if _COUNTER.fullmatch(value):
             return int(value)
         header, pickled = value[:_HEADER_BYTES], value[_HEADER_BYTES:]
-        for secret in (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS):
-            if hmac.compare_digest(header, _header(entry.key, pickled, secret)):
+        for signer in signers:
+            if hmac.compare_digest(header, _header(entry.key, pickled, signer)):
                 return pickle.loads(pickled)
         self._link.warn_once(
             "has a value that is not signed with SECRET_KEY or SECRET_KEY_FALLBACKS. "
@@ -253,15 +253,19 @@ def _encode(key: str, value: object) -> bytes:
     if type(value) is int and -(2**63) <= value < 2**63:
         return b"%d" % value
     pickled = pickle.dumps(value, _PICKLE_PROTOCOL)
-    return _header(key, pickled, settings.SECRET_KEY) + pickled
+    return _header(key, pickled, _signer(settings.SECRET_KEY)) + pickled
 
 
-def _header(key: str, pickled: bytes, secret: str | bytes) -> bytes:
+def _header(key: str, pickled: bytes, signer: hmac.HMAC) -> bytes:
     """Sign the key too, so that a value is not valid under another one."""
-    signature = _signer(secret).copy()
+    signature = signer.copy()
     signature.update(f"{len(key)}:{key}".encode())
     signature.update(pickled)
     return _SIGNED + signature.digest()
+
+
+def _signers() -> list[hmac.HMAC]:
+    return [*map(_signer, (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS))]
 
 
 @lru_cache(maxsize=16)
