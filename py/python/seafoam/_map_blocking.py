@@ -101,6 +101,30 @@ class Map(MapCalls):
         counter: MapCounter = self._native.add(key, amount, to_seconds("ttl", ttl)).wait()
         return counter
 
+    def touch(self, key: str, ttl: Duration | None) -> int | None:
+        """Change only the expiry of an entry, and return its new version.
+
+        The entry then expires after `ttl`, or never if there is none.
+
+        Returns None if the key has no entry.
+
+        Raises the same as `get`; `invalid_config` unless `ttl` is 1 ms to 3650 days. After a
+        timeout, a cancellation or a shutdown, the expiry may have been changed.
+        """
+        version: int | None = self._native.touch(key, to_seconds("ttl", ttl)).wait()
+        return version
+
+    def scan(self, prefix: str = "") -> list[MapEntry]:
+        """Return the entries whose keys begin with a prefix, sorted by key.
+
+        The result reflects each write that has completed before the call, in any process. A long
+        list is no snapshot: it can include writes that happen during the call.
+
+        Raises the same as `get`; `not_available` if this process keeps no copy.
+        """
+        entries: list[MapEntry] = self._native.scan(prefix).wait()
+        return entries
+
     def watch(self, prefix: str = "", timeout: Duration | None = None) -> MapWatch:
         """Report the entries whose keys begin with a prefix, and then each change, in order.
 
