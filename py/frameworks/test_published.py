@@ -98,7 +98,7 @@ def test_map_adapters_with_other_versions(tmp_path: Path, python: str, packages:
     prefix, suite = tmp_path / "python", "test_published.py::test_suite"
     for command in (
         f"micromamba create -qy -c conda-forge -p {prefix} python={python} pip",
-        f"{prefix}/bin/pip install --no-compile {packages} celery pytest-asyncio pytest-timeout",
+        f"{prefix}/bin/pip install {packages} celery redis pytest-asyncio pytest-timeout",
         f"{prefix}/bin/pytest test_map_adapters.py {suite}[django] {suite}[limits]",
     ):
         variables = {**os.environ, "PYTHONPATH": str(tmp_path), "SLOW_TESTS": "1"}

@@ -146,11 +146,15 @@ class MapLink:
 
 def run_blocking(steps: Steps[T]) -> T:
     """Run an operation on this thread."""
+    outcome = None
     try:
         step = next(steps)
         while True:
             try:
-                outcome = step.wait() if isinstance(step, Pending) else time.sleep(step)
+                if isinstance(step, Pending):
+                    outcome = step.wait()
+                else:
+                    time.sleep(step)
             except SeafoamError as error:
                 step = steps.throw(error)
             else:
