@@ -10,7 +10,7 @@ use std::hash::Hasher;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use GroupFrame;
+use seafoam_proto::GroupFrame;
 use seafoam_proto::Node;
 use seafoam_proto::{Change, GroupEvent, Notice, Time, Transmit, WorkNotice};
 use siphasher::sip::SipHasher24;

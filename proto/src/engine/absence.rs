@@ -42,6 +42,8 @@ pub(super) struct Absence {
     returned: Option<(MemberId, Time)>,
     /// Start and end of a long silence after which only new members were heard so far.
     silence: Option<(Time, Time)>,
+    /// Start and end of the last silence of any length.
+    last_silence: (Time, Time),
     /// When a member last became SUSPECTED or DEAD.
     pub(super) last_loss: Option<Time>,
 }
@@ -49,6 +51,7 @@ pub(super) struct Absence {
 impl Engine {
     /// Handles the end of a time in which no member was heard. `since` is zero if none ever was.
     pub(super) fn end_silence(&mut self, now: Time, since: Time) {
+        self.absence.last_silence = (since, now);
         if since > Time::ZERO && now.since(since) >= SHORT {
             // A short silence does not replace a long one that no member has explained yet.
             let open = self
@@ -57,6 +60,12 @@ impl Engine {
                 .filter(|(began, ended)| now.since(since) < LONG && ended.since(*began) >= LONG);
             self.absence.silence = open.or(Some((since, now)));
         }
+    }
+
+    /// Handles a member that has declared this node dead. A silence that has just ended shows when that cut began.
+    pub(super) fn on_declared_dead(&mut self, now: Time, by: Option<MemberId>) {
+        let (began, ended) = self.absence.last_silence;
+        self.end_cut(now, by, (now.since(ended) < TOGETHER).then_some(began));
     }
 
     /// Reports a long silence as an absence once a member is heard that was there before it. If the

@@ -208,7 +208,7 @@ impl Engine {
             return Applied::Silently;
         }
         if record.status == Status::Dead {
-            self.end_cut(now, self.ctx.members.by_short_id(source.speaker), None);
+            self.on_declared_dead(now, self.ctx.members.by_short_id(source.speaker));
         }
         if record.status == Status::Left {
             self.refute(now, u32::MAX); // only a new instance overrides LEFT
