@@ -10,6 +10,7 @@ use rand_xoshiro::Xoshiro256StarStar;
 use rand_xoshiro::rand_core::SeedableRng;
 
 use crate::api::config::Settings;
+use crate::api::defaults::Policy;
 use crate::api::event::Event;
 use crate::api::level::LogLevel;
 use crate::api::node::Node;
@@ -19,6 +20,7 @@ use crate::coordination::arbiter::budget::StorePolicy;
 use crate::coordination::tasks::operation::RecentEnds;
 use crate::hash;
 use crate::membership::members::{Member, MemberId, Members, SELF};
+use crate::membership::pauses::Pauses;
 use crate::membership::roles::RoleRecords;
 use crate::output::{GrantedLease, LeaseReport, Notice, Transmit, WorkNotice};
 use crate::support::buffer_pool::Spare;
@@ -60,6 +62,7 @@ pub(crate) struct Context {
     /// When the last gossip round took place.
     pub(crate) last_gossip: Time,
     pub(crate) timers: Timers,
+    pub(crate) pauses: Pauses,
     pub(crate) rng: Xoshiro256StarStar,
     pub(crate) stats: Stats,
     /// Outputs for the network and the disk, in the order in which the driver takes them.
@@ -85,7 +88,7 @@ pub(crate) struct Context {
     pub(crate) has_arbiter: bool,
     /// Whether this node can communicate with other nodes.
     pub(crate) has_peers: bool,
-    pub(crate) has_defaults_0_3: bool,
+    pub(crate) policy: Policy,
     /// When any process has last exited or left a group, as far as this node knows. Zero if none has.
     pub(crate) last_departure: Time,
     /// The name of the host or pod, if that of this node is only its address.
@@ -119,6 +122,7 @@ impl Context {
             has_new_updates: false,
             last_gossip: Time::ZERO,
             timers: Timers::default(),
+            pauses: Pauses::default(),
             rng: Xoshiro256StarStar::seed_from_u64(seed),
             stats: Stats::default(),
             transmits: VecDeque::new(),
@@ -133,7 +137,7 @@ impl Context {
             accepts_aes: false,
             has_arbiter: false,
             has_peers: true,
-            has_defaults_0_3: false,
+            policy: Policy::default(),
             last_departure: Time::ZERO,
             host: None,
             store_policy: StorePolicy::default(),

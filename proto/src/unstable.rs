@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use crate::api::arbiter::{ArbiterAddress, ArbiterKind};
-pub use crate::api::defaults::{objections, pending_changes};
+pub use crate::api::defaults::{Policy, objections, pending_changes};
 pub use crate::api::fill::Fill;
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::api::task::{LockOptions, LockRecord, TaskOptions, TaskRecord};
@@ -112,6 +112,7 @@ engine_ext! {
         fn is_namesake_at(address: SocketAddr) -> bool;
         fn voter_report(now: Time) -> Option<VoterReport>;
         fn link_faults() -> Vec<(Arc<str>, LinkFault)>;
+        fn is_overloaded(now: Time) -> bool;
         fn local_end() -> LocalEnd;
         fn group_route(token: u64) -> Option<Route>;
         fn has_group_stalled(token: u64) -> bool;

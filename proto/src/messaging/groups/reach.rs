@@ -81,7 +81,9 @@ impl Peer {
 
     /// Whether requests and `send` fail. Version 0.2.0 has promised that they wait for a healthy member.
     pub(super) fn has_lasting_cut(&self, ctx: &Context) -> bool {
-        ctx.has_defaults_0_3 && self.is_unreachable() && self.reach.silence >= REQUEST_PATIENCE
+        ctx.policy.fail_undelivered
+            && self.is_unreachable()
+            && self.reach.silence >= REQUEST_PATIENCE
     }
 
     fn measure_silence(&mut self, io: &mut Io<'_>) {
@@ -132,6 +134,7 @@ impl Peer {
             true => "Connections open, so the path may drop only long packets: check the MTU",
             false => "Check firewalls, routes and the MTU",
         };
+        let advice = io.ctx.network_advice(io.now, advice);
         self.log(io.ctx, LogLevel::Warn, |name, group| {
             format!(
                 "{name} is healthy, but this node cannot reach it by TCP. Its messages in the group {group:?} stay \
