@@ -24,7 +24,11 @@ def affected(file: str) -> set[str]:
     ("file", "runs", "does_not_run"),
     [
         ("proto/src/engine/probe.rs", {"engine", "simulator", "clippy", *LANGUAGES}, {"tools"}),
-        ("core/src/events/hub.rs", {"engine on sockets", "command", *LANGUAGES}, {"simulator", "fuzz"}),
+        (
+            "core/src/events/hub.rs",
+            {"engine on sockets", "command", *LANGUAGES},
+            {"simulator", "fuzz"},
+        ),
         ("go/cluster.go", {"go", "make demo"}, {"clippy", *LANGUAGES - {"go"}}),
         ("sim/tests/world/main.rs", {"simulator", "rust format"}, LANGUAGES),
         ("testing/scenarios/scenarios.json", LANGUAGES, {"simulator"}),
