@@ -444,7 +444,7 @@ public final class Stats {
   }
 
   /**
-   * Times that this lighthouse took no part in elections for a while, because its process had been
+   * Times that this lighthouse voted for no new leader for a while, because its process had been
    * paused. A counter.
    */
   public long quarantines() {
