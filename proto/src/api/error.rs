@@ -7,18 +7,18 @@ use crate::api::words::words;
 words! {
     /// Kind of an [`Error`]. The codes are the same in every language.
     ErrorCode {
-        InvalidConfig = 1, "invalid_config", "A configuration key is unknown, or its value is not accepted.";
+        InvalidConfig = 1, "invalid_config", "A configuration key is unknown, or a value or argument is not accepted.";
         AddressInUse = 2, "address_in_use", "Another socket uses the address and port to listen on.";
         InvalidAddress = 3, "invalid_address", "The text is not an address, or the address cannot be used here.";
         ResolveFailed = 4, "resolve_failed", "A host name could not be resolved.";
         UnknownNode = 5, "unknown_node", "No node in the table has this name or address.";
         PayloadTooLarge = 6, "payload_too_large", "The payload exceeds the limit. Nothing was sent.";
-        NotLeader = 7, "not_leader", "The call requires this node to be the leader.";
-        NotValid = 8, "not_valid", "The call requires a valid cluster, that is a quorum.";
-        NotAvailable = 9, "not_available", "An application rejected the request, or there is no leader for exclusive work.";
+        NotLeader = 7, "not_leader", "The call requires this node to be the leader, or a lock or run was lost.";
+        NotValid = 8, "not_valid", "The call requires a quorum, an arbiter or lighthouses.";
+        NotAvailable = 9, "not_available", "A request was rejected, or there is no subscriber, map or leader for it.";
         Timeout = 10, "timeout", "The timeout passed before the condition was met.";
         Busy = 11, "busy", "A bounded queue is full. Try again later.";
-        Conflict = 12, "conflict", "Another running node uses this node's name.";
+        Conflict = 12, "conflict", "Another node has this name, or the call contradicts an earlier one.";
         Closed = 13, "closed", "The cluster was closed before the call.";
         Forked = 14, "forked", "The cluster belongs to the parent process. Start a new one in the child.";
         KeyRequired = 15, "key_required", "Listening beyond loopback requires a key, or `insecure`.";
