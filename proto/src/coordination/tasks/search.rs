@@ -155,7 +155,7 @@ impl Search {
         if now + left < latest {
             self.deadline = (now + left + PATIENCE).clamp(self.deadline, latest);
         }
-        let text = "the arbiter has restarted or lost a record, and grants nothing for one lease";
+        let text = "the arbiter has restarted or lost a record, or an earlier run has expired: nothing is granted for one lease";
         self.note_obstacle(Error::new(ErrorCode::Timeout, text));
         now + left.clamp(FIRST_SLOW_POLL, LONGEST_POLL)
     }
