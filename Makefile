@@ -151,7 +151,7 @@ bench-maps: setup ## Measure a shared map beside Redis (needs redis-server; two 
 	@PYTHONPATH=testing/bench/rivals:testing/lab:py/python $(VENV)/bin/python testing/bench/maps/run.py $(ARGS)
 
 bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/internals/benchmarks.md; root; hours; QUICK=1 PEERS= NODES= RUNS= ...)
-	@$(PYTHON) tools/bench_peers.py $(if $(PEERS),--peers $(PEERS)) $(if $(NODES),--nodes $(NODES)) $(if $(RUNS),--runs $(RUNS)) \
+	@PYTHONPATH=testing/lab $(PYTHON) tools/bench_peers.py $(if $(PEERS),--peers $(PEERS)) $(if $(NODES),--nodes $(NODES)) $(if $(RUNS),--runs $(RUNS)) \
 	  $(if $(KINDS),--kinds $(KINDS)) $(if $(FEW),--few $(FEW)) $(if $(QUICK),--quick) $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)
 
 bench-rivals: setup ## Measure messages and coordination beside Zenoh, NATS, Redis and etcd (docs/internals/benchmarks.md); ARGS=--brief, ARGS=--help

@@ -22,11 +22,12 @@ from collections.abc import Iterator
 from datetime import datetime, timezone
 from typing import Any
 
-from benchpeers import jobs, report, room
-from benchpeers.peers import BY_NAME, USUAL, build
+from benchpeers import hosts, jobs, report, room
+from benchpeers.peers import AGENTS, BY_NAME, USUAL, build, build_command
 
 # Estimated duration of each kind of job, until one has been measured.
-GUESS_S = {"main": 60.0, "rest": 40.0, "silent": 30.0, "harsh": 25.0}
+GUESS_S = {"main": 60, "rest": 40, "silent": 30, "harsh": 25} | dict.fromkeys(hosts.KINDS, 90)
+NEED_ROOT = ("silent", *hosts.KINDS)
 
 
 # Larger clusters take minutes.
@@ -38,8 +39,8 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description="Measure seafoam beside its peers.")
     parser.add_argument("--peers", default=",".join(USUAL), help="or `all`: " + ",".join(BY_NAME))
     parser.add_argument("--nodes", default="10,100,300", help="sizes of the clusters")
-    parser.add_argument("--harsh", default="100", help="sizes that also see losses, silent hosts")
-    parser.add_argument("--kinds", default="main,rest,silent,harsh", help="what is measured")
+    parser.add_argument("--harsh", default="100", help="sizes that also run under faults")
+    parser.add_argument("--kinds", default=",".join(GUESS_S), help="default: %(default)s")
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--few", type=int, help="runs of what takes long; --runs unless given")
     parser.add_argument("--rest", type=float, default=30, help="seconds of each rest")
@@ -68,7 +69,9 @@ def plan(chosen: argparse.Namespace) -> list[jobs.Job]:
     peers = build(chosen.peers)
     wanted = chosen.kinds.split(",")
     kinds = [(kind, size) for size in chosen.nodes for kind in ("main", "rest")]
-    kinds += [(kind, size) for size in chosen.harsh for kind in ("silent", "harsh")]
+    kinds += [(kind, size) for size in chosen.harsh for kind in ("harsh", *NEED_ROOT)]
+    if BY_NAME["seafoam"] in peers and set(wanted) & set(hosts.KINDS):
+        build_command()
     few = chosen.runs if chosen.few is None else chosen.few
     return [
         jobs.Job(peer, size, kind, chosen.rest)
@@ -76,7 +79,7 @@ def plan(chosen: argparse.Namespace) -> list[jobs.Job]:
         for kind, size in kinds
         if kind in wanted and (turn < few or (kind in {"main", "rest"} and size <= USUAL_SIZE))
         for peer in peers
-        if size <= peer.most
+        if size <= peer.most and (peer.name in AGENTS or kind not in hosts.KINDS)
     ]
 
 
@@ -95,10 +98,10 @@ def measure(chosen: argparse.Namespace) -> Iterator[dict[str, Any]]:
     """Run the jobs, and print and yield each result."""
     why_not = room.missing()
     if why_not:
-        print(f"SKIP losses, silent hosts and counts of packets: {why_not}", flush=True)
+        print(f"SKIP losses, counts of packets, {', '.join(NEED_ROOT)}: {why_not}", flush=True)
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    all_jobs = [job for job in plan(chosen) if job.kind != "silent" or not why_not]
+    all_jobs = [job for job in plan(chosen) if job.kind not in NEED_ROOT or not why_not]
     began = time.monotonic()
     done: list[dict[str, Any]] = []
     for number, job in enumerate(all_jobs, 1):

@@ -11,12 +11,14 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 
-from benchpeers.peers import Peer
+from benchpeers import hosts
+from benchpeers.peers import AGENTS, Peer
 from benchpeers.room import Room, cpu_seconds, rss_kib
+from harness import StuckError
 
 # Timeout of any answer. A start or a death can take a minute.
 PATIENCE = 200.0
@@ -30,7 +32,7 @@ SPREAD = 1000
 
 @dataclass(frozen=True)
 class Job:
-    """A peer, a size, and which of the measurements: `main`, `rest`, `silent` or `harsh`."""
+    """A peer, a size, and a kind: `main`, `rest`, `silent`, `harsh`, or one of `hosts.KINDS`."""
 
     peer: Peer
     nodes: int
@@ -76,7 +78,7 @@ class Runner:
             raise RuntimeError(f"{command!r}: {answer['error']}")
         return answer
 
-    def end(self) -> None:
+    def close(self) -> None:
         """Kill the process and its children."""
         with suppress(ProcessLookupError):
             os.killpg(self.session, signal.SIGKILL)
@@ -101,13 +103,14 @@ def run(job: Job, own: bool) -> dict[str, Any]:
     began = time.monotonic()
     found: dict[str, Any] = {"peer": job.peer.name, "nodes": job.nodes, "kind": job.kind}
     with Room(own) as room:
-        runner = Runner(room, job.peer.command)
         try:
-            _measure(job, room, runner, found)
-        except (RuntimeError, OSError, ValueError) as error:
+            if job.kind in hosts.KINDS:
+                found |= hosts.measure(job.kind, AGENTS[job.peer.name], job.nodes, job.rest, room)
+            else:
+                with closing(Runner(room, job.peer.command)) as runner:
+                    _measure(job, room, runner, found)
+        except (RuntimeError, OSError, ValueError, StuckError) as error:
             found["failed"] = str(error)
-        finally:
-            runner.end()
     found["took_s"] = round(time.monotonic() - began, 1)
     found["load"] = round(os.getloadavg()[0], 2)
     return found

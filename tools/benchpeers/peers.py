@@ -58,6 +58,11 @@ PEERS = (
     Peer("chitchat-fast", "rust", _rust("chitchat", "fast"), "gossip every 200 ms"),
 )
 BY_NAME = {peer.name: peer for peer in PEERS}
+# The commands that run one node in a process.
+AGENTS = {
+    "seafoam": (str(BUILT / "cargo" / "dist" / "seafoam"), "agent"),
+    "hashicorp": (str(BUILT / "hashicorp"), "agent"),
+}
 # The variants with other settings come last.
 USUAL = tuple(peer.name for peer in PEERS[:8])
 
@@ -72,6 +77,11 @@ def _run(*words: str, where: Path = TREE) -> None:
 
 def _build_rust() -> None:
     _run("cargo", "build", "--release", where=HOME / "rust")
+
+
+def build_command() -> None:
+    """Build the command `seafoam`, with the profile of the packages."""
+    _run("cargo", "build", "--locked", "--profile", "dist", "-p", "seafoam-cli")
 
 
 def _build_memberlist() -> None:

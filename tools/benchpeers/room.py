@@ -23,6 +23,7 @@ table inet peers {
     oifname "lo" meta l4proto tcp counter name "sent_tcp"
   }
   chain got { type filter hook input priority 0; }
+  chain routed { type filter hook forward priority 0; }
 }
 """
 
@@ -86,6 +87,17 @@ class Room:
         """Drop all packets from and to a port, as if its host were down."""
         words = (f"{protocol} {end}port" for protocol in ("udp", "tcp") for end in "sd")
         self.nft("".join(f"add rule inet peers got {word} {port} drop\n" for word in words))
+
+    def route(self) -> None:
+        """Forward packets between the links of the namespace."""
+        script = "echo 1 >/proc/sys/net/ipv4/ip_forward"
+        subprocess.run(("ip", "netns", "exec", str(self.name), "sh", "-c", script), check=True)
+
+    def cut(self, link: str, seconds: float) -> None:
+        """Drop all packets from and to a link, and return when the cut is over."""
+        self.nft("".join(f"add rule inet peers routed {way}ifname {link} drop\n" for way in "io"))
+        time.sleep(seconds)
+        self.nft("flush chain inet peers routed\n")
 
     def traffic(self) -> dict[str, tuple[int, int]]:
         """Packets and bytes of IP sent so far, by protocol."""

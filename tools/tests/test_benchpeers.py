@@ -10,6 +10,7 @@ from typing import Any
 import bench_peers
 import pytest
 from benchpeers import report
+from benchpeers.hosts import View
 from benchpeers.report import Cell, Measure
 from benchpeers.room import cpu_seconds
 
@@ -60,6 +61,15 @@ def test_what_is_measured_anew_replaces_its_like_alone() -> None:
         {**run("foca", 10), "kind": "rest"},
     ]
     assert bench_peers.without(runs, run("foca", 10)) == runs[1:]
+
+
+def test_a_death_counts_even_if_the_member_returns() -> None:
+    view = View()
+    view.note("n0: n1, n2 are alive, 3 members")
+    view.note("n0: n1 is dead, was suspected, by n2")
+    view.note("n0: n2 is dead, 1 members")
+    view.note("n0: n1 is alive, was dead")
+    assert (view.size, view.deaths, view.dead) == (3, 2, {"n2"})
 
 
 def test_each_row_of_the_summary_is_a_measure() -> None:

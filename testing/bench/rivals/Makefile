@@ -13,7 +13,7 @@ INTO := $(RIVALS)/$(NAME)
 .PHONY: run packages install clients lint
 
 run: clients
-	@$(RIVALS)/venv/bin/python run.py $(ARGS)
+	@PYTHONPATH=../../lab $(RIVALS)/venv/bin/python run.py $(ARGS)
 
 # With the profile of the published packages, as the rivals have theirs.
 packages:

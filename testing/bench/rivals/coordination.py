@@ -13,10 +13,13 @@ from contextlib import suppress
 from time import monotonic_ns as now
 from typing import NamedTuple
 
+from harness.pauses import pausing
+
 from processes import HERE, WORK, MeasurementError, Process, collect, cpu, start_redis
 from results import Table, footprint
 
 ETCD_PORT = 23_790
+PAUSED_SECONDS_PER_TURN = 20
 _numbers = itertools.count()
 
 
@@ -59,7 +62,8 @@ def _etcd() -> Service:
             f"--listen-peer-urls {peer} --initial-advertise-peer-urls {peer} "
             f"--initial-cluster {members} --data-dir"
         )
-        servers.append(Process(f"etcd-{i}", [*command.split(), WORK / f"etcd{i}"], reports=False))
+        data = WORK / f"etcd{next(_numbers)}"
+        servers.append(Process(f"etcd-{i}", [*command.split(), data], reports=False))
     return Service("etcd", servers, {"port": ETCD_PORT + (_raft_leader() + 1) % 3})
 
 
@@ -91,6 +95,45 @@ def _failover(table: Table, turns: int, variant: str, service: Service) -> None:
             collect(candidates[-1:], "up", seconds=15)
     for process in candidates:
         process.kill()
+
+
+def _paused(table: Table, turns: int, service: Service) -> None:
+    system, row = service.system, "pauses of up to 2 s, lease of 3 s"
+    ports = [{"port": ETCD_PORT + i % 3} if system == "etcd" else {} for i in range(turns + 3)]
+    candidates = [service.start("candidate", **port) for port in ports]
+    tenures: dict[int, int] = {}  # the last report of each, by its start
+
+    def leader_after(moment: float) -> tuple[Process, int]:
+        while True:
+            ((leader, (since, at)),) = collect(candidates, "holds", seconds=30, first=True).items()
+            tenures[since] = at
+            if at > moment:
+                return leader, at
+
+    with table.trying(f"{system}, {row}"):
+        collect(candidates, "up", seconds=30)
+        _, start = leader_after(now())
+        with pausing([it.send_signal for it in service.servers + candidates]):
+            _, end = leader_after(start + turns * PAUSED_SECONDS_PER_TURN * 1e9)
+            led = [last - max(first, start) for first, last in tenures.items() if last >= start]
+            values = {"% of the time": 100 * sum(led) / (end - start), "changes": len(led) - 1}
+            table.note(f"{row}: a leader", system, 0, values)
+            for turn in range(turns):
+                leader, _ = leader_after(now() + (1 + random.random()) * 1e9)
+                candidates.remove(leader)
+                killed = now()
+                leader.kill()
+                _, at = leader_after(killed)
+                table.note(f"{row}: leader killed", system, turn, {"ms": (at - killed) / 1e6})
+        overlaps = sum(b < tenures[a] for a, b in itertools.pairwise(sorted(tenures)))
+        table.note(f"{row}: two leaders", system, 0, {"times": overlaps})
+
+
+def measure_paused(table: Table, turns: int) -> None:
+    """Pause the servers or voters and the candidates, of both systems concurrently."""
+    services = [_voters(25_070, last_will=False), _etcd()]
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda service: _paused(table, turns, service), services))
 
 
 def _claims(table: Table, turns: int, where: str, services: list[Service]) -> None:

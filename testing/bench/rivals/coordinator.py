@@ -13,6 +13,7 @@ import os
 import sys
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import suppress
 
 from lines import commands, say
 
@@ -51,6 +52,16 @@ async def obey(claim: Callable[[str], Awaitable[object]] | None = None) -> None:
     os._exit(0)
 
 
+async def report_tenure(is_held: Callable[[], bool]) -> None:
+    """Print `leads`, and then `holds` whenever the lease is certain to be valid."""
+    say("leads", since := now())
+    while True:
+        at = now()  # before the check, because a pause can come between the two
+        if is_held():
+            say("holds", since, at)
+        await asyncio.sleep(0.05)
+
+
 async def run_seafoam() -> None:
     """Use `leadership` and `claim`."""
     import seafoam
@@ -61,9 +72,8 @@ async def run_seafoam() -> None:
         async def lead() -> None:
             while True:
                 try:
-                    async with cluster.leadership(job=job):
-                        say("leads", now())
-                        await asyncio.Future()
+                    async with cluster.leadership(job=job) as tenure:
+                        await report_tenure(tenure.held)
                 except seafoam.LeadershipLost:
                     say("lost", now())
 
@@ -90,14 +100,27 @@ async def run_etcd() -> None:
                 )
             )[0]
 
+        async def campaign() -> None:
+            sent = renewed = time.monotonic()
+            lease = await client.lease(LEASE)
+            if not await claim("leader", lease.id):
+                return
+            reports = asyncio.create_task(report_tenure(lambda: time.monotonic() < renewed + LEASE))
+            while True:
+                await asyncio.sleep(sent + LEASE / 3 - time.monotonic())
+                sent = time.monotonic()
+                with suppress(aetcd.ClientError):
+                    if (await client.refresh_lease(lease.id)).TTL <= 0:
+                        break
+                    renewed = sent
+            reports.cancel()
+
         async def lead() -> None:
             async for _ in deletions():
-                lease = await client.lease(LEASE)
-                if await claim("leader", lease.id):
-                    say("leads", now())
-                    while True:
-                        await asyncio.sleep(LEASE / 3)
-                        await client.refresh_lease(lease.id)
+                while True:
+                    with suppress(aetcd.ClientError):  # as during a Raft election
+                        await campaign()
+                        break
 
         async def deletions() -> AsyncIterator[None]:
             watch = await client.watch(b"leader")

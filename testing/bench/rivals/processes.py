@@ -49,6 +49,7 @@ class Process:
                 bufsize=0,
                 env={**os.environ, **(variables or {})},
             )
+        self.send_signal = self._child.send_signal
         _running.add(self)
 
     def tell(self, *words: object) -> None:

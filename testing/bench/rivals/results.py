@@ -10,7 +10,7 @@ from statistics import median
 
 from processes import MeasurementError, Process
 
-RATES = ("messages/s", "claims/s", "changes/s")
+RATES = ("messages/s", "claims/s", "changes/s", "% of the time")
 """The units for which a higher value is better."""
 OURS = ("seafoam", "baseline")
 """This tree, and optionally another version."""

@@ -22,7 +22,7 @@ import scale
 from processes import NETWORK, TOOLS, TREE, WORK, kill_children, make_secrets
 from results import LAYOUTS, Table, summary
 
-PARTS = [*messaging.SYSTEMS, "scale", "coordination"]
+PARTS = [*messaging.SYSTEMS, "scale", "coordination", "pauses"]
 MODES = {"plain": "unencrypted", "secure": "with a key or TLS"}
 BRIEF_PARTS = ["asyncio", "blocking", "go"]
 PAGE = TREE / "docs" / "internals" / "measurements.md"
@@ -58,7 +58,7 @@ def enter_namespaces() -> None:
     )
     variables = {
         "PATH": f"{TOOLS / 'bin'}:{os.environ['PATH']}",
-        "PYTHONPATH": str(TOOLS / "seafoam" / "py" / "python"),
+        "PYTHONPATH": f"{TOOLS}/seafoam/py/python:{TREE}/testing/lab",
         "RIVALS": str(TOOLS),
         "RIVALS_INSIDE": "1",
         "SEAFOAM_LOG_LEVEL": "warn",
@@ -81,6 +81,8 @@ def run(part: str, mode: str, options: argparse.Namespace) -> Table:
             scale.measure(table, options.members)
         elif part == "coordination":
             coordination.measure(table, options.turns)
+        elif part == "pauses":
+            coordination.measure_paused(table, options.turns)
         else:
             messaging.measure(table, part, mode == "secure", options)
     kill_children()
@@ -131,7 +133,7 @@ def main() -> int:
     make_secrets()
     for server in ("nats-server", "redis-server", "etcd"):
         print(subprocess.getoutput(f"{server} --version").splitlines()[0])
-    modes = {"scale": ["secure"], "coordination": ["plain"]}
+    modes = {"scale": ["secure"], "coordination": ["plain"], "pauses": ["plain"]}
     tables = {
         (part, mode): run(part, mode, options)
         for part in options.parts

@@ -126,5 +126,8 @@ func (s *swarm) Kill() error {
 }
 
 func main() {
+	if len(os.Args) > 1 && os.Args[1] == "agent" {
+		agent()
+	}
 	board.Serve(&swarm{fast: len(os.Args) > 1 && os.Args[1] == "fast"})
 }
