@@ -86,6 +86,30 @@ async def test_an_oversized_value_removes_the_old_one(max_bytes: int, size: int)
     assert await cache.aget_many([*"abcde", *others]) == {"d": "old", **others}
 
 
+async def test_calls_for_many_keys_use_the_methods_of_a_subclass(cache: Cache) -> None:
+    class Negating(Cache):
+        def set(self, key, value, timeout=None, version=None):
+            super().set(key, -value, timeout, version)
+
+        def get(self, key, default=None, version=None):
+            return -super().get(key, default, version)
+
+    negating = Negating("", {"OPTIONS": {"timeout": SECONDS}})
+    negating.set_many({"a": 1})
+    await negating.aset_many({"b": 2})
+    assert cache.get_many("ab") == {"a": -1, "b": -2}
+    assert await negating.aget_many("ab") == {"a": 1, "b": 2}
+
+
+@pytest.mark.parametrize(("size", "concurrent"), [(100, 64), (300_000, 2), (2**20, 1)])
+def test_few_long_values_are_written_at_a_time(monkeypatch, size, concurrent) -> None:
+    begun = []
+    native = SimpleNamespace(set=lambda key, *_: begun.append(key))
+    monkeypatch.setattr(MapLink, "native", native)
+    next(MapLink("long", {}).set_all(dict.fromkeys(map(str, range(100)), bytes(size)), None))
+    assert len(begun) == concurrent
+
+
 def test_oversized_pages_are_served_and_logged_once() -> None:
     done = python("""
         import django, django.conf

@@ -25,6 +25,7 @@ Steps: TypeAlias = Generator[Pending | float, Any, T]
 _MAP_OPTIONS = ("max_bytes", "evict", "copy", "lease", "timeout")
 _TTL_SECONDS = (0.001, 3650 * 86400.0)
 _CONCURRENT_CALLS = 64
+_CONCURRENT_BYTES = 2**19
 _PATIENCE_SECONDS = 10.0
 _LONGEST_BACKOFF_SECONDS = 0.25
 _PROJECT_CHECK_SECONDS = 5.0
@@ -94,7 +95,10 @@ class MapLink:
     def set_all(self, values: Mapping[str, bytes], ttl: float | None) -> Steps[list[int]]:
         """Store each value, and return the versions."""
         native = self.native
-        return self._each(lambda key: native.set(key, values[key], ttl, None), list(values))
+        # The timeouts of concurrent calls begin together.
+        longest = max(map(len, values.values()), default=0)
+        width = min(_CONCURRENT_CALLS, 1 + _CONCURRENT_BYTES // (longest + 1))
+        return self._each(lambda key: native.set(key, values[key], ttl, None), list(values), width)
 
     def delete_all(self, keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
         """Remove and return the entry of each key."""
@@ -125,11 +129,13 @@ class MapLink:
             f"map {self._name}: other callers kept changing the entry for {_PATIENCE_SECONDS} s"
         )
 
-    def _each(self, call: Callable[[str], Pending], keys: Sequence[str]) -> Steps[list[Any]]:
+    def _each(
+        self, call: Callable[[str], Pending], keys: Sequence[str], width: int = _CONCURRENT_CALLS
+    ) -> Steps[list[Any]]:
         """Overlap the calls. An oversized value removes the old one, and raises after all calls."""
         results, oversized = [], None
-        for start in range(0, len(keys), _CONCURRENT_CALLS):
-            batch = keys[start : start + _CONCURRENT_CALLS]
+        for start in range(0, len(keys), width):
+            batch = keys[start : start + width]
             for key, pending in [(key, call(key)) for key in batch]:
                 try:
                     results.append((yield pending))

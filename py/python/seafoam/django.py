@@ -53,6 +53,17 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
     Pickles are signed with `SECRET_KEY`. One without a valid signature is a miss.
     """
 
+    def __init_subclass__(cls, **options: object) -> None:
+        """Send the calls for many keys through the methods for one key that a subclass replaces."""
+        super().__init_subclass__(**options)
+
+        def replaces(name: str) -> bool:
+            return getattr(cls, name) is not getattr(Cache, name)
+
+        for one in ("set", "aset", "aget", "adelete"):
+            if (replaces(one) or replaces(one.removeprefix("a"))) and not replaces(f"{one}_many"):
+                setattr(cls, f"{one}_many", getattr(BaseCache, f"{one}_many"))
+
     def __init__(self, location: str, params: Mapping[str, Any]) -> None:
         """Check the configuration keys. The node starts at the first call."""
         super().__init__(params)
