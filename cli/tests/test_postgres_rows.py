@@ -82,6 +82,7 @@ def test_a_new_cluster_starts_with_rows_and_without_a_wait(
     postgres: Postgres, nodes: int, *, is_migrated: bool
 ) -> None:
     url = postgres.url()
+    postgres.ask("REVOKE CONNECT ON DATABASE shop FROM PUBLIC")  # other tests leave roles
     if is_migrated:
         postgres.ask("SET ROLE shop;" + run("sql")[1] + run("sql", "--rows")[1])
     with ThreadPoolExecutor(nodes) as pool:
@@ -108,6 +109,22 @@ def test_a_cluster_stays_with_records_and_doctor_recommends_rows(
     assert "uses records" in store(url)
     assert bool(postgres.ask("SELECT to_regclass('seafoam_names')")) == bool(names)
     assert "seafoam store rows" in doctor(url)
+
+
+def test_a_new_cluster_keeps_records_if_another_role_may_get_a_grant(postgres: Postgres) -> None:
+    postgres.ask("CREATE ROLE reports LOGIN")
+    assert start_with_new_defaults(postgres.url())
+    assert "uses records" in store(postgres.url())
+
+
+@pytest.mark.slow
+def test_a_lock_without_a_timeout_reports_a_wrong_role(postgres: Postgres) -> None:
+    with (
+        blocking.Cluster(arbiter=postgres.url(user="nobody"), peers_enabled=False) as cluster,
+        pytest.raises(TimeoutError, match="nobody"),
+        cluster.lock("migrate"),
+    ):
+        pass
 
 
 def test_claims_tasks_and_locks_become_readable_rows_and_return(postgres: Postgres) -> None:

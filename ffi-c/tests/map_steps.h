@@ -37,14 +37,13 @@ static inline seafoam_code read_map(const seafoam_map* map, const struct step* s
                                     seafoam_error** error) {
   seafoam_entry* entry = NULL;
   seafoam_entries* entries = NULL;
-  seafoam_code code = step->action == DO_MAP_GET ? seafoam_map_get(map, step->text, &entry, error)
-                      : step->action == DO_MAP_PEEK
-                          ? seafoam_map_peek(map, step->text, &entry, error)
-                      : step->action == DO_MAP_SCAN
-                          ? seafoam_map_scan(map, step->text, &entries, error)
-                      : step->action == DO_MAP_ENTRIES
-                          ? seafoam_map_entries(map, step->text, &entries, error)
-                          : seafoam_map_delete(map, step->text, if_version, &entry, error);
+  seafoam_code code =
+      step->action == DO_MAP_GET    ? seafoam_map_get(map, step->text, &entry, error)
+      : step->action == DO_MAP_PEEK ? seafoam_map_peek(map, step->text, &entry, error)
+      : step->action == DO_MAP_SCAN ? seafoam_map_scan(map, step->text, &entries, error)
+      : step->action == DO_MAP_ENTRIES
+          ? seafoam_map_entries(map, step->text, &entries, error)
+          : seafoam_map_delete(map, step->text, if_version, &entry, error);
   if (entry != NULL) {
     add_entry(result, entry);
   }

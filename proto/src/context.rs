@@ -96,6 +96,8 @@ pub(crate) struct Context {
     pub(crate) store_policy: StorePolicy,
     /// Whether requests to the store have failed shortly before its last response. The arbiter sets it.
     pub(crate) follows_outage: bool,
+    /// Since when the store's server was up at each failed request. The driver sets it.
+    pub(crate) store_up_since: Option<Time>,
     pub(crate) recent_ends: RecentEnds,
     /// Whether jobs need a lease from the voters.
     pub(crate) has_job_leases: bool,
@@ -142,6 +144,7 @@ impl Context {
             host: None,
             store_policy: StorePolicy::default(),
             follows_outage: false,
+            store_up_since: None,
             recent_ends: RecentEnds::default(),
             has_job_leases: false,
             unreached_seeds: None,

@@ -180,6 +180,7 @@ engine_ext! {
         fn shut_down(now: Time, timeout: Duration);
         fn use_arbiter(now: Time);
         fn poll_store() -> Option<StoreRequest>;
+        fn set_store_up(now: Time, is_up: bool);
         fn handle_store(now: Time, token: u64, response: StoreResponse);
         fn restore_registers(now: Time, rows: &[RegisterRow]);
         fn take_register_write() -> Vec<RegisterRow>;

@@ -88,11 +88,11 @@ async def test_an_oversized_value_removes_the_old_one(max_bytes: int, size: int)
 
 async def test_calls_for_many_keys_use_the_methods_of_a_subclass(cache: Cache) -> None:
     class Negating(Cache):
-        def set(self, key, value, timeout=None, version=None):
-            super().set(key, -value, timeout, version)
+        def set(self, key: object, value: int, *rest: object, **named: object) -> None:
+            super().set(key, -value, *rest, **named)
 
-        def get(self, key, default=None, version=None):
-            return -super().get(key, default, version)
+        def get(self, *arguments: object, **named: object) -> int:
+            return -super().get(*arguments, **named)
 
     negating = Negating("", {"OPTIONS": {"timeout": SECONDS}})
     negating.set_many({"a": 1})
@@ -102,7 +102,9 @@ async def test_calls_for_many_keys_use_the_methods_of_a_subclass(cache: Cache) -
 
 
 @pytest.mark.parametrize(("size", "concurrent"), [(100, 64), (300_000, 2), (2**20, 1)])
-def test_few_long_values_are_written_at_a_time(monkeypatch, size, concurrent) -> None:
+def test_few_long_values_are_written_at_a_time(
+    monkeypatch: pytest.MonkeyPatch, size: int, concurrent: int
+) -> None:
     begun = []
     native = SimpleNamespace(set=lambda key, *_: begun.append(key))
     monkeypatch.setattr(MapLink, "native", native)

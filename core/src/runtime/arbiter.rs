@@ -33,6 +33,9 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
                 let has_failed = response.failure().is_some();
                 let mut may_have_moved = false;
                 of.feed(|engine, now| {
+                    if has_failed {
+                        engine.set_store_up(now, store.is_up());
+                    }
                     engine.handle_store(now, request.token, response);
                     may_have_moved = engine.store_may_have_moved(now);
                 });

@@ -70,6 +70,12 @@ pub trait Store: Send + Sync + 'static {
     /// Closes the connections that are not in use. Most nodes need the store rarely.
     fn close_idle(&self) {}
 
+    /// Returns whether the server is known to be up. Only for the built-in stores: any release can change it.
+    #[doc(hidden)]
+    fn is_up(&self) -> bool {
+        false
+    }
+
     /// After a failover, the idle connections hang too. Only for the built-in stores: any release can change it.
     #[doc(hidden)]
     fn on_timeout(&self) {

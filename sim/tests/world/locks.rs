@@ -131,6 +131,20 @@ fn a_waiter_without_a_timeout_outlasts_an_outage() {
 }
 
 #[test]
+fn waiters_without_a_timeout_fail_if_the_store_is_up_but_does_not_serve_them() {
+    let world = &mut running(store(), 1);
+    world.store().unreachable_from.insert(0);
+    let waiters = [(); 5].map(|()| Call::waiter(world, 0, NAME, None));
+    world.run(seconds(50));
+    world.command(0, |engine, now| engine.set_store_up(now, true));
+    let began = world.now;
+    for waiter in waiters {
+        assert_eq!(waiter.acquire(world).unwrap_err().code(), ErrorCode::Timeout);
+        assert_eq!(world.now.since(began).as_secs(), 30);
+    }
+}
+
+#[test]
 fn a_release_wakes_the_next_waiter() {
     for config in [store(), voters(), plain()] {
         let world = &mut running(config, 3);

@@ -72,6 +72,8 @@ pub(super) struct Connection {
     /// The messages that [`receive`](Self::receive) sends first.
     pub(super) output: BytesMut,
     pub(super) is_logged_in: bool,
+    /// Whether the server has rejected the role, its password or the database.
+    pub(super) is_denied: bool,
     /// The process id that the server has stated. A pooler makes one up.
     pub(super) server_process: i32,
     /// Whether that process serves this connection alone.
@@ -93,6 +95,7 @@ impl Connection {
             input: BytesMut::new(),
             output: BytesMut::new(),
             is_logged_in: false,
+            is_denied: false,
             server_process: 0,
             is_direct: false,
             database: Arc::default(),

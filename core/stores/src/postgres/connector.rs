@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use bytes::BytesMut;
 use postgres_protocol::message::frontend;
@@ -61,6 +61,7 @@ pub(crate) struct Connector {
     password_file: Option<PathBuf>,
     /// The index of the password's spelling that has worked last.
     spelling: AtomicUsize,
+    is_up: AtomicBool,
     hosts: Rotation<Host>,
     addresses: Rotation,
     closed: ClosedSockets,
@@ -79,11 +80,17 @@ impl Connector {
             driver: None,
             password_file: settings.arbiter_password_file.as_ref().map(PathBuf::from),
             spelling: AtomicUsize::new(0),
+            is_up: AtomicBool::new(false),
             hosts: Rotation::default(),
             addresses: Rotation::default(),
             closed: ClosedSockets::default(),
             last_login: Mutex::default(),
         })
+    }
+
+    /// Returns whether the last login has reached a server that accepted or rejected its credentials.
+    pub(super) fn is_up(&self) -> bool {
+        self.is_up.load(Ordering::Relaxed)
     }
 
     pub(super) fn user(&self) -> &str {
@@ -118,8 +125,12 @@ impl Connector {
     /// Connects to the first host that accepts writes. If the future is dropped, the next call begins
     /// with another host or address.
     pub(super) async fn connect(&self) -> io::Result<Session> {
+        // A driver that takes long may wait for the application's pool.
+        self.is_up.store(self.driver.is_some(), Ordering::Relaxed);
         if let Some(driver) = &self.driver {
-            let (connection, process) = driver.connect().await?;
+            let connected = driver.connect().await;
+            self.is_up.store(connected.is_ok(), Ordering::Relaxed);
+            let (connection, process) = connected?;
             return self.set_up(Session::Driver(connection), &process).await;
         }
         let attempt = |host: Host| async move {
@@ -217,7 +228,9 @@ impl Connector {
             self.open(endpoint, encryption).await?;
         let options = &self.options;
         let login = Login { connection: &mut connection, options, password, is_encrypted, binding };
-        login.run().await?;
+        let outcome = login.run().await;
+        self.is_up.fetch_or(outcome.is_ok() || connection.is_denied, Ordering::Relaxed);
+        outcome?;
         connection.is_logged_in = true;
         Ok(connection)
     }

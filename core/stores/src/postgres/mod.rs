@@ -150,6 +150,10 @@ impl Store for Postgres {
         }
     }
 
+    fn is_up(&self) -> bool {
+        self.records.pool.connector.is_up()
+    }
+
     fn on_timeout(&self) {}
 
     fn serve_engine<'a>(&'a self, access: &'a Access) -> StoreFuture<'a, StoreResponse> {

@@ -14,6 +14,12 @@ use super::migration::{Table, Writers, create_table, shortest_migration};
 use super::pool::Pool;
 use crate::host::logged;
 
+/// Lists the roles that could run a node in the schema `$1` after a grant. A setup for version 0.3.0 grants them only
+/// the table of records.
+const OTHER_LOGINS: &str = "SELECT rolname FROM pg_roles \
+    WHERE rolcanlogin AND NOT pg_has_role(oid, current_user, 'MEMBER') \
+    AND has_database_privilege(oid, current_database(), 'CONNECT') \
+    AND has_schema_privilege(oid, $1::text, 'USAGE')";
 /// The schema in which the search path finds the table, or NULL.
 pub(super) const VISIBLE_SCHEMA: &str = "((pg_identify_object_as_address('pg_class'::regclass, \
     to_regclass('seafoam_records'), 0)).object_names[1])";
@@ -197,7 +203,10 @@ impl TableSetup<'_> {
         let writers = if self.policy.private_tables { Writers::OwnerOnly } else { Writers::Logins };
         // A table of names is not added later, because a tool may manage the schema.
         let is_first_start = self.table == Table::Records && missing_for.is_none();
-        let names = (is_first_start && self.policy.start_with_rows).then_some(Table::Names);
+        let uses_rows = is_first_start
+            && self.policy.start_with_rows
+            && self.pool.read(&[(OTHER_LOGINS, &[schema])]).await?.is_empty();
+        let names = uses_rows.then_some(Table::Names);
         let tables = std::iter::once(self.table).chain(names);
         let sql = Vec::from_iter(tables.map(|table| create_table(table, Some(schema), writers)));
         match self.pool.write(&Vec::from_iter(sql.iter().map(|sql| (&**sql, &[][..])))).await {

@@ -76,6 +76,7 @@ pub(super) enum Subject {
 /// timing out would always be last in the queue.
 pub(super) struct Place {
     rank: Option<u64>,
+    stalled_since: Option<Time>,
     obstacle: Option<Error>,
 }
 
@@ -261,6 +262,7 @@ impl Call {
         if is_behind && self.is_waiting_lock() {
             self.search.wait_behind_own_call();
         }
+        self.search.discount_outage(io.ctx, io.now);
         self.check_times(io);
         if self.has_turn && self.status == RunStatus::Waiting && !is_behind {
             self.due = io.now;
@@ -289,6 +291,7 @@ impl Call {
             }
             (RunStatus::Waiting, _) => {
                 self.has_turn = false;
+                self.search.stalled_since.get_or_insert(io.now);
                 self.send(io, Step::Acquire, false);
             }
             (RunStatus::Running, Some(start)) if !self.has_lease() => {
@@ -506,7 +509,7 @@ impl Call {
     pub(super) fn place(&self) -> Option<Place> {
         let Subject::Lock(lock) = &self.subject else { return None };
         let obstacle = self.search.obstacle.clone();
-        Some(Place { rank: lock.rank, obstacle })
+        Some(Place { rank: lock.rank, stalled_since: self.search.stalled_since, obstacle })
     }
 
     pub(super) fn is_nearly_over(&self, now: Time) -> bool {
@@ -517,6 +520,7 @@ impl Call {
     pub(super) fn wake(&mut self, io: &Io<'_>, place: Option<Place>) {
         if let (Subject::Lock(lock), Some(place)) = (&mut self.subject, place) {
             lock.rank = lock.rank.or(place.rank);
+            self.search.stalled_since = place.stalled_since;
             self.search.obstacle = place.obstacle;
             self.is_heir = true;
         }

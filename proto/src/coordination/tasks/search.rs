@@ -19,6 +19,9 @@ const FIRST_SLOW_POLL: Duration = Duration::from_millis(50);
 pub(super) const PATIENCE: Duration = Duration::from_secs(2);
 /// Outage after which a call stops waiting for a retry, unless its grace period is longer.
 const RETRY_PATIENCE: Duration = Duration::from_secs(3600);
+/// Time without a verdict after which a lock without a timeout fails, if the store is up meanwhile. The setup is then
+/// wrong, or the caller occupies what the engine needs, such as the last connection of a pooler.
+const LOCK_PATIENCE: Duration = Duration::from_secs(30);
 
 /// What a call seeks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -35,6 +38,10 @@ pub(super) struct Search {
     pub(super) goal: Goal,
     began: Time,
     deadline: Time,
+    /// Since when this node has asked without getting a verdict.
+    pub(super) stalled_since: Option<Time>,
+    /// Whether it waits for a lock without a timeout.
+    is_endless: bool,
     /// The deadline of a waiting lock, once its first attempt has failed.
     waits_until: Option<Time>,
     /// Time by which the recovery of a record can still postpone the deadline.
@@ -58,6 +65,8 @@ impl Search {
             goal: Goal::First,
             began: now,
             deadline,
+            stalled_since: None,
+            is_endless: false,
             waits_until: None,
             recovery_allowance: Duration::ZERO,
             miss_patience: PATIENCE,
@@ -87,6 +96,7 @@ impl Search {
         let after = |time: Duration| now + time.min(limits::WAIT);
         Self {
             waits_until: wait.map(after),
+            is_endless: wait >= Some(limits::WAIT),
             // Otherwise the first `try_lock` after each restart of the database would fail with the defaults.
             recovery_allowance: match wait {
                 None if timeout == limits::LOCK_TIMEOUT => limits::WAIT,
@@ -103,11 +113,18 @@ impl Search {
     }
 
     /// Returns when the call gives up its goal.
-    pub(super) const fn deadline(&self) -> Time {
-        self.deadline
+    pub(super) fn deadline(&self) -> Time {
+        let stalled_since = self.stalled_since.filter(|_| self.is_endless);
+        stalled_since.map_or(self.deadline, |since| since.max(self.began) + LOCK_PATIENCE)
     }
 
-    pub(super) const fn duration(&self) -> Duration {
+    /// Keeps the time of an outage from counting as a stall.
+    pub(super) fn discount_outage(&mut self, ctx: &Context, now: Time) {
+        let up_since = ctx.store_up_since.unwrap_or(now);
+        self.stalled_since = self.stalled_since.map(|since| since.max(up_since));
+    }
+
+    pub(super) fn duration(&self) -> Duration {
         self.deadline().since(self.began)
     }
 
@@ -122,6 +139,7 @@ impl Search {
 
     pub(super) fn on_response(&mut self, now: Time) {
         self.obstacle = None;
+        self.stalled_since = None;
         match self.goal {
             Goal::First => {}
             Goal::Miss => self.deadline = now + self.miss_patience,

@@ -49,6 +49,11 @@ impl Engine {
         }
     }
 
+    /// Notes whether the server is known to be up, although a request has just failed.
+    pub(crate) fn set_store_up(&mut self, now: Time, is_up: bool) {
+        self.ctx.store_up_since = is_up.then_some(self.ctx.store_up_since.unwrap_or(now));
+    }
+
     /// Returns whether the driver should keep its idle connection to the store.
     #[must_use]
     pub(crate) fn keeps_store_connection(&self) -> bool {
