@@ -29,6 +29,8 @@ const MAX_DOUBLINGS: u32 = 4;
 /// voters that have not answered may be dead, and the round would wait for them until its
 /// deadline.
 const ABANDON_AFTER: u32 = 10;
+/// Time after a pause of its process in which a leader expects another one.
+const PAUSE_MEMORY: Duration = Duration::from_secs(60);
 /// Interval between two checks while this node may not lead.
 const IDLE: Duration = Duration::from_secs(1);
 
@@ -243,7 +245,9 @@ impl Campaign {
             candidate.pre_vote(io.now, &io.voters.timing);
         } else {
             candidate.prepare(io.now, &io.voters.timing);
-            self.renew_at = io.now + io.voters.timing.lease / 3;
+            // A fresher lease outlasts a longer pause, but delays the failover after a crash.
+            let was_paused = !io.ctx.paused_since(io.now, io.now - PAUSE_MEMORY).is_zero();
+            self.renew_at = io.now + io.voters.timing.lease / if was_paused { 8 } else { 3 };
         }
         self.durable = 0;
         self.lease_free = false;
