@@ -49,6 +49,8 @@ pub(crate) enum Timer {
     MissingBroadcasts,
     /// Reports that the last broadcasts of the dead member with this short id may be lost.
     LostOrigin(u32),
+    /// The repair of the broadcasts of this origin has ended.
+    Repair(u32),
     /// Repeats a unicast message or gives it up.
     Message(u32),
     /// Continues a call of `claim`, or ends it at its deadline.

@@ -345,6 +345,7 @@ impl Engine {
                 Timer::GroupEntries => self.publish_groups(now),
                 Timer::MissingBroadcasts => self.broadcasts.missing_timer(&mut self.ctx, now),
                 Timer::LostOrigin(id) => self.broadcasts.lost_origin_timer(&mut self.ctx, now, id),
+                Timer::Repair(id) => self.broadcasts.repair_timer(&mut self.ctx, now, id),
                 Timer::GroupLagged(id) => self.group_loss_timer(now, id),
                 Timer::GroupAbsence(id) => {
                     self.with_groups(now, |it, env| it.absence_timer(env, id));

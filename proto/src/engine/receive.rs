@@ -269,7 +269,7 @@ impl Engine {
         }
         let asks = !offered.is_empty() || !wanted.is_empty() || tally.is_some() || about.is_some();
         if asks && let Some(id) = self.member_at(speaker, from) {
-            self.broadcasts.request_missing(&mut self.ctx, from, &offered);
+            self.broadcasts.request_missing(&mut self.ctx, now, from, &offered);
             if self.broadcasts.on_handover_response(&mut self.ctx, now, id, &wanted).is_none() {
                 self.broadcasts.send_requested(&mut self.ctx, from, id, &wanted);
             }

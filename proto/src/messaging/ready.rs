@@ -1,5 +1,6 @@
 //! The moment from which each message arrives or is reported as `lagged`.
 
+use crate::limits;
 use crate::support::paged::PagedSet;
 use crate::time::Time;
 
@@ -10,11 +11,22 @@ pub(crate) struct Ready {
     pub(crate) informed: PagedSet<u32>,
 }
 
-impl Ready {
-    /// Returns whether the application was owed a message that `sender` sent before it knew this node.
-    ///
-    /// `sent` is too late by the time that its report was in transit, so a confirmation overrides it.
-    pub(super) fn covers(&self, sender: u32, sent: Time) -> bool {
-        self.at <= sent && !self.informed.contains(&sender)
+/// Returns whether the application was owed a message that `sender` sent before it knew this node.
+/// `has_joined` says whether that is so even without a call of `ready`.
+///
+/// `sent` is too late by the time that its report was in transit, so a recent confirmation overrides it.
+pub(super) fn is_owed(
+    ready: Option<&Ready>,
+    has_joined: bool,
+    sender: u32,
+    sent: Time,
+    now: Time,
+) -> bool {
+    match ready {
+        Some(ready) if ready.informed.contains(&sender) => {
+            has_joined && now > ready.at + limits::JOINING * 2
+        }
+        Some(ready) => has_joined || ready.at <= sent,
+        None => has_joined,
     }
 }

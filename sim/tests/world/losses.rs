@@ -157,6 +157,25 @@ fn a_script_runs_while_a_member_is_cut_off() {
 }
 
 #[test]
+fn the_burst_of_a_script_during_a_short_cut_arrives_or_is_reported() {
+    for (cut, count) in [(3, 20), (3, 300), (5, 300), (6, 300), (7, 1000)] {
+        let (mut world, _) = chat(cut, 4);
+        world.run(seconds(20));
+        let healed = world.now + seconds(cut);
+        world.network.silence(2, true);
+        (0..count).for_each(|_| broadcast(&mut world, 3));
+        world.command(3, |engine, now| engine.leave(now));
+        world.run_until(seconds(cut), |world| world.has_left(3));
+        world.vanish(3);
+        world.run(healed.since(world.now));
+        world.network.silence(2, false);
+        world.run(seconds(20));
+        let (arrived, reports) = heard(&world, 2);
+        assert!(arrived == count || reports > 0, "{arrived} of {count} after {cut} s");
+    }
+}
+
+#[test]
 fn a_late_meeting_is_reported_to_members_that_were_there() {
     let mut world = World::new(3, plain());
     let [sender, early] = [world.start(&[]), world.start(&[])];

@@ -14,6 +14,7 @@ mod receipt;
 mod repair;
 mod shares;
 mod tally;
+mod unrepaired;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -28,6 +29,7 @@ use crate::context::Context;
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF, snapshot_of};
+use crate::support::sorted::SortedMap;
 use crate::support::window::{Seen, Window};
 use crate::time::Time;
 use crate::timers::Timer;
@@ -88,6 +90,8 @@ pub(crate) struct Broadcasts {
     /// Whether the log has reported a broadcast that is too long for the datagrams of this node.
     logged_too_long: bool,
     recent: RepairBuffer,
+    /// By the short id of the origin.
+    unrepaired: SortedMap<u32, unrepaired::Unrepaired>,
     receipts: Receipts,
     tallies: Tallies,
     handover: handover::Handover,

@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use crate::context::Context;
 use crate::limits;
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::MemberId;
 use crate::messaging::broadcast::Broadcasts;
 use crate::messaging::broadcast::shares::Shares;
 use crate::time::Time;
-use crate::wire::{BroadcastRecord, IndexSet, PacketWriter, Record};
+use crate::wire::{BroadcastRecord, Identity, IndexSet, PacketWriter, Record};
 
 /// Age from which a broadcast is offered. Younger ones are still being gossiped.
 const OFFER_AGE: Duration = Duration::from_millis(400);
@@ -179,9 +179,16 @@ impl Broadcasts {
     }
 
     /// Requests the offered broadcasts that this node lacks.
-    pub(crate) fn request_missing(&self, ctx: &mut Context, to: SocketAddr, offers: &[IndexSet]) {
+    pub(crate) fn request_missing(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        to: SocketAddr,
+        offers: &[IndexSet],
+    ) {
         let sets = offers.iter().take(SETS).filter_map(|set| self.missing(ctx, *set));
         let sets: Vec<_> = sets.collect();
+        sets.iter().for_each(|set| self.note_request(ctx, now, *set));
         if !sets.is_empty() {
             ctx.send_records(to, sets.into_iter().map(Record::Want));
         }
@@ -190,14 +197,20 @@ impl Broadcasts {
     /// The broadcasts of a set that this node lacks. Returns `None` if it has all of them. The origin need not be in
     /// the table: it can have started and left while this node was cut off.
     pub(crate) fn missing(&self, ctx: &Context, offered: IndexSet) -> Option<IndexSet> {
-        let origin = match ctx.members.by_short_id(offered.origin) {
-            Some(id) if id == SELF => return None,
-            Some(id) => ctx.members.get(id).map(|member| &member.identity),
-            None => self.received.keys().find(|origin| origin.short_id() == offered.origin),
-        };
+        if offered.origin == ctx.short_id() {
+            return None;
+        }
+        let origin = self.identity_of(ctx, offered.origin);
         let is_missing = |index: &u32| origin.is_none_or(|known| !self.has_received(known, *index));
         let missing = offered.iter().filter(is_missing);
         IndexSet::of(offered.origin, missing)
+    }
+
+    pub(super) fn identity_of<'a>(&'a self, ctx: &'a Context, origin: u32) -> Option<&'a Identity> {
+        match ctx.members.by_short_id(origin) {
+            Some(id) => ctx.members.get(id).map(|member| &member.identity),
+            None => self.received.keys().find(|known| known.short_id() == origin),
+        }
     }
 
     /// Sends requested broadcasts to a member, as many as fit into one datagram. Broadcasts from

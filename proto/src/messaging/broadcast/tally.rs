@@ -15,7 +15,7 @@ use crate::context::Context;
 use crate::limits;
 use crate::membership::members::{Members, SELF};
 use crate::messaging::broadcast::Broadcasts;
-use crate::messaging::ready::Ready;
+use crate::messaging::ready::{Ready, is_owed};
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::{PacketWriter, Record, Tally};
@@ -138,8 +138,9 @@ impl Broadcasts {
         let missed =
             u64::from(unseen) + others.filter(|it| !self.has_received(&origin, *it)).count() as u64;
         let sent = now - Duration::from_millis(tally.age_millis.into());
-        let is_owed = self.tallies.ready.as_ref().is_some_and(|ready| ready.covers(sender, sent))
-            || ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < sent);
+        let has_joined =
+            ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < sent);
+        let is_owed = is_owed(self.tallies.ready.as_ref(), has_joined, sender, sent, now);
         let has_earlier = self.has_received(&origin, 1) && self.has_received(&origin, tally.last);
         let is_met_late = tally.after == tally.last && is_owed && !has_earlier;
         if (missed > 0 || is_met_late) && self.last_lagged.is_none_or(|reported| reported < sent) {

@@ -16,7 +16,7 @@ use crate::api::event::GroupEvent;
 use crate::limits;
 use crate::membership::members::MemberId;
 use crate::messaging::groups::group::{Group, Io};
-use crate::messaging::ready::Ready;
+use crate::messaging::ready::{Ready, is_owed};
 use crate::messaging::transport::cost;
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
@@ -151,8 +151,7 @@ pub(super) fn note_report(group: &mut Group, io: &mut Io<'_>) {
 pub(super) fn on_start(group: &mut Group, io: &mut Io<'_>, member: MemberId, age: Duration) {
     let Losses { reported, joining_until, ready, .. } = &group.losses;
     let sender = io.ctx.members.get(member).map_or(0, |member| member.short_id);
-    let is_owed =
-        io.now > *joining_until || ready.as_ref().is_some_and(|it| it.covers(sender, io.now - age));
+    let is_owed = is_owed(ready.as_ref(), io.now > *joining_until, sender, io.now - age, io.now);
     if is_owed && age < io.now.since(*reported) {
         report_loss(group, io);
     }
