@@ -133,6 +133,7 @@ pub const OWN: &[&str] = &[
     "seafoam_invalidator_free",
     "seafoam_map_changes",
     "seafoam_map_free",
+    "seafoam_call_finish_entries",
     "seafoam_call_finish_entry",
     "seafoam_call_finish_version",
     "seafoam_call_finish_counter",
