@@ -81,8 +81,9 @@ func (l *Lock) unlock() error {
 // The block runs only with the lock. If the lock is lost, the block is told to stop, and the call
 // fails even if the block has completed. Waiting nodes take turns, so no caller starves.
 //
-// By default, the call waits without limit, also during an outage. The lock is not reentrant.
-// Names, leases and hold times are those of [Cluster.TryLock].
+// By default, the call waits without limit, also during an outage. It fails after 30 s if
+// PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
+// leases and hold times are those of [Cluster.TryLock].
 //
 // Note: The context of the function ends with ctx, or when the lock is lost. The error of a loss
 // matches [ErrLockLost], and also the error of the function.

@@ -54,8 +54,9 @@ pub(crate) fn lock_options(
 /// The block runs only with the lock. If the lock is lost, the block is told to stop, and the call
 /// fails even if the block has completed. Waiting nodes take turns, so no caller starves.
 ///
-/// By default, the call waits without limit, also during an outage. The lock is not reentrant.
-/// Names, leases and hold times are those of `seafoam_cluster_try_lock`.
+/// By default, the call waits without limit, also during an outage. It fails after 30 s if
+/// PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
+/// leases and hold times are those of `seafoam_cluster_try_lock`.
 ///
 /// Note: The function succeeds only with the lock. The block is the code up to `seafoam_run_unlock`,
 /// which reports a loss. It must watch `seafoam_run_is_held` or `seafoam_run_lost`. An `at_most_millis`

@@ -563,8 +563,9 @@ export declare class Cluster {
    * The block runs only with the lock. If the lock is lost, the block is told to stop, and the call
    * fails even if the block has completed. Waiting nodes take turns, so no caller starves.
    *
-   * By default, the call waits without limit, also during an outage. The lock is not reentrant.
-   * Names, leases and hold times are those of `tryLock`.
+   * By default, the call waits without limit, also during an outage. It fails after 30 s if
+   * PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
+   * leases and hold times are those of `tryLock`.
    *
    * Note: It resolves with the result of `work`, which must stop when `lock.signal` is aborted.
    *

@@ -515,7 +515,8 @@ class Cluster(OwnLogger, LiveSetters):
         The block runs only with the lock. If the lock is lost, the block is told to stop, and the
         call fails even if the block has completed. Waiting nodes take turns, so no caller starves.
 
-        By default, the call waits without limit, also during an outage. The lock is not reentrant.
+        By default, the call waits without limit, also during an outage. It fails after 30 s if
+        PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant.
         Names, leases and hold times are those of `try_lock`.
 
         Note: Write `async with cluster.lock(name) as lock:`. A loss cancels the block, which then

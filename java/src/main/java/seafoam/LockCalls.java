@@ -14,8 +14,9 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
    * <p>The block runs only with the lock. If the lock is lost, the block is told to stop, and the
    * call fails even if the block has completed. Waiting nodes take turns, so no caller starves.
    *
-   * <p>By default, the call waits without limit, also during an outage. The lock is not reentrant.
-   * Names, leases and hold times are those of {@link #tryLock}.
+   * <p>By default, the call waits without limit, also during an outage. It fails after 30 s if
+   * PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
+   * leases and hold times are those of {@link #tryLock}.
    *
    * <p>Note: {@code timeout} limits the wait, and can be null. The block runs on the calling
    * thread, which is interrupted if the lock is lost. An exception of the block is thrown as it is,
