@@ -6,7 +6,7 @@ package seafoam
 type ErrorCode int
 
 const (
-	// ErrInvalidConfig: A configuration key is unknown, or its value is not accepted.
+	// ErrInvalidConfig: A configuration key is unknown, or a value or argument is not accepted.
 	ErrInvalidConfig ErrorCode = 1
 	// ErrAddressInUse: Another socket uses the address and port to listen on.
 	ErrAddressInUse ErrorCode = 2
@@ -18,17 +18,17 @@ const (
 	ErrUnknownNode ErrorCode = 5
 	// ErrPayloadTooLarge: The payload exceeds the limit. Nothing was sent.
 	ErrPayloadTooLarge ErrorCode = 6
-	// ErrNotLeader: The call requires this node to be the leader.
+	// ErrNotLeader: The call requires this node to be the leader, or a lock or run was lost.
 	ErrNotLeader ErrorCode = 7
-	// ErrNotValid: The call requires a valid cluster, that is a quorum.
+	// ErrNotValid: The call requires a quorum, an arbiter or lighthouses.
 	ErrNotValid ErrorCode = 8
-	// ErrNotAvailable: An application rejected the request, or there is no leader for exclusive work.
+	// ErrNotAvailable: A request was rejected, or there is no subscriber, map or leader for it.
 	ErrNotAvailable ErrorCode = 9
 	// ErrTimeout: The timeout passed before the condition was met.
 	ErrTimeout ErrorCode = 10
 	// ErrBusy: A bounded queue is full. Try again later.
 	ErrBusy ErrorCode = 11
-	// ErrConflict: Another running node uses this node's name.
+	// ErrConflict: Another node has this name, or the call contradicts an earlier one.
 	ErrConflict ErrorCode = 12
 	// ErrClosed: The cluster was closed before the call.
 	ErrClosed ErrorCode = 13

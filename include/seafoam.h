@@ -59,7 +59,7 @@ typedef int32_t seafoam_code;
 enum {
   /** The call succeeded. */
   SEAFOAM_OK = 0,
-  /** A configuration key is unknown, or its value is not accepted. */
+  /** A configuration key is unknown, or a value or argument is not accepted. */
   SEAFOAM_INVALID_CONFIG = 1,
   /** Another socket uses the address and port to listen on. */
   SEAFOAM_ADDRESS_IN_USE = 2,
@@ -71,17 +71,17 @@ enum {
   SEAFOAM_UNKNOWN_NODE = 5,
   /** The payload exceeds the limit. Nothing was sent. */
   SEAFOAM_PAYLOAD_TOO_LARGE = 6,
-  /** The call requires this node to be the leader. */
+  /** The call requires this node to be the leader, or a lock or run was lost. */
   SEAFOAM_NOT_LEADER = 7,
-  /** The call requires a valid cluster, that is a quorum. */
+  /** The call requires a quorum, an arbiter or lighthouses. */
   SEAFOAM_NOT_VALID = 8,
-  /** An application rejected the request, or there is no leader for exclusive work. */
+  /** A request was rejected, or there is no subscriber, map or leader for it. */
   SEAFOAM_NOT_AVAILABLE = 9,
   /** The timeout passed before the condition was met. */
   SEAFOAM_TIMEOUT = 10,
   /** A bounded queue is full. Try again later. */
   SEAFOAM_BUSY = 11,
-  /** Another running node uses this node's name. */
+  /** Another node has this name, or the call contradicts an earlier one. */
   SEAFOAM_CONFLICT = 12,
   /** The cluster was closed before the call. */
   SEAFOAM_CLOSED = 13,
@@ -4354,8 +4354,9 @@ seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
  * The block runs only with the lock. If the lock is lost, the block is told to stop, and the call
  * fails even if the block has completed. Waiting nodes take turns, so no caller starves.
  *
- * By default, the call waits without limit, also during an outage. The lock is not reentrant.
- * Names, leases and hold times are those of `seafoam_cluster_try_lock`.
+ * By default, the call waits without limit, also during an outage. It fails after 30 s if
+ * PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
+ * leases and hold times are those of `seafoam_cluster_try_lock`.
  *
  * Note: The function succeeds only with the lock. The block is the code up to `seafoam_run_unlock`,
  * which reports a loss. It must watch `seafoam_run_is_held` or `seafoam_run_lost`. An `at_most_millis`

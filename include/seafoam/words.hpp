@@ -125,7 +125,7 @@ inline std::ostream& operator<<(std::ostream& out, LinkDirection value) {
 enum class ErrorCode : std::int32_t {
   /// The call succeeded.
   ok = 0,
-  /// A configuration key is unknown, or its value is not accepted.
+  /// A configuration key is unknown, or a value or argument is not accepted.
   invalid_config = 1,
   /// Another socket uses the address and port to listen on.
   address_in_use = 2,
@@ -137,17 +137,17 @@ enum class ErrorCode : std::int32_t {
   unknown_node = 5,
   /// The payload exceeds the limit. Nothing was sent.
   payload_too_large = 6,
-  /// The call requires this node to be the leader.
+  /// The call requires this node to be the leader, or a lock or run was lost.
   not_leader = 7,
-  /// The call requires a valid cluster, that is a quorum.
+  /// The call requires a quorum, an arbiter or lighthouses.
   not_valid = 8,
-  /// An application rejected the request, or there is no leader for exclusive work.
+  /// A request was rejected, or there is no subscriber, map or leader for it.
   not_available = 9,
   /// The timeout passed before the condition was met.
   timeout = 10,
   /// A bounded queue is full. Try again later.
   busy = 11,
-  /// Another running node uses this node's name.
+  /// Another node has this name, or the call contradicts an earlier one.
   conflict = 12,
   /// The cluster was closed before the call.
   closed = 13,

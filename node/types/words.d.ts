@@ -132,7 +132,7 @@ export type ErrorCodeWord =
 
 /** The reason why a call failed. JavaScript uses the words, and other languages these numbers. */
 export declare const ErrorCode: {
-  /** A configuration key is unknown, or its value is not accepted. */
+  /** A configuration key is unknown, or a value or argument is not accepted. */
   readonly INVALID_CONFIG: 1
   /** Another socket uses the address and port to listen on. */
   readonly ADDRESS_IN_USE: 2
@@ -144,17 +144,17 @@ export declare const ErrorCode: {
   readonly UNKNOWN_NODE: 5
   /** The payload exceeds the limit. Nothing was sent. */
   readonly PAYLOAD_TOO_LARGE: 6
-  /** The call requires this node to be the leader. */
+  /** The call requires this node to be the leader, or a lock or run was lost. */
   readonly NOT_LEADER: 7
-  /** The call requires a valid cluster, that is a quorum. */
+  /** The call requires a quorum, an arbiter or lighthouses. */
   readonly NOT_VALID: 8
-  /** An application rejected the request, or there is no leader for exclusive work. */
+  /** A request was rejected, or there is no subscriber, map or leader for it. */
   readonly NOT_AVAILABLE: 9
   /** The timeout passed before the condition was met. */
   readonly TIMEOUT: 10
   /** A bounded queue is full. Try again later. */
   readonly BUSY: 11
-  /** Another running node uses this node's name. */
+  /** Another node has this name, or the call contradicts an earlier one. */
   readonly CONFLICT: 12
   /** The cluster was closed before the call. */
   readonly CLOSED: 13

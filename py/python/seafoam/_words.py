@@ -92,7 +92,7 @@ class ErrorCode(Word):
     """The reason why a call failed."""
 
     INVALID_CONFIG = 1
-    """A configuration key is unknown, or its value is not accepted."""
+    """A configuration key is unknown, or a value or argument is not accepted."""
     ADDRESS_IN_USE = 2
     """Another socket uses the address and port to listen on."""
     INVALID_ADDRESS = 3
@@ -104,17 +104,17 @@ class ErrorCode(Word):
     PAYLOAD_TOO_LARGE = 6
     """The payload exceeds the limit. Nothing was sent."""
     NOT_LEADER = 7
-    """The call requires this node to be the leader."""
+    """The call requires this node to be the leader, or a lock or run was lost."""
     NOT_VALID = 8
-    """The call requires a valid cluster, that is a quorum."""
+    """The call requires a quorum, an arbiter or lighthouses."""
     NOT_AVAILABLE = 9
-    """An application rejected the request, or there is no leader for exclusive work."""
+    """A request was rejected, or there is no subscriber, map or leader for it."""
     TIMEOUT = 10
     """The timeout passed before the condition was met."""
     BUSY = 11
     """A bounded queue is full. Try again later."""
     CONFLICT = 12
-    """Another running node uses this node's name."""
+    """Another node has this name, or the call contradicts an earlier one."""
     CLOSED = 13
     """The cluster was closed before the call."""
     FORKED = 14

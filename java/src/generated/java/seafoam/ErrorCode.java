@@ -4,7 +4,7 @@ package seafoam;
 
 /** The reason why a call failed. Later versions may add constants. */
 public enum ErrorCode {
-  /** A configuration key is unknown, or its value is not accepted. */
+  /** A configuration key is unknown, or a value or argument is not accepted. */
   INVALID_CONFIG(1, "invalid_config"),
 
   /** Another socket uses the address and port to listen on. */
@@ -22,13 +22,13 @@ public enum ErrorCode {
   /** The payload exceeds the limit. Nothing was sent. */
   PAYLOAD_TOO_LARGE(6, "payload_too_large"),
 
-  /** The call requires this node to be the leader. */
+  /** The call requires this node to be the leader, or a lock or run was lost. */
   NOT_LEADER(7, "not_leader"),
 
-  /** The call requires a valid cluster, that is a quorum. */
+  /** The call requires a quorum, an arbiter or lighthouses. */
   NOT_VALID(8, "not_valid"),
 
-  /** An application rejected the request, or there is no leader for exclusive work. */
+  /** A request was rejected, or there is no subscriber, map or leader for it. */
   NOT_AVAILABLE(9, "not_available"),
 
   /** The timeout passed before the condition was met. */
@@ -37,7 +37,7 @@ public enum ErrorCode {
   /** A bounded queue is full. Try again later. */
   BUSY(11, "busy"),
 
-  /** Another running node uses this node's name. */
+  /** Another node has this name, or the call contradicts an earlier one. */
   CONFLICT(12, "conflict"),
 
   /** The cluster was closed before the call. */
