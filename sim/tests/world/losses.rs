@@ -172,6 +172,7 @@ fn the_burst_of_a_script_during_a_short_cut_arrives_or_is_reported() {
         world.run(seconds(20));
         let (arrived, reports) = heard(&world, 2);
         assert!(arrived == count || reports > 0, "{arrived} of {count} after {cut} s");
+        assert_eq!(heard(&world, 0), (count, 0));
     }
 }
 

@@ -39,6 +39,13 @@ const LAST_RECEIVERS: usize = 5;
 /// The next index of a member that has exited, so that it is owed nothing.
 const EXITED: u32 = u32::MAX;
 
+/// Returns whether `set` only marks these offers, and names no broadcast.
+pub(super) fn is_mark(offers: &[IndexSet], set: IndexSet) -> bool {
+    offers.first().filter(|first| first.origin == set.origin).is_some_and(|first| {
+        set.highest.wrapping_sub(first.highest).abs_diff(MARK_DISTANCE) < MARK_DISTANCE / 2
+    })
+}
+
 /// The delivery to one member.
 struct Progress {
     /// The first index that the member has not acknowledged.

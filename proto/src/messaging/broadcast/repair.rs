@@ -188,7 +188,9 @@ impl Broadcasts {
     ) {
         let sets = offers.iter().take(SETS).filter_map(|set| self.missing(ctx, *set));
         let sets: Vec<_> = sets.collect();
-        sets.iter().for_each(|set| self.note_request(ctx, now, *set));
+        for set in sets.iter().filter(|set| !super::handover::is_mark(offers, **set)) {
+            self.note_request(ctx, now, *set);
+        }
         if !sets.is_empty() {
             ctx.send_records(to, sets.into_iter().map(Record::Want));
         }
