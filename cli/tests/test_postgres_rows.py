@@ -118,10 +118,14 @@ def test_a_new_cluster_keeps_records_if_another_role_may_get_a_grant(postgres: P
 
 
 @pytest.mark.slow
-def test_a_lock_without_a_timeout_reports_a_wrong_role(postgres: Postgres) -> None:
+@pytest.mark.parametrize(("user", "cause"), [("nobody", "nobody"), ("shop", "too many")])
+def test_a_lock_without_a_timeout_reports_a_rejected_login(
+    postgres: Postgres, user: str, cause: str
+) -> None:
+    postgres.ask("ALTER DATABASE shop CONNECTION LIMIT 0")
     with (
-        blocking.Cluster(arbiter=postgres.url(user="nobody"), peers_enabled=False) as cluster,
-        pytest.raises(TimeoutError, match="nobody"),
+        blocking.Cluster(arbiter=postgres.url(user=user), peers_enabled=False) as cluster,
+        pytest.raises(TimeoutError, match=cause),
         cluster.lock("migrate"),
     ):
         pass

@@ -72,8 +72,6 @@ pub(super) struct Connection {
     /// The messages that [`receive`](Self::receive) sends first.
     pub(super) output: BytesMut,
     pub(super) is_logged_in: bool,
-    /// Whether the server has rejected the role, its password or the database.
-    pub(super) is_denied: bool,
     /// The process id that the server has stated. A pooler makes one up.
     pub(super) server_process: i32,
     /// Whether that process serves this connection alone.
@@ -95,7 +93,6 @@ impl Connection {
             input: BytesMut::new(),
             output: BytesMut::new(),
             is_logged_in: false,
-            is_denied: false,
             server_process: 0,
             is_direct: false,
             database: Arc::default(),
@@ -195,7 +192,8 @@ impl Connection {
                 None => {
                     self.input.reserve(1024);
                     if ready!(pin!(self.stream.read_buf(&mut self.input)).poll(context))? == 0 {
-                        return Poll::Ready(Err(io::Error::other(
+                        return Poll::Ready(Err(io::Error::new(
+                            io::ErrorKind::UnexpectedEof,
                             "the server has closed the connection",
                         )));
                     }

@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::BytesMut;
 use postgres_protocol::message::frontend;
@@ -18,6 +18,7 @@ use super::closed::{CloseGuard, ClosedSockets};
 use super::connection::{Connection, Stream, unexpected};
 use super::database::LastLogin;
 use super::driver::Driver;
+use super::liveness::{Liveness, is_outage};
 use super::login::{Login, LoginFailure, Password};
 use super::password;
 use super::session::Session;
@@ -61,7 +62,7 @@ pub(crate) struct Connector {
     password_file: Option<PathBuf>,
     /// The index of the password's spelling that has worked last.
     spelling: AtomicUsize,
-    is_up: AtomicBool,
+    pub(super) liveness: Liveness,
     hosts: Rotation<Host>,
     addresses: Rotation,
     closed: ClosedSockets,
@@ -80,17 +81,12 @@ impl Connector {
             driver: None,
             password_file: settings.arbiter_password_file.as_ref().map(PathBuf::from),
             spelling: AtomicUsize::new(0),
-            is_up: AtomicBool::new(false),
+            liveness: Liveness::default(),
             hosts: Rotation::default(),
             addresses: Rotation::default(),
             closed: ClosedSockets::default(),
             last_login: Mutex::default(),
         })
-    }
-
-    /// Returns whether the last login has reached a server that accepted or rejected its credentials.
-    pub(super) fn is_up(&self) -> bool {
-        self.is_up.load(Ordering::Relaxed)
     }
 
     pub(super) fn user(&self) -> &str {
@@ -126,11 +122,10 @@ impl Connector {
     /// with another host or address.
     pub(super) async fn connect(&self) -> io::Result<Session> {
         // A driver that takes long may wait for the application's pool.
-        self.is_up.store(self.driver.is_some(), Ordering::Relaxed);
+        let _attempt = self.liveness.begin(self.driver.is_some());
         if let Some(driver) = &self.driver {
-            let connected = driver.connect().await;
-            self.is_up.store(connected.is_ok(), Ordering::Relaxed);
-            let (connection, process) = connected?;
+            let (connection, process) =
+                driver.connect().await.inspect_err(|_| self.liveness.note(false))?;
             return self.set_up(Session::Driver(connection), &process).await;
         }
         let attempt = |host: Host| async move {
@@ -157,13 +152,18 @@ impl Connector {
     }
 
     async fn open_writable(&self, host: &Host, endpoint: Endpoint) -> io::Result<Session> {
-        let connection = match self.passwords(host).await {
-            Ok(passwords) => self.try_passwords(&endpoint, &passwords).await?,
-            Err(why) if self.password_file.is_some() => return Err(why),
-            Err(why) => self.try_transports(&endpoint, Err(&why)).await?,
+        let login = match self.passwords(host).await {
+            Ok(passwords) => self.try_passwords(&endpoint, &passwords).await,
+            Err(why) if self.password_file.is_some() => Err(io::Error::other(why).into()),
+            Err(why) => self.try_transports(&endpoint, Err(&why)).await,
         };
+        let login = login.map_err(io::Error::from);
+        self.liveness.note(!login.as_ref().is_err_and(is_outage));
+        let connection = login?;
         let process = connection.server_process.to_string();
-        self.set_up(Session::Native(Box::new(connection)), &process).await
+        // This fails on a replica that awaits its promotion, and behind a pooler without its server.
+        let session = self.set_up(Session::Native(Box::new(connection)), &process).await;
+        session.inspect_err(|_| self.liveness.note(false))
     }
 
     /// Returns one or two spellings of the password.
@@ -228,9 +228,7 @@ impl Connector {
             self.open(endpoint, encryption).await?;
         let options = &self.options;
         let login = Login { connection: &mut connection, options, password, is_encrypted, binding };
-        let outcome = login.run().await;
-        self.is_up.fetch_or(outcome.is_ok() || connection.is_denied, Ordering::Relaxed);
-        outcome?;
+        login.run().await?;
         connection.is_logged_in = true;
         Ok(connection)
     }

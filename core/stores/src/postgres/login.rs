@@ -10,20 +10,12 @@ use postgres_protocol::authentication::sasl::{
 use postgres_protocol::message::backend::Message;
 use postgres_protocol::message::frontend;
 
-use super::connection::{Connection, Failure, rejection, unexpected};
+use super::connection::{Connection, rejection, unexpected};
 use super::url::{Method, Need, Options};
 use crate::host::waiting_for_disk;
 
 /// The SQLSTATE if `pg_hba.conf` does not admit a connection.
 const INVALID_AUTHORIZATION: &str = "28000";
-const INVALID_PASSWORD: &str = "28P01";
-const UNKNOWN_DATABASE: &str = "3D000";
-
-fn is_denial(failure: &Failure) -> bool {
-    [INVALID_AUTHORIZATION, INVALID_PASSWORD, UNKNOWN_DATABASE]
-        .iter()
-        .any(|code| failure.has_code(code))
-}
 
 /// The password, or why there is none. The reason matters only if the server asks for one.
 pub(super) type Password<'a> = Result<&'a str, &'a io::Error>;
@@ -87,7 +79,6 @@ impl Login<'_> {
         let message = self.connection.receive().await?;
         let Message::ErrorResponse(response) = &message else { return Ok(message) };
         let failure = rejection(response);
-        self.connection.is_denied = is_denial(&failure);
         let error = io::Error::other(failure.to_string());
         let is_excluded = failure.has_code(INVALID_AUTHORIZATION);
         Err(if is_excluded && self.is_encrypted { LoginFailure::Tls(error) } else { error.into() })
@@ -164,9 +155,7 @@ impl Login<'_> {
     ) -> Result<Message, LoginFailure> {
         let message = self.connection.receive().await?;
         if let Message::ErrorResponse(error) = &message {
-            let failure = rejection(error);
-            self.connection.is_denied = is_denial(&failure);
-            return Err(kind(io::Error::other(failure.to_string())));
+            return Err(kind(io::Error::other(rejection(error).to_string())));
         }
         Ok(message)
     }

@@ -5,6 +5,7 @@ mod connection;
 mod connector;
 mod database;
 pub(crate) mod driver;
+mod liveness;
 mod login;
 mod migration;
 mod password;
@@ -151,7 +152,7 @@ impl Store for Postgres {
     }
 
     fn is_up(&self) -> bool {
-        self.records.pool.connector.is_up()
+        self.records.pool.connector.liveness.is_up()
     }
 
     fn on_timeout(&self) {}
