@@ -29,7 +29,9 @@ pub(super) struct Hub {
 
 impl Engine {
     pub(super) fn uses_hubs(&self) -> bool {
-        self.ctx.members.healthy() > SMALL_CLUSTER && self.quorum.has_default_beacons(&self.ctx)
+        // Within one datacenter, gossip takes fewer datagrams than a single hub.
+        let most = if self.is_split() { SMALL_CLUSTER } else { MEMBERS_PER_HUB };
+        self.ctx.members.healthy() > most && self.quorum.has_default_beacons(&self.ctx)
     }
 
     /// Returns whether this node gets the beacons from a hub. The leader does not: its pings bring the voters its
@@ -54,7 +56,11 @@ impl Engine {
     pub(super) fn fetch_beacons(&mut self, now: Time) -> bool {
         let is_old = self.quorum.has_old_beacon(&self.ctx, now) || self.misses_announcement(now);
         if !self.uses_hubs() {
-            return is_old && self.is_at_rest();
+            // The pings of a voter cost less than those of all members with old beacons.
+            let spreads = self.quorum.is_lighthouse()
+                && self.quorum.has_default_beacons(&self.ctx)
+                && self.ctx.members.healthy() > SMALL_CLUSTER;
+            return (is_old || spreads) && self.is_at_rest();
         }
         self.hub.failures = if is_old { self.hub.failures.saturating_add(1) } else { 0 };
         let hub = self.find_hub();

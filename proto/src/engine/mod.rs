@@ -352,7 +352,12 @@ impl Engine {
                 }
                 Timer::Departures => self.departures_timer(now),
                 Timer::Roles => self.ctx.request_roles(now),
-                Timer::GroupConnect => self.group_connect_timer(now),
+                Timer::GroupConnect => {
+                    if self.is_isolated(now) {
+                        self.with_groups(now, Groups::on_isolation);
+                    }
+                    self.group_connect_timer(now);
+                }
                 Timer::GroupState(id) => self.group_state_timer(now, id),
                 Timer::GroupSubjects(id) => self.subjects_timer(now, id),
                 Timer::GroupWork(id) => self.key_work_timer(now, id, KeyWork::division_timer),

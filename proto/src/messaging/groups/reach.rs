@@ -162,6 +162,15 @@ impl Groups {
         peers.filter(|peer| peer.is_unreachable()).map(Peer::id)
     }
 
+    /// Gives connections time to recover before members are informed, because this node hears nobody at present.
+    pub(crate) fn on_isolation(&mut self, env: Env<'_>) {
+        self.each(env, |group, _| {
+            for peer in group.peers.values_mut() {
+                peer.reach.next_notice = peer.reach.next_notice.max(NOTICE_INTERVAL);
+            }
+        });
+    }
+
     /// Handles a report that datagrams to or from a healthy member do not pass. That member cannot report what this
     /// node misses.
     pub(crate) fn on_broken_link(&mut self, env: Env<'_>, id: MemberId) {
