@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::connection::Failure;
 use super::connector::{Connector, is_replica};
 use super::migration::Table;
+use super::pipeline::INSUFFICIENT_PRIVILEGE;
 use super::pool::Pool;
 use super::table::{TableSetup, VISIBLE_SCHEMA};
 use crate::host::logged;
@@ -195,6 +196,12 @@ pub(super) fn explain(failure: Failure) -> String {
     if failure.has_code(LOCK_NOT_AVAILABLE) {
         return format!(
             "PostgreSQL: another transaction has locked seafoam_records or seafoam_names: {failure}"
+        );
+    }
+    if failure.has_code(INSUFFICIENT_PRIVILEGE) {
+        return format!(
+            "PostgreSQL: {failure}. `seafoam sql --role NAME` prints the grant, and with `--rows` that for \
+             seafoam_names. For tables of its own, add schema=NAME to the URL"
         );
     }
     if failure.has_code(NO_UNIQUE_INDEX) {

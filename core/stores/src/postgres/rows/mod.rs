@@ -111,7 +111,7 @@ impl Rows {
             *warned_at = Some(Instant::now());
             logged!(
                 Warn,
-                "arbiter: another transaction has locked rows of seafoam_names, so their names wait"
+                "arbiter: another transaction has locked seafoam_names or rows of it, so calls wait"
             );
         }
         Ok(rows)
