@@ -142,7 +142,7 @@ fn quorum_and_leader_last_with_other_probe_intervals() {
 /// With the short lease, an announcement of the leader expires after 6 s instead of 8 s.
 #[test]
 #[ignore = "long"]
-fn quorum_and_leader_last_in_the_largest_cluster_that_rests() {
+fn quorum_and_leader_last_in_a_large_cluster_at_rest() {
     for (lease, loss) in [(3000, 50), (1000, 0)] {
         let config = with_voters().leader_lease_millis(lease);
         let mut world = at_rest_with(config, 1, 256, |node| node % 64 == 63);

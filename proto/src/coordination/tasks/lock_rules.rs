@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::entry::{LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, Waiter, cut};
+use super::entry::{LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, WAITERS, Waiter, cut};
 use super::operation::{
     Applied, Found, Grant, Start, Step, Verdict, has_exited, is_living, member_of,
 };
@@ -51,6 +51,12 @@ impl Draft {
     fn is_held_by(&self, caller: u64) -> bool {
         self.entry.holder == caller
             && !matches!(self.entry.state, LockState::Free | LockState::Released)
+    }
+
+    /// Returns whether there may be waiters that the entry does not list. They can only poll, and would be
+    /// overtaken if the others were told of their turns.
+    const fn is_crowded(&self) -> bool {
+        self.entry.waiters.len() + 1 >= WAITERS
     }
 
     /// Ends the hold, and keeps the lock for the first waiter, so that no later caller overtakes it.
@@ -163,7 +169,7 @@ impl LockRequest {
             }
             Step::End(..) | Step::Withdraw { .. } => {
                 lock.pass_on(ctx);
-                if lock.entry.state == LockState::Promised {
+                if lock.entry.state == LockState::Promised && !before.is_crowded() {
                     verdict = Verdict::PassedTo(lock.entry.holder);
                 }
             }
@@ -209,9 +215,7 @@ impl LockRequest {
         }
         let ahead = lock.entry.waiters.iter().take_while(|waiter| waiter.caller != self.caller);
         let ahead = ahead.count();
-        let is_told = self.job.is_none()
-            && ahead < lock.entry.waiters.len()
-            && is_living(ctx, lock.entry.holder);
+        let is_told = self.job.is_none() && !lock.is_crowded() && is_living(ctx, lock.entry.holder);
         Verdict::Queued { holder, token, ahead: ahead as u32, is_told }
     }
 
