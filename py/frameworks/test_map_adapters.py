@@ -88,11 +88,18 @@ async def test_an_oversized_value_removes_the_old_one(max_bytes: int, size: int)
 
 async def test_calls_for_many_keys_use_the_methods_of_a_subclass(cache: Cache) -> None:
     class Negating(Cache):
-        def set(self, key: object, value: int, *rest: object, **named: object) -> None:
-            super().set(key, -value, *rest, **named)
+        def set(
+            self,
+            key: object,
+            value: object,
+            timeout: float | None = None,
+            version: int | None = None,
+        ) -> None:
+            assert isinstance(value, int)
+            super().set(key, -value, timeout, version)
 
-        def get(self, *arguments: object, **named: object) -> int:
-            return -super().get(*arguments, **named)
+        def get(self, key: object, default: object = None, version: int | None = None) -> object:
+            return -super().get(key, default, version)
 
     negating = Negating("", {"OPTIONS": {"timeout": SECONDS}})
     negating.set_many({"a": 1})

@@ -508,11 +508,11 @@ mod tests {
         let (mut broadcasts, mut ctx) = (Broadcasts::default(), Context::for_test(&["a", "b"]));
         let (from, record) = first_of(&ctx, "a", false);
         let offer = IndexSet { origin: record.origin.short_id(), highest: 1, below: 0 };
-        broadcasts.request_missing(&mut ctx, from, &[offer]);
+        broadcasts.request_missing(&mut ctx, Time::ZERO, from, &[offer]);
         assert_eq!(sent(&mut ctx), [(from, Record::Want(offer))]);
         broadcasts.receive(&mut ctx, Time::ZERO, from, &record);
         broadcasts.forward(&mut ctx, Time::ZERO, record.clone(), FANOUT);
-        broadcasts.request_missing(&mut ctx, from, &[offer]);
+        broadcasts.request_missing(&mut ctx, Time::ZERO, from, &[offer]);
         assert_eq!(sent(&mut ctx), []);
         let (to, requester) = (first_of(&ctx, "b", false).0, ctx.members.by_name("b").unwrap());
         broadcasts.send_requested(&mut ctx, to, requester, &[offer]);
