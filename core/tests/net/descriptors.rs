@@ -60,7 +60,7 @@ fn publish(seed: &str) {
     let group = cluster.group("news").unwrap();
     group.ready(OTHERS + 1, LONG).wait().unwrap();
     let publish = || {
-        let receipt = group.publish(&[1; 10_000]).wait_for(PROMPT).expect("in time").unwrap();
+        let receipt = group.publish_within(&[1; 10_000], PROMPT).wait().unwrap();
         assert_eq!((receipt.confirmed.len(), receipt.missing.len()), (OTHERS, 0));
     };
     #[cfg(target_os = "linux")]
