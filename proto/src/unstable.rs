@@ -212,3 +212,9 @@ engine_ext! {
         fn poll_map_result() -> Option<(u64, Result<MapReply>)>;
     }
 }
+
+/// Applies a voter's rule for a pause of its process.
+#[cfg(feature = "model")]
+pub fn discount_pause(voter: &mut crate::election::rules::Acceptor, began: Time, pause: Duration) {
+    voter.discount_pause(began, pause);
+}

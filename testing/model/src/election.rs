@@ -226,7 +226,7 @@ impl Election {
         state.left[6] -= 1;
         let (mut paused, jump) = (state.sites[site].lighthouse, self.0.timing().record);
         if !self.0.trusts_jumps {
-            paused.discount_pause(NOW, jump);
+            seafoam_proto::unstable::discount_pause(&mut paused, NOW, jump);
         }
         paused.age(NOW, jump);
         (0..ticks).for_each(|_| state.tick(&self.0));

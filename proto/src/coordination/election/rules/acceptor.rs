@@ -88,7 +88,7 @@ impl Acceptor {
     }
 
     /// Prolongs the record and the silence that had not ended when a pause `began`.
-    pub fn discount_pause(&mut self, began: Time, pause: std::time::Duration) {
+    pub(crate) fn discount_pause(&mut self, began: Time, pause: std::time::Duration) {
         let record = self.record.as_mut().map(|record| &mut record.until);
         for end in record.into_iter().chain([&mut self.silent_until]).filter(|end| **end > began) {
             *end = *end + pause;
