@@ -169,7 +169,9 @@ impl LockRequest {
             }
             Step::End(..) | Step::Withdraw { .. } => {
                 lock.pass_on(ctx);
-                if lock.entry.state == LockState::Promised && !before.is_crowded() {
+                // On Kubernetes, waiters poll too slowly to enter between quick turns.
+                let polls = before.is_crowded() || ctx.store_policy.is_kubernetes;
+                if lock.entry.state == LockState::Promised && !polls {
                     verdict = Verdict::PassedTo(lock.entry.holder);
                 }
             }
