@@ -99,28 +99,43 @@ impl Succession {
     ) -> Option<Intent> {
         self.probe_copies(io, record);
         let is_released = record.serial != 0 && record.copies.is_empty();
-        if !(is_released || self.has_heard_peers(io))
-            || (record.serial == 0 && !io.has_come(self.creates_from))
-        {
+        let may_decide = (is_released || self.has_heard_peers(io))
+            && (record.serial != 0 || io.has_come(self.creates_from));
+        if !may_decide {
             return None;
         }
-        let (ctx, lease) = (&*io.ctx, io.ctx.settings.leader_lease());
+        let most_held = self.tolerable_lease(io.ctx, record, is_one_machine)?;
+        (most_held == Duration::MAX || self.held? <= most_held)
+            .then_some(Intent::Restart { most_held })
+    }
+
+    /// Returns how much of the record's lease may remain at a restart, or `None` if a listed copy may still serve.
+    /// Restarting beside such a copy would give the map two primaries.
+    fn tolerable_lease(
+        &self,
+        ctx: &Context,
+        record: &MapRecord,
+        is_one_machine: bool,
+    ) -> Option<Duration> {
+        let lease = ctx.settings.leader_lease();
         let others = || record.copies.iter().filter(|copy| copy.id != ctx.short_id());
+        let have_left = others().all(|copy| has_left(ctx, copy));
         let have_exited = others().all(|copy| {
             has_left(ctx, copy) || is_replaced(ctx, copy) || self.refused.contains(&copy.id)
         });
-        let most_held =
-            if others().all(|copy| has_left(ctx, copy)) || (have_exited && is_one_machine) {
-                return Some(Intent::Restart { most_held: Duration::MAX });
-            } else if have_exited {
-                record.lease.saturating_sub(lease)
-            } else {
-                // After an outage, the copies need time to reconnect, and a new node needs time to find them.
-                let reprieve = if ctx.follows_outage { 3 * lease } else { lease };
-                let are_silent = !others().any(|copy| is_healthy(ctx, copy.id));
-                (are_silent && self.expired_for >= reprieve).then_some(Duration::ZERO)?
-            };
-        (self.held? <= most_held).then_some(Intent::Restart { most_held })
+        // A leave is the copy's own statement, and on one machine an address has one meaning.
+        if have_left || (have_exited && is_one_machine) {
+            return Some(Duration::MAX);
+        }
+        // Two networks can use the same addresses. A copy that runs in the other one would have renewed the record.
+        if have_exited {
+            return Some(record.lease.saturating_sub(lease));
+        }
+        // Silent copies may be behind a partition, where they serve until the lease expires. After an outage, they also
+        // need time to reconnect, and a new node needs time to find them.
+        let reprieve = if ctx.follows_outage { 3 * lease } else { lease };
+        let are_silent = !others().any(|copy| is_healthy(ctx, copy.id));
+        (are_silent && self.expired_for >= reprieve).then_some(Duration::ZERO)
     }
 
     /// Other members may have a final log, or a record that the register has lost. They get time to say so after the
