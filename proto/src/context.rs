@@ -26,7 +26,7 @@ use crate::output::{GrantedLease, LeaseReport, Notice, Transmit, WorkNotice};
 use crate::support::buffer_pool::Spare;
 use crate::support::gossip_queue::GossipQueue;
 use crate::time::Time;
-use crate::timers::{Timer, Timers};
+use crate::timers::{MembershipTimer, Timers};
 use crate::wire::{Carrier, Identity, MemberRecord, Message, Packet, PacketWriter, Record, Status};
 
 /// Minimum interval between two gossip rounds. With a fan-out of 3, this limits a node to 120 gossip
@@ -96,20 +96,11 @@ pub(crate) struct Context {
     pub(crate) store_policy: StorePolicy,
     /// Whether requests to the store have failed shortly before its last response. The arbiter sets it.
     pub(crate) follows_outage: bool,
-    /// Since when the store's server was up at each failed request. The driver sets it.
-    pub(crate) store_up_since: Option<Time>,
     pub(crate) recent_ends: RecentEnds,
     /// Whether jobs need a lease from the voters.
     pub(crate) has_job_leases: bool,
     /// Why this node cannot know yet whether other members exist. The driver sets it.
     pub(crate) unreached_seeds: Option<Arc<str>>,
-    /// Why this node must not decide with its voter list now: other voters may decide without it.
-    /// The election sets it.
-    pub(crate) list_conflict: Option<Arc<str>>,
-    /// Whether a voter of this node's configured list has a list without this node. The election sets it.
-    pub(crate) is_unlisted_by_voter: bool,
-    /// Whether so many voters have another configured list that this node can record nothing. The election sets it.
-    pub(crate) is_list_rejected: bool,
 }
 
 impl Context {
@@ -144,13 +135,9 @@ impl Context {
             host: None,
             store_policy: StorePolicy::default(),
             follows_outage: false,
-            store_up_since: None,
             recent_ends: RecentEnds::default(),
             has_job_leases: false,
             unreached_seeds: None,
-            list_conflict: None,
-            is_unlisted_by_voter: false,
-            is_list_rejected: false,
         }
     }
 
@@ -225,8 +212,8 @@ impl Context {
 
     /// Schedules a gossip round for this time, unless an earlier one is scheduled.
     pub(crate) fn schedule_gossip_at(&mut self, at: Time) {
-        if self.timers.when(Timer::Gossip).is_none_or(|armed| at < armed) {
-            self.timers.arm(at, Timer::Gossip);
+        if self.timers.when(MembershipTimer::Gossip).is_none_or(|armed| at < armed) {
+            self.timers.arm(at, MembershipTimer::Gossip);
         }
     }
 

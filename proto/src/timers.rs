@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
-use crate::coordination::tasks::RunId;
-use crate::ids::{GroupId, PeerRef, Ticket};
+use crate::ids::{GroupId, PeerRef, RunId, Ticket};
 use crate::membership::members::MemberId;
 use crate::time::Time;
 use crate::wire::ClaimKey;
@@ -13,6 +12,21 @@ use crate::wire::ClaimKey;
 /// earlier one. The handler checks whether there is still something to do.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Timer {
+    Membership(MembershipTimer),
+    Messaging(MessagingTimer),
+    Coordination(CoordinationTimer),
+    /// Introduces this node to members, and completes the calls of `ready`.
+    Introductions,
+    /// Continues to leave groups: checks what they still wait for.
+    LeaveGroups,
+    /// Updates the quorum: beacons may have expired, or have been present for long enough.
+    Validity,
+    /// Makes the driver advance the shared maps.
+    Maps,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum MembershipTimer {
     /// Starts the next probe of the failure detector.
     ProbeInterval,
     /// A heartbeat of the watched member is late.
@@ -43,6 +57,30 @@ pub(crate) enum Timer {
     About,
     /// Announces this node by multicast.
     Announce,
+    /// Answers a multicast announcement.
+    Answer(SocketAddr),
+    /// Checks again a link that may work in one direction only.
+    Link(MemberId),
+    /// Asks members for their keys again.
+    KeySurvey(Ticket),
+    /// Requests the roles of members whose tags have no room for them.
+    Roles,
+    /// Decides whether a cut has hidden a sender.
+    Departures,
+    /// Ends the wait of a leave for table exchanges.
+    Leave,
+    /// Ends the wait for another process that may have this node's name.
+    Name,
+}
+
+impl From<MembershipTimer> for Timer {
+    fn from(timer: MembershipTimer) -> Self {
+        Self::Membership(timer)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum MessagingTimer {
     /// Repeats a broadcast to members without a receipt, or reports the result.
     Receipt(u32),
     /// Reports broadcasts that have been missing for long.
@@ -53,35 +91,10 @@ pub(crate) enum Timer {
     Repair(u32),
     /// Repeats a unicast message or gives it up.
     Message(u32),
-    /// Continues a call of `claim`, or ends it at its deadline.
-    Claim(u64),
-    /// Repeats the outcome of such a call to its keepers.
-    ClaimReport(u64),
-    /// Continues to copy the claims of other keepers.
-    ClaimCopies,
-    /// Answers a multicast announcement.
-    Answer(SocketAddr),
-    /// Continues the election: a lease ends, a message is repeated, or this node's turn to campaign
-    /// has come.
-    Election,
-    /// Continues leadership without voters: the lease is renewed, or this node's turn has come.
-    MachineLock,
-    /// Checks again a link that may work in one direction only.
-    Link(MemberId),
-    /// Checks the custodian of this node's will, or looks for one.
-    Will,
-    /// Repeats the wills of processes that have ended.
-    Ended,
-    /// Asks members for their keys again.
-    KeySurvey(Ticket),
     /// Reports a leave whose last broadcasts have not arrived in time.
     PendingLeave,
-    /// Introduces this node to members, and completes the calls of `ready`.
-    Introductions,
     /// Publishes what has changed about this node's groups.
     GroupEntries,
-    /// Requests the roles of members whose tags have no room for them.
-    Roles,
     /// Opens lost connections of groups again.
     GroupConnect,
     /// Exchanges the state of a group with one of its members.
@@ -90,16 +103,8 @@ pub(crate) enum Timer {
     GroupLagged(GroupId),
     /// Ends the wait for the return of a dead sender.
     GroupAbsence(GroupId),
-    /// Decides whether a cut has hidden a sender.
-    Departures,
     /// Continues the calls about the subjects of a group that wait for members, and the work on its tables.
     GroupSubjects(GroupId),
-    /// Divides the work of a group among its members.
-    GroupWork(GroupId),
-    /// Lets the program take part in the work of a group again, after it has failed.
-    GroupPause(GroupId),
-    /// Asks the leader again for exclusive work or a job, or ends that work.
-    GroupLease(u64),
     /// Ends a request to members of a group.
     GroupRequest(Ticket),
     /// Ends a call that waits for members of a group to take a message.
@@ -114,14 +119,37 @@ pub(crate) enum Timer {
     GroupAck(PeerRef),
     /// Removes old answers to members of groups.
     GroupAnswers,
-    /// Continues to leave groups: checks what they still wait for.
-    LeaveGroups,
-    /// Ends the wait of a leave for table exchanges.
-    Leave,
-    /// Updates the quorum: beacons may have expired, or have been present for long enough.
-    Validity,
-    /// Ends the wait for another process that may have this node's name.
-    Name,
+}
+
+impl From<MessagingTimer> for Timer {
+    fn from(timer: MessagingTimer) -> Self {
+        Self::Messaging(timer)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum CoordinationTimer {
+    /// Continues a call of `claim`, or ends it at its deadline.
+    Claim(u64),
+    /// Repeats the outcome of such a call to its keepers.
+    ClaimReport(u64),
+    /// Continues to copy the claims of other keepers.
+    ClaimCopies,
+    /// Continues the election: a lease ends, a message is repeated, or this node's turn to campaign
+    /// has come.
+    Election,
+    /// Continues leadership without voters: the lease is renewed, or this node's turn has come.
+    MachineLock,
+    /// Checks the custodian of this node's will, or looks for one.
+    Will,
+    /// Repeats the wills of processes that have ended.
+    Ended,
+    /// Divides the work of a group among its members.
+    GroupWork(GroupId),
+    /// Lets the program take part in the work of a group again, after it has failed.
+    GroupPause(GroupId),
+    /// Asks the leader again for exclusive work or a job, or ends that work.
+    GroupLease(u64),
     /// Reads, renews or takes the record of the arbiter, or continues the claims that it decides.
     Arbiter,
     /// Ends a call of `claim` that the arbiter has not decided: the index of its record, and its number.
@@ -138,8 +166,12 @@ pub(crate) enum Timer {
     JobNominations,
     /// Ends a lease that has expired, or a wait for the application's work.
     Holds,
-    /// Makes the driver advance the shared maps.
-    Maps,
+}
+
+impl From<CoordinationTimer> for Timer {
+    fn from(timer: CoordinationTimer) -> Self {
+        Self::Coordination(timer)
+    }
 }
 
 #[derive(Default)]
@@ -151,7 +183,8 @@ pub(crate) struct Timers {
 }
 
 impl Timers {
-    pub(crate) fn arm(&mut self, at: Time, timer: Timer) {
+    pub(crate) fn arm(&mut self, at: Time, timer: impl Into<Timer>) {
+        let timer = timer.into();
         self.serial += 1; // timers with equal deadlines fire in the order in which they were set
         self.disarm(timer);
         self.armed.insert(timer, (at, self.serial));
@@ -159,22 +192,24 @@ impl Timers {
     }
 
     /// Sets a timer, unless it is set for an earlier time.
-    pub(crate) fn arm_by(&mut self, at: Time, timer: Timer) {
+    pub(crate) fn arm_by(&mut self, at: Time, timer: impl Into<Timer>) {
+        let timer = timer.into();
         if self.when(timer).is_none_or(|armed| at < armed) {
             self.arm(at, timer);
         }
     }
 
     /// Cancels a timer.
-    pub(crate) fn disarm(&mut self, timer: Timer) {
+    pub(crate) fn disarm(&mut self, timer: impl Into<Timer>) {
+        let timer = timer.into();
         if let Some((at, serial)) = self.armed.remove(&timer) {
             self.queue.remove(&(at, serial, timer));
         }
     }
 
     /// Deadline of a timer, or `None` if it is not set.
-    pub(crate) fn when(&self, timer: Timer) -> Option<Time> {
-        self.armed.get(&timer).map(|(at, _)| *at)
+    pub(crate) fn when(&self, timer: impl Into<Timer>) -> Option<Time> {
+        self.armed.get(&timer.into()).map(|(at, _)| *at)
     }
 
     pub(crate) fn next(&self) -> Time {

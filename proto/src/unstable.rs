@@ -22,14 +22,14 @@ pub use crate::coordination::holds::{HoldKey, WorkState};
 pub use crate::coordination::machine::{LockHost, LockSockets};
 pub use crate::coordination::tasks::registers::Finding;
 pub use crate::coordination::tasks::{Grant, RunId, RunStatus};
-pub use crate::engine::bench::TableEntry;
-pub use crate::engine::exit_marks::ExitMark;
 pub use crate::engine::frame_path::FramePath;
 pub use crate::engine::routes::{LocalEnd, Route};
 pub use crate::limits::map::VALUE_BYTES as MAP_VALUE_BYTES;
 pub use crate::maps::{
     ListedCopies, MapCall, MapId, MapOperation, MapPage, MapReply, is_valid_map_key,
 };
+pub use crate::membership::bench::TableEntry;
+pub use crate::membership::exit_marks::ExitMark;
 pub use crate::membership::links::LinkFault;
 pub use crate::membership::owners::owner_indexes;
 pub use crate::membership::seed_evidence::SeedEvidence;

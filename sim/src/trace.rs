@@ -236,7 +236,7 @@ mod tests {
     #[test]
     fn each_output_of_the_engine_changes_the_hash() {
         let engine = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../proto/src/engine");
-        let files = [engine.join("components"), engine].map(|it| it.read_dir().unwrap());
+        let files = [engine.join("calls"), engine].map(|it| it.read_dir().unwrap());
         let code: String = files
             .into_iter()
             .flatten()

@@ -20,8 +20,7 @@ from checks.imports import MOST_FILES, Crate, Name, code_of, cycles, read  # by 
 
 SOURCE = Path(__file__).resolve().parents[2] / "proto" / "src"
 _FEATURES = ("membership", "messaging", "coordination", "maps", "engine")
-# Each directory, and those that it must not use. engine/ uses all, and the rules of SWIM in it are
-# mutually recursive.
+# Each directory, and those that it must not use.
 LAYERS: dict[str, tuple[str, ...]] = {
     "support": (*_FEATURES, "context", "secure", "wire", "api"),
     "api": (*_FEATURES, "context"),
@@ -35,17 +34,22 @@ LAYERS: dict[str, tuple[str, ...]] = {
     "coordination": ("messaging", "maps", "engine"),
     "coordination/election": ("coordination/claims", "coordination/arbiter", "coordination/tasks"),
     "coordination/claims": ("coordination/election", "coordination/arbiter", "coordination/work"),
+    "engine": (),
 }
 # What a directory or file may use nevertheless.
 EXCEPTIONS = {
-    # Keys are divided among the members of a group, which passes them on. Nothing calls back.
-    "messaging/groups": "coordination/work",
+    # Keys are divided among the members of a group.
+    "coordination/work": "messaging/groups/shared_work",
+    "coordination/layer": "messaging/groups",
     # Both need the same majority.
     "coordination/claims": "coordination/election/rules",
     # The drivers run this code, outside the engine.
     "coordination/machine/sockets/host": "engine",
 }
 MOST_METHODS = 50
+# The types that are larger, and the directories whose files call each other more. Only lower these.
+LARGE_TYPES = {"Membership": 380, "Coordination": 140, "Engine": 290}
+LARGE_CYCLES = {"membership": 26, "coordination/layer": 12, "engine": 6}
 
 
 def _method(owner: str, body: str = "") -> str:
@@ -57,7 +61,9 @@ CONTROLS = {
     "wire/message": "use crate::election::TermFile;\n",
     "api/rules": "use crate::{limits, membership::members::Member};\n",
     "membership/links": "use super::super::messaging::groups::Groups;\n",
-    "messaging/groups/peer": "use crate::coordination::claims::Claims;\n",
+    "membership/probe": "use crate::engine::Engine;\n",
+    "membership/rtt": _method("Membership") * MOST_METHODS,
+    "messaging/groups/peer": "use crate::coordination::work::Work;\n",
     "coordination/work/jobs": "use crate::messaging::transport::Channel;\n",
     "messaging/groups/group": _method("Group", "self.on_incoming();"),
     "coordination/election/voter_list": _method("VoterList", "node.adopt_list();"),
@@ -119,18 +125,19 @@ def problems(modules: Mapping[Name, str], around: Name | None = None) -> Iterato
                 if is_above and not any(_is_in(used, other) for other in allowed):
                     yield f"{'::'.join(name)} must not use {'::'.join(used)}"
         for cycle in cycles(calls(files, crate)):
-            if len(cycle) > MOST_FILES:
+            large = (n for path, n in LARGE_CYCLES.items() if all(_is_in(f, path) for f in cycle))
+            if len(cycle) > (most := next(large, MOST_FILES)):
                 listed = " ".join("::".join(name) for name in cycle)
-                yield f"{len(cycle)} files call each other, and {MOST_FILES} is the most: {listed}"
+                yield f"{len(cycle)} files call each other, and {most} is the most: {listed}"
         counts = Counter(
-            "::".join((*name[:2], owner))
+            owner if owner in LARGE_TYPES else "::".join((*name[:2], owner))
             for name, code in files.items()
             for owner, body in _blocks(code)
             for _ in _METHOD.findall(body)
         )
         for owner, count in counts.items():
-            if count > MOST_METHODS:
-                yield f"{owner} has {count} methods, and {MOST_METHODS} is the most"
+            if count > (most := LARGE_TYPES.get(owner, MOST_METHODS)):
+                yield f"{owner} has {count} methods, and {most} is the most"
 
 
 def main() -> int:

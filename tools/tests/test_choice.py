@@ -23,7 +23,7 @@ def affected(file: str) -> set[str]:
 @pytest.mark.parametrize(
     ("file", "runs", "does_not_run"),
     [
-        ("proto/src/engine/probe.rs", {"engine", "simulator", "clippy", *LANGUAGES}, {"tools"}),
+        ("proto/src/membership/probe.rs", {"engine", "simulator", "clippy", *LANGUAGES}, {"tools"}),
         (
             "core/src/events/hub.rs",
             {"engine on sockets", "command", *LANGUAGES},

@@ -6,6 +6,7 @@ pub mod claims;
 pub mod election;
 pub(crate) mod holds;
 pub(crate) mod job_leases;
+mod layer;
 pub(crate) mod machine;
 pub(crate) mod map_record;
 pub(crate) mod quorum;
@@ -15,3 +16,5 @@ pub(crate) mod times;
 pub mod will;
 pub(crate) mod work;
 pub(crate) mod work_report;
+
+pub(crate) use layer::Coordination;

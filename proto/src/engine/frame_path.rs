@@ -21,7 +21,7 @@ pub struct FramePath<'a> {
 
 /// Returns the lengths of the other outputs that groups can reach.
 fn other_outputs(engine: &Engine) -> [usize; 4] {
-    let ctx = &engine.ctx;
+    let ctx = &engine.membership.ctx;
     let leases = ctx.lease_reports.as_ref().map_or(0, Vec::len);
     [ctx.notices.len(), ctx.work_notices.len(), ctx.transmits.len(), leases]
 }
@@ -53,9 +53,9 @@ impl FramePath<'_> {
 
     /// See [`Engine::group_frames_written`].
     pub fn frames_written(&mut self, token: u64) {
-        self.engine.groups.written(ConnectionId(token));
-        if self.engine.groups.iter().any(Group::is_leaving) {
-            self.engine.ctx.timers.arm_by(self.now, Timer::LeaveGroups);
+        self.engine.messaging.groups.written(ConnectionId(token));
+        if self.engine.messaging.groups.iter().any(Group::is_leaving) {
+            self.engine.membership.ctx.timers.arm_by(self.now, Timer::LeaveGroups);
         }
     }
 

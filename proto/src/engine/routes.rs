@@ -35,20 +35,20 @@ pub struct Route {
 impl Engine {
     /// Tells the other members that the driver accepts shared connections. Call it before joining a group.
     pub(crate) const fn offer_shared_connections(&mut self) {
-        self.ctx.roles.shares_connections = true;
+        self.membership.ctx.roles.shares_connections = true;
     }
 
     /// Returns how this node introduces itself on a shared connection.
     pub(crate) fn local_end(&self) -> LocalEnd {
-        let instance = self.ctx.members.get(SELF).map_or(0, |me| me.identity.instance);
-        LocalEnd { instance, cluster_tag: self.ctx.cluster_tag }
+        let instance = self.membership.ctx.members.get(SELF).map_or(0, |me| me.identity.instance);
+        LocalEnd { instance, cluster_tag: self.membership.ctx.cluster_tag }
     }
 
     /// Returns where the connection of a group leads, or `None` if it is closed.
     pub(crate) fn group_route(&self, token: u64) -> Option<Route> {
-        let (channel, is_incoming) = self.groups.channel_of(ConnectionId(token))?;
-        let address = |id| self.ctx.members.get(id).map(Member::address);
-        let tag = self.ctx.members.get(channel.peer().member)?.tags.groups();
+        let (channel, is_incoming) = self.messaging.groups.channel_of(ConnectionId(token))?;
+        let address = |id| self.membership.ctx.members.get(id).map(Member::address);
+        let tag = self.membership.ctx.members.get(channel.peer().member)?.tags.groups();
         Some(Route {
             instance: channel.instance(),
             addresses: [address(SELF)?, address(channel.peer().member)?],
@@ -61,6 +61,6 @@ impl Engine {
     /// Returns whether the engine has just closed this connection because a member that is alive and has
     /// capacity acknowledged nothing on it.
     pub(crate) fn has_group_stalled(&self, token: u64) -> bool {
-        self.groups.has_stalled(ConnectionId(token))
+        self.messaging.groups.has_stalled(ConnectionId(token))
     }
 }

@@ -1,15 +1,18 @@
 //! The number of entries in each table and queue of the engine, and their limits.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::Engine;
-use super::discovery::ASKED;
 use crate::api::fill::{Fill, FilledTable};
 use crate::api::level::LogLevel;
 use crate::api::stats::AllStats;
 use crate::coordination::arbiter::Arbiter;
 use crate::limits;
+use crate::membership::links::LinkFault;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
+use crate::wire::Status;
 
 const FILL_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const FILL_WARNING_INTERVAL: Duration = Duration::from_secs(600);
@@ -31,16 +34,10 @@ pub struct Size {
 }
 
 impl Engine {
-    /// Returns the maximum number of probes: one for each member and kind, and those on behalf of
-    /// others.
-    pub(super) fn most_probes(&self) -> usize {
-        4 * self.ctx.settings.max_members as usize + limits::PROBES_WAITING + limits::LINKS
-    }
-
     /// Returns [`stats`](Self::stats) and the later gauges.
     #[must_use]
     pub(crate) fn all_stats(&self) -> AllStats {
-        let arbiter = self.arbiter.as_deref();
+        let arbiter = self.coordination.arbiter.as_deref();
         let (arbiter_requests, arbiter_failures) = arbiter.map_or((0, 0), |it| it.counts);
         let faults = self.link_faults();
         let without_udp = faults.iter().filter(|(_, fault)| !fault.is_severe()).count();
@@ -58,15 +55,22 @@ impl Engine {
     }
 
     fn stored_claims(&self) -> usize {
-        self.arbiter
+        self.coordination
+            .arbiter
             .as_ref()
-            .map_or(self.claims.table().len(), |arbiter| arbiter.claims.stored_claims())
+            .map_or(self.coordination.claims.table().len(), |arbiter| {
+                arbiter.claims.stored_claims()
+            })
     }
 
     fn each_fill(&self) -> impl Iterator<Item = Fill> {
         let counted = [
             (FilledTable::Claims, self.stored_claims(), limits::CLAIMS),
-            (FilledTable::Registers, self.claims.registers_in_use(), limits::REGISTERS),
+            (
+                FilledTable::Registers,
+                self.coordination.claims.registers_in_use(),
+                limits::REGISTERS,
+            ),
         ];
         let counted = counted.map(|(table, used, limit)| Fill {
             table,
@@ -89,7 +93,7 @@ impl Engine {
         for fill in Vec::from_iter(self.each_fill().filter(Fill::is_nearly_full)) {
             let (_, detail, fix) = fill.explain();
             let text = format!("the {fill} is {} % full. {detail}: {fix}", fill.percent());
-            self.ctx.log(LogLevel::Warn, text);
+            self.membership.ctx.log(LogLevel::Warn, text);
             self.next_fill_check = now + FILL_WARNING_INTERVAL;
         }
     }
@@ -97,56 +101,39 @@ impl Engine {
     /// Returns every table and queue whose size depends on received packets.
     #[must_use]
     pub fn sizes(&self) -> Vec<Size> {
-        let members = self.ctx.settings.max_members as usize;
-        let probes = self.most_probes();
+        let members = self.membership.ctx.settings.max_members as usize;
+        let probes = self.membership.most_probes();
         let messages = limits::MESSAGES_WAITING;
         let groups = limits::GROUPS;
-        let of_groups = self.groups.sizes();
+        let of_groups = self.messaging.groups.sizes();
         let requests = limits::GROUP_REQUESTS.saturating_mul(of_groups.groups * members);
         let rows = [
-            ("members", self.ctx.members.len(), members),
-            ("named addresses", self.discovery.named.len(), members),
-            ("tombstones", self.ctx.members.tombstones(), limits::TOMBSTONES),
-            ("forgotten members", self.forgotten.len(), limits::TOMBSTONES),
-            ("descriptions", self.descriptions.len(), members),
-            ("addresses asked", self.discovery.asked.len(), ASKED),
-            ("updates", self.ctx.updates.len(), members),
-            ("members to gossip to", self.gossip.order.len(), members),
-            ("members to probe", self.probing.order.len(), members),
-            ("probes", self.probing.waiting.len(), probes),
-            ("late probes", self.probing.late.len(), probes),
-            ("knocks", self.tcp_probes.under_way.len(), limits::TCP_PROBES),
-            ("links", self.links.len(), limits::LINKS),
-            ("tunnels", self.tunnels.len(), members),
-            ("exchanges", self.syncs.under_way.len(), limits::CONNECTING),
-            ("broadcasts", self.broadcasts.waiting(), 2 * limits::BROADCAST_QUEUE),
-            ("postponed leaves", self.pending_leaves.len(), members),
-            ("broadcasts kept", self.broadcasts.recent(), limits::BROADCASTS_KEPT),
-            ("origins", self.broadcasts.origins(), limits::BROADCAST_ORIGINS + members),
-            ("messages", self.unicast.waiting(), messages),
-            ("streams of messages", self.unicast.open_streams(), 2 * messages),
-            ("senders", self.unicast.senders(), limits::BROADCAST_ORIGINS + members),
-            ("records of roles", self.ctx.roles.len(), members),
+            ("broadcasts", self.messaging.broadcasts.waiting(), 2 * limits::BROADCAST_QUEUE),
+            ("postponed leaves", self.messaging.pending_leaves.len(), members),
+            ("broadcasts kept", self.messaging.broadcasts.recent(), limits::BROADCASTS_KEPT),
+            ("origins", self.messaging.broadcasts.origins(), limits::BROADCAST_ORIGINS + members),
+            ("messages", self.messaging.unicast.waiting(), messages),
+            ("streams of messages", self.messaging.unicast.open_streams(), 2 * messages),
+            ("senders", self.messaging.unicast.senders(), limits::BROADCAST_ORIGINS + members),
             ("groups", of_groups.groups, groups),
             ("connections of groups", of_groups.connections, 3 * groups * members),
             ("absent members of groups", of_groups.absent, limits::GROUP_FORMER_MEMBERS),
             ("requests to groups", of_groups.requests, requests),
             ("requests without a reply", of_groups.questions, requests),
             ("answers kept", of_groups.kept_answers, 2 * limits::GROUP_ANSWERS_KEPT),
-            ("rows of claims", self.claims.table().len(), limits::CLAIM_ROWS),
-            ("votes on claims", self.claims.pending_votes(), limits::CLAIM_ANSWERS),
-            ("registers", self.claims.registers(), limits::REGISTER_ROWS),
-            ("calls for tasks and locks", self.tasks.len(), limits::ALL_RUN_CALLS),
+            ("rows of claims", self.coordination.claims.table().len(), limits::CLAIM_ROWS),
+            ("votes on claims", self.coordination.claims.pending_votes(), limits::CLAIM_ANSWERS),
+            ("registers", self.coordination.claims.registers(), limits::REGISTER_ROWS),
+            ("calls for tasks and locks", self.coordination.tasks.len(), limits::ALL_RUN_CALLS),
             (
                 "records of jobs",
-                self.election.as_ref().map_or(0, |election| election.job_records()),
+                self.coordination.election.as_ref().map_or(0, |election| election.job_records()),
                 limits::JOB_RECORDS,
             ),
-            ("surveys", self.key_rotation.len(), limits::SURVEYS),
-            ("lighthouses", self.quorum.len(), limits::LIGHTHOUSES),
+            ("lighthouses", self.coordination.quorum.len(), limits::LIGHTHOUSES),
             (
                 "timers",
-                self.ctx.timers.len(),
+                self.membership.ctx.timers.len(),
                 (3 + 2 * groups) * members
                     + 2 * probes
                     + 2 * limits::CLAIM_CALLS
@@ -156,6 +143,29 @@ impl Engine {
                     + OTHERS,
             ),
         ];
-        rows.into_iter().map(|(name, now, most)| Size { name, now, most }).collect()
+        self.membership
+            .sizes()
+            .into_iter()
+            .chain(rows)
+            .map(|(name, now, most)| Size { name, now, most })
+            .collect()
+    }
+
+    /// Returns the members that are ALIVE although the link to them has a fault, each with the worst one.
+    pub(crate) fn link_faults(&self) -> Vec<(Arc<str>, LinkFault)> {
+        let members = &self.membership.ctx.members;
+        let blocked =
+            self.membership.tunnels.blocked().filter_map(|address| members.by_address(address));
+        let sender =
+            self.membership.tunnels.blocked_sender.and_then(|address| members.by_address(address));
+        let mut faults = PagedMap::from_iter(sender.map(|id| (id, LinkFault::NoInboundUdp)));
+        faults.extend(blocked.map(|id| (id, LinkFault::NoUdp)));
+        faults.extend(self.messaging.groups.unreachable().map(|id| (id, LinkFault::NoTcp)));
+        faults.extend(self.membership.links.cut().map(|id| (id, LinkFault::Cut)));
+        let named = faults.into_iter().filter_map(|(id, fault)| {
+            let member = members.get(id).filter(|member| member.status == Status::Alive)?;
+            Some((Arc::clone(&member.identity.name), fault))
+        });
+        named.collect()
     }
 }

@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::membership::members::{MemberId, SELF};
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MembershipTimer;
 use crate::wire::{Record, about};
 
 /// Interval between two rounds of requests.
@@ -76,7 +76,7 @@ impl Descriptions {
                 *tries = TRIES - 1;
             }
         }
-        if ctx.timers.when(Timer::About).is_none() {
+        if ctx.timers.when(MembershipTimer::About).is_none() {
             self.round(ctx, now);
         }
     }
@@ -84,8 +84,8 @@ impl Descriptions {
     /// Asks a new instance for its description, if this node collects them.
     pub(crate) fn on_new_member(&self, ctx: &mut Context, now: Time) {
         let shows = ctx.settings.admin_address.is_some() && ctx.members.len() <= SMALL_TABLE;
-        if (self.is_wanted || shows) && ctx.timers.when(Timer::About).is_none() {
-            ctx.timers.arm(now + ROUND, Timer::About);
+        if (self.is_wanted || shows) && ctx.timers.when(MembershipTimer::About).is_none() {
+            ctx.timers.arm(now + ROUND, MembershipTimer::About);
         }
     }
 
@@ -129,7 +129,7 @@ impl Descriptions {
             }
         }
         if waits || !due.is_empty() {
-            ctx.timers.arm(now + ROUND, Timer::About);
+            ctx.timers.arm(now + ROUND, MembershipTimer::About);
         }
         for to in due {
             ctx.send_records(to, [Record::About(Arc::default())]);

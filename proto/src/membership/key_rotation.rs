@@ -19,7 +19,7 @@ use crate::support::compact_sort::CompactSort;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MembershipTimer;
 use crate::wire::{KeyIds, Message};
 
 /// Maximum number of members that are asked at once.
@@ -100,7 +100,7 @@ impl KeyRotation {
     pub(crate) fn cancel(&mut self, ctx: &mut Context, ticket: Ticket) {
         if self.surveys.get(&ticket).is_some_and(|survey| survey.goal == Goal::Report) {
             self.surveys.remove(&ticket);
-            ctx.timers.disarm(Timer::KeySurvey(ticket));
+            ctx.timers.disarm(MembershipTimer::KeySurvey(ticket));
         }
     }
 
@@ -134,7 +134,7 @@ impl KeyRotation {
         } else {
             survey.ask(ctx, now, &missing);
             let next = (now + BATCH_INTERVAL).min(survey.deadline);
-            ctx.timers.arm(next, Timer::KeySurvey(ticket));
+            ctx.timers.arm(next, MembershipTimer::KeySurvey(ticket));
             return None;
         };
         self.finish(ctx, ticket, outcome);

@@ -24,7 +24,7 @@ use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MembershipTimer;
 use crate::wire::{Record, Status};
 
 /// Rounds that only relays answered until a one-way link is reported. A round has three PINGs, so
@@ -219,12 +219,12 @@ impl LinkMonitor {
             return;
         }
         self.links.insert(id, Link::new(short_id, now));
-        ctx.timers.arm(now, Timer::Link(id));
+        ctx.timers.arm(now, MembershipTimer::Link(id));
     }
 
     fn unwatch(&mut self, ctx: &mut Context, id: MemberId) {
         self.links.remove(&id);
-        ctx.timers.disarm(Timer::Link(id));
+        ctx.timers.disarm(MembershipTimer::Link(id));
     }
 
     /// Discards the failed and the good rounds so far. After a process pause, or while this node is
@@ -258,7 +258,7 @@ impl LinkMonitor {
         }
         let is_steady = link.is_broken() && link.good == 0;
         let interval = if is_steady { STEADY_INTERVAL } else { INTERVAL };
-        ctx.timers.arm(now + interval, Timer::Link(id));
+        ctx.timers.arm(now + interval, MembershipTimer::Link(id));
         true
     }
 
@@ -276,7 +276,7 @@ impl LinkMonitor {
             }
             self.unwatch(ctx, id);
         } else if link.good == 1 {
-            ctx.timers.arm(now + INTERVAL, Timer::Link(id));
+            ctx.timers.arm(now + INTERVAL, MembershipTimer::Link(id));
         }
     }
 

@@ -30,7 +30,7 @@ use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::ClaimKey;
 
 /// Bounds of the pause after a conflict, a failure or an unconfirmed row. It doubles each time.
@@ -246,7 +246,7 @@ impl StoreClaims {
         }
         queue.not_before =
             queue.not_before.min(now + FIRST_PAUSE * u32::from(!queue.pause.is_zero()));
-        ctx.timers.arm(now + timeout, Timer::StoreClaim(index, caller));
+        ctx.timers.arm(now + timeout, CoordinationTimer::StoreClaim(index, caller));
         Ok(())
     }
 
@@ -356,7 +356,7 @@ impl StoreClaims {
         let Some(call) = queue.calls.remove(&caller).invariant("a call finishes once") else {
             return;
         };
-        ctx.timers.disarm(Timer::StoreClaim(bucket::index_of(&call.key), caller));
+        ctx.timers.disarm(CoordinationTimer::StoreClaim(bucket::index_of(&call.key), caller));
         // A call that has lost has read a later version than any that it tried to replace.
         if call.written.is_some() && result != Ok(false) {
             let has_won = result.is_ok();

@@ -40,7 +40,7 @@ use crate::ids::Ticket;
 use crate::limits::{self, TERMS_PER_MILLI};
 use crate::membership::members::{MemberId, SELF};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::{ClaimKey, LeaderAnnouncement, NO_DATACENTER};
 use candidates::ReceivedWills;
 use claims::StoreClaims;
@@ -129,6 +129,8 @@ pub(crate) struct Arbiter {
     pub(crate) shares_keys: bool,
     /// Until when other nodes may still wait for a request that the last outage has swallowed.
     outage_lingers_until: Time,
+    /// Since when the server was up at each failed request. The driver reports it.
+    pub(crate) up_since: Option<Time>,
     /// Whether this node decides nothing while an earlier cluster with other keys runs.
     respects_incumbent: bool,
     /// The addresses in the last record of another node that was read.
@@ -172,6 +174,7 @@ impl Arbiter {
             legacy_member: None,
             shares_keys: false,
             outage_lingers_until: Time::ZERO,
+            up_since: None,
             respects_incumbent: ctx.store_policy.respects_incumbent,
             listed: Vec::new(),
             contacts: Vec::new(),
@@ -488,7 +491,7 @@ impl Arbiter {
         let is_named = self.announcements.latest().is_some_and(|it| it.0.leader == member.short_id);
         let is_wanted = member.candidacy.seeks && self.contender.is_holding();
         if is_named || is_wanted || member.is_lighthouse {
-            ctx.timers.arm(now, Timer::Arbiter);
+            ctx.timers.arm(now, CoordinationTimer::Arbiter);
         }
     }
 
@@ -507,7 +510,7 @@ impl Arbiter {
         self.watch.log_trouble(ctx, now, trouble, failures);
         let expiry = Some(self.valid_until()).filter(|at| *at > now).unwrap_or(Time::NEVER);
         let next = next.min(claims).min(expiry).min(self.holder.deadline());
-        ctx.timers.arm(next.min(now + self.timing.lease / 5), Timer::Arbiter);
+        ctx.timers.arm(next.min(now + self.timing.lease / 5), CoordinationTimer::Arbiter);
         let mut queries = self.identity.update(now, |short_id| healthy(ctx, short_id).is_some());
         queries.append(&mut self.queries);
         Effects { assigner_changed, contacts: std::mem::take(&mut self.contacts), queries }
@@ -549,6 +552,10 @@ impl Arbiter {
 }
 
 impl Registers for Arbiter {
+    fn up_since(&self) -> Option<Time> {
+        self.up_since
+    }
+
     fn submit(&mut self, _: &mut Context, now: Time, key: ClaimKey, request: Request) {
         self.registers.submit(now, key, request);
     }
@@ -573,8 +580,8 @@ impl Registers for Arbiter {
         let response = self.registers.responses.pop_front();
         if response.is_none() {
             match self.registers.update(ctx, now, self.may_decide()) {
-                Time::NEVER => ctx.timers.disarm(Timer::StoreRegisters),
-                next => ctx.timers.arm(next, Timer::StoreRegisters),
+                Time::NEVER => ctx.timers.disarm(CoordinationTimer::StoreRegisters),
+                next => ctx.timers.arm(next, CoordinationTimer::StoreRegisters),
             }
         }
         response
@@ -585,7 +592,7 @@ impl Registers for Arbiter {
             Inspection::List(listed) => self.registers.list(ticket, listed),
             Inspection::Claim { key, releases } => {
                 self.claims.inspect(now, ticket, key, releases);
-                ctx.timers.arm(now, Timer::Arbiter);
+                ctx.timers.arm(now, CoordinationTimer::Arbiter);
             }
         }
     }

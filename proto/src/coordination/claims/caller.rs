@@ -22,17 +22,16 @@ use super::reports::{AttemptEnd, Reports};
 use super::table::ClaimTable;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
-use crate::hash;
 use crate::ids::Ticket;
-use crate::limits;
 use crate::membership::members::{Member, MemberId};
 use crate::support::invariant::Invariant;
 use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::{Bid, ClaimAnswer, ClaimKey, ClaimMessage};
+use crate::{hash, limits};
 
 /// Maximum number of calls that send messages at the same time. More would overflow the socket
 /// buffers of the keepers.
@@ -147,7 +146,7 @@ impl ClaimCalls {
             patience: FIRST_PATIENCE,
             rival: None,
         };
-        io.ctx.timers.arm(call.deadline, Timer::Claim(caller));
+        io.ctx.timers.arm(call.deadline, CoordinationTimer::Claim(caller));
         self.calls.insert(caller, call);
         self.queued.push_back(caller);
         Ok(())
@@ -235,7 +234,7 @@ impl ClaimCalls {
             }
             next
         };
-        io.ctx.timers.arm(call.deadline.min(next), Timer::Claim(caller));
+        io.ctx.timers.arm(call.deadline.min(next), CoordinationTimer::Claim(caller));
         self.calls.insert(caller, call);
     }
 
@@ -285,7 +284,7 @@ impl ClaimCalls {
         result: Result<bool>,
         taken: Duration,
     ) {
-        io.ctx.timers.disarm(Timer::Claim(caller));
+        io.ctx.timers.disarm(CoordinationTimer::Claim(caller));
         if call.is_active {
             self.active -= 1;
         } else {

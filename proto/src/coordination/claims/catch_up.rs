@@ -23,7 +23,7 @@ use crate::api::level::LogLevel;
 use crate::membership::members::{Member, SELF};
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 
 /// Time for which a voter waits for the next page of a healthy voter that it does not need.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -80,18 +80,21 @@ impl CatchUp {
 
     /// Checks whether this voter may vote, and otherwise starts the copies that it needs.
     pub(super) fn advance(&mut self, io: &mut Io<'_>, kept: &mut KeptRows, pulls: &mut Pulls) {
-        let is_wary = io.ctx.policy.await_absent_voters || io.ctx.list_conflict.is_some();
+        let is_wary = io.ctx.policy.await_absent_voters || io.voters.conflict.is_some();
         if is_wary && kept.table.memory() == Memory::New && !self.expects_earlier_claims {
             self.expects_earlier_claims = true;
             self.is_needed = true; // by the time of the first claim, a voter may be down
         }
         // A voter offers nothing to those that its list lacks, and forgets its claims when it restarts with this list.
-        self.is_needed |= io.ctx.is_unlisted_by_voter && kept.is_blank();
+        self.is_needed |= io.voters.is_unlisted_by_voter && kept.is_blank();
         if !self.is_needed || !kept.must_copy(io.voters) {
             return;
         }
         if io.now < kept.may_copy_at(io.voters) {
-            return io.ctx.timers.arm_by(kept.may_copy_at(io.voters), Timer::ClaimCopies);
+            return io
+                .ctx
+                .timers
+                .arm_by(kept.may_copy_at(io.voters), CoordinationTimer::ClaimCopies);
         }
         if self.check_copied(io, kept, pulls) {
             return;
@@ -109,7 +112,7 @@ impl CatchUp {
         for (source, only_state) in sources {
             pulls.start_pull(io, source, digest, 0, only_state);
         }
-        io.ctx.timers.arm_by(io.now + RESEND, Timer::ClaimCopies);
+        io.ctx.timers.arm_by(io.now + RESEND, CoordinationTimer::ClaimCopies);
     }
 
     /// Returns the other voters in the member table that lack a current copy.

@@ -14,7 +14,7 @@ use crate::membership::members::{Member, MemberId};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::claims::{Page, RowsRequest};
 use crate::wire::registers::RegisterRow;
 use crate::wire::{ClaimKey, ClaimMessage, RowId, Status};
@@ -131,7 +131,7 @@ impl Pulls {
         };
         self.0.insert(source, pull);
         self.request_datagram(io, source);
-        io.ctx.timers.arm_by(io.now + RESEND, Timer::ClaimCopies);
+        io.ctx.timers.arm_by(io.now + RESEND, CoordinationTimer::ClaimCopies);
     }
 
     /// Retransmits late requests, and gives up copies that make no progress.

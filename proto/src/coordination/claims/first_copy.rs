@@ -12,7 +12,7 @@ use super::keepers::{SEARCH_INTERVALS, candidates};
 use crate::membership::members::Member;
 use crate::support::paged::PagedSet;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::Status;
 
 #[derive(Default)]
@@ -91,7 +91,7 @@ impl FirstCopy {
         for source in awaited.clone() {
             pulls.start_pull(io, source, io.voters.digest, 0, false);
         }
-        io.ctx.timers.arm_by(io.now + RESEND, Timer::ClaimCopies);
+        io.ctx.timers.arm_by(io.now + RESEND, CoordinationTimer::ClaimCopies);
         false
     }
 }

@@ -15,7 +15,7 @@ use crate::coordination::register::Ballot;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::claims::{Page, RowsRequest};
 use crate::wire::registers::{Proposal, RegisterRow, Vote};
 use crate::wire::{ClaimAnswer, ClaimKey, ClaimMessage, ClaimRow, RowId};
@@ -83,7 +83,7 @@ impl Keeper {
         if let Some(remaining) = self.kept.table.taken(io.now, key) {
             return AfterWrite::immediate(ClaimAnswer::Taken(remaining));
         }
-        if !io.voters.is_keeper_with(io.ctx, voters) {
+        if !io.voters.is_keeper_with(voters) {
             return AfterWrite::immediate(ClaimAnswer::OtherVoters);
         }
         let is_ready = self.is_ready(io, sender, &key);
@@ -104,7 +104,7 @@ impl Keeper {
         ballot: Ballot,
         proposal: &Proposal,
     ) -> AfterWrite<Vote> {
-        if !io.voters.is_keeper_with(io.ctx, voters) {
+        if !io.voters.is_keeper_with(voters) {
             return AfterWrite::immediate(Vote::OtherVoters);
         }
         if !self.is_ready(io, sender, &key) {
@@ -259,7 +259,7 @@ impl Keeper {
         self.catch_up.advance(io, &mut self.kept, &mut self.pulls);
         self.first_copy.advance(io, &mut self.pulls);
         if !self.pulls.is_empty() {
-            io.ctx.timers.arm_by(io.now + RESEND, Timer::ClaimCopies);
+            io.ctx.timers.arm_by(io.now + RESEND, CoordinationTimer::ClaimCopies);
         }
     }
 

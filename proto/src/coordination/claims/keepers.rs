@@ -36,6 +36,10 @@ pub(super) struct Voters {
     pub(super) is_stored: bool,
     /// When this process started. It knows neither the members nor its own votes from before.
     pub(super) started: Time,
+    /// Why this node must not decide with the list now: other voters may decide without it.
+    pub(super) conflict: Option<Arc<str>>,
+    /// Whether a voter of this node's configured list has a list without this node.
+    pub(super) is_unlisted_by_voter: bool,
 }
 
 impl Voters {
@@ -54,6 +58,7 @@ impl Voters {
             version: Some(version),
             started,
             is_stored: true,
+            ..Self::default()
         }
     }
 
@@ -131,9 +136,9 @@ impl Voters {
     }
 
     /// Returns the reason why this node cannot know which members decide.
-    pub(super) fn obstacle<'a>(&self, ctx: &'a Context, now: Time) -> Option<&'a str> {
-        if ctx.list_conflict.is_some() || self.exist() {
-            return ctx.list_conflict.as_deref();
+    pub(super) fn obstacle<'a>(&'a self, ctx: &'a Context, now: Time) -> Option<&'a str> {
+        if self.conflict.is_some() || self.exist() {
+            return self.conflict.as_deref();
         }
         let lacks_seeds = !ctx.settings.initial_hosts.is_empty() && ctx.members.len() == 1;
         let intervals = if lacks_seeds { SEED_SEARCH_INTERVALS } else { SEARCH_INTERVALS };
@@ -145,9 +150,9 @@ impl Voters {
     }
 
     /// Returns whether this node can be a keeper for a caller whose voters have this digest.
-    pub(super) fn is_keeper_with(&self, ctx: &Context, voters: u64) -> bool {
+    pub(super) fn is_keeper_with(&self, voters: u64) -> bool {
         let is_listed = !self.exist() || self.includes_self;
-        voters == self.digest && is_listed && ctx.list_conflict.is_none()
+        voters == self.digest && is_listed && self.conflict.is_none()
     }
 }
 

@@ -28,6 +28,7 @@ mod reports;
 mod survey;
 mod table;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::error::Result;
@@ -82,13 +83,31 @@ impl Claims {
 
     /// Follows the voter list. `is_stored` is false while a restart would bring back an
     /// earlier list.
-    pub(crate) fn follow_list(&mut self, ctx: &Context, version: u32, is_stored: bool) {
+    pub(crate) fn follow_list(
+        &mut self,
+        ctx: &Context,
+        version: u32,
+        is_stored: bool,
+        is_unlisted_by_voter: bool,
+    ) {
         let voters = &mut self.network.voters;
         if voters.version != Some(version) {
-            *voters = Voters::of(ctx, version, voters.started);
+            *voters = Voters {
+                conflict: voters.conflict.take(),
+                ..Voters::of(ctx, version, voters.started)
+            };
             self.keeper.change_list(version);
         }
-        voters.is_stored = is_stored;
+        (voters.is_stored, voters.is_unlisted_by_voter) = (is_stored, is_unlisted_by_voter);
+    }
+
+    /// Returns why this node must not decide with its voter list now, if there is a reason.
+    pub(crate) const fn list_conflict(&self) -> Option<&Arc<str>> {
+        self.network.voters.conflict.as_ref()
+    }
+
+    pub(crate) fn set_list_conflict(&mut self, reason: Option<Arc<str>>) {
+        self.network.voters.conflict = reason;
     }
 
     /// Removes expired rows, and offers the others to keepers that may lack them. Call this in each

@@ -22,7 +22,7 @@ use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::registers::{Body, Proposal, RegisterMessage, Vote};
 use crate::wire::{ClaimKey, ClaimMessage, RowId};
 
@@ -316,7 +316,7 @@ impl Proposer {
         let RegisterRound { voters, ballot, .. } = *round;
         let body = Body::Request { voters, ballot, proposal: round.proposal.clone() };
         let message = RegisterMessage { key, round: round.number, sent: io.now.0, body };
-        io.ctx.timers.arm(round.resend.on_sent(io.now), Timer::Register(key));
+        io.ctx.timers.arm(round.resend.on_sent(io.now), CoordinationTimer::Register(key));
         if is_blocked {
             round.resend.shorten(RESEND / 4);
         }
@@ -525,7 +525,7 @@ impl Proposer {
         queue.conflicts += 1;
         queue.is_forced |= must_force || queue.conflicts >= PATIENT_READS;
         let pause = Duration::from_micros(io.ctx.below(window.as_micros() as u64));
-        io.ctx.timers.arm(io.now + pause, Timer::Register(key));
+        io.ctx.timers.arm(io.now + pause, CoordinationTimer::Register(key));
     }
 
     fn complete(&mut self, ctx: &mut Context, key: ClaimKey, basis: Time, result: Result<Verdict>) {
@@ -540,7 +540,7 @@ impl Proposer {
         let Some(queue) = self.queues.get_mut(&key).invariant("a turn has a queue") else {
             return;
         };
-        ctx.timers.disarm(Timer::Register(key));
+        ctx.timers.disarm(CoordinationTimer::Register(key));
         queue.round = None;
         let was_active = std::mem::take(&mut queue.is_active);
         self.active -= usize::from(was_active);

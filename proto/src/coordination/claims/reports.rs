@@ -13,7 +13,7 @@ use crate::membership::members::Member;
 use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::{Bid, ClaimKey, ClaimMessage, Status};
 
 /// Number of times that a report is sent at the interval [`RESEND`].
@@ -111,7 +111,7 @@ impl Reports {
         };
         if is_retried {
             self.0.insert(caller, report);
-            io.ctx.timers.arm(io.now + pause, Timer::ClaimReport(caller));
+            io.ctx.timers.arm(io.now + pause, CoordinationTimer::ClaimReport(caller));
         }
     }
 
@@ -124,7 +124,7 @@ impl Reports {
         report.acknowledged.push(short_id);
         if self.0.get(&bid.caller).is_some_and(|report| report.is_complete(io)) {
             self.0.remove(&bid.caller);
-            io.ctx.timers.disarm(Timer::ClaimReport(bid.caller));
+            io.ctx.timers.disarm(CoordinationTimer::ClaimReport(bid.caller));
         }
     }
 

@@ -51,6 +51,10 @@ pub(crate) struct Conflicts {
     conflict: Option<Conflict>,
     /// Set while the list of a voter that is not in this node's list is still unknown.
     unknown_list: Option<Arc<str>>,
+    /// Whether a voter of this node's configured list has a list without this node.
+    pub(crate) is_unlisted_by_voter: bool,
+    /// Whether so many voters have another configured list that this node can record nothing.
+    pub(crate) is_list_rejected: bool,
 }
 
 impl Conflicts {
@@ -72,8 +76,8 @@ impl Conflicts {
     /// Begins or ends the conflict, according to the lists that healthy members have published.
     pub(super) fn check_lists(&mut self, io: &mut Io<'_>, peers: &mut Peers) {
         self.unknown_list = find_unknown_list(io.ctx, peers);
-        io.ctx.is_unlisted_by_voter = is_unlisted_by_voter(io.ctx, peers);
-        io.ctx.is_list_rejected = is_list_rejected(io.ctx, peers);
+        self.is_unlisted_by_voter = is_unlisted_by_voter(io.ctx, peers);
+        self.is_list_rejected = is_list_rejected(io.ctx, peers);
         let was_stopped = self.is_stopped();
         match (find_conflict(io.ctx, peers), &mut self.conflict) {
             (Some(found), before) => {

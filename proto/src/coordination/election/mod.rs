@@ -45,7 +45,7 @@ use crate::coordination::announcements::LeaderAnnouncements;
 use crate::membership::members::MemberId;
 use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::LeaderAnnouncement;
 use candidates::Candidates;
 use conflict::Conflicts;
@@ -234,7 +234,7 @@ impl Election {
             && ctx.members.get(id).is_some_and(|member| member.candidacy.seeks);
         if may_succeed || self.node.peers.is_of_interest(ctx, id) {
             self.node.peers.next = now;
-            ctx.timers.arm(now, Timer::Election);
+            ctx.timers.arm(now, CoordinationTimer::Election);
         }
     }
 

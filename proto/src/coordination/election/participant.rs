@@ -15,7 +15,7 @@ use super::voter_list::VoterList;
 use crate::api::config::Settings;
 use crate::context::Context;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 
 /// All roles of this node. It handles the inputs of the engine (`inputs.rs`) and of other nodes (`messages.rs`).
 pub(crate) struct Participant {
@@ -48,7 +48,7 @@ impl Participant {
         let campaign = self.campaign.next(now, timing);
         let list = self.list_store.next().min(self.list_updates.next).min(self.peers.next).max(now);
         let at = voter.min(campaign).min(list).min(now + timing.lease / 3);
-        ctx.timers.arm(at, Timer::Election);
+        ctx.timers.arm(at, CoordinationTimer::Election);
     }
 
     /// Call this first in each input that can make the voter respond. Any input can be the first after a pause.

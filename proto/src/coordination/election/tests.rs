@@ -5,13 +5,12 @@ use std::time::Duration;
 use super::{Effects, Election, Io, LocalState, Participant, StoredTerm};
 use crate::api::config::{Config, Settings};
 use crate::api::error::ErrorCode;
-use crate::context::Context;
-use crate::context::LocalNode;
+use crate::context::{Context, LocalNode};
 use crate::ids::Ticket;
 use crate::membership::members::Member;
 use crate::output::Notice;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MembershipTimer;
 use crate::wire::{Identity, MemberRecord, Status};
 
 const VALID: LocalState = LocalState {
@@ -48,7 +47,7 @@ impl Node {
     fn run(&mut self, span: Duration, local: LocalState) -> (bool, bool) {
         let (end, mut has_gossiped) = (self.now + span, false);
         while let Some(timer) = self.ctx.timers.pop_due(end) {
-            if timer == Timer::Gossip {
+            if timer == MembershipTimer::Gossip {
                 has_gossiped = true;
             } else {
                 let ((), effects) = self.handle(local, Participant::on_timer);
@@ -79,7 +78,7 @@ impl Node {
 
     /// Returns whether a gossip round is scheduled.
     fn will_gossip(&self) -> bool {
-        self.ctx.timers.when(Timer::Gossip).is_some()
+        self.ctx.timers.when(MembershipTimer::Gossip).is_some()
     }
 
     /// Returns the last lease that the host program learned of.

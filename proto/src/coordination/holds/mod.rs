@@ -21,7 +21,7 @@ use crate::limits;
 use crate::output::GrantedLease;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 
 /// Number of holds from which on unused jobs are forgotten.
 const REMEMBERED: usize = 2 * limits::JOBS;
@@ -188,7 +188,7 @@ impl Holds {
             self.due.insert(HoldKey::Lead);
         }
         if waits && deadline != Time::NEVER {
-            ctx.timers.arm_by(deadline, Timer::Holds);
+            ctx.timers.arm_by(deadline, CoordinationTimer::Holds);
         }
     }
 
@@ -246,7 +246,7 @@ impl Holds {
         let next = hold.next_deadline(now);
         debug_assert!(now < next, "everything that was due is done");
         if next != Time::NEVER {
-            ctx.timers.arm_by(next, Timer::Holds);
+            ctx.timers.arm_by(next, CoordinationTimer::Holds);
         }
         orders
     }

@@ -13,7 +13,7 @@ use crate::coordination::times::working_part_of;
 use crate::limits;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::job_leases::JobLeaseRow;
 use rules::{Electorate, Intent, JobRecord, VoterTimes};
 
@@ -140,9 +140,9 @@ impl JobLeaseRequests {
         let rows: Vec<_> = releases.chain(open.map(|(row, _)| *row)).collect();
         self.releases.retain(|(_, left)| *left > 0);
         if !rows.is_empty() {
-            ctx.timers.arm(now + RETRY.min(lease / RENEWALS / 3), Timer::JobLeases);
+            ctx.timers.arm(now + RETRY.min(lease / RENEWALS / 3), CoordinationTimer::JobLeases);
         } else if has_jobs {
-            ctx.timers.arm(self.renewed + interval, Timer::JobLeases);
+            ctx.timers.arm(self.renewed + interval, CoordinationTimer::JobLeases);
         }
         (is_due || !rows.is_empty()).then_some(rows)
     }

@@ -51,7 +51,7 @@ use crate::limits::{self, TERMS_PER_MILLI};
 use crate::membership::members::MemberId;
 use crate::secure::{Key, KeyList};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::Candidacy;
 use admission::Admission;
 use disk::Disk;
@@ -426,7 +426,7 @@ impl MachineLock {
         self.is_plan_new |= self.plan != plan;
         self.plan = plan;
         debug_assert!(next > now, "everything that was due is done");
-        ctx.timers.arm(next, Timer::MachineLock);
+        ctx.timers.arm(next, CoordinationTimer::MachineLock);
         std::mem::take(&mut self.effects)
     }
 

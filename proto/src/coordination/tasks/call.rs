@@ -262,7 +262,7 @@ impl Call {
         if is_behind && self.is_waiting_lock() {
             self.search.wait_behind_own_call();
         }
-        self.search.discount_outage(io.ctx, io.now);
+        self.search.discount_outage(io.registers.up_since().unwrap_or(io.now));
         self.check_times(io);
         if self.has_turn && self.status == RunStatus::Waiting && !is_behind {
             self.due = io.now;

@@ -29,11 +29,12 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::{LockOptions, TaskOptions};
 use crate::coordination::map_record::MapRequest;
 use crate::hash;
+pub use crate::ids::RunId;
 use crate::ids::Ticket;
 use crate::limits;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::ClaimKey;
 pub(crate) use call::Io;
 use call::{Call, Place, Subject};
@@ -57,10 +58,6 @@ struct Follower {
     id: RunId,
     place: Option<Place>,
 }
-
-/// Identifies a call for a lock or for an occurrence of a task.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct RunId(u64);
 
 /// The calls of one node.
 #[derive(Default)]
@@ -432,8 +429,8 @@ impl Tasks {
         let is_behind = call.turn().zip(first).is_some_and(|(own, (_, time, _))| time < own);
         let next = call.advance(io, is_behind);
         match next {
-            Time::NEVER => io.ctx.timers.disarm(Timer::Run(id)),
-            next => io.ctx.timers.arm(next, Timer::Run(id)),
+            Time::NEVER => io.ctx.timers.disarm(CoordinationTimer::Run(id)),
+            next => io.ctx.timers.arm(next, CoordinationTimer::Run(id)),
         }
         self.turns.extend(call.turn().map(|time| (key, time, id)));
         if let Some(open) = &mut self.open_releases {

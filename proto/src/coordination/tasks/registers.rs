@@ -62,6 +62,10 @@ pub(crate) trait Registers {
     ) -> Time {
         basis + interval
     }
+    /// Returns since when the store's server was up at each failed request.
+    fn up_since(&self) -> Option<Time> {
+        None
+    }
     /// Does what is due, and returns the next result.
     fn poll_response(&mut self, ctx: &mut Context, now: Time) -> Option<Response>;
     /// Starts an operator's request. [`poll_finding`](Self::poll_finding) returns its result.

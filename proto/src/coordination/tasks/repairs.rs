@@ -11,7 +11,7 @@ use crate::api::task::LockRecord;
 use crate::ids::Ticket;
 use crate::limits;
 use crate::support::paged::PagedMap;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::ClaimKey;
 
 struct Repair {
@@ -47,7 +47,7 @@ impl Repairs {
         }
         let is_removal = matches!(action, Action::Remove);
         self.open.insert(id, Repair { ticket, key, is_removal, hold: None });
-        io.ctx.timers.arm(io.now + limits::LOCK_TIMEOUT, Timer::Run(id));
+        io.ctx.timers.arm(io.now + limits::LOCK_TIMEOUT, CoordinationTimer::Run(id));
         submit(io, id, key, action);
         Ok(())
     }
@@ -71,7 +71,7 @@ impl Repairs {
         };
         self.findings.push_back((repair.ticket, finding));
         self.open.remove(&id);
-        io.ctx.timers.disarm(Timer::Run(id));
+        io.ctx.timers.disarm(CoordinationTimer::Run(id));
     }
 
     pub(super) fn time_out(&mut self, io: &mut Io<'_>, id: RunId) {

@@ -119,8 +119,7 @@ impl Search {
     }
 
     /// Keeps the time of an outage from counting as a stall.
-    pub(super) fn discount_outage(&mut self, ctx: &Context, now: Time) {
-        let up_since = ctx.store_up_since.unwrap_or(now);
+    pub(super) fn discount_outage(&mut self, up_since: Time) {
         self.stalled_since = self.stalled_since.map(|since| since.max(up_since));
     }
 

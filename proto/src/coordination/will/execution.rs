@@ -9,7 +9,7 @@ use crate::membership::members::{MemberId, SELF};
 use crate::output::Transmit;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 
 /// The interval doubles, because released versions never acknowledge a will.
 const RESEND: Retransmit =
@@ -54,7 +54,7 @@ impl Executions {
             }
         }
         if let Some(next) = self.0.iter().map(|execution| execution.resend.deadline()).min() {
-            ctx.timers.arm(next, Timer::Ended);
+            ctx.timers.arm(next, CoordinationTimer::Ended);
         }
     }
 

@@ -10,7 +10,7 @@ use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::Status;
 
 /// Interval between two checks of the custodian.
@@ -66,13 +66,13 @@ impl OwnWill {
     pub(crate) fn require(&mut self, ctx: &mut Context, now: Time) {
         if matches!(self.link, Link::Unneeded) {
             self.link = Link::Missing;
-            ctx.timers.arm(now, Timer::Will);
+            ctx.timers.arm(now, CoordinationTimer::Will);
         }
     }
 
     /// Replaces a custodian that is not ALIVE, and looks for one if there is none.
     pub(crate) fn on_timer(&mut self, ctx: &mut Context, now: Time, place: &Place) {
-        ctx.timers.arm(now + CHECK_INTERVAL, Timer::Will);
+        ctx.timers.arm(now + CHECK_INTERVAL, CoordinationTimer::Will);
         if let Link::Open { custodian: (id, instance), .. } = &self.link {
             let is_same = |member: &Member| member.identity.instance == *instance;
             if !ctx.members.get(*id).is_some_and(|it| is_same(it) && it.status == Status::Alive) {
@@ -133,7 +133,7 @@ impl OwnWill {
         (self.link, self.searched) = (Link::Missing, None);
         if self.refused.len() < limits::WITNESSES_TRIED {
             self.refused.push(instance);
-            ctx.timers.arm(now, Timer::Will);
+            ctx.timers.arm(now, CoordinationTimer::Will);
         }
     }
 

@@ -8,7 +8,7 @@ use crate::coordination::work::assignment::{Ask, Assignment, Offer};
 use crate::coordination::work::exclusive::warn_of_late_work;
 use crate::coordination::work::permit::Permit;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 
 /// Maximum number of departures. The keys of further ones wait for the end of their permits.
 const MAX_DEPARTURES: usize = 256;
@@ -51,7 +51,7 @@ impl Departures {
         stop_deadline: Option<Time>,
     ) {
         if self.0.len() >= MAX_DEPARTURES {
-            ctx.timers.disarm(Timer::GroupLease(self.0.remove(0).id));
+            ctx.timers.disarm(CoordinationTimer::GroupLease(self.0.remove(0).id));
         }
         let (id, until) = (ctx.next_token(), permit.forgotten());
         let has_keys = permit.worker.version() > 0 && permit.worker.has_stopped();
@@ -89,7 +89,7 @@ impl Departures {
             departure.until = departure.permit.forgotten();
         } else if !ask.stopping.is_empty() {
             // Each question extends the time for which the leader keeps these keys from others.
-            ctx.timers.arm(departure.until, Timer::GroupLease(id));
+            ctx.timers.arm(departure.until, CoordinationTimer::GroupLease(id));
         }
         Some((Arc::clone(&departure.name), ask))
     }
@@ -111,7 +111,7 @@ impl Departures {
             departure.permit.worker.release(0);
             departure.permit.worker.stopped(0);
             if departure.permit.is_returned() {
-                ctx.timers.disarm(Timer::GroupLease(departure.id));
+                ctx.timers.disarm(CoordinationTimer::GroupLease(departure.id));
             }
             !departure.permit.is_returned()
         });

@@ -9,11 +9,13 @@ use crate::coordination::work::failures::Failures;
 use crate::coordination::work::key_lists::KeyLists;
 use crate::coordination::work::mixed_sharing::Yielding;
 use crate::coordination::work::sharing::{Moves, Sharing};
-use crate::ids::GroupId;
-use crate::membership::roles::Role;
+use crate::ids::{GroupId, Ticket};
+use crate::membership::members::MemberId;
+use crate::membership::roles::{GroupMember, Role};
+use crate::messaging::groups::{GroupWork, KeyListRequest};
 use crate::output::Notice;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 
 pub(crate) struct KeyWork {
     pub(super) id: GroupId,
@@ -96,7 +98,7 @@ impl KeyWork {
 
     /// Takes all keys from the application, and publishes that it has none.
     pub(super) fn take_keys(&mut self, ctx: &mut Context, now: Time) {
-        ctx.timers.arm(now, Timer::GroupEntries);
+        ctx.timers.arm(now, MessagingTimer::GroupEntries);
         if let Some(work) = &mut self.exclusive {
             let event = work.release(now, ctx.next_token());
             work.permit.hurry(ctx, now);
@@ -104,10 +106,10 @@ impl KeyWork {
         }
         self.take_shared_keys(ctx);
     }
+}
 
-    /// Ends the work, because this node leaves the group. If the application has keys, an event takes all of
-    /// them away.
-    pub(crate) fn stop(&mut self, ctx: &mut Context, now: Time) {
+impl GroupWork for KeyWork {
+    fn stop(&mut self, ctx: &mut Context, now: Time) {
         self.weight = 0;
         if !std::mem::replace(&mut self.is_leaving, true) {
             self.exclusive.iter_mut().for_each(|work| work.leave(ctx, now));
@@ -115,17 +117,46 @@ impl KeyWork {
         self.take_keys(ctx, now);
     }
 
-    pub(super) fn is_stopping(&self) -> bool {
+    fn is_stopping(&self) -> bool {
         self.exclusive.as_ref().is_some_and(Exclusive::is_stopping)
     }
 
-    /// Gives the keys back if the application has missed the deadline for stopping.
-    pub(crate) fn check_stop_deadline(&mut self, ctx: &mut Context, now: Time) {
+    fn check_stop_deadline(&mut self, ctx: &mut Context, now: Time) {
         self.exclusive.iter_mut().for_each(|work| work.check_stop_deadline(ctx, now, &self.name));
     }
 
-    /// Stops waiting for a confirmation that cannot come. With `has_stopped`, the keys move immediately.
-    pub(crate) fn end_wait(&mut self, has_stopped: bool) {
+    fn end_wait(&mut self, has_stopped: bool) {
         self.exclusive.iter_mut().for_each(|work| work.end_wait(has_stopped));
+    }
+
+    fn key_list(&self) -> Option<Arc<[u8]>> {
+        self.lists().map(KeyLists::to_bytes)
+    }
+
+    fn awaits_key_list(&self, ticket: Ticket) -> bool {
+        self.lists().is_some_and(|lists| lists.awaits(ticket))
+    }
+
+    fn on_key_list(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        members: &[GroupMember],
+        sender: MemberId,
+        list: Option<&[u8]>,
+    ) -> Vec<KeyListRequest> {
+        self.apply_key_list(ctx, now, members, sender, list)
+    }
+
+    fn on_role_changed(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        members: &[GroupMember],
+        id: MemberId,
+        before: Role,
+        after: Role,
+    ) -> Vec<KeyListRequest> {
+        self.apply_role(ctx, now, members, id, before, after)
     }
 }

@@ -24,7 +24,7 @@ use crate::limits;
 use crate::membership::roles::is_valid_group_name;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::job_leases::JobLeaseRow;
 
 /// First character of the name under which the leader knows a job.
@@ -129,11 +129,11 @@ impl Job {
 
     fn release_lease(&mut self, ctx: &mut Context, now: Time) {
         if self.lock.release() {
-            ctx.timers.arm(now, Timer::JobLeases);
+            ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
         if let Some(lease) = self.lease.take() {
             self.released = Some(lease.version());
-            ctx.timers.arm(now, Timer::JobLeases);
+            ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
     }
 
@@ -182,11 +182,11 @@ impl Job {
             self.unleased_until = self.permit.worker.until();
             self.release_lease(ctx, now);
         } else if self.needs_lock {
-            ctx.timers.arm(now, Timer::JobLeases);
+            ctx.timers.arm(now, CoordinationTimer::JobLeases);
         } else if !is_nominated {
             let length = working_part_of(ctx.settings.leader_lease());
             self.lease = Some(Lessee::new(answer.version, answer.sent, length));
-            ctx.timers.arm(now, Timer::JobLeases);
+            ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
         self.begin_or_extend(ctx, now, before);
     }
@@ -309,7 +309,7 @@ impl Jobs {
         };
         self.jobs.insert(id, job);
         if ctx.has_job_leases || ctx.has_arbiter {
-            ctx.timers.arm(now, Timer::JobLeases);
+            ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
         Ok(())
     }
@@ -386,7 +386,7 @@ impl Jobs {
         for job in self.jobs.values_mut() {
             interest = interest.max(job.update_lock(tasks, io, view));
             let end = if job.tenure.is_some() { job.until() } else { Time::NEVER };
-            io.ctx.timers.arm_by(end.min(regular), Timer::JobLeases);
+            io.ctx.timers.arm_by(end.min(regular), CoordinationTimer::JobLeases);
         }
         interest
     }

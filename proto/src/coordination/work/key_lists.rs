@@ -21,6 +21,7 @@ use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::MemberId;
 use crate::membership::roles::GroupMember;
+use crate::messaging::groups::KeyListRequest;
 use crate::time::Time;
 
 /// Maximum number of other lists that a node keeps. It regards further ones as equal to its own.
@@ -33,14 +34,6 @@ struct KeyList {
     hashes: Vec<u64>,
     /// Whether it has each key of this node.
     has: Vec<bool>,
-}
-
-/// A request for the list of a member. Its response goes to [`KeyWork::on_key_list`].
-#[derive(Clone, Copy)]
-pub(crate) struct KeyListRequest {
-    digest: u32,
-    pub(crate) ticket: Ticket,
-    pub(crate) member: MemberId,
 }
 
 /// What this node knows of the lists of a group.
@@ -179,6 +172,10 @@ impl KeyLists {
     pub(super) fn to_bytes(&self) -> Arc<[u8]> {
         self.own.iter().flat_map(|hash| hash.to_le_bytes()).collect()
     }
+
+    pub(super) fn awaits(&self, ticket: Ticket) -> bool {
+        self.requests.iter().any(|request| request.ticket == ticket)
+    }
 }
 
 /// The digest of a list does not depend on the order of its hashes.
@@ -217,13 +214,8 @@ impl KeyWork {
         }
     }
 
-    /// Returns whether the response to this request has a list.
-    pub(crate) fn awaits_key_list(&self, ticket: Ticket) -> bool {
-        self.lists().is_some_and(|lists| lists.requests.iter().any(|it| it.ticket == ticket))
-    }
-
     /// Handles the response of another worker: its list of keys, or `None` if it has refused.
-    pub(crate) fn on_key_list(
+    pub(super) fn apply_key_list(
         &mut self,
         ctx: &mut Context,
         now: Time,

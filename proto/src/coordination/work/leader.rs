@@ -16,7 +16,7 @@ use crate::coordination::work::wire::{MAX_EXITED, WorkRequest, WorkResponse};
 use crate::hash::score;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use crate::wire::Status;
 
 /// Number of groups and jobs with workers for which a leader assigns work. It ignores others.
@@ -93,7 +93,7 @@ impl Leader {
     pub(crate) fn rely_on_job_leases(&mut self, ctx: &mut Context, now: Time, unleased: Duration) {
         let from = (now + unleased.max(GATHERING)).max(self.nominates_from.unwrap_or_default());
         self.nominates_from = Some(from);
-        ctx.timers.arm(from, Timer::JobNominations);
+        ctx.timers.arm(from, CoordinationTimer::JobNominations);
     }
 
     pub(crate) fn require_locks(&mut self, requires: bool) {

@@ -10,7 +10,7 @@ use crate::coordination::work::group::KeyWork;
 use crate::membership::members::MemberId;
 use crate::membership::roles::{GroupMember, Role};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::{CoordinationTimer, MessagingTimer};
 
 /// Time that a program has to stop its work. It can confirm the event earlier, as `serve` does.
 const STOP_TIME: Duration = Duration::from_secs(5);
@@ -36,7 +36,7 @@ impl KeyWork {
         match (rival.filter(|_| self.weight > 0), self.yielding) {
             (Some(rival), None) => self.begin_yielding(ctx, now, rival.id),
             (Some(_), Some(Yielding::Stopping(_, until))) if now < until => {
-                ctx.timers.arm(until, Timer::GroupWork(self.id));
+                ctx.timers.arm(until, CoordinationTimer::GroupWork(self.id));
             }
             (Some(_), Some(Yielding::Stopping(event, _))) => self.on_yielded(ctx, now, event),
             (None, Some(_)) => {
@@ -75,16 +75,16 @@ impl KeyWork {
         let event = self.take_shared_keys(ctx);
         let stopping = event.map(|event| Yielding::Stopping(event, now + STOP_TIME));
         self.yielding = stopping.or(Some(Yielding::Stopped));
-        ctx.timers.arm(now + STOP_TIME, Timer::GroupWork(self.id));
-        ctx.timers.arm(now, Timer::GroupEntries);
+        ctx.timers.arm(now + STOP_TIME, CoordinationTimer::GroupWork(self.id));
+        ctx.timers.arm(now, MessagingTimer::GroupEntries);
     }
 
     /// Publishes that this node has no keys, if the program has confirmed the event that took them away.
     pub(super) fn on_yielded(&mut self, ctx: &mut Context, now: Time, event: u64) {
         if matches!(self.yielding, Some(Yielding::Stopping(expected, _)) if expected == event) {
             self.yielding = Some(Yielding::Stopped);
-            ctx.timers.disarm(Timer::GroupWork(self.id));
-            ctx.timers.arm(now, Timer::GroupEntries);
+            ctx.timers.disarm(CoordinationTimer::GroupWork(self.id));
+            ctx.timers.arm(now, MessagingTimer::GroupEntries);
         }
     }
 

@@ -33,11 +33,12 @@ use std::sync::Arc;
 use crate::api::error::Result;
 use crate::context::Context;
 use crate::ids::GroupId;
-use crate::membership::roles::GroupMember;
+use crate::membership::roles::{GroupMember, Role};
+use crate::messaging::groups::{GroupWork, KeyListRequest, SharedWork};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 use assignment::Ask;
 use departures::Departures;
 use permit::Permit;
@@ -48,7 +49,7 @@ pub(crate) use group::KeyWork;
 pub(crate) use handover::{is_note_for_locks, term_of_note};
 pub use jobs::check_job_name;
 pub(crate) use jobs::{Jobs, job_of};
-pub(crate) use key_lists::KeyListRequest;
+
 pub(crate) use leader::Leader;
 pub(crate) use machine_note::{Permits, note_of};
 
@@ -63,32 +64,12 @@ pub(crate) struct Work {
 }
 
 impl Work {
-    pub(crate) fn add_group(&mut self, id: GroupId, name: Arc<str>) {
-        self.groups.insert(id, KeyWork::new(id, name));
-    }
-
-    /// Gives the keys of a group back, and forgets it.
-    pub(crate) fn remove_group(&mut self, ctx: &mut Context, now: Time, id: GroupId) {
-        self.give_back(ctx, now, id);
-        let removed = self.groups.remove(&id);
-        debug_assert!(removed.is_some(), "each group has its work");
-        for timer in [Timer::GroupWork(id), Timer::GroupLease(id.0), Timer::GroupPause(id)] {
-            ctx.timers.disarm(timer);
-        }
-    }
-
     pub(crate) fn group(&self, id: GroupId) -> Option<&KeyWork> {
         self.groups.get(&id)
     }
 
     pub(crate) fn group_mut(&mut self, id: GroupId) -> Option<&mut KeyWork> {
         self.groups.get_mut(&id)
-    }
-
-    /// Returns the response to a request for the keys that this node shares in a group.
-    pub(crate) fn key_list(&self, id: GroupId) -> Result<Arc<[u8]>, &'static str> {
-        let lists = self.group(id).invariant("each group has its work").and_then(KeyWork::lists);
-        lists.map(|lists| lists.to_bytes()).ok_or("this member shares no keys")
     }
 
     /// Shares keys so that one member at most works on each. An empty list ends this node's work. The
@@ -223,5 +204,32 @@ impl Work {
         let groups = groups.filter_map(|it| Some((&*it.name, &mut it.exclusive.as_mut()?.permit)));
         let jobs = self.jobs.iter_mut().map(|job| (&*job.name, &mut job.permit));
         groups.chain(jobs).chain(self.departures.permits())
+    }
+}
+
+impl SharedWork for Work {
+    fn add_group(&mut self, id: GroupId, name: Arc<str>) {
+        self.groups.insert(id, KeyWork::new(id, name));
+    }
+
+    fn remove_group(&mut self, ctx: &mut Context, now: Time, id: GroupId) {
+        self.give_back(ctx, now, id);
+        let removed = self.groups.remove(&id);
+        debug_assert!(removed.is_some(), "each group has its work");
+        for timer in [
+            CoordinationTimer::GroupWork(id),
+            CoordinationTimer::GroupLease(id.0),
+            CoordinationTimer::GroupPause(id),
+        ] {
+            ctx.timers.disarm(timer);
+        }
+    }
+
+    fn role(&self, id: GroupId) -> Role {
+        self.group(id).invariant("each group has its work").map(KeyWork::role).unwrap_or_default()
+    }
+
+    fn of_group(&mut self, id: GroupId) -> Option<&mut dyn GroupWork> {
+        Some(self.groups.get_mut(&id)?)
     }
 }

@@ -9,7 +9,7 @@ use crate::coordination::work::assignment::{Ask, Assignment, Change, Offer, Work
 use crate::coordination::work::wire::has_room_for_exceptions;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::CoordinationTimer;
 
 /// Number of questions for the duration of a permit.
 const RENEWALS: u32 = 8;
@@ -21,7 +21,7 @@ const FIRST_RESEND: Duration = Duration::from_millis(50);
 /// A worker, and the timer that renews its permit.
 pub(super) struct Permit {
     pub(super) worker: Worker,
-    timer: Timer,
+    timer: CoordinationTimer,
     /// Duration of the last permit, as the leader has stated it.
     length: Duration,
     /// Since when the leader has not confirmed a change, and the timer of the question.
@@ -29,16 +29,21 @@ pub(super) struct Permit {
 }
 
 impl Permit {
-    /// Returns the permit of a worker that begins at this moment. [`Timer::GroupLease`] with this id
+    /// Returns the permit of a worker that begins at this moment. [`CoordinationTimer::GroupLease`] with this id
     /// renews it.
     pub(super) fn new(ctx: &Context, now: Time, id: u64) -> Self {
         let length = ctx.permit_times().permit;
-        Self { worker: Worker::new(now), timer: Timer::GroupLease(id), length, urgent: None }
+        Self {
+            worker: Worker::new(now),
+            timer: CoordinationTimer::GroupLease(id),
+            length,
+            urgent: None,
+        }
     }
 
     /// Lets the timer with another id renew the permit.
     pub(super) fn move_to(&mut self, ctx: &mut Context, now: Time, id: u64) {
-        ctx.timers.disarm(std::mem::replace(&mut self.timer, Timer::GroupLease(id)));
+        ctx.timers.disarm(std::mem::replace(&mut self.timer, CoordinationTimer::GroupLease(id)));
         self.hurry(ctx, now);
     }
 

@@ -18,7 +18,7 @@ use crate::membership::roles::{GroupMember, Role};
 use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::{CoordinationTimer, MessagingTimer};
 
 /// Delay before a node takes its first keys. It has found other members by then, and does not begin
 /// to work on their keys.
@@ -250,8 +250,8 @@ impl KeyWork {
         let Some(sharing) = &mut self.sharing else { return };
         sharing.has_begun = false;
         sharing.has_predecessors = members.iter().any(|member| member.role.works());
-        ctx.timers.arm(now, Timer::GroupEntries);
-        ctx.timers.arm(now + FIRST_WORK_DELAY, Timer::GroupWork(self.id));
+        ctx.timers.arm(now, MessagingTimer::GroupEntries);
+        ctx.timers.arm(now + FIRST_WORK_DELAY, CoordinationTimer::GroupWork(self.id));
     }
 
     /// The role of another member has changed, or the member has joined or left.
@@ -291,7 +291,7 @@ impl KeyWork {
         let is_successor = sharing.has_predecessors
             && delay.is_zero()
             && !members.iter().any(|member| member.role.works());
-        let (at, timer) = (now + delay, Timer::GroupWork(self.id));
+        let (at, timer) = (now + delay, CoordinationTimer::GroupWork(self.id));
         let may_hurry = sharing.has_begun || is_successor;
         if ctx.timers.when(timer).is_none_or(|armed| at < armed && may_hurry) {
             ctx.timers.arm(at, timer);
@@ -303,7 +303,7 @@ impl KeyWork {
         let Some(sharing) = self.sharing.as_mut().filter(|_| weight > 0) else { return };
         let workers: Vec<_> = members.iter().filter(|member| member.role.weight > 0).collect();
         if sharing.choose_companions(&workers) {
-            ctx.timers.arm(now, Timer::GroupEntries);
+            ctx.timers.arm(now, MessagingTimer::GroupEntries);
         }
         let is_present =
             |it: &&GroupMember| it.role.works() || sharing.companions.contains(&it.instance);

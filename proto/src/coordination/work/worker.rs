@@ -10,15 +10,15 @@ use crate::coordination::work::assignment::{Ask, Assignment};
 use crate::coordination::work::departures::Departures;
 use crate::coordination::work::exclusive::Exclusive;
 use crate::coordination::work::group::KeyWork;
-use crate::coordination::work::key_lists::KeyListRequest;
 use crate::coordination::work::sharing::{
     Moves, Sharing, WORK_DELAY, check_weight, checked_keys, shares_otherwise,
 };
 use crate::membership::members::MemberId;
 use crate::membership::roles::{GroupMember, Role};
+use crate::messaging::groups::KeyListRequest;
 use crate::output::WorkNotice;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::{CoordinationTimer, MessagingTimer};
 
 impl KeyWork {
     /// Shares keys with the other members that do so. An empty list ends this. The caller publishes the roles
@@ -88,7 +88,7 @@ impl KeyWork {
 
     /// Reacts to a member that has joined, has left, or has changed its part in the work. `members` has the
     /// role `after`.
-    pub(crate) fn on_role_changed(
+    pub(super) fn apply_role(
         &mut self,
         ctx: &mut Context,
         now: Time,
@@ -173,7 +173,7 @@ impl KeyWork {
     pub(super) fn give_back(&mut self, ctx: &mut Context, now: Time, departures: &mut Departures) {
         if let Some(work) = self.exclusive.take() {
             departures.add(ctx, now, Arc::clone(&self.name), work.permit, work.stop_deadline);
-            ctx.timers.arm(now, Timer::GroupEntries);
+            ctx.timers.arm(now, MessagingTimer::GroupEntries);
         }
     }
 
@@ -193,7 +193,7 @@ impl KeyWork {
             pause.as_secs()
         );
         ctx.log(LogLevel::Warn, text);
-        ctx.timers.arm(now + pause, Timer::GroupPause(self.id));
+        ctx.timers.arm(now + pause, CoordinationTimer::GroupPause(self.id));
         self.take_keys(ctx, now);
     }
 
@@ -202,7 +202,7 @@ impl KeyWork {
         self.failures.resume();
         if let Some(work) = &mut self.exclusive {
             work.permit.hurry(ctx, now);
-            ctx.timers.arm(now, Timer::GroupEntries);
+            ctx.timers.arm(now, MessagingTimer::GroupEntries);
         }
         self.begin_sharing(ctx, now, members);
     }

@@ -12,7 +12,7 @@ use crate::output::{StreamKind, Transmit};
 use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MembershipTimer;
 use crate::wire::Message;
 use crate::wire::report::to_stream;
 use crate::wire::roles::{ROLES_REQUEST, RoleRecord};
@@ -150,7 +150,7 @@ impl Context {
         if source.instance != instance {
             *source = Source { instance, ..Source::default() };
         }
-        self.timers.arm_by(now, Timer::Roles);
+        self.timers.arm_by(now, MembershipTimer::Roles);
     }
 
     /// Sends the requests that are due.
@@ -170,7 +170,7 @@ impl Context {
         for (at, id, to, short_id) in outdated.into_iter().take(REQUESTS.saturating_sub(in_flight))
         {
             if at > now {
-                return self.timers.arm(at, Timer::Roles);
+                return self.timers.arm(at, MembershipTimer::Roles);
             }
             let message = Message::ReportAsk { from: self.short_id(), to: short_id };
             let request = to_stream(self.cluster_tag, &message, &[ROLES_REQUEST]);

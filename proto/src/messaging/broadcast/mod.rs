@@ -32,7 +32,7 @@ use crate::membership::members::{Member, MemberId, SELF, snapshot_of};
 use crate::support::sorted::SortedMap;
 use crate::support::window::{Seen, Window};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use crate::wire::{
     BroadcastRecord, Identity, IndexSet, MIN_PACKET_BYTES, MemberRecord, PacketWriter, Status,
     broadcast_record_len,
@@ -260,7 +260,7 @@ impl Broadcasts {
                 gaps.note(now, index);
                 if gaps.is_open() && !self.awaits_missing {
                     self.awaits_missing = true;
-                    ctx.timers.arm(now + gaps::PERIOD, Timer::MissingBroadcasts);
+                    ctx.timers.arm(now + gaps::PERIOD, MessagingTimer::MissingBroadcasts);
                 }
             }
             return seen;
@@ -284,7 +284,7 @@ impl Broadcasts {
         let missed = received.map(|received| u64::from(received.gaps.turn())).sum();
         self.awaits_missing = self.received.values().any(|received| received.gaps.is_open());
         if self.awaits_missing {
-            ctx.timers.arm(now + gaps::PERIOD, Timer::MissingBroadcasts);
+            ctx.timers.arm(now + gaps::PERIOD, MessagingTimer::MissingBroadcasts);
         }
         if missed > 0 {
             self.last_lagged = Some(now);
@@ -297,7 +297,7 @@ impl Broadcasts {
         let Some(member) = ctx.members.get(id) else { return };
         let received = self.received.get(&member.identity);
         if received.is_some_and(|received| now.since(received.last) < tally::SETTLED) {
-            ctx.timers.arm(now + gaps::PERIOD, Timer::LostOrigin(member.short_id));
+            ctx.timers.arm(now + gaps::PERIOD, MessagingTimer::LostOrigin(member.short_id));
         }
     }
 

@@ -17,7 +17,7 @@ use crate::output::Notice;
 use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use crate::wire::{BroadcastRecord, Record};
 
 /// Time that gossip has before the broadcast is sent directly, and interval between repetitions.
@@ -61,7 +61,7 @@ impl Receipts {
         let cancelled = self.pending.iter().find(|(_, pending)| pending.is_cancelled);
         if let Some((&index, _)) = cancelled {
             self.pending.remove(&index);
-            ctx.timers.disarm(Timer::Receipt(index));
+            ctx.timers.disarm(MessagingTimer::Receipt(index));
             return Ok(());
         }
         let text = format!(
@@ -93,7 +93,7 @@ impl Receipts {
             confirmed: SortedMap::new(),
         };
         self.pending.insert(index, pending);
-        ctx.timers.arm((now + ROUND).min(until), Timer::Receipt(index));
+        ctx.timers.arm((now + ROUND).min(until), MessagingTimer::Receipt(index));
         self.report_if_done(ctx, now, index);
     }
 
@@ -109,7 +109,7 @@ impl Receipts {
         for to in targets.into_iter().take(DIRECT) {
             ctx.send_records(to, [Record::Broadcast(pending.record.clone())]);
         }
-        ctx.timers.arm((now + ROUND).min(pending.until), Timer::Receipt(index));
+        ctx.timers.arm((now + ROUND).min(pending.until), MessagingTimer::Receipt(index));
     }
 
     /// A member has confirmed a broadcast.

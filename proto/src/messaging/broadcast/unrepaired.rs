@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::limits;
 use crate::membership::members::SELF;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use crate::wire::IndexSet;
 
 /// Time without an offer after which the repair has ended.
@@ -68,7 +68,7 @@ impl Broadcasts {
     fn await_repair(&mut self, ctx: &mut Context, now: Time, origin: u32, open: Unrepaired) {
         if self.unrepaired.len() < limits::BROADCAST_ORIGINS {
             self.unrepaired.insert(origin, open);
-            ctx.timers.arm(now + QUIET, Timer::Repair(origin));
+            ctx.timers.arm(now + QUIET, MessagingTimer::Repair(origin));
         }
     }
 }

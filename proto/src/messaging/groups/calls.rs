@@ -15,7 +15,7 @@ use crate::output::Notice;
 use crate::support::compact_sort::CompactSort;
 use crate::support::ordered::Ordered;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 
 /// Time after which the log says for whom a request waits.
 const LONG_WAIT: Duration = Duration::from_secs(3);
@@ -89,7 +89,8 @@ impl Calls {
         request: Request,
     ) {
         if !request.waiting.is_empty() {
-            ctx.timers.arm(request.until.min(now + LONG_WAIT), Timer::GroupRequest(ticket));
+            ctx.timers
+                .arm(request.until.min(now + LONG_WAIT), MessagingTimer::GroupRequest(ticket));
             self.requests.insert(ticket, request);
         } else {
             ctx.notices.push_back(Notice::GroupAnswer {
@@ -193,7 +194,7 @@ impl Calls {
         let Request { group, waiting, until } = self.requests.get(ticket)?;
         let remaining: Vec<_> = waiting.keys().copied().collect();
         if *until > now {
-            ctx.timers.arm(*until, Timer::GroupRequest(ticket));
+            ctx.timers.arm(*until, MessagingTimer::GroupRequest(ticket));
             let names = remaining.iter().filter_map(|id| ctx.members.get(*id));
             let names: Vec<_> = names.map(|member| &*member.identity.name).take(5).collect();
             let (names, others) = (names.join(", "), remaining.len().saturating_sub(5));
@@ -219,9 +220,9 @@ impl Calls {
         if self.wait(ticket) == Some(Wait::All) {
             self.deliveries.remove(ticket);
             self.limited -= 1;
-            ctx.timers.disarm(Timer::GroupDelivery(ticket));
+            ctx.timers.disarm(MessagingTimer::GroupDelivery(ticket));
         }
-        ctx.timers.disarm(Timer::GroupRequest(ticket));
+        ctx.timers.disarm(MessagingTimer::GroupRequest(ticket));
         self.requests.remove(ticket)
     }
 
@@ -245,7 +246,7 @@ impl Calls {
         let is_last = request.waiting.is_empty();
         if is_last {
             self.requests.remove(ticket);
-            ctx.timers.disarm(Timer::GroupRequest(ticket));
+            ctx.timers.disarm(MessagingTimer::GroupRequest(ticket));
         }
         let (bytes, error) = match answer {
             Ok(bytes) => (bytes, None),
@@ -263,7 +264,7 @@ impl Calls {
         let Some(delivery) = self.deliveries.remove(ticket) else { return };
         if delivery.wait == Wait::All {
             self.limited -= 1;
-            ctx.timers.disarm(Timer::GroupDelivery(ticket));
+            ctx.timers.disarm(MessagingTimer::GroupDelivery(ticket));
         }
         let Delivery { number, mut confirmed, mut missing, .. } = delivery;
         for nodes in [&mut confirmed, &mut missing] {

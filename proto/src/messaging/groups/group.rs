@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use super::SharedWork;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
-use crate::coordination::work::Work;
 use crate::ids::{ConnectionId, GroupId, PeerRef};
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
@@ -28,7 +28,7 @@ use crate::time::Time;
 pub(crate) struct Env<'a> {
     pub(crate) ctx: &'a mut Context,
     pub(crate) now: Time,
-    pub(crate) work: &'a mut Work,
+    pub(crate) work: &'a mut dyn SharedWork,
 }
 
 impl Env<'_> {
@@ -57,7 +57,7 @@ impl Shared {
 pub(crate) struct Io<'a> {
     pub(super) ctx: &'a mut Context,
     pub(super) now: Time,
-    pub(super) work: &'a mut Work,
+    pub(super) work: &'a mut dyn SharedWork,
     pub(super) transport: &'a mut Transport,
     pub(super) calls: &'a mut Calls,
     pub(super) questions: &'a mut Questions,
@@ -167,9 +167,8 @@ impl Group {
         ctx.notices.push_back(Notice::Group { group: self.id.0, event });
     }
 
-    pub(super) fn own_role(&self, work: &Work) -> Role {
-        let work = work.group(self.id).invariant("each group has a record of its work");
-        let role = work.map(|work| work.role()).unwrap_or_default();
+    pub(super) fn own_role(&self, work: &dyn SharedWork) -> Role {
+        let role = work.role(self.id);
         Role {
             state: self.exchange.published(),
             origin: self.exchange.origin,

@@ -81,7 +81,7 @@ impl Leaving {
 impl Group {
     /// Takes all keys from the application. The group still carries messages.
     pub(crate) fn stop_work(&mut self, io: &mut Io<'_>) {
-        io.work.group_mut(self.id).into_iter().for_each(|work| work.stop(io.ctx, io.now));
+        io.work.of_group(self.id).into_iter().for_each(|work| work.stop(io.ctx, io.now));
         self.reads_at_stop.get_or_insert(self.inbox.reads);
     }
 
@@ -112,7 +112,7 @@ impl Group {
     /// confirming it.
     pub(crate) fn end_work_wait(&mut self, io: &mut Io<'_>, has_stopped: bool) {
         let has_read = self.reads_at_stop.is_some_and(|reads| reads != self.inbox.reads);
-        io.work.group_mut(self.id).into_iter().for_each(|it| it.end_wait(has_stopped && !has_read));
+        io.work.of_group(self.id).into_iter().for_each(|it| it.end_wait(has_stopped && !has_read));
     }
 
     /// Ends the wait for the work of an application that has never read an event.
@@ -132,7 +132,7 @@ impl Group {
         awaits_holds: bool,
     ) -> bool {
         let (now, reads, awaited) = (io.now, self.inbox.reads, self.poll_members(io));
-        io.work.group_mut(self.id).into_iter().for_each(|it| it.check_stop_deadline(io.ctx, now));
+        io.work.of_group(self.id).into_iter().for_each(|it| it.check_stop_deadline(io.ctx, now));
         let expects_nothing = self.peers.is_empty() || self.only_sends;
         let Some(leaving) = self.leaving.as_mut().invariant("the group is being left") else {
             return false;
@@ -141,7 +141,9 @@ impl Group {
             leaving.progress = (now, reads);
         }
         let is_over = now >= leaving.since + limits::GROUP_LEAVE;
-        leaving.is_sealed |= is_over && !awaits_holds && !io.work.is_stopping(self.id);
+        leaving.is_sealed |= is_over
+            && !awaits_holds
+            && !io.work.of_group(self.id).is_some_and(|work| work.is_stopping());
         let is_quiet = expects_nothing || now >= leaving.last_arrival + QUIET && !awaited.messages;
         if !leaving.is_closed {
             if !is_quiet && !is_over {
@@ -166,7 +168,10 @@ impl Group {
         let has_backlog = may_deliver && is_delivering(self, now);
         // A member that has everything must not get `lagged` because another one uses up the timeout.
         send_ends(self, io);
-        if has_backlog || awaits_holds || io.work.is_stopping(self.id) {
+        if has_backlog
+            || awaits_holds
+            || io.work.of_group(self.id).is_some_and(|work| work.is_stopping())
+        {
             return false;
         }
         self.leaving.iter_mut().for_each(|leaving| leaving.is_sealed = true);

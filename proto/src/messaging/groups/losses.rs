@@ -1,7 +1,7 @@
 //! Decides when the application may have missed messages. A sender reports what it has discarded, but it can
 //! be gone, or not know this node. So the receiver also emits `lagged`:
 //!
-//! - after a cut or a late join, if a process can have published and exited meanwhile (`engine/departures.rs`);
+//! - after a cut or a late join, if a process can have published and exited meanwhile (`membership/departures.rs`);
 //! - while the link to a member is broken (`reach`);
 //! - if a member that meets this node late has published since this node joined ([`Extension::Start`]);
 //! - if a member was silent during `ready`, and is gone or has a version without that frame;
@@ -21,10 +21,10 @@ use crate::messaging::transport::cost;
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 
 /// Delay of an event, in which further causes add no second one.
-pub(crate) const REPORT_DELAY: Duration = Duration::from_millis(500);
+const REPORT_DELAY: Duration = Duration::from_millis(500);
 /// Time after its first member at which reports begin for an application that does not call `ready`.
 const JOINING_WITH_MEMBER: Duration = Duration::from_secs(2);
 
@@ -83,7 +83,7 @@ pub(crate) fn on_introduced(group: &mut Group, io: &mut Io<'_>, id: MemberId) {
 
 /// Reports soon that messages may be missing.
 pub(super) fn suspect_loss(group: &Group, io: &mut Io<'_>) {
-    io.ctx.timers.arm_by(io.now + REPORT_DELAY, Timer::GroupLagged(group.id));
+    io.ctx.timers.arm_by(io.now + REPORT_DELAY, MessagingTimer::GroupLagged(group.id));
 }
 
 /// Handles a sender that is gone without the mark of its last message.
@@ -92,7 +92,7 @@ pub(super) fn on_sender_gone(group: &mut Group, io: &mut Io<'_>, id: MemberId, i
         return suspect_loss(group, io);
     }
     group.losses.absent.insert(id, (instance, io.now + RETURN_TIME));
-    io.ctx.timers.arm_by(io.now + RETURN_TIME, Timer::GroupAbsence(group.id));
+    io.ctx.timers.arm_by(io.now + RETURN_TIME, MessagingTimer::GroupAbsence(group.id));
 }
 
 fn may_return(io: &Io<'_>, id: MemberId, instance: u64) -> bool {
@@ -113,7 +113,9 @@ pub(super) fn on_member_changed(group: &mut Group, io: &mut Io<'_>, id: MemberId
 
 pub(super) fn absence_timer(group: &mut Group, io: &mut Io<'_>) {
     match group.losses.absent.values().map(|(_, until)| *until).min() {
-        Some(until) if until > io.now => io.ctx.timers.arm(until, Timer::GroupAbsence(group.id)),
+        Some(until) if until > io.now => {
+            io.ctx.timers.arm(until, MessagingTimer::GroupAbsence(group.id))
+        }
         Some(_) => {
             group.losses.absent.clear();
             report_loss(group, io);
@@ -144,7 +146,7 @@ pub(crate) fn after_cut(group: &mut Group, io: &mut Io<'_>, departure: Time) {
 pub(super) fn note_report(group: &mut Group, io: &mut Io<'_>) {
     group.losses.reported = io.now;
     group.losses.absent.clear();
-    io.ctx.timers.disarm(Timer::GroupLagged(group.id));
+    io.ctx.timers.disarm(MessagingTimer::GroupLagged(group.id));
 }
 
 /// Handles the first frame of a member that last published `age` before it met this node.

@@ -12,7 +12,7 @@ use crate::messaging::groups::peer::{LAST_ANSWER_TIME, Left, Peer};
 use crate::messaging::groups::questions::Purpose;
 use crate::messaging::transport::Channel;
 use crate::support::invariant::Invariant;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use crate::wire::Status;
 
 /// What the table of members says about one of them.
@@ -59,7 +59,10 @@ impl Group {
                 None if is_same && news.roles.is_outdated && peer.left.is_none() => return,
                 None if is_same => {
                     if news.incarnation.is_some_and(|known| peer.awaits_record(io.now, known)) {
-                        return io.ctx.timers.arm(io.now + LAST_ANSWER_TIME, Timer::GroupLeft(id));
+                        return io
+                            .ctx
+                            .timers
+                            .arm(io.now + LAST_ANSWER_TIME, MessagingTimer::GroupLeft(id));
                     }
                     return self.on_left(io, id, news.incarnation.is_some());
                 }
@@ -104,7 +107,7 @@ impl Group {
             // A member without the newer frames sends nothing more when it has left.
             self.add_peer(io, id, Role::default(), true);
             self.known_peer(id).into_iter().for_each(|peer| peer.admitted = admitted);
-            io.ctx.timers.arm(io.now + LAST_ANSWER_TIME, Timer::GroupLeft(id));
+            io.ctx.timers.arm(io.now + LAST_ANSWER_TIME, MessagingTimer::GroupLeft(id));
         }
     }
 
@@ -113,7 +116,7 @@ impl Group {
             self.meet_state(io, id, !before.shares_state());
         }
         if before.differs_in_work(after)
-            && let Some(work) = io.work.group_mut(self.id).invariant("each group has its work")
+            && let Some(work) = io.work.of_group(self.id).invariant("each group has its work")
         {
             let requests = work.on_role_changed(io.ctx, io.now, &self.roster(), id, before, after);
             self.request_key_lists(io, requests);
@@ -146,8 +149,8 @@ impl Group {
         if peer.admitted.is_some() || peer.left.is_some_and(is_over) {
             peer.end_calls_after_leave(io);
         }
-        if io.ctx.timers.when(Timer::GroupLeft(id)).is_none() {
-            io.ctx.timers.arm(io.now + LAST_ANSWER_TIME, Timer::GroupLeft(id));
+        if io.ctx.timers.when(MessagingTimer::GroupLeft(id)).is_none() {
+            io.ctx.timers.arm(io.now + LAST_ANSWER_TIME, MessagingTimer::GroupLeft(id));
         }
     }
 

@@ -1,7 +1,7 @@
 //! Groups: members of the cluster that exchange ordered messages, requests and state.
 //!
 //! [`Groups`] finds the group that an input is for, and a [`Group`] handles it. Frames travel through
-//! [`transport`](crate::messaging::transport). [`Work`] learns the members and their roles, and returns the requests that
+//! [`transport`](crate::messaging::transport). [`SharedWork`] learns the members and their roles, and returns the requests that
 //! it wants sent. Neither of them calls back.
 
 mod calls;
@@ -22,6 +22,7 @@ mod receiving;
 mod replies;
 mod routing;
 mod sending;
+mod shared_work;
 mod slow_members;
 mod state;
 mod subject_calls;
@@ -33,7 +34,6 @@ use std::sync::Arc;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
-use crate::coordination::work::Work;
 use crate::ids::{GroupId, PeerRef, Ticket};
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
@@ -43,7 +43,7 @@ use crate::messaging::subjects::{Slice, Subjects};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use calls::Request;
 use group::Shared;
 use membership::MemberNews;
@@ -52,6 +52,7 @@ use peer::Peer;
 pub(crate) use group::{Env, Group, Io, Participation};
 pub(crate) use local_requests::ask_self;
 pub(crate) use sending::{Audience, Call, check_payload};
+pub(crate) use shared_work::{GroupWork, KeyListRequest, SharedWork};
 pub use subject_calls::{SubjectCall, SubjectMessage};
 
 /// The groups of this node.
@@ -128,7 +129,7 @@ impl Groups {
     }
 
     /// Returns the role of this node in each group that it is not leaving.
-    pub(crate) fn roles(&self, work: &Work) -> Vec<(Arc<str>, Role)> {
+    pub(crate) fn roles(&self, work: &dyn SharedWork) -> Vec<(Arc<str>, Role)> {
         let staying = self.iter().filter(|group| !group.is_leaving());
         staying.map(|group| (Arc::clone(&group.name), group.own_role(work))).collect()
     }
@@ -203,10 +204,10 @@ impl Groups {
         local_requests::reject_all(io, &group);
         io.questions.retain(|question| question.peer.group != id);
         io.transport.forget_group(id);
-        io.ctx.timers.disarm(Timer::GroupState(id));
+        io.ctx.timers.disarm(MessagingTimer::GroupState(id));
         if group.routing.is_active && self.discarded.len() < limits::GROUPS {
             self.discarded.insert(id, group.routing.subjects);
-            io.ctx.timers.arm(io.now + routing::SLICE_INTERVAL, Timer::GroupSubjects(id));
+            io.ctx.timers.arm(io.now + routing::SLICE_INTERVAL, MessagingTimer::GroupSubjects(id));
         }
         Some((group.name, undelivered))
     }
@@ -219,7 +220,9 @@ impl Groups {
         let slice = &mut Slice::new();
         subjects.discard(slice);
         if slice.is_used_up() {
-            env.ctx.timers.arm(env.now + routing::SLICE_INTERVAL, Timer::GroupSubjects(id));
+            env.ctx
+                .timers
+                .arm(env.now + routing::SLICE_INTERVAL, MessagingTimer::GroupSubjects(id));
         } else {
             self.discarded.remove(&id);
         }

@@ -7,13 +7,12 @@ use std::time::Duration;
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::membership::members::MemberId;
-use crate::messaging::groups::Groups;
 use crate::messaging::groups::group::{Env, Group, Io};
-use crate::messaging::groups::losses;
 use crate::messaging::groups::peer::Peer;
+use crate::messaging::groups::{Groups, losses};
 use crate::messaging::transport::CHECK_INTERVAL;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 
 /// Time without progress after which a member is unreachable, whatever becomes of its connection. It begins at
 /// the first check, and gives the replacement of a stalled connection one more.
@@ -107,7 +106,7 @@ impl Peer {
         let rest = PATIENCE.saturating_sub(reach.silence);
         let is_counting = !rest.is_zero() && self.suspected_since.is_none();
         let delay = if is_counting { rest.min(CHECK_INTERVAL) } else { CHECK_INTERVAL };
-        io.ctx.timers.arm_by(io.now + delay, Timer::GroupConnect);
+        io.ctx.timers.arm_by(io.now + delay, MessagingTimer::GroupConnect);
     }
 
     /// Ends the calls that have waited long enough. Returns whether the member has just become unreachable.

@@ -151,7 +151,11 @@ impl Group {
             return self.deliver_extension(io, member, id, &bytes);
         }
         if kind == GroupFrameKind::Keys {
-            let keys = io.work.key_list(self.id);
+            let keys = io
+                .work
+                .of_group(self.id)
+                .and_then(|work| work.key_list())
+                .ok_or("this member shares no keys");
             return self.reply(io, id?, keys).ok();
         }
         if self.only_sends && !(self.routing.observes && kind == GroupFrameKind::Missed) {
@@ -268,8 +272,7 @@ impl Group {
         };
         if self.exchange.awaits(ticket) {
             self.on_state(io, member, node, response.ok());
-        } else if let Some(work) =
-            io.work.group_mut(self.id).filter(|it| it.awaits_key_list(ticket))
+        } else if let Some(work) = io.work.of_group(self.id).filter(|it| it.awaits_key_list(ticket))
         {
             let list = response.ok();
             let requests =

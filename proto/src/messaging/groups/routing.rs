@@ -20,7 +20,7 @@ use crate::output::Notice;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 
 /// Interval at which waiting calls check whether a member has become stuck.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -114,9 +114,10 @@ impl Routing {
             let payloads = [Extension::Update(&update).encode()];
             peer.channel.send(io.transport, io.ctx, io.now, Extension::KIND, &payloads, None);
         }
-        io.ctx
-            .timers
-            .arm_by(io.now + SLICE_INTERVAL, Timer::GroupSubjects(peer.channel.peer().group));
+        io.ctx.timers.arm_by(
+            io.now + SLICE_INTERVAL,
+            MessagingTimer::GroupSubjects(peer.channel.peer().group),
+        );
     }
 
     /// Returns the subscriber with the fewest unanswered requests of this node, preferring healthy ones. Equal ones
@@ -236,7 +237,9 @@ impl Router<'_> {
         io.ctx.notices.extend(slice.take(&mut completed).map(sent));
         self.continue_after(io, slice);
         if !self.routing.changes.is_empty() {
-            io.ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::GroupSubjects(self.sender.id));
+            io.ctx
+                .timers
+                .arm_by(now + CHECK_INTERVAL, MessagingTimer::GroupSubjects(self.sender.id));
         }
     }
 
@@ -244,7 +247,9 @@ impl Router<'_> {
     fn continue_after(&mut self, io: &mut Io<'_>, slice: &Slice) {
         if slice.is_used_up() {
             self.routing.awaits_timer = true;
-            io.ctx.timers.arm_by(io.now + SLICE_INTERVAL, Timer::GroupSubjects(self.sender.id));
+            io.ctx
+                .timers
+                .arm_by(io.now + SLICE_INTERVAL, MessagingTimer::GroupSubjects(self.sender.id));
         }
     }
 
@@ -304,9 +309,10 @@ impl Router<'_> {
                 let text = format!("the subscribers of {subject:?} were not known in time");
                 return Err(Error::new(ErrorCode::Timeout, text));
             }
-            io.ctx
-                .timers
-                .arm_by(until.min(io.now + CHECK_INTERVAL), Timer::GroupSubjects(self.sender.id));
+            io.ctx.timers.arm_by(
+                until.min(io.now + CHECK_INTERVAL),
+                MessagingTimer::GroupSubjects(self.sender.id),
+            );
             return Ok(false);
         }
         let unknown = self.routing.subjects.loading().find_map(|(id, _)| io.ctx.members.get(id));

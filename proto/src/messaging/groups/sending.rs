@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::KeyListRequest;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
-use crate::coordination::work::KeyListRequest;
 use crate::ids::{GroupId, Ticket};
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
@@ -15,7 +15,7 @@ use crate::messaging::groups::peer::Peer;
 use crate::messaging::transport::{AbsentAudience, Extension, GroupFrameKind, cost};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 
 /// The members for which the program means a message.
 #[derive(Clone, Copy)]
@@ -127,7 +127,7 @@ impl Sender<'_> {
                 (None, None) => Wait::Readers,
             };
             if let Some(timeout) = timeout {
-                io.ctx.timers.arm(io.now + timeout, Timer::GroupDelivery(ticket));
+                io.ctx.timers.arm(io.now + timeout, MessagingTimer::GroupDelivery(ticket));
             }
             io.calls.begin_delivery(
                 io.ctx,

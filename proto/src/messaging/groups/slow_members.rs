@@ -15,7 +15,7 @@ use crate::messaging::groups::calls::Wait;
 use crate::messaging::groups::group::Io;
 use crate::messaging::groups::peer::{Peer, STUCK_AFTER};
 use crate::messaging::transport::GroupFrameKind;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use crate::wire::Status;
 
 /// Time for which a call waits for a member whose program has no room for messages. With the time on the
@@ -96,7 +96,7 @@ impl Peer {
     }
 
     fn check_after(&self, io: &mut Io<'_>, delay: Duration) {
-        io.ctx.timers.arm_by(io.now + delay, Timer::GroupSlow(self.channel.peer()));
+        io.ctx.timers.arm_by(io.now + delay, MessagingTimer::GroupSlow(self.channel.peer()));
     }
 
     /// Ends the calls that wait for a member that takes nothing. Writes to the log if that has lasted for

@@ -15,7 +15,7 @@ use crate::messaging::groups::questions::Purpose;
 use crate::messaging::transport::{GroupFrameKind, cost};
 use crate::output::Notice;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 
 /// Delay before a member exchanges its state with one that it has just found. Others may be found
 /// meanwhile.
@@ -34,12 +34,12 @@ impl Exchange {
     pub(super) fn seek(&mut self, io: &mut Io<'_>) {
         self.joined = io.now;
         if self.is_wanted {
-            io.ctx.timers.arm(io.now + FIRST_DELAY, Timer::GroupState(self.group));
+            io.ctx.timers.arm(io.now + FIRST_DELAY, MessagingTimer::GroupState(self.group));
         }
     }
 
     fn step_within(&self, io: &mut Io<'_>, delay: Duration) {
-        io.ctx.timers.arm_by(io.now + delay, Timer::GroupState(self.group));
+        io.ctx.timers.arm_by(io.now + delay, MessagingTimer::GroupState(self.group));
     }
 
     /// Exchanges the state with a certain member soon, because one side has missed something.
@@ -137,7 +137,7 @@ impl Group {
             Step::Begin => {
                 self.exchange.has_state = true;
                 self.exchange.origin.get_or_insert_with(|| origin_begun_by(io.ctx, SELF));
-                io.ctx.timers.arm(io.now, Timer::GroupEntries);
+                io.ctx.timers.arm(io.now, MessagingTimer::GroupEntries);
                 if others.is_empty() {
                     return; // the next member that joins sets the timer
                 }
@@ -147,7 +147,7 @@ impl Group {
             }
             Step::Ask(member) => self.exchange.begin_with(io, member),
         };
-        io.ctx.timers.arm(next, Timer::GroupState(self.id));
+        io.ctx.timers.arm(next, MessagingTimer::GroupState(self.id));
     }
 
     /// Sends the application's state to a member, or ends the exchange if the application has none.
@@ -208,8 +208,8 @@ pub(super) fn on_merged(group: &mut Group, io: &mut Io<'_>, member: MemberId, is
     group.exchange.merged.insert(origin);
     if group.exchange.finish(member) {
         io.ctx.notices.push_back(Notice::GroupCurrent { group: group.id.0 });
-        io.ctx.timers.arm(io.now, Timer::GroupEntries);
-        io.ctx.timers.arm(io.now + SECOND_DELAY, Timer::GroupState(group.id));
+        io.ctx.timers.arm(io.now, MessagingTimer::GroupEntries);
+        io.ctx.timers.arm(io.now + SECOND_DELAY, MessagingTimer::GroupState(group.id));
     } else if group.peers.values().any(|peer| group.exchange.lacks(peer.role.origin)) {
         group.exchange.step_within(io, SECOND_DELAY);
     }

@@ -14,7 +14,7 @@ use crate::messaging::transport::receiving::{Arrival, Receiving};
 use crate::messaging::transport::sending::{Link, Sending};
 use crate::messaging::transport::{Numbering, Transport};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use crate::wire::Status;
 
 /// Time for which a new member may not have heard of this node. It drops datagrams until then, whereas a connection
@@ -245,7 +245,7 @@ impl Channel {
     ) {
         self.receiving.owes_ack = true;
         match self.receiving.pace.delay(now, cost) {
-            Some(until) => ctx.timers.arm_by(until, Timer::GroupAck(self.peer)),
+            Some(until) => ctx.timers.arm_by(until, MessagingTimer::GroupAck(self.peer)),
             None => self.flush_ack(transport),
         }
     }

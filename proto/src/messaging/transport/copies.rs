@@ -41,7 +41,7 @@ use crate::messaging::transport::receiving::Arrival;
 use crate::messaging::transport::{Channel, Numbering, Transport};
 use crate::support::invariant::Invariant;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use crate::wire::Message;
 
 /// Minimum interval between two datagrams with copies to one member.
@@ -103,7 +103,7 @@ impl Channel {
         }
         self.sending.copies_at = self.sending.next_copy().map(|at| at.max(now + MIN_INTERVAL));
         if let Some(at) = self.sending.copies_at {
-            ctx.timers.arm(at, Timer::GroupCopies(self.peer));
+            ctx.timers.arm(at, MessagingTimer::GroupCopies(self.peer));
         }
     }
 

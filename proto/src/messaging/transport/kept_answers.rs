@@ -12,7 +12,7 @@ use crate::messaging::transport::datagram::is_small;
 use crate::messaging::transport::frame::GroupFrame;
 use crate::messaging::transport::receiving::Receiving;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 
 struct Kept {
     until: Time,
@@ -49,7 +49,7 @@ impl History {
             self.drop_oldest();
         }
         match self.kept.front() {
-            Some(kept) => ctx.timers.arm_by(kept.until, Timer::GroupAnswers),
+            Some(kept) => ctx.timers.arm_by(kept.until, MessagingTimer::GroupAnswers),
             None => self.kept = VecDeque::new(),
         }
     }
@@ -74,7 +74,7 @@ impl KeptAnswers {
     ) {
         let until = now + limits::GROUP_ANSWER_KEPT;
         if self.len() == 0 {
-            ctx.timers.arm(until, Timer::GroupAnswers);
+            ctx.timers.arm(until, MessagingTimer::GroupAnswers);
         }
         let history = if is_small(ctx, &answer.payload) { &mut self.short } else { &mut self.long };
         history.push(Kept { until, to, connection_serial, answer });

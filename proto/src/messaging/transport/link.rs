@@ -14,7 +14,7 @@ use crate::messaging::transport::{Channel, FrameSink, Numbering, Transport};
 use crate::output::StreamFailure;
 use crate::support::invariant::Invariant;
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use crate::wire::Status;
 
 /// Delay before a connection is opened again after it was lost or refused.
@@ -30,12 +30,12 @@ impl Channel {
                 {
                     let has_moved = connection.watch.has_moved(ctx, self.peer.member);
                     let at = if has_moved { now } else { now + CHECK_INTERVAL };
-                    ctx.timers.arm_by(at, Timer::GroupConnect);
+                    ctx.timers.arm_by(at, MessagingTimer::GroupConnect);
                 }
             }
             Link::Closed(at) | Link::Postponed(at) if self.sending.needs_connection() => {
                 if at > now {
-                    ctx.timers.arm_by(at, Timer::GroupConnect);
+                    ctx.timers.arm_by(at, MessagingTimer::GroupConnect);
                 } else {
                     self.connect(transport, ctx, now);
                 }
@@ -52,7 +52,7 @@ impl Channel {
         self.sending.link = Link::Opening(id);
         let connection = Connection::new(ctx, now, self.peer, Direction::Outgoing);
         transport.connections.connect(id, connection, to, request);
-        ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::GroupConnect);
+        ctx.timers.arm_by(now + CHECK_INTERVAL, MessagingTimer::GroupConnect);
     }
 
     /// Closes the outgoing connection if an address has changed, or if it has stalled.
@@ -84,7 +84,7 @@ impl Channel {
             if is_open && *activity != Activity::Sent && !self.sending.is_busy() {
                 *activity = Activity::Idle;
             } else {
-                ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::GroupConnect);
+                ctx.timers.arm_by(now + CHECK_INTERVAL, MessagingTimer::GroupConnect);
             }
             return;
         };

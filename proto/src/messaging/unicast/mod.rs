@@ -26,7 +26,7 @@ use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::support::window::{Seen, Window};
 use crate::time::Time;
-use crate::timers::Timer;
+use crate::timers::MessagingTimer;
 use crate::wire::{MAX_PIECE_BYTES, MIN_PACKET_BYTES, Message, PacketWriter, Record};
 
 pub(crate) use stream::{StreamMessage, StreamReader, acknowledgement};
@@ -158,7 +158,7 @@ impl Unicast {
             resend: Retransmit::doubling(ping_timeout, MAX_RETRY_INTERVAL),
             by_stream: !fits_datagram(ctx, payload.len()),
         });
-        ctx.timers.arm(deadline, Timer::Message(sequence));
+        ctx.timers.arm(deadline, MessagingTimer::Message(sequence));
         self.start_queued(ctx, now, to);
         Ok(())
     }
@@ -232,7 +232,7 @@ impl Unicast {
             let kind = StreamKind::Message { within: message.deadline.since(now) };
             ctx.transmits.push_back(Transmit::Stream { to, token, request, kind });
         }
-        ctx.timers.arm(next, Timer::Message(sequence));
+        ctx.timers.arm(next, MessagingTimer::Message(sequence));
     }
 
     /// Returns the current address and short id of the receiver, which may have moved or taken a
@@ -268,7 +268,7 @@ impl Unicast {
         acknowledged: bool,
     ) -> Option<SocketAddr> {
         let message = self.queues.remove(sequence)?;
-        ctx.timers.disarm(Timer::Message(sequence));
+        ctx.timers.disarm(MessagingTimer::Message(sequence));
         ctx.stats.messages_failed += u64::from(!acknowledged);
         ctx.notices.push_back(Notice::Sent { ticket: message.ticket.0, acknowledged });
         Some(message.to)
@@ -301,7 +301,7 @@ impl Unicast {
             self.end(ctx, now, sequence, true);
         } else if let Some(message) = self.queues.get(sequence) {
             let next = (now + STREAM_RETRY_DELAY).min(message.deadline);
-            ctx.timers.arm(next, Timer::Message(sequence));
+            ctx.timers.arm(next, MessagingTimer::Message(sequence));
         }
         true
     }

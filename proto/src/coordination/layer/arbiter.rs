@@ -1,0 +1,70 @@
+//! The calls of the driver for the arbiter's store, and the effects of [`Arbiter`] on the other parts.
+
+use std::sync::Arc;
+
+use super::Coordination;
+use crate::api::event::Event;
+use crate::context::Context;
+use crate::coordination::arbiter::LocalState;
+use crate::coordination::tasks::Io;
+use crate::membership::Membership;
+use crate::time::Time;
+use crate::timers::CoordinationTimer;
+
+impl Coordination {
+    pub(crate) const fn has_arbiter(&self) -> bool {
+        self.arbiter.is_some()
+    }
+
+    /// Lets the jobs of this node request, follow and release their locks.
+    pub(crate) fn update_job_locks(&mut self, ctx: &mut Context, now: Time) {
+        let Some(arbiter) = &mut self.arbiter else { return };
+        arbiter.job_view.is_failing = arbiter.is_failing();
+        let view = arbiter.job_view.clone();
+        let io = &mut Io { ctx, now, registers: &mut **arbiter };
+        let interest = self.work.jobs.update_locks(&mut self.tasks, io, &view);
+        self.tasks.take_responses(io);
+        if std::mem::replace(&mut arbiter.job_view.interest, interest) < interest {
+            ctx.timers.arm(now, CoordinationTimer::Arbiter);
+        }
+    }
+
+    /// Does everything that is due, and applies the effects.
+    pub(crate) fn update_arbiter(&mut self, membership: &mut Membership, now: Time) {
+        let name_taken = membership.may_lack_name();
+        let local = LocalState { is_leaving: membership.has_left(), name_taken };
+        let keys = self.has_arbiter().then(|| membership.ring().ids());
+        let (Some(arbiter), Some(keys)) = (&mut self.arbiter, keys) else { return };
+        arbiter.set_keys(keys.iter().map(|id| id.0).collect());
+        let (term, leader) =
+            (arbiter.check(&mut membership.ctx, now, local), &mut self.work.leader);
+        let has_changed = leader.term() != term;
+        if has_changed {
+            leader.note(now).into_iter().for_each(|note| arbiter.holder.keep_note(note));
+            leader.end();
+            if let Some(term) = term {
+                let (note, expiry) = arbiter.holder.take_inheritance(now);
+                leader.begin(now, term, membership.ctx.permit_times(), note.as_deref(), expiry);
+                membership.descriptions.watch_versions(&mut membership.ctx, now);
+            }
+        }
+        leader.require_locks(!arbiter.job_policy.gives_plain_permits(&membership.ctx, now));
+        arbiter.legacy_member = membership.descriptions.legacy_member(&membership.ctx);
+        arbiter.shares_keys = self.work.shares_exclusively();
+        let effects = arbiter.advance(&mut membership.ctx, now, local);
+        let valid_until = if local.is_leaving { Time::ZERO } else { arbiter.valid_until() };
+        if self.quorum.follow_arbiter(now, valid_until) {
+            membership.ctx.emit(Event::Validity { validity: Arc::clone(self.quorum.validity()) });
+        }
+        if has_changed && term.is_some() {
+            self.require_will(&mut membership.ctx, now);
+        }
+        if effects.assigner_changed {
+            self.leader_changed(&mut membership.ctx, now);
+        }
+        membership.contact(self, now, &effects.contacts);
+        for address in effects.queries {
+            membership.query_credential_at(self, now, address);
+        }
+    }
+}

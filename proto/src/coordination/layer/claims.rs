@@ -1,0 +1,202 @@
+//! The calls of the engine that concern claims.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use super::Coordination;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::level::LogLevel;
+use crate::context::Context;
+use crate::coordination::claims::Claims;
+use crate::coordination::tasks::Io;
+use crate::ids::Ticket;
+use crate::membership::Membership;
+use crate::membership::members::MemberId;
+use crate::time::Time;
+use crate::timers::MembershipTimer;
+use crate::wire::ClaimMessage;
+use crate::wire::registers::RegisterMessage;
+
+/// Interval at which a voter that has left checks whether other members still need it.
+const HOLDERS_INTERVAL: Duration = Duration::from_millis(100);
+
+const STAYS: &str = "most voters have left: this voter stays until the other members have ended \
+    their runs and locks, within work_timeout_millis";
+
+impl Coordination {
+    /// Calls the component with the present list of lighthouses.
+    pub(crate) fn with_claims<R>(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        call: impl FnOnce(&mut Claims, &mut Context) -> R,
+    ) -> R {
+        self.follow_voters(ctx);
+        let result = call(&mut self.claims, ctx);
+        self.tasks.take_responses(&mut Io { ctx, now, registers: &mut *self.claims });
+        result
+    }
+
+    pub(super) fn follow_voters(&mut self, ctx: &mut Context) {
+        let is_stored = self.election.as_ref().is_none_or(|election| election.is_list_stored());
+        let is_unlisted =
+            self.election.as_ref().is_some_and(|it| it.conflicts().is_unlisted_by_voter);
+        self.claims.follow_list(ctx, self.list_version(), is_stored, is_unlisted);
+    }
+
+    fn list_version(&self) -> u32 {
+        self.election.as_ref().map_or(0, |election| election.voters().version)
+    }
+
+    /// Claims a name for the time `remember`.
+    pub(crate) fn claim(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        name: &str,
+        (remember, timeout): (Duration, Duration),
+        ticket: u64,
+    ) -> Result<()> {
+        if self.claims.is_leaving() {
+            let text = "this node has left the cluster: start a new one to claim a name";
+            return Err(Error::new(ErrorCode::Closed, text));
+        }
+        let Some(arbiter) = &mut self.arbiter else {
+            return self.with_claims(&mut membership.ctx, now, |claims, ctx| {
+                claims.call(ctx, now, name, Ticket(ticket), remember, timeout)
+            });
+        };
+        arbiter
+            .claims
+            .call(&mut membership.ctx, now, name, Ticket(ticket), remember, timeout)
+            .map(|()| self.update_arbiter(membership, now))
+    }
+
+    pub(super) fn time_out_claim(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        index: u8,
+        caller: u64,
+    ) {
+        if let Some(arbiter) = &mut self.arbiter {
+            arbiter.time_out_claim(&mut membership.ctx, index, caller);
+            self.update_arbiter(membership, now);
+        }
+    }
+
+    /// Returns false while this node is a voter that has not copied and stored the claims for its
+    /// present list.
+    pub(crate) fn claims_copied(&self) -> bool {
+        self.claims.has_copied(self.list_version())
+    }
+
+    /// Returns whether a leave should still wait for the handover of the claims, and starts that.
+    pub(crate) fn hands_over_claims(&mut self, ctx: &mut Context, now: Time) -> bool {
+        self.with_claims(ctx, now, |claims, ctx| claims.hand_over(ctx, now))
+    }
+
+    /// Responds to a request for rows of claims, or takes the rows of a member that leaves.
+    pub(crate) fn serve_claims(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        request: &[u8],
+    ) -> Option<Vec<u8>> {
+        if membership.name_taken {
+            return None;
+        }
+        self.with_claims(&mut membership.ctx, now, |claims, ctx| claims.serve(ctx, now, request))
+    }
+
+    /// Handles the end of a TCP exchange. Returns false if it is not about claims.
+    pub(crate) fn on_claim_stream(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        token: u64,
+        response: Option<&[u8]>,
+    ) -> bool {
+        self.with_claims(ctx, now, |claims, ctx| claims.on_stream(ctx, now, token, response))
+    }
+
+    /// Handles a message about claims. `sender` is `None` if the sender is not a member.
+    pub(super) fn on_claim_message(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        from: SocketAddr,
+        sender: Option<MemberId>,
+        message: ClaimMessage,
+        piece: &[u8],
+    ) {
+        if let Some(sender) = sender.filter(|id| self.accepts_votes_of(membership, *id, from)) {
+            self.with_claims(&mut membership.ctx, now, |claims, ctx| {
+                claims.on_message(ctx, now, sender, message, piece);
+            });
+        }
+    }
+
+    /// Does the same for a message about a register.
+    pub(super) fn on_register_message(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        from: SocketAddr,
+        sender: Option<MemberId>,
+        piece: &[u8],
+    ) {
+        let Ok(message) = RegisterMessage::decode(piece) else {
+            membership.ctx.stats.dropped_malformed += 1;
+            return;
+        };
+        if let Some(sender) = sender.filter(|id| self.accepts_votes_of(membership, *id, from)) {
+            if message == RegisterMessage::turn(message.key, message.sent) {
+                return self.with_tasks(&mut membership.ctx, now, |tasks, io| {
+                    tasks.on_turn(io, message.sent)
+                });
+            }
+            self.with_claims(&mut membership.ctx, now, |it, ctx| {
+                it.on_register_message(ctx, now, sender, message)
+            });
+        }
+    }
+
+    /// Two processes with the name of one voter must not both vote.
+    fn accepts_votes_of(
+        &self,
+        membership: &Membership,
+        sender: MemberId,
+        from: SocketAddr,
+    ) -> bool {
+        membership.speaks_at(sender, from) && !membership.name_taken
+    }
+
+    pub(crate) fn may_stay_for_holders(&self, now: Time) -> bool {
+        self.tasks.awaits_releases()
+            && self.holds.has_shutdown_time(now)
+            && self.claims.can_stay_for_holders()
+    }
+
+    /// Returns whether a node that has left must not exit yet: it still writes to the store, or is a voter while the
+    /// whole cluster shuts down. Such a voter still votes on registers, so that the other members can record the end
+    /// of their work.
+    pub(crate) fn delays_exit(&mut self, ctx: &mut Context, now: Time) -> bool {
+        if self.arbiter.as_ref().is_some_and(|arbiter| arbiter.has_unfinished_writes()) {
+            return true;
+        }
+        let owes_votes = self.stays_for_holders && self.claims.pending_votes() > 0;
+        let stays = self.may_stay_for_holders(now)
+            && self.claims.have_voters_left(ctx)
+            && now < self.stay_deadline
+            && (owes_votes || self.claims.has_active_holder(ctx, now));
+        if stays && !self.stays_for_holders {
+            ctx.log(LogLevel::Info, STAYS.to_owned());
+        }
+        if stays {
+            ctx.timers.arm(now + HOLDERS_INTERVAL, MembershipTimer::Leave);
+        }
+        self.stays_for_holders = stays;
+        stays
+    }
+}

@@ -1,0 +1,139 @@
+//! The calls with which a driver follows the application's work, and the order of a shutdown.
+
+use std::sync::Arc;
+
+use super::Coordination;
+use crate::api::error::Result;
+use crate::api::validity::TermQuality;
+use crate::context::Context;
+use crate::coordination::election::not_leader;
+use crate::coordination::holds::{HoldKey, Resignation, WorkState};
+use crate::coordination::tasks::RunId;
+use crate::membership::Membership;
+use crate::output::{GrantedLease, Notice};
+use crate::time::Time;
+use crate::wire::Candidacy;
+
+/// The ticket of a resignation for which no call waits.
+const NO_TICKET: u64 = u64::MAX;
+
+impl Coordination {
+    pub(crate) fn read_deciders(&mut self, ctx: &mut Context, now: Time) {
+        for report in ctx.lease_reports.as_mut().map(std::mem::take).unwrap_or_default() {
+            let key = report.job.map_or(HoldKey::Lead, HoldKey::Job);
+            self.holds.on_lease(ctx, now, &key, report.lease);
+        }
+        while let Some(id) = self.tasks.poll_change() {
+            self.holds.on_run_changed(HoldKey::Run(id), self.tasks.is_working(id));
+        }
+        // If the voters have left, the whole cluster is probably shutting down.
+        let are_open = self.tasks.has_open_releases()
+            && !self.claims.have_voters_left(ctx)
+            && !self.election.as_ref().is_some_and(|it| it.conflicts().is_list_rejected);
+        self.holds.on_releases(ctx, now, are_open);
+    }
+
+    /// Makes a shutdown wait for a run that has just started. Its own call tracks its lease.
+    pub(super) fn hold_run(&mut self, ctx: &mut Context, now: Time, id: RunId, token: u64) {
+        if ctx.lease_reports.is_some() && self.tasks.is_working(id) {
+            let lease =
+                GrantedLease { token, until: Time::NEVER, quality: TermQuality::ClockFloor };
+            self.holds.on_lease(ctx, now, &HoldKey::Run(id), Some(lease));
+            self.holds.set_work(&HoldKey::Run(id), token, WorkState::Running);
+        }
+    }
+
+    /// Ends a tenure, and releases the lead or job when its work has returned. With a ticket,
+    /// [`Notice::Resigned`] follows: after that release if the token leads, and otherwise immediately.
+    pub(crate) fn release_hold(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        key: &HoldKey,
+        token: u64,
+        ticket: Option<u64>,
+    ) {
+        let is_held = self.holds.lease(now, key).is_some_and(|lease| lease.token == token);
+        if is_held && *key == HoldKey::Lead {
+            self.holds.resign(now, ctx.work_deadline(now)).ticket = ticket;
+        } else {
+            self.holds.release(ctx, now, key, token);
+            ctx.notices.extend(ticket.map(|ticket| Notice::Resigned { ticket, done: true }));
+        }
+    }
+
+    /// Ends the leader's tenure, and resigns or transfers the lead when its work has returned. The work has
+    /// `work_timeout_millis` if `is_patient`, and otherwise as long as after the expiry of a permit.
+    ///
+    /// # Errors
+    /// Those of [`transfer_leadership`](Self::transfer_leadership). The tenure then continues.
+    pub(crate) fn resign_after_work(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        successor: Option<&str>,
+        ticket: u64,
+        is_patient: bool,
+    ) -> Result<()> {
+        self.holds.lease(now, &HoldKey::Lead).ok_or_else(not_leader)?;
+        if let Some(node) = successor
+            && self.decider().ok_or_else(not_leader)?.is_own_successor(&membership.ctx, node)?
+        {
+            return self.transfer_leadership(membership, now, node, ticket);
+        }
+        let limit = if is_patient { Time::NEVER } else { now + membership.ctx.stop_time() };
+        let resignation = self.holds.resign(now, membership.ctx.work_deadline(now).min(limit));
+        resignation.successor = successor.map(Arc::from);
+        resignation.ticket = Some(ticket);
+        Ok(())
+    }
+
+    /// If the leader's work is running, ends its tenure and returns the resignation that follows the work.
+    pub(super) fn defer_resignation(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+    ) -> Option<&mut Resignation> {
+        self.holds.lead_work_until()?;
+        Some(self.holds.resign(now, ctx.work_deadline(now)))
+    }
+
+    /// Keeps a leader eligible until its work has stopped. Call this after a change of the settings.
+    pub(crate) fn defer_retirement(&mut self, ctx: &mut Context, now: Time) {
+        if ctx.settings.leader_eligible {
+            self.holds.resignation.iter_mut().for_each(|resignation| resignation.retires = false);
+        } else if let Some(resignation) = self.defer_resignation(ctx, now) {
+            resignation.retires = true;
+            ctx.settings.leader_eligible = true;
+        }
+    }
+
+    pub(crate) fn complete_resignation(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        resignation: Resignation,
+    ) {
+        let Resignation { successor, ticket, retires } = resignation;
+        let result = match &successor {
+            Some(node) => {
+                self.transfer_leadership(membership, now, node, ticket.unwrap_or(NO_TICKET))
+            }
+            None => self.resign(membership, now, ticket.unwrap_or(NO_TICKET)),
+        };
+        if result.is_err() {
+            // The lead or the successor was lost while the work stopped. The tenure cannot resume.
+            let _not_leader = self.resign(membership, now, NO_TICKET);
+            let done = successor.is_none();
+            membership.ctx.notices.extend(ticket.map(|ticket| Notice::Resigned { ticket, done }));
+        }
+        if retires {
+            membership.ctx.settings.leader_eligible = false;
+            self.set_candidacy(
+                membership,
+                now,
+                Candidacy { eligible: false, ..membership.ctx.me().candidacy },
+            );
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Brings beacons and the leader's announcements to the members of a large cluster at rest.
+//!
+//! Gossip would need several datagrams per second and member to arrive in time. Instead, voters ping each other,
+//! *hubs* ping a voter, and the other members ping their hub. Each response carries all that its sender knows.
+//! If that fails, members stop resting and gossip again, before any beacon expires.
+
+use super::Coordination;
+use crate::coordination::arbiter::Arbiter;
+use crate::coordination::quorum::{MIN_INTERVAL, beacon_interval};
+use crate::membership::Membership;
+use crate::membership::layers::Piggyback;
+use crate::membership::members::{Member, MemberId, SELF};
+use crate::time::Time;
+use crate::wire::{PacketWriter, Status};
+
+/// Number of members up to which the few probes of a cluster at rest spread beacons in time.
+const SMALL_CLUSTER: usize = 32;
+/// Mean number of members per hub, at most.
+const MEMBERS_PER_HUB: usize = 64;
+
+/// Value of [`Hub::failures`] that shows that the hub has not helped.
+const FAILURES: u8 = 2;
+
+#[derive(Default)]
+pub(super) struct Hub {
+    /// The hub of this node, valid as long as the table has this stamp.
+    found: Option<(u64, MemberId)>,
+    /// Number of successive probe intervals that began with an old beacon or announcement.
+    failures: u8,
+}
+
+impl Coordination {
+    fn uses_hubs(&self, membership: &Membership) -> bool {
+        // Within one datacenter, gossip takes fewer datagrams than a single hub.
+        let most = if membership.is_split() { SMALL_CLUSTER } else { MEMBERS_PER_HUB };
+        membership.ctx.members.healthy() > most && self.quorum.has_default_beacons(&membership.ctx)
+    }
+
+    /// Returns whether this node gets the beacons from a hub. The leader does not: its pings bring the voters its
+    /// announcements.
+    fn has_hub(&self, membership: &Membership) -> bool {
+        self.uses_hubs(membership)
+            && !self.quorum.is_lighthouse()
+            && self.hub.found.is_some_and(|(_, id)| id != SELF)
+            && membership.ctx.members.get(SELF).is_some_and(|me| !me.is_leader)
+    }
+
+    /// Returns whether beacons and announcements arrive in time with the fewer probes of a cluster at rest.
+    pub(crate) fn allows_rest(&self, membership: &Membership) -> bool {
+        if self.quorum.len() == 0 {
+            return true;
+        }
+        let has_route = match self.uses_hubs(membership) {
+            true => self.hub.failures < FAILURES,
+            false => {
+                !membership.is_split() && beacon_interval(&membership.ctx.settings) == MIN_INTERVAL
+            }
+        };
+        has_route && self.quorum.validity().missing.is_empty()
+    }
+
+    /// Returns whom to ping for beacons in this probe interval, and whether to ask the next member in turn as well.
+    /// `is_calm` is whether the lower layers are at rest.
+    pub(crate) fn beacon_sources(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        is_calm: bool,
+    ) -> (Vec<MemberId>, bool) {
+        let is_old =
+            self.quorum.has_old_beacon(&membership.ctx, now) || self.misses_announcement(now);
+        if !self.uses_hubs(membership) {
+            // The pings of a voter cost less than those of all members with old beacons.
+            let spreads = self.quorum.is_lighthouse()
+                && self.quorum.has_default_beacons(&membership.ctx)
+                && membership.ctx.members.healthy() > SMALL_CLUSTER;
+            return (Vec::new(), (is_old || spreads) && is_calm && self.allows_rest(membership));
+        }
+        self.hub.failures = if is_old { self.hub.failures.saturating_add(1) } else { 0 };
+        let hub = self.find_hub(membership);
+        let sources = if self.has_hub(membership) {
+            Vec::from_iter(
+                is_old.then_some(hub).filter(|_| is_calm && self.allows_rest(membership)),
+            )
+        } else if self.quorum.is_lighthouse() {
+            self.quorum.lighthouses_with_newer_beacons(&membership.ctx, now)
+        } else {
+            let mut voters = self.quorum.alive_lighthouses(&membership.ctx);
+            membership.ctx.shuffle(&mut voters);
+            Vec::from_iter(voters.into_iter().min_by_key(|id| membership.far_of(*id).is_some()))
+        };
+        (sources, self.hub.failures >= FAILURES)
+    }
+
+    /// Returns the first member in this node's segment of its datacenter's ring.
+    fn find_hub(&mut self, membership: &mut Membership) -> MemberId {
+        let stamp = membership.ctx.members.stamp;
+        if let Some((_, id)) = self.hub.found.filter(|(of, _)| *of == stamp) {
+            return id;
+        }
+        let mine = membership.ctx.members.get(SELF).map_or(0, |me| me.ring);
+        let length = u64::MAX / membership.near().div_ceil(MEMBERS_PER_HUB).max(1) as u64;
+        let before = mine - mine % length..mine;
+        let fits =
+            |member: &Member| member.status == Status::Alive && before.contains(&member.ring);
+        let first =
+            membership.near_others().filter(|(_, it)| fits(it)).min_by_key(|(_, it)| it.ring);
+        let id = first.map_or(SELF, |(id, _)| id);
+        self.hub.found = Some((stamp, id));
+        id
+    }
+
+    /// Adds the beacons to a datagram, unless its receiver needs none from this node.
+    pub(crate) fn write_beacons(
+        &mut self,
+        membership: &Membership,
+        now: Time,
+        outgoing: Piggyback<'_>,
+        is_at_rest: bool,
+        packet: &mut PacketWriter<'_>,
+    ) {
+        if !membership.has_left() && !self.relies_on_hub(membership, outgoing, is_at_rest) {
+            let tells_all = outgoing.is_response && self.uses_hubs(membership);
+            self.quorum.write_beacons(&membership.ctx, now, outgoing.to, tells_all, packet);
+        }
+    }
+
+    /// Adds the leader's announcement to a datagram, if it is due. At rest there are few packets, so each carries it.
+    pub(crate) fn write_announcement(
+        &mut self,
+        membership: &Membership,
+        now: Time,
+        outgoing: Piggyback<'_>,
+        is_at_rest: bool,
+        packet: &mut PacketWriter<'_>,
+    ) {
+        let Some(member) =
+            outgoing.member.filter(|_| !self.relies_on_hub(membership, outgoing, is_at_rest))
+        else {
+            return;
+        };
+        let always = is_at_rest || outgoing.is_response && self.uses_hubs(membership);
+        let of_election =
+            self.election.as_mut().and_then(|it| it.announcements_for(member.datacenter));
+        if let Some(all) =
+            of_election.or(self.arbiter.as_deref_mut().map(Arbiter::announcements_mut))
+        {
+            all.write(now, always, packet);
+        }
+    }
+
+    fn relies_on_hub(
+        &self,
+        membership: &Membership,
+        outgoing: Piggyback<'_>,
+        is_at_rest: bool,
+    ) -> bool {
+        is_at_rest && outgoing.is_probe && !outgoing.is_response && self.has_hub(membership)
+    }
+
+    /// Returns whether datagrams can carry beacons or announcements.
+    pub(crate) fn has_piggyback(&self) -> bool {
+        self.quorum.len() > 0 || self.announcements().is_some()
+    }
+}

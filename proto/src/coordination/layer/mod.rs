@@ -1,0 +1,255 @@
+//! Connects the components of coordination with each other and with membership. The rules are in the components, which
+//! return what must happen elsewhere.
+
+mod arbiter;
+mod claims;
+mod decider;
+mod election;
+mod holds;
+mod hubs;
+mod job_leases;
+mod machine;
+mod quorum;
+mod store_check;
+mod tasks;
+mod voter_change;
+mod will;
+mod work;
+mod work_report;
+
+use super::arbiter::Arbiter;
+use super::claims::Claims;
+use super::election::{Election, Incoming};
+use super::holds::Holds;
+use super::job_leases::JobLeaseRequests;
+use super::machine::MachineLock;
+use super::quorum::{Beacon, Quorum};
+use super::tasks::Tasks;
+use super::will::Wills;
+use super::work::wire::work_details;
+use super::work::{KeyWork, Work};
+use super::work_report::WorkReports;
+use crate::api::config::Settings;
+use crate::context::LocalNode;
+use crate::membership::Membership;
+use crate::membership::layers::{ForeignMessage, MembershipEvent};
+use crate::messaging::groups::Groups;
+use crate::time::Time;
+use crate::timers::CoordinationTimer;
+use crate::wire::{BEACON_INTERVAL_UNIT, Message, Record};
+
+/// The coordination of one node.
+pub(crate) struct Coordination {
+    pub(crate) quorum: Quorum,
+    hub: hubs::Hub,
+    /// `None` if there is no election.
+    pub(crate) election: Option<Box<Election>>,
+    /// `None` unless a lock of the kernel decides who leads.
+    pub(crate) machine: Option<Box<MachineLock>>,
+    /// `None` unless a store decides who leads.
+    pub(crate) arbiter: Option<Box<Arbiter>>,
+    /// `None` unless the driver has local sockets for wills.
+    pub(crate) wills: Option<Box<Wills>>,
+    pub(crate) claims: Box<Claims>,
+    pub(crate) tasks: Tasks,
+    pub(crate) holds: Holds,
+    pub(crate) work: Work,
+    job_lease_requests: JobLeaseRequests,
+    work_reports: WorkReports,
+    voter_requests: voter_change::VoterRequests,
+    /// When the other members remove this node from their tables after its leave, and stop asking for its votes.
+    pub(crate) stay_deadline: Time,
+    /// Whether this voter delays its exit for the runs and locks of other members.
+    pub(crate) stays_for_holders: bool,
+}
+
+impl Coordination {
+    pub(crate) fn new(now: Time, settings: &Settings, me: &LocalNode) -> Self {
+        Self {
+            quorum: Quorum::new(settings, &me.name),
+            hub: Default::default(),
+            election: Election::new(now, settings, me).map(Box::new),
+            machine: None,
+            arbiter: None,
+            wills: None,
+            claims: Box::new(Claims::new(now)),
+            tasks: Tasks::default(),
+            holds: Holds::default(),
+            work: Work::default(),
+            job_lease_requests: JobLeaseRequests::default(),
+            work_reports: WorkReports::default(),
+            voter_requests: Default::default(),
+            stay_deadline: Time::ZERO,
+            stays_for_holders: false,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn on_event(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        event: MembershipEvent<'_>,
+    ) {
+        let ctx = &mut membership.ctx;
+        match event {
+            MembershipEvent::RecordChanged(id) => self.on_member_changed(ctx, now, id),
+            MembershipEvent::StatusChanged(id, _) => {
+                self.on_member_changed(ctx, now, id);
+                self.quorum.schedule_update(ctx, now);
+            }
+            MembershipEvent::Removing(_) => self.quorum.schedule_update(ctx, now),
+            MembershipEvent::Forgotten(name) => self.quorum.unlearn(name),
+            MembershipEvent::TableReceived(short_id) => self.compare_lists(ctx, now, short_id),
+            MembershipEvent::SearchChanged => {
+                self.with_claims(ctx, now, |_, _| ());
+                self.update_arbiter(membership, now);
+            }
+            MembershipEvent::PredecessorSeen => self.restart_silence(now),
+            MembershipEvent::NameDoubtChanged => {
+                if membership.name_doubt().is_none() {
+                    self.restart_silence(now); // the other process may have voted until now
+                }
+                self.candidacy_changed(membership, now);
+                self.update_list_conflict(membership, now);
+            }
+            MembershipEvent::Withdrawn => self.candidacy_changed(membership, now),
+            MembershipEvent::Joining(_)
+            | MembershipEvent::Publishing(_)
+            | MembershipEvent::BeforeLeaveRecord(_)
+            | MembershipEvent::AfterLeaveRecord(_)
+            | MembershipEvent::RecordsEnded { .. }
+            | MembershipEvent::ProbeInterval { .. }
+            | MembershipEvent::Silent(_)
+            | MembershipEvent::Introduced { .. }
+            | MembershipEvent::LinkBroken(_)
+            | MembershipEvent::ExitBehindBrokenLink
+            | MembershipEvent::Absent
+            | MembershipEvent::UnseenDeparture(_)
+            | MembershipEvent::CutEnded { .. }
+            | MembershipEvent::Established => {}
+        }
+    }
+
+    pub(crate) fn on_message(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        incoming: ForeignMessage<'_>,
+    ) {
+        let ForeignMessage { from, sender, message, records, payload } = incoming;
+        match *message {
+            Message::Claim { message, .. } => {
+                self.on_claim_message(membership, now, from, sender, message, payload)
+            }
+            Message::Register { .. } => {
+                self.on_register_message(membership, now, from, sender, payload)
+            }
+            Message::JobLease { configuration, .. } => {
+                self.on_job_lease_message(membership, now, from, sender, configuration, payload)
+            }
+            Message::WorkAsk { .. } | Message::WorkTell { .. } => {
+                self.on_work_message(
+                    membership,
+                    now,
+                    sender,
+                    message,
+                    payload,
+                    work_details(records).as_deref(),
+                );
+            }
+            Message::Ended { .. } | Message::EndedAck { .. } => {
+                self.on_will_message(membership, now, from, sender, message, payload)
+            }
+            Message::Elect { configuration, word, .. } => {
+                let input = Incoming { configuration, message: &word, attached: payload };
+                self.handle_election_message(membership, now, from, sender, input);
+            }
+            _ => {}
+        }
+    }
+
+    /// Handles a record of a datagram. `payload` has the pieces that precede it.
+    pub(crate) fn on_record(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        record: &Record,
+        payload: &[u8],
+    ) {
+        match *record {
+            Record::Beacon { lighthouse, sequence, age } => {
+                self.on_beacon(
+                    membership,
+                    now,
+                    Beacon { lighthouse, sequence, age, interval: None },
+                );
+            }
+            Record::TimedBeacon { lighthouse, sequence, age, interval } => {
+                let interval = Some(BEACON_INTERVAL_UNIT * interval);
+                self.on_beacon(membership, now, Beacon { lighthouse, sequence, age, interval });
+            }
+            Record::TimedAnnouncement { announcement, lease } => {
+                self.on_timed_announcement(membership, now, announcement, lease, payload)
+            }
+            Record::LeaderAnnouncement(announcement) => {
+                self.on_announcement(membership, now, announcement, payload)
+            }
+            _ => {}
+        }
+    }
+
+    /// Does the work of each probe interval.
+    pub(crate) fn tick(&mut self, membership: &mut Membership, now: Time) {
+        self.watch_work(membership, now);
+        self.with_claims(&mut membership.ctx, now, |claims, ctx| claims.tick(ctx, now));
+    }
+
+    pub(crate) fn on_timer(
+        &mut self,
+        membership: &mut Membership,
+        groups: &Groups,
+        now: Time,
+        timer: CoordinationTimer,
+    ) {
+        let ctx = &mut membership.ctx;
+        match timer {
+            CoordinationTimer::Claim(id) => {
+                self.with_claims(ctx, now, |it, ctx| it.call_timer(ctx, now, id))
+            }
+            CoordinationTimer::ClaimReport(id) => {
+                self.with_claims(ctx, now, |it, ctx| it.report_timer(ctx, now, id))
+            }
+            CoordinationTimer::ClaimCopies => {
+                self.with_claims(ctx, now, |it, ctx| it.copy_timer(ctx, now))
+            }
+            CoordinationTimer::Register(key) => {
+                self.with_claims(ctx, now, |it, ctx| it.register_timer(ctx, now, key))
+            }
+            CoordinationTimer::GroupWork(id) => {
+                self.key_work_timer(ctx, now, id, groups, KeyWork::division_timer)
+            }
+            CoordinationTimer::GroupPause(id) => {
+                self.key_work_timer(ctx, now, id, groups, KeyWork::pause_timer)
+            }
+            CoordinationTimer::GroupLease(id) => self.group_lease_timer(membership, now, id),
+            CoordinationTimer::Election => {
+                self.with_election(membership, now, |node, io| node.on_timer(io))
+            }
+            CoordinationTimer::MachineLock => self.update_machine(membership, now),
+            CoordinationTimer::Will => self.will_timer(ctx, now),
+            CoordinationTimer::Ended => self.send_wills(ctx, now),
+            CoordinationTimer::Arbiter => self.update_arbiter(membership, now),
+            CoordinationTimer::StoreClaim(index, caller) => {
+                self.time_out_claim(membership, now, index, caller)
+            }
+            CoordinationTimer::Run(id) => {
+                self.with_tasks(ctx, now, |tasks, io| tasks.on_timer(io, id))
+            }
+            CoordinationTimer::StoreRegisters => self.with_tasks(ctx, now, |_, _| ()),
+            CoordinationTimer::Holds => self.holds.mark_all_due(),
+            CoordinationTimer::JobLeases => self.job_lease_timer(membership, now),
+            CoordinationTimer::JobNominations => self.nominate_for_jobs(ctx, now),
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! The calls of the engine that concern tasks and locks, and the requests of operators about them.
+
+use std::sync::Arc;
+
+use super::Coordination;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::context::Context;
+use crate::coordination::tasks::registers::{Inspection, Registers};
+use crate::coordination::tasks::{Grant, Io, RunId, Tasks};
+use crate::ids::Ticket;
+use crate::membership::Membership;
+use crate::membership::members::SELF;
+use crate::time::Time;
+use crate::{hash, limits};
+
+impl Coordination {
+    /// Calls the component with the registers of whoever decides.
+    pub(crate) fn with_tasks<R>(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        call: impl FnOnce(&mut Tasks, &mut Io<'_>) -> R,
+    ) -> R {
+        self.follow_voters(ctx);
+        let registers: &mut dyn Registers = match &mut self.arbiter {
+            Some(arbiter) => &mut **arbiter,
+            None => &mut *self.claims,
+        };
+        let io = &mut Io { ctx, now, registers };
+        let result = call(&mut self.tasks, io);
+        self.tasks.take_responses(io);
+        result
+    }
+
+    /// Takes the run that a call offers. Returns `None` if it offers none at this instant.
+    pub(crate) fn start_run(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        id: RunId,
+    ) -> Option<Grant> {
+        let host =
+            membership.descriptions.get(&membership.ctx, SELF).map(|about| Arc::from(about.host));
+        let grant = self.with_tasks(&mut membership.ctx, now, |tasks, io| {
+            tasks.start(io, id, host.unwrap_or_default())
+        })?;
+        self.hold_run(&mut membership.ctx, now, id, grant.token);
+        Some(grant)
+    }
+
+    /// Looks up a claim, and frees its name if `releases` is set, as [`list_tasks`](Self::list_tasks) does.
+    pub(crate) fn inspect_claim(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        name: &str,
+        releases: bool,
+        ticket: u64,
+    ) -> Result<()> {
+        crate::coordination::claims::check_call(
+            name,
+            limits::CLAIM_REMEMBER,
+            limits::CLAIM_TIMEOUT,
+            0,
+        )?;
+        self.inspect(
+            ctx,
+            now,
+            Ticket(ticket),
+            Inspection::Claim { key: hash::claim(name), releases },
+        )
+    }
+
+    pub(crate) fn inspect(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        ticket: Ticket,
+        inspection: Inspection,
+    ) -> Result<()> {
+        self.with_tasks(ctx, now, |_, io| {
+            if io.registers.inspections() >= limits::SURVEYS {
+                let text = format!("{} requests about tasks and claims are open", limits::SURVEYS);
+                return Err(Error::new(ErrorCode::Busy, text));
+            }
+            io.registers.inspect(io.ctx, now, ticket, inspection);
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,252 @@
+//! Exclusive work and jobs: the calls of the host program, and the messages between workers and the
+//! leader.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Coordination;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::context::Context;
+use crate::coordination::job_leases::Standing;
+use crate::coordination::work::assignment::{Assignment, KeySet};
+use crate::coordination::work::wire::{WorkRequest, WorkResponse};
+use crate::coordination::work::{KeyWork, job_of, wire as work_wire};
+use crate::ids::GroupId;
+use crate::membership::Membership;
+use crate::membership::members::{MemberId, SELF};
+use crate::membership::roles::GroupMember;
+use crate::messaging::groups::Groups;
+use crate::support::invariant::Invariant;
+use crate::time::Time;
+use crate::wire::Message;
+
+/// The time of the question in a message that requests a question instead of answering one.
+const UNASKED: Time = Time::ZERO;
+
+impl Coordination {
+    pub(super) fn key_work_timer(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        id: GroupId,
+        groups: &Groups,
+        handle: fn(&mut KeyWork, &mut Context, Time, &[GroupMember]),
+    ) {
+        let found = groups.get(id).zip(self.work.group_mut(id));
+        if let Some((group, work)) = found.invariant("a group's timers end with it") {
+            handle(work, ctx, now, &group.roster());
+        }
+    }
+
+    /// Returns the note for the next leader in case this process ends, or `None` if this node does not lead.
+    pub(crate) fn handover_note(&self, ctx: &Context, now: Time) -> Option<Vec<u8>> {
+        self.work.leader.lasting_note(now, ctx.short_id())
+    }
+
+    /// Returns a number that changes whenever the [note](Self::handover_note) is out of date.
+    pub(crate) const fn handover_revision(&self) -> u64 {
+        self.work.leader.revision()
+    }
+
+    /// Begins to assign work in this term. `note` is that of the last leader. `unknown` is the time for
+    /// which permits of a leader with a longer lease can be valid.
+    pub(super) fn begin_work_tenure(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        term: u64,
+        note: Option<&[u8]>,
+        unknown: Duration,
+    ) {
+        let times = ctx.permit_times();
+        self.work.leader.begin(now, term, times, note, now + times.hold.max(unknown));
+    }
+
+    /// Stops to assign work. Returns the note for the next leader.
+    pub(super) fn end_work_tenure(&mut self, now: Time) -> Option<Vec<u8>> {
+        let note = self.work.leader.note(now);
+        self.work.leader.end();
+        note
+    }
+
+    /// Gives the keys and jobs of a process to others, now or when this node leads next.
+    pub(crate) fn on_process_ended(&mut self, ctx: &mut Context, now: Time, short_id: u32) {
+        for name in self.work.leader.on_ended(ctx, now, short_id) {
+            self.wake_workers(ctx, now, &name);
+        }
+    }
+
+    pub(super) fn nominate_for_jobs(&mut self, ctx: &mut Context, now: Time) {
+        for name in self.work.leader.choose_holders(ctx, now) {
+            self.wake_workers(ctx, now, &name);
+        }
+    }
+
+    /// Lets the workers of this node report to a new leader at once.
+    pub(super) fn leader_changed(&mut self, ctx: &mut Context, now: Time) {
+        self.work.hurry(ctx, now, None);
+    }
+
+    /// Returns the member that assigns work, as far as this node knows, and its term.
+    pub(super) fn work_leader(&self, ctx: &Context) -> Option<(MemberId, u64)> {
+        self.decider()?.assigner(ctx)
+    }
+
+    /// Returns the term if this node may assign work at this moment.
+    pub(super) fn work_tenure(&self, now: Time) -> Option<u64> {
+        self.decider()?.work_tenure(now)
+    }
+
+    /// Returns whether a leader can be elected on this side of the network.
+    pub(crate) fn has_work_quorum(&self, ctx: &Context) -> bool {
+        self.work_leader(ctx).is_some() || self.is_valid()
+    }
+
+    pub(crate) fn check_work_leader(
+        &self,
+        ctx: &Context,
+        code: ErrorCode,
+        what: &str,
+    ) -> Result<()> {
+        let is_elected =
+            self.election.as_ref().is_some_and(|election| election.voters().is_for_cluster());
+        if is_elected || self.has_machine_lock() || self.has_arbiter() {
+            return Ok(());
+        }
+        let code = if self.machine.is_some() { ErrorCode::NotValid } else { code };
+        let settings = &ctx.settings;
+        let why = if settings.lighthouses.is_empty() && !settings.fallback {
+            self.lacks_lighthouses(ctx)
+        } else {
+            "configure lighthouses, and leave fallback and leader_scope at their defaults"
+                .to_owned()
+        };
+        Err(Error::new(code, format!("{what} needs a leader of the whole cluster: {why}")))
+    }
+
+    /// Sends the next question about a group or job to the leader, or answers it if this node leads.
+    pub(super) fn group_lease_timer(&mut self, membership: &mut Membership, now: Time, id: u64) {
+        self.require_will(&mut membership.ctx, now);
+        let leader = self.work_leader(&membership.ctx);
+        let question = self.work.permit_timer(&mut membership.ctx, now, id, leader.map(|it| it.1));
+        let (Some((name, ask)), Some((leader, _))) = (question, leader) else { return };
+        let request = WorkRequest { ask, standing: self.job_standing(&membership.ctx, now, &name) };
+        if leader == SELF {
+            self.answer_worker(membership, now, SELF, &name, request);
+        } else if let Some(to) = self.work_receiver(&membership.ctx, leader) {
+            work_wire::send_ask(&mut membership.ctx, to, &name, &request);
+        }
+    }
+
+    /// Handles a message about exclusive work, if it is for this instance and from a member.
+    pub(super) fn on_work_message(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        sender: Option<MemberId>,
+        message: &Message,
+        piece: &[u8],
+        details: Option<&[u8]>,
+    ) {
+        let (me, Some(id)) = (membership.ctx.short_id(), sender) else { return };
+        if let Message::WorkAsk { to, sent, version, weight, .. } = *message
+            && to == me
+        {
+            match work_wire::read_ask(sent, version, weight, piece, details) {
+                Some((name, request)) => self.answer_worker(membership, now, id, name, request),
+                None => membership.ctx.stats.dropped_malformed += 1,
+            }
+        } else if let Message::WorkTell { to, sent, version, .. } = *message
+            && to == me
+        {
+            let permit = membership.ctx.permit_times().permit;
+            match work_wire::read_answer(sent, version, piece, details, permit) {
+                Some((name, answer)) => {
+                    self.on_work_answer(&mut membership.ctx, now, name, &answer)
+                }
+                None => membership.ctx.stats.dropped_malformed += 1,
+            }
+        }
+    }
+
+    fn on_work_answer(&mut self, ctx: &mut Context, now: Time, name: &str, answer: &WorkResponse) {
+        if answer.assignment.sent == UNASKED {
+            self.work.hurry(ctx, now, Some(name));
+        } else {
+            self.work.on_response(ctx, now, name, answer);
+        }
+    }
+
+    /// Answers a worker, if this node leads.
+    fn answer_worker(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        worker: MemberId,
+        name: &str,
+        request: WorkRequest,
+    ) {
+        let term = self.work_tenure(now).filter(|term| Some(*term) == self.work.leader.term());
+        let Some(to) = self.work_receiver(&membership.ctx, worker) else { return };
+        let mut needs_term = false;
+        if let Some(arbiter) = &mut self.arbiter {
+            // This also applies before the tenure, whose first write could otherwise rule out plain permits.
+            if request.standing == Standing::Unleased {
+                let wants_job = job_of(name).is_some() && request.ask.offer.weight > 0;
+                needs_term = arbiter.job_policy.on_legacy_worker(to.short_id, wants_job);
+            }
+            self.work
+                .leader
+                .require_locks(!arbiter.job_policy.gives_plain_permits(&membership.ctx, now));
+        }
+        if term.is_none() {
+            return;
+        }
+        let answer = self.work.leader.assign(&mut membership.ctx, now, to.short_id, name, request);
+        if let Some(mut answer) = answer {
+            if let Some(arbiter) = &self.arbiter {
+                let permit = &mut answer.assignment.permit;
+                let lease = membership.ctx.settings.leader_lease();
+                *permit = arbiter.holder.longest_permit(now, lease).min(*permit);
+            }
+            self.tell_worker(&mut membership.ctx, now, worker, name, &answer);
+        }
+        self.wake_workers(&mut membership.ctx, now, name);
+        needs_term |= self.work.leader.is_running_out(name);
+        if needs_term && self.defer_resignation(&mut membership.ctx, now).is_none() {
+            self.renew_term(membership, now);
+        }
+    }
+
+    /// Requests a question from the workers whose keys can change now.
+    fn wake_workers(&mut self, ctx: &mut Context, now: Time, name: &str) {
+        let (permit, keys) = (Duration::ZERO, KeySet::default());
+        let assignment = Assignment { sent: UNASKED, permit, version: 0, keys };
+        let request = WorkResponse { assignment, needs_lease: false, exited: Arc::default() };
+        for id in self.work.leader.wake(now, name) {
+            if let Some(worker) = ctx.members.by_short_id(id) {
+                self.tell_worker(ctx, now, worker, name, &request);
+            }
+        }
+    }
+
+    fn tell_worker(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        worker: MemberId,
+        name: &str,
+        answer: &WorkResponse,
+    ) {
+        if worker == SELF {
+            self.on_work_answer(ctx, now, name, answer);
+        } else if let Some(to) = self.work_receiver(ctx, worker) {
+            work_wire::send_answer(ctx, to, name, answer);
+        }
+    }
+
+    fn work_receiver(&self, ctx: &Context, id: MemberId) -> Option<work_wire::Receiver> {
+        let member = ctx.members.get(id)?;
+        Some(work_wire::Receiver { address: member.address(), short_id: member.short_id })
+    }
+}

@@ -1,0 +1,39 @@
+//! Calls for benchmarks and for tests of mixed clusters. Not part of the public API.
+
+use crate::engine::Engine;
+use crate::membership::bench::TableEntry;
+use crate::time::Time;
+use crate::wire::MemberRecord;
+
+impl Engine {
+    /// Adds members as a table exchange does, without limits and without events. Their names must
+    /// not be in the table yet.
+    #[doc(hidden)]
+    pub fn bench_fill(&mut self, now: Time, records: impl Iterator<Item = MemberRecord>) {
+        let wall_millis = self.membership.ctx.wall_millis(now);
+        self.membership.fill(records.map(|record| TableEntry::new(&record, now, wall_millis)));
+    }
+
+    /// Returns the entry that another engine with the same clocks would create for this node.
+    pub(crate) fn bench_entry(&self, now: Time) -> TableEntry {
+        TableEntry::new(&self.bench_record(), now, self.membership.ctx.wall_millis(now))
+    }
+
+    /// Like [`bench_fill`](Self::bench_fill), with entries that other engines have too.
+    pub(crate) fn bench_fill_shared(&mut self, entries: impl Iterator<Item = TableEntry>) {
+        self.membership.fill(entries);
+    }
+
+    /// Makes this node probe like version 0.1.0, which has neither heartbeats nor watch connections.
+    #[doc(hidden)]
+    pub fn disable_heartbeats(&mut self) {
+        self.membership.disable_heartbeats();
+    }
+
+    /// Returns the record that tables contain about this node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn bench_record(&self) -> MemberRecord {
+        self.membership.ctx.me()
+    }
+}

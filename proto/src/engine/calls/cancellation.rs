@@ -1,0 +1,24 @@
+//! Calls for whose outcome the application no longer waits.
+
+use crate::engine::Engine;
+use crate::ids::Ticket;
+use crate::time::Time;
+
+impl Engine {
+    /// Frees what the call with this ticket counts against a limit. Its outcome may still be reported.
+    ///
+    /// An undecided claim is withdrawn. Messages are delivered, and a subscription, a write to a map or a key rotation continues.
+    pub(crate) fn cancel_call(&mut self, now: Time, ticket: u64) {
+        self.maps.iter_mut().for_each(|maps| maps.cancel_waits(now, ticket));
+        let ticket = Ticket(ticket);
+        self.messaging.groups.cancel(&mut self.membership.ctx, now, ticket);
+        self.messaging.broadcasts.cancel_receipt(ticket);
+        self.membership.key_rotation.cancel(&mut self.membership.ctx, ticket);
+        let Some(arbiter) = &mut self.coordination.arbiter else {
+            return self.with_claims(now, |claims, ctx| claims.cancel_claim(ctx, now, ticket));
+        };
+        if arbiter.claims.cancel(&mut self.membership.ctx, ticket) {
+            self.coordination.update_arbiter(&mut self.membership, now);
+        }
+    }
+}

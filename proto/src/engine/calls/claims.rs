@@ -1,0 +1,83 @@
+//! Claims, and their file.
+
+use std::time::Duration;
+
+use crate::api::error::Result;
+use crate::coordination::claims::{ClaimWrite, StoredClaims};
+use crate::engine::Engine;
+use crate::time::Time;
+use crate::wire::registers::RegisterRow;
+
+impl Engine {
+    /// Claims a name for the time `remember`. [`poll_claim`](Self::poll_claim) returns the result,
+    /// after `timeout` at the latest.
+    ///
+    /// # Errors
+    /// `invalid_config` for the name or for `remember`; `busy` if too many calls are undecided;
+    /// `closed` if this node has left.
+    pub fn claim(
+        &mut self,
+        now: Time,
+        name: &str,
+        (remember, timeout): (Duration, Duration),
+        ticket: u64,
+    ) -> Result<()> {
+        self.coordination.claim(&mut self.membership, now, name, (remember, timeout), ticket)
+    }
+
+    /// Returns the ticket and the result of the next call of [`claim`](Self::claim) that has ended.
+    pub fn poll_claim(&mut self) -> Option<(u64, Result<bool>)> {
+        let (ticket, result) = self
+            .coordination
+            .claims
+            .poll_result()
+            .or_else(|| self.coordination.arbiter.as_mut()?.claims.poll_result())?;
+        Some((ticket.0, result))
+    }
+
+    /// Returns whether this node is a voter that has copied the claims that it needs to vote.
+    #[must_use]
+    pub fn votes_on_claims(&self) -> bool {
+        self.coordination.claims.votes()
+    }
+
+    pub(crate) fn claims_copied(&self) -> bool {
+        self.coordination.claims_copied()
+    }
+
+    /// Takes the claims that the disk holds. Call this once, before any other input, if there is a
+    /// disk. The node then votes only for what [`poll_claim_write`](Self::poll_claim_write) has
+    /// stored.
+    pub fn restore_claims(&mut self, now: Time, stored: &StoredClaims) {
+        self.coordination.claims.table_mut().restore(now, stored);
+    }
+
+    /// Takes the registers that the disk holds, right before [`restore_claims`](Self::restore_claims). A later
+    /// row replaces an earlier one with the same key.
+    pub(crate) fn restore_registers(&mut self, now: Time, rows: &[RegisterRow]) {
+        self.coordination.claims.table_mut().restore_registers(now, rows);
+    }
+
+    /// Returns the registers that belong to the last result of [`poll_claim_write`](Self::poll_claim_write).
+    pub(crate) fn take_register_write(&mut self) -> Vec<RegisterRow> {
+        self.coordination.claims.table_mut().take_register_write()
+    }
+
+    /// Returns whether [`poll_claim_write`](Self::poll_claim_write) has an output.
+    #[must_use]
+    pub fn has_claim_write(&self) -> bool {
+        self.coordination.claims.table().has_write()
+    }
+
+    /// Returns the changes of the claims since the last write. Write and sync them, and report the
+    /// result to [`handle_claims_written`](Self::handle_claims_written). Until then, this returns
+    /// `None`.
+    pub fn poll_claim_write(&mut self, now: Time) -> Option<ClaimWrite> {
+        self.coordination.claims.table_mut().begin_write(now)
+    }
+
+    /// Handles the result of a write. After a failure, the next write replaces the whole file.
+    pub fn handle_claims_written(&mut self, now: Time, written: bool) {
+        self.with_claims(now, |claims, ctx| claims.end_write(ctx, now, written));
+    }
+}

@@ -1,0 +1,129 @@
+//! Packets, connections and outputs of membership: the calls of the driver.
+
+use std::net::SocketAddr;
+
+use crate::engine::Engine;
+use crate::membership::exit_marks::ExitMark;
+use crate::membership::sync::first_message;
+use crate::output::{Change, Notice, Transmit, WatchAction, WatchEnd};
+use crate::time::Time;
+use crate::wire::Message;
+
+impl Engine {
+    pub(crate) fn is_overloaded(&self, now: Time) -> bool {
+        self.membership.ctx.is_overloaded(now)
+    }
+
+    /// Lets datagrams travel over TCP. The driver must then call [`poll_tunneled`](Self::poll_tunneled) after
+    /// [`poll_transmit`](Self::poll_transmit).
+    pub(crate) const fn enable_tunnels(&mut self) {
+        self.membership.tunnels.is_enabled = true;
+    }
+
+    /// Returns the next packet for the tunnel to an address. It is not encrypted yet.
+    pub(crate) fn poll_tunneled(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
+        self.membership.tunnels.poll_tunneled()
+    }
+
+    pub(crate) fn poll_exit_mark(&mut self) -> Option<ExitMark> {
+        self.membership.poll_exit_mark()
+    }
+
+    pub(crate) fn handle_exit_mark(&mut self, now: Time, mark: ExitMark, exists: bool) {
+        self.with_layers(|membership, layers| {
+            membership.handle_exit_mark(layers, now, mark, exists)
+        });
+    }
+
+    /// Sends an announcement at once, because the host has a new interface or another address.
+    pub fn announce_again(&mut self, now: Time) {
+        self.membership.announce_again(now);
+    }
+
+    /// Handles a received multicast announcement.
+    pub fn handle_announcement(&mut self, now: Time, from: SocketAddr, bytes: &[u8]) {
+        self.membership.handle_announcement(&mut self.coordination, now, from, bytes);
+    }
+
+    /// Returns the next output for the network or the disk.
+    pub fn poll_transmit(&mut self) -> Option<Transmit> {
+        self.membership.poll_transmit()
+    }
+
+    /// Returns true if [`poll_transmit`](Self::poll_transmit) or
+    /// [`poll_watch`](Self::poll_watch) may have an output.
+    #[must_use]
+    pub fn has_transmits(&self) -> bool {
+        self.membership.has_transmits()
+    }
+
+    /// Returns the next output for the host program.
+    pub fn poll_notice(&mut self) -> Option<Notice> {
+        self.membership.poll_notice()
+    }
+
+    /// Returns the next change of the member table. Take the changes before the notices, so that a
+    /// reader of an event finds the table up to date.
+    pub fn poll_change(&mut self) -> Option<Change> {
+        self.membership.poll_change()
+    }
+
+    /// Handles a received datagram. Datagrams that are malformed or useless are dropped and
+    /// counted.
+    pub fn handle_datagram(&mut self, now: Time, from: SocketAddr, bytes: &[u8]) {
+        self.with_layers(|membership, layers| membership.handle_datagram(layers, now, from, bytes));
+    }
+
+    pub(crate) fn handle_tunneled(&mut self, now: Time, from: SocketAddr, packet: &[u8]) {
+        self.with_layers(|membership, layers| {
+            membership.handle_tunneled(layers, now, from, packet)
+        });
+    }
+
+    /// Handles an accepted connection. Returns whether the driver should wait for the peer to close
+    /// it.
+    ///
+    /// The kernel of a paused process accepts a connection, and so does a proxy whose upstream
+    /// process has ended; only the proxy closes it soon afterwards. Until
+    /// [`handle_tcp_probe`](Self::handle_tcp_probe) reports the result, the member counts as
+    /// paused.
+    pub fn tcp_probe_accepted(&mut self, now: Time, token: u64) -> bool {
+        self.with_layers(|membership, layers| membership.tcp_probe_accepted(layers, now, token))
+    }
+
+    /// Lets this node open and accept watch connections. The driver must then call
+    /// [`poll_watch`](Self::poll_watch) together with [`poll_transmit`](Self::poll_transmit).
+    pub const fn enable_watch_connections(&mut self) {
+        self.membership.enable_watch_connections();
+    }
+
+    /// Returns the next output for the watch connections.
+    pub fn poll_watch(&mut self) -> Option<WatchAction> {
+        self.membership.poll_watch()
+    }
+
+    /// Returns whether the first sequence of frames on a connection opens a watch connection. Pass
+    /// such a request to [`accept_watch`](Self::accept_watch).
+    #[must_use]
+    pub fn is_watch_request(&self, request: &[u8]) -> bool {
+        matches!(
+            first_message(request, self.membership.ctx.cluster_tag),
+            Some(Message::WatchOpen { .. })
+        )
+    }
+
+    /// Returns the id of an incoming watch connection, or `None` if the driver must close it as for
+    /// [`WatchAction::Close`]. Of two members, the nearer one on the ring keeps its connection.
+    pub fn accept_watch(&mut self, request: &[u8]) -> Option<u64> {
+        self.membership.accept_watch(request)
+    }
+
+    /// Handles the end of a watch connection.
+    pub fn handle_watch_end(&mut self, now: Time, token: u64, end: WatchEnd) {
+        self.with_layers(|membership, layers| membership.handle_watch_end(layers, now, token, end));
+    }
+
+    pub(crate) fn enable_exit_marks(&mut self) -> ExitMark {
+        self.membership.enable_exit_marks()
+    }
+}

@@ -1,0 +1,397 @@
+//! Groups: the calls of the application, and those of the driver for their connections.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::error::Result;
+use crate::api::node::Node;
+use crate::engine::Engine;
+use crate::hash;
+use crate::ids::{ConnectionId, GroupId, Ticket};
+use crate::membership::members::SELF;
+use crate::membership::merge::UpdateSource;
+use crate::membership::sync::first_message;
+use crate::messaging::groups::{
+    Audience, Call, Group, Participation, ask_self, check_payload, left,
+};
+use crate::messaging::transport::{
+    FrameSink, GroupAction, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, is_opening,
+    offers_aes, read_opening,
+};
+use crate::output::StreamFailure;
+use crate::support::compact_sort::CompactSort;
+use crate::time::Time;
+
+impl Engine {
+    /// Joins a group and returns its id. [`Notice::Group`](crate::Notice::Group) reports its
+    /// members, those that are in it already first. With `shares_state`, it also reports
+    /// [`GroupEvent::State`](crate::GroupEvent::State).
+    ///
+    /// # Errors
+    /// `invalid_config` for a name that is not accepted, `conflict` if this node is in the group,
+    /// `busy` if it is in 1024 groups.
+    pub fn join_group(&mut self, now: Time, name: &str, shares_state: bool) -> Result<u64> {
+        self.join_group_as(
+            now,
+            name,
+            if shares_state { Participation::StateSharer } else { Participation::Reader },
+        )
+    }
+
+    /// Joins a group only to send. Other members send nothing to this node, and the engine drops or
+    /// refuses what arrives nevertheless.
+    ///
+    /// # Errors
+    /// Those of [`join_group`](Self::join_group).
+    pub fn join_group_for_sending(&mut self, now: Time, name: &str) -> Result<u64> {
+        self.join_group_as(now, name, Participation::Sender)
+    }
+
+    fn join_group_as(&mut self, now: Time, name: &str, how: Participation) -> Result<u64> {
+        self.finish_leaving(now, name);
+        let id = self.with_groups(now, |groups, env| groups.join(env, name, how))?;
+        self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
+        self.with_groups(now, |groups, env| groups.meet_members(env, id));
+        self.messaging.renew_introductions(&mut self.membership, now);
+        Ok(id.0)
+    }
+
+    /// Returns the members of a group, sorted by name, with this node.
+    #[must_use]
+    pub fn group_members(&self, group: u64) -> Vec<Arc<Node>> {
+        let ids = std::iter::once(SELF).chain(self.messaging.other_members(GroupId(group)));
+        let mut members: Vec<_> = ids.filter_map(|id| self.membership.ctx.node(id)).collect();
+        members.compact_sort_by(|one, other| one.name.cmp(&other.name));
+        members
+    }
+
+    /// Returns the owner of `key` among the members of a group that read, by rendezvous hashing.
+    #[must_use]
+    pub fn group_owner(&self, group: u64, key: &[u8]) -> Option<Arc<Node>> {
+        let readers = self
+            .messaging
+            .groups
+            .get(GroupId(group))?
+            .readers()
+            .filter_map(|id| self.membership.ctx.members.get(id));
+        let name = hash::owner(key, readers.map(|member| &*member.identity.name))?;
+        self.membership.ctx.node(self.membership.ctx.members.by_name(name)?)
+    }
+
+    /// Returns the number of members of a group, without this node.
+    #[must_use]
+    pub fn group_others(&self, group: u64) -> usize {
+        self.messaging.other_members(GroupId(group)).count()
+    }
+
+    /// Returns all groups of the cluster, with the names of their healthy members, both sorted.
+    #[must_use]
+    pub fn groups(&self) -> BTreeMap<String, Vec<Arc<str>>> {
+        self.messaging.groups(&self.membership.ctx)
+    }
+
+    /// Returns the groups from which programs do not read, by the names of the members.
+    #[must_use]
+    pub fn stuck_groups(&self) -> BTreeMap<Arc<str>, Vec<Arc<str>>> {
+        self.messaging.stuck_groups(&self.membership.ctx)
+    }
+
+    /// Returns the id of a group that this node has joined.
+    #[must_use]
+    pub fn joined_group(&self, name: &str) -> Option<u64> {
+        self.messaging.groups.find(name).map(|group| group.id().0)
+    }
+
+    /// Sends messages to all other members of a group, or to the one with this name or address.
+    /// [`Notice::GroupSent`](crate::Notice::GroupSent) with this `ticket` reports the outcome: a
+    /// member is confirmed when it has acknowledged all of them.
+    ///
+    /// # Errors
+    /// `closed` after [`leave_group`](Self::leave_group), `unknown_node`, `payload_too_large`,
+    /// `busy`.
+    pub fn send_to_group(
+        &mut self,
+        now: Time,
+        (group, to): (u64, Option<&str>),
+        payloads: &[Arc<[u8]>],
+        ticket: u64,
+    ) -> Result<()> {
+        self.send_to_group_within(now, (group, to), payloads, (ticket, None))
+    }
+
+    /// Sends messages as [`send_to_group`](Self::send_to_group) does, but reports the outcome after
+    /// `timeout` at the latest, and until then waits also for members whose programs do not read.
+    ///
+    /// # Errors
+    /// Those of `send_to_group`.
+    pub fn send_to_group_within(
+        &mut self,
+        now: Time,
+        (group, to): (u64, Option<&str>),
+        payloads: &[Arc<[u8]>],
+        (ticket, timeout): (u64, Option<Duration>),
+    ) -> Result<()> {
+        let to = self.audience(to)?;
+        let call = Some(Call { ticket: Ticket(ticket), timeout });
+        self.messaging.send_in_group(
+            &mut self.membership,
+            &mut self.coordination.work,
+            now,
+            GroupId(group),
+            |group, io| group.sender().send(io, to, payloads, call),
+        )
+    }
+
+    /// Sends messages to all other members of a group, without a report of the outcome.
+    ///
+    /// # Errors
+    /// Those of [`send_to_group`](Self::send_to_group).
+    pub fn post_to_group(&mut self, now: Time, group: u64, payloads: &[Arc<[u8]>]) -> Result<()> {
+        self.messaging.send_in_group(
+            &mut self.membership,
+            &mut self.coordination.work,
+            now,
+            GroupId(group),
+            |group, io| group.sender().send(io, Audience::All, payloads, None),
+        )
+    }
+
+    /// Sends messages to those members of a group that have one of these names or addresses. With a
+    /// ticket and a timeout, [`Notice::GroupSent`](crate::Notice::GroupSent) reports the outcome, as for
+    /// [`send_to_group_within`](Self::send_to_group_within).
+    ///
+    /// # Errors
+    /// `closed`, `payload_too_large`, `busy`.
+    pub fn send_to_part_of_group(
+        &mut self,
+        now: Time,
+        (group, names): (u64, &[&str]),
+        payloads: &[Arc<[u8]>],
+        call: Option<(u64, Option<Duration>)>,
+    ) -> Result<()> {
+        self.messaging.send_to_part_of_group(
+            &mut self.membership,
+            &mut self.coordination.work,
+            now,
+            (group, names),
+            payloads,
+            call,
+        )
+    }
+
+    fn audience(&self, node: Option<&str>) -> Result<Audience<'static>> {
+        node.map_or(Ok(Audience::All), |node| self.membership.find(node).map(Audience::One))
+    }
+
+    /// Counts an event of a group that the program could not handle.
+    pub const fn count_group_failure(&mut self) {
+        self.membership.ctx.stats.group_failures += 1;
+    }
+
+    /// Asks all other members of a group, or the one with this name or address.
+    /// [`Notice::GroupAnswer`](crate::Notice::GroupAnswer) with this `ticket` reports each answer.
+    /// Members that are gone or have not answered after `timeout` are reported with an error.
+    ///
+    /// # Errors
+    /// Those of [`send_to_group`](Self::send_to_group).
+    pub fn ask_group(
+        &mut self,
+        now: Time,
+        (group, to): (u64, Option<&str>),
+        payload: &Arc<[u8]>,
+        (ticket, timeout): (u64, Duration),
+    ) -> Result<()> {
+        let to = self.audience(to)?;
+        if matches!(to, Audience::One(SELF)) {
+            let asked = self.with_group(now, GroupId(group), |group, io| {
+                ask_self(group, io, payload, Ticket(ticket), timeout)
+            });
+            return asked.unwrap_or_else(|| Err(left()));
+        }
+        self.messaging.send_in_group(
+            &mut self.membership,
+            &mut self.coordination.work,
+            now,
+            GroupId(group),
+            |group, io| {
+                group.sender().ask(
+                    io,
+                    to,
+                    GroupFrameKind::Request,
+                    payload,
+                    Ticket(ticket),
+                    timeout,
+                )
+            },
+        )
+    }
+
+    /// Replies to the event [`Request`](crate::GroupEvent::Request) or [`State`](crate::GroupEvent::State)
+    /// with this id, or says why there is no answer. Does nothing if the other member is gone.
+    ///
+    /// # Errors
+    /// `payload_too_large`; `busy` if that member reads too slowly.
+    pub fn reply(&mut self, now: Time, id: u64, reply: Result<Arc<[u8]>, &str>) -> Result<()> {
+        check_payload(reply.as_ref().map_or_else(|reason| reason.len(), |payload| payload.len()))?;
+        if self.messaging.groups.awaits_reply(id) {
+            return self.with_groups(now, |groups, env| groups.reply(env, id, reply));
+        }
+        self.coordination.work.on_reply(&mut self.membership.ctx, now, id, reply.err());
+        Ok(())
+    }
+
+    /// Reports that the program has read messages of a group. `cost` is the sum of their lengths,
+    /// with [`GROUP_ITEM_BYTES`](crate::limits::GROUP_ITEM_BYTES) for each.
+    pub fn group_read(&mut self, group: u64, cost: usize) {
+        self.messaging.groups.read(GroupId(group), cost);
+    }
+
+    /// Reports that the program has read the last event of a group that it leaves.
+    pub fn group_read_to_end(&mut self, now: Time, group: u64) {
+        self.with_group(now, GroupId(group), Group::read_to_end);
+        self.continue_leaving(now);
+    }
+
+    /// Returns the next output for the connections of groups.
+    pub fn poll_group_action(&mut self) -> Option<GroupAction> {
+        self.messaging.groups.poll_action()
+    }
+
+    /// Returns whether [`poll_group_action`](Self::poll_group_action) has an output.
+    #[must_use]
+    pub fn has_group_actions(&self) -> bool {
+        self.messaging.groups.has_actions()
+    }
+
+    /// Accepts a TCP connection for a group. Returns its id and the answer to write, or `None` if
+    /// the request is not accepted or has another purpose: then
+    /// [`serve_stream`](Self::serve_stream) handles it.
+    pub fn accept_group_connection(&mut self, now: Time, request: &[u8]) -> Option<(u64, Vec<u8>)> {
+        if !is_opening(first_message(request, self.membership.ctx.cluster_tag).as_ref()) {
+            return None;
+        }
+        let opening = read_opening(request, self.membership.ctx.cluster_tag);
+        let opening = opening.map_err(|error| self.membership.count_refused(error)).ok()?;
+        let is_trusted =
+            self.membership.trusts_sender(&self.coordination, opening.from, Some(opening.to));
+        for member in opening.members.iter().filter(|_| is_trusted) {
+            let source = UpdateSource::stream(opening.from);
+            self.with_layers(|membership, layers| {
+                membership.apply_update(layers, now, member, source)
+            });
+        }
+        let (id, response) = self.with_groups(now, |groups, env| groups.accept(env, &opening))?;
+        Some((id.0, response))
+    }
+
+    /// Tells the other end of each later connection that the driver calls
+    /// [`StreamOpener::accept_aes`](crate::secure::StreamOpener::accept_aes).
+    pub const fn offer_aes(&mut self) {
+        self.membership.ctx.accepts_aes = true;
+    }
+
+    /// Returns whether the other end has offered AES in the request that opens a connection, or in its
+    /// answer. The driver can then call [`StreamSealer::use_aes`](crate::secure::StreamSealer::use_aes).
+    #[must_use]
+    pub fn is_aes_offered(&self, sequence: &[u8]) -> bool {
+        offers_aes(sequence, self.membership.ctx.cluster_tag)
+    }
+
+    /// Handles the result of [`GroupAction::Connect`]. Returns whether the connection is open;
+    /// otherwise the driver closes it.
+    pub fn group_connected(
+        &mut self,
+        now: Time,
+        token: u64,
+        answer: &Result<Vec<u8>, StreamFailure>,
+    ) -> bool {
+        self.with_groups(now, |groups, env| groups.connected(env, ConnectionId(token), answer))
+    }
+
+    /// Handles the end of an open connection.
+    pub fn group_disconnected(&mut self, now: Time, token: u64) {
+        self.with_groups(now, |groups, env| groups.disconnected(env, ConnectionId(token)));
+        self.membership.exit_marks.on_disconnected();
+        self.continue_leaving(now);
+    }
+
+    /// Returns whether the driver can close a connection that has been quiet for
+    /// [`GROUP_IDLE`](crate::limits::GROUP_IDLE).
+    #[must_use]
+    pub fn is_group_connection_idle(&self, token: u64) -> bool {
+        self.messaging.groups.is_idle(ConnectionId(token))
+    }
+
+    /// Returns the next frame to write to a connection.
+    pub fn next_group_frame(&mut self, token: u64) -> Option<GroupFrame> {
+        self.messaging.groups.next_frame(ConnectionId(token))
+    }
+
+    /// Does the same as repeated calls of [`next_group_frame`](Self::next_group_frame), with less work
+    /// for each frame. `take` gets the encoded head and the payload, and returns whether it wants more.
+    pub fn take_group_frames(&mut self, token: u64, take: FrameSink<'_>) {
+        self.messaging.groups.take_frames(ConnectionId(token), take);
+    }
+
+    /// Reports that all frames of a connection are written, and there was no other one.
+    pub fn group_frames_written(&mut self, now: Time, token: u64) {
+        self.messaging.groups.written(ConnectionId(token));
+        self.continue_leaving(now);
+    }
+
+    /// Reports that a frame is arriving but takes long, so that neither end regards the connection as
+    /// dead.
+    pub(crate) fn group_frame_arriving(&mut self, token: u64) {
+        self.messaging.groups.note_receiving(ConnectionId(token));
+    }
+
+    /// Handles a frame that was read from a connection.
+    pub fn handle_group_frame(&mut self, now: Time, token: u64, frame: GroupFrame) -> GroupFlow {
+        self.with_groups(now, |groups, env| groups.on_frame(env, ConnectionId(token), frame))
+    }
+
+    /// Handles messages that were read from a connection, all at once, and returns their group and
+    /// their sender. No notices follow: the caller delivers [`GroupRun::events`] to the program.
+    ///
+    /// Returns `None` and changes nothing if the frames must be passed to
+    /// [`handle_group_frame`](Self::handle_group_frame) instead.
+    pub fn handle_group_run(&mut self, token: u64, batch: GroupRun) -> Option<(u64, Arc<Node>)> {
+        self.messaging.on_group_batch(&mut self.membership.ctx, None, token, batch, &[])
+    }
+
+    /// Does the same as [`handle_group_run`](Self::handle_group_run), and also accepts messages to subjects.
+    /// `frames` has the bytes in which the batch was found.
+    pub(crate) fn handle_group_batch(
+        &mut self,
+        now: Time,
+        token: u64,
+        batch: GroupRun,
+        frames: &[u8],
+    ) -> Option<(u64, Arc<Node>)> {
+        self.messaging.on_group_batch(&mut self.membership.ctx, Some(now), token, batch, frames)
+    }
+
+    /// Completes a call of `ready` that has found its members. [`Notice::Sent`] follows within `timeout`. From then
+    /// on, each message of the group, or each broadcast without one, arrives or is reported as `lagged`.
+    pub(crate) fn become_ready(
+        &mut self,
+        now: Time,
+        group: Option<u64>,
+        ticket: u64,
+        timeout: Duration,
+    ) {
+        self.messaging.introductions.add_call(now, Ticket(ticket), group.map(GroupId), timeout);
+        self.introduce(now);
+    }
+
+    /// Continues the calls of `ready`.
+    pub(in crate::engine) fn introduce(&mut self, now: Time) {
+        let strangers = self.messaging.advance_introductions(
+            &mut self.membership,
+            &mut self.coordination.work,
+            now,
+        );
+        self.with_layers(|membership, layers| membership.introduce_to(layers, now, &strangers));
+    }
+}

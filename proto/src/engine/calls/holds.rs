@@ -1,0 +1,140 @@
+//! The calls with which a driver follows the application's work, and the order of a shutdown.
+
+use std::time::Duration;
+
+use crate::api::error::Result;
+use crate::api::validity::Lease;
+use crate::coordination::holds::{HoldKey, Order, WorkState};
+use crate::coordination::tasks::Tasks;
+use crate::coordination::times::stopping_part_of;
+use crate::engine::Engine;
+use crate::messaging::groups::Group;
+use crate::time::Time;
+
+impl Engine {
+    /// Makes the engine follow the application's work. Call this before any input.
+    pub(crate) fn use_holds(&mut self) {
+        self.membership.ctx.lease_reports.get_or_insert_default();
+        self.confirm_lost_jobs();
+    }
+
+    /// Sets whether the leader's tenure expires early enough for its work to stop within the lease.
+    pub(crate) fn reserve_stop_time(&mut self, reserves: bool) {
+        let lease = self.membership.ctx.settings.leader_lease();
+        self.coordination.holds.lead_margin =
+            if reserves { stopping_part_of(lease) } else { Duration::ZERO };
+    }
+
+    /// Advances the holds, and returns one that may have changed. After each input, call this until it
+    /// returns `None`, and only then take the other outputs.
+    pub(crate) fn poll_hold_change(&mut self, now: Time) -> Option<HoldKey> {
+        self.membership.ctx.lease_reports.as_ref()?;
+        self.coordination.read_deciders(&mut self.membership.ctx, now);
+        let (key, orders) = self.coordination.holds.advance(&mut self.membership.ctx, now)?;
+        for order in orders {
+            match order {
+                Order::Withdraw(key) => _ = self.request_hold(now, &key, false), // this cannot fail
+                Order::ReleaseJob { name, token } => self.resign_job(now, &name, token),
+                Order::Resign(resignation) => {
+                    self.coordination.complete_resignation(&mut self.membership, now, resignation)
+                }
+                Order::Leave(timeout) => self.leave_within(now, timeout),
+            }
+        }
+        // Locks remain usable for stopping work, but a steady stream of them must not keep the node here.
+        if self.coordination.holds.awaits_only_later_work()
+            && !self.coordination.work.is_any_stopping(now)
+        {
+            self.with_tasks(now, Tasks::close);
+        }
+        self.coordination.read_deciders(&mut self.membership.ctx, now); // the caller must not see a lease that an order has just ended
+        Some(key)
+    }
+
+    /// Sets whether the application waits for the lead or a job.
+    ///
+    /// # Errors
+    /// Those of [`want_job`](Self::want_job).
+    pub(crate) fn want_hold(&mut self, now: Time, key: &HoldKey, is_wanted: bool) -> Result<()> {
+        if is_wanted && self.coordination.holds.needs_request(key) {
+            self.request_hold(now, key, true)?;
+        }
+        self.coordination.holds.set_wanted(key, is_wanted);
+        Ok(())
+    }
+
+    fn request_hold(&mut self, now: Time, key: &HoldKey, wants: bool) -> Result<()> {
+        match key {
+            HoldKey::Lead => self.set_wants_leadership(now, wants),
+            HoldKey::Job(name) => self.want_job(now, name, wants)?,
+            HoldKey::Run(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the lease under which the application may work as the leader, or on a job.
+    pub(crate) fn hold_lease(&self, now: Time, key: &HoldKey) -> Option<Lease> {
+        let lease = self.coordination.holds.lease(now, key)?;
+        let remaining_millis =
+            u64::try_from(lease.until.since(now).as_millis()).unwrap_or(u64::MAX);
+        Some(Lease { term: lease.token, remaining_millis, term_quality: lease.quality })
+    }
+
+    /// Sets what the application does under a token.
+    pub(crate) fn report_work(&mut self, key: &HoldKey, token: u64, work: WorkState) {
+        self.coordination.holds.set_work(key, token, work);
+    }
+
+    /// Returns whether reports about the work under a token still matter.
+    pub(crate) fn follows_work(&self, key: &HoldKey, token: u64) -> bool {
+        self.coordination.holds.follows(key, token)
+    }
+
+    /// Returns for how long the leader's work may continue if the engine stops now.
+    pub(crate) fn lead_work_may_last(&self, now: Time) -> Duration {
+        self.coordination.holds.lead_work_until().unwrap_or(now).since(now)
+    }
+
+    pub(crate) fn release_hold(
+        &mut self,
+        now: Time,
+        key: &HoldKey,
+        token: u64,
+        ticket: Option<u64>,
+    ) {
+        self.coordination.release_hold(&mut self.membership.ctx, now, key, token, ticket);
+    }
+
+    pub(crate) fn resign_after_work(
+        &mut self,
+        now: Time,
+        successor: Option<&str>,
+        ticket: u64,
+        is_patient: bool,
+    ) -> Result<()> {
+        self.coordination.resign_after_work(
+            &mut self.membership,
+            now,
+            successor,
+            ticket,
+            is_patient,
+        )
+    }
+
+    /// Stops the application's work, and then leaves as [`leave_within`](Self::leave_within) does.
+    ///
+    /// All tenures end, all keys are removed, and no further task starts. Groups, claims and locks remain
+    /// usable until the work has returned, or for `work_timeout_millis`.
+    pub(crate) fn shut_down(&mut self, now: Time, timeout: Duration) {
+        self.coordination.holds.shut_down(&self.membership.ctx, now, timeout);
+        self.with_tasks(now, Tasks::drain);
+        self.with_groups(now, |groups, env| groups.each(env, Group::stop_work));
+    }
+
+    /// Returns whether a shutdown, or the leave of a group, waits for the work of this or another member.
+    pub(crate) fn awaits_work(&self, now: Time) -> bool {
+        self.coordination.holds.delays_leave()
+            || self.coordination.work.is_any_stopping(now)
+            || self.coordination.stays_for_holders
+    }
+}

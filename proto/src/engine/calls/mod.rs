@@ -1,0 +1,23 @@
+//! The calls of drivers and applications. Each passes its arguments to the layers that it concerns.
+
+mod arbiter;
+mod bench;
+mod broadcasts;
+mod cancellation;
+mod claims;
+mod descriptions;
+mod driver;
+mod election;
+mod encryption;
+mod groups;
+mod holds;
+mod machine;
+mod maps;
+mod members;
+mod quorum;
+mod subjects;
+mod tasks;
+mod unicast;
+mod will;
+mod work;
+mod work_report;

@@ -1,0 +1,173 @@
+//! Tasks and locks, and the requests of operators about them.
+
+use std::time::Duration;
+
+use crate::api::error::Result;
+use crate::api::task::{LockOptions, LockRecord, TaskOptions, TaskRecord};
+use crate::coordination::tasks::registers::{Finding, Inspection, Listed, Registers};
+use crate::coordination::tasks::{Grant, RunId, RunStatus};
+use crate::engine::Engine;
+use crate::ids::Ticket;
+use crate::limits;
+use crate::time::Time;
+
+impl Engine {
+    /// Starts a call for one occurrence of a task, or for an extra run without `scheduled_millis`. The call
+    /// exists until [`remove_run`](Self::remove_run).
+    ///
+    /// # Errors
+    /// `invalid_config`; `busy` if too many calls are open; `closed` if this node leaves.
+    pub(crate) fn begin_task(
+        &mut self,
+        now: Time,
+        name: &str,
+        scheduled_millis: Option<u64>,
+        options: TaskOptions,
+    ) -> Result<RunId> {
+        self.with_tasks(now, |it, io| it.begin_task(io, name, scheduled_millis, options))
+    }
+
+    /// Starts a call for a lock, as [`begin_task`](Self::begin_task) does for a task.
+    pub(crate) fn begin_lock(
+        &mut self,
+        now: Time,
+        name: &str,
+        options: LockOptions,
+    ) -> Result<RunId> {
+        self.with_tasks(now, |tasks, io| tasks.begin_lock(io, name, options, None))
+    }
+
+    /// Starts a call that waits for a lock, for at most `wait` if that is given. With zero, it makes one attempt
+    /// within the timeout of `options`.
+    pub(crate) fn begin_waiting_lock(
+        &mut self,
+        now: Time,
+        name: &str,
+        options: LockOptions,
+        wait: Option<Duration>,
+    ) -> Result<RunId> {
+        let wait = wait.unwrap_or(limits::WAIT);
+        self.with_tasks(now, |tasks, io| tasks.begin_lock(io, name, options, Some(wait)))
+    }
+
+    pub(crate) fn run_status(&mut self, now: Time, id: RunId) -> RunStatus {
+        self.with_tasks(now, |tasks, io| tasks.status(io, id))
+    }
+
+    pub(crate) fn has_recorded_miss(&self, id: RunId) -> bool {
+        self.coordination.tasks.has_recorded_miss(id)
+    }
+
+    pub(crate) fn run_remaining(&self, now: Time, id: RunId) -> Duration {
+        self.coordination.tasks.held_until(id).since(now)
+    }
+
+    pub(crate) fn extend_lock(
+        &mut self,
+        now: Time,
+        id: RunId,
+        at_least: Duration,
+        at_most: Duration,
+    ) -> Result<()> {
+        self.with_tasks(now, |tasks, io| tasks.extend(io, id, at_least, at_most))
+    }
+
+    /// Returns a call whose status has changed.
+    pub(crate) fn poll_run_change(&mut self) -> Option<RunId> {
+        self.coordination.tasks.poll_change()
+    }
+
+    pub(crate) fn start_run(&mut self, now: Time, id: RunId) -> Option<Grant> {
+        self.coordination.start_run(&mut self.membership, now, id)
+    }
+
+    /// Records that a run is done or has failed, or releases a lock.
+    pub(crate) fn end_run(&mut self, now: Time, id: RunId, failure: Option<&str>) {
+        self.with_tasks(now, |tasks, io| tasks.end(io, id, failure));
+    }
+
+    /// Ends a call for good. A run in progress has failed.
+    pub(crate) fn remove_run(&mut self, now: Time, id: RunId) {
+        self.with_tasks(now, |tasks, io| tasks.remove(io, id));
+    }
+
+    /// Makes a call seek no further run. A run in progress continues.
+    pub(crate) fn cancel_run(&mut self, now: Time, id: RunId) {
+        self.with_tasks(now, |tasks, io| tasks.cancel(io, id));
+    }
+
+    /// Removes a call as [`remove_run`](Self::remove_run) does, but lets its present hold continue.
+    pub(crate) fn detach_run(&mut self, now: Time, id: RunId) {
+        self.with_tasks(now, |tasks, io| tasks.detach(io, id));
+    }
+
+    /// Requests the list of tasks. [`poll_finding`](Self::poll_finding) returns it.
+    ///
+    /// # Errors
+    /// `busy` if too many such requests are open.
+    pub(crate) fn list_tasks(&mut self, now: Time, ticket: u64) -> Result<()> {
+        self.coordination.inspect(
+            &mut self.membership.ctx,
+            now,
+            Ticket(ticket),
+            Inspection::List(Listed::Tasks),
+        )
+    }
+
+    /// Requests the list of held locks, as [`list_tasks`](Self::list_tasks) does.
+    pub(crate) fn list_locks(&mut self, now: Time, ticket: u64) -> Result<()> {
+        self.coordination.inspect(
+            &mut self.membership.ctx,
+            now,
+            Ticket(ticket),
+            Inspection::List(Listed::Locks),
+        )
+    }
+
+    /// Takes a lock from its holder. The result is [`Finding::Released`].
+    pub(crate) fn release_lock(&mut self, now: Time, name: &str, ticket: u64) -> Result<()> {
+        self.with_tasks(now, |tasks, io| tasks.release_lock(io, name, Ticket(ticket)))
+    }
+
+    /// Removes the record of a task. The result is [`Finding::Removed`], or `busy` while the task runs.
+    pub(crate) fn remove_task(&mut self, now: Time, name: &str, ticket: u64) -> Result<()> {
+        self.with_tasks(now, |tasks, io| tasks.remove_task(io, name, Ticket(ticket)))
+    }
+
+    pub(crate) fn inspect_claim(
+        &mut self,
+        now: Time,
+        name: &str,
+        releases: bool,
+        ticket: u64,
+    ) -> Result<()> {
+        self.coordination.inspect_claim(&mut self.membership.ctx, now, name, releases, ticket)
+    }
+
+    pub(crate) fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)> {
+        let finding = self
+            .coordination
+            .tasks
+            .poll_finding()
+            .or_else(|| self.coordination.claims.poll_finding());
+        let (ticket, result) =
+            finding.or_else(|| self.coordination.arbiter.as_mut()?.poll_finding())?;
+        Some((ticket.0, result))
+    }
+
+    /// Returns the tasks that this node stores, without asking any other. It stores none with an arbiter.
+    pub(crate) fn kept_tasks(&self, now: Time) -> Vec<TaskRecord> {
+        self.coordination
+            .claims
+            .kept_registers(&self.membership.ctx, now)
+            .tasks(&self.membership.ctx)
+    }
+
+    /// Returns the held locks that this node stores, as [`kept_tasks`](Self::kept_tasks) does.
+    pub(crate) fn kept_locks(&self, now: Time) -> Vec<LockRecord> {
+        self.coordination
+            .claims
+            .kept_registers(&self.membership.ctx, now)
+            .locks(&self.membership.ctx)
+    }
+}

@@ -1,0 +1,178 @@
+//! Shared keys, exclusive keys and jobs.
+
+use std::sync::Arc;
+
+use crate::api::error::{ErrorCode, Result};
+use crate::context::Context;
+use crate::coordination::work::assignment::token_of;
+use crate::coordination::work::view::LocalWork;
+use crate::coordination::work::{Leader, Work};
+use crate::engine::Engine;
+use crate::ids::GroupId;
+use crate::membership::roles::GroupMember;
+use crate::messaging::groups::{KeyListRequest, left};
+use crate::output::WorkNotice;
+use crate::time::Time;
+
+impl Engine {
+    /// Returns the next report about exclusive work and jobs. Call it whenever you call
+    /// [`poll_notice`](Self::poll_notice). The engine requests no signs of life before the first call.
+    pub fn poll_work_notice(&mut self) -> Option<WorkNotice> {
+        self.membership.ctx.reads_work_notices = true;
+        self.membership.ctx.work_notices.pop_front()
+    }
+
+    /// Shares keys with the other members of a group that do so, in proportion to their weights.
+    /// [`GroupEvent::Work`](crate::GroupEvent::Work) reports those of this node. A new list replaces the
+    /// earlier one, and an empty one ends this node's share.
+    ///
+    /// # Errors
+    /// `invalid_config` for a key or a weight that is not accepted, `closed`.
+    pub fn share_work(
+        &mut self,
+        now: Time,
+        group: u64,
+        keys: Vec<Arc<str>>,
+        weight: u8,
+    ) -> Result<()> {
+        let id = GroupId(group);
+        self.share_keys(now, id, |work, ctx, members| {
+            work.group_mut(id).ok_or_else(left)?.share(ctx, now, members, keys, weight)
+        })?;
+        self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
+        Ok(())
+    }
+
+    /// Passes the members of a group to a call that changes its keys, and sends the requests that it returns.
+    fn share_keys(
+        &mut self,
+        now: Time,
+        id: GroupId,
+        call: impl FnOnce(&mut Work, &mut Context, &[GroupMember]) -> Result<Vec<KeyListRequest>>,
+    ) -> Result<()> {
+        let group = self.messaging.groups.get(id).ok_or_else(left)?;
+        group.check_reads()?;
+        let requests =
+            call(&mut self.coordination.work, &mut self.membership.ctx, &group.roster())?;
+        self.with_group(now, id, |group, io| group.request_key_lists(io, requests));
+        Ok(())
+    }
+
+    /// Shares keys with the other members of a group so that one member at most works on each.
+    /// [`GroupEvent::Work`](crate::GroupEvent::Work) reports those of this node. It must be answered with
+    /// [`reply`](Self::reply) when the program has stopped to work on the removed ones.
+    ///
+    /// # Errors
+    /// `not_valid` if a seed on another machine rules out the lock of this one, `not_available` if the
+    /// whole cluster elects no leader for another reason, `invalid_config` for a key or a weight
+    /// that is not accepted, `conflict` if the group shares keys in the other way, `closed`.
+    pub fn share_work_exclusively(
+        &mut self,
+        now: Time,
+        group: u64,
+        keys: Vec<Arc<str>>,
+        weight: u8,
+    ) -> Result<()> {
+        self.coordination.check_work_leader(
+            &self.membership.ctx,
+            ErrorCode::NotAvailable,
+            "exclusive work",
+        )?;
+        let id = GroupId(group);
+        self.share_keys(now, id, |work, ctx, members| {
+            work.share_exclusively(ctx, now, id, members, keys, weight)
+        })?;
+        self.coordination.join_machine(&mut self.membership, now);
+        self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
+        Ok(())
+    }
+
+    /// Returns the number to send with writes about a key of exclusive work, or `None` if this node
+    /// must not work on it at this moment. Each later worker of the key has a higher number.
+    #[must_use]
+    pub fn fence(&self, now: Time, group: u64, key: &str) -> Option<u64> {
+        self.coordination.work.group(GroupId(group))?.fence(now, key)
+    }
+
+    /// Returns a number like that of [`fence`](Self::fence), but below 2^53.
+    #[must_use]
+    pub fn token(&self, now: Time, group: u64, key: &str) -> Option<u64> {
+        self.fence(now, group, key).map(token_of)
+    }
+
+    /// Returns whether this node has a valid permit for the exclusive work of a group.
+    #[must_use]
+    pub fn has_permit(&self, now: Time, group: u64) -> bool {
+        self.coordination.work.group(GroupId(group)).is_some_and(|work| work.has_permit(now))
+    }
+
+    /// Reports that the program of a group runs: it has looked for events after a
+    /// [`WorkNotice::GroupProbe`], or has asked for the number of a key.
+    pub fn group_alive(&mut self, now: Time, group: u64) {
+        self.coordination
+            .work
+            .group_mut(GroupId(group))
+            .into_iter()
+            .for_each(|work| work.on_sign_of_life(now));
+    }
+
+    /// Sets whether this node is a candidate for a job. [`WorkNotice::JobLease`]
+    /// reports when it holds the job. A node that stops being a candidate gives the job back.
+    ///
+    /// # Errors
+    /// `not_valid` if the whole cluster elects no leader, `invalid_config` for a name that is not
+    /// accepted, `busy` if the node has too many jobs.
+    pub fn want_job(&mut self, now: Time, name: &str, wants: bool) -> Result<()> {
+        if !wants || self.leaves_cluster_at.is_some() || self.membership.has_left() {
+            self.coordination.work.drop_jobs(&mut self.membership.ctx, now, Some(name));
+            return Ok(());
+        }
+        self.coordination.check_work_leader(&self.membership.ctx, ErrorCode::NotValid, "a job")?;
+        self.coordination.work.want_job(&mut self.membership.ctx, now, name)?;
+        self.coordination.join_machine(&mut self.membership, now);
+        Ok(())
+    }
+
+    /// Gives a job back if this node holds it in this term. The program has stopped. The node remains a
+    /// candidate, after all others.
+    pub fn resign_job(&mut self, now: Time, name: &str, term: u64) {
+        self.coordination.work.jobs.resign(&mut self.membership.ctx, now, name, term);
+    }
+
+    /// Returns whether this node asks the leader for exclusive work or for a job.
+    #[must_use]
+    pub fn is_worker(&self) -> bool {
+        self.coordination.work.is_worker()
+    }
+
+    /// Returns the exclusive work and the jobs of this node.
+    #[must_use]
+    pub fn local_work(&self, now: Time) -> Vec<LocalWork> {
+        self.coordination.work.local_work(now)
+    }
+
+    /// Returns the note for the next leader in case this process ends, or `None` if this node does not
+    /// lead. The note holds until [`handover_revision`](Self::handover_revision) changes.
+    #[must_use]
+    pub fn handover_note(&self, now: Time) -> Option<Vec<u8>> {
+        self.coordination.handover_note(&self.membership.ctx, now)
+    }
+
+    /// Returns a number that changes whenever the [note](Self::handover_note) is out of date.
+    #[must_use]
+    pub const fn handover_revision(&self) -> u64 {
+        self.coordination.handover_revision()
+    }
+
+    /// Returns the note of a leader that has given no permit.
+    #[must_use]
+    pub fn empty_handover_note() -> Vec<u8> {
+        Leader::empty_note()
+    }
+
+    /// Gives the keys and jobs of a process to others, now or when this node leads next. The caller has
+    /// proof that the process with this short id has ended.
+    pub fn on_process_ended(&mut self, now: Time, short_id: u32) {
+        self.coordination.on_process_ended(&mut self.membership.ctx, now, short_id);
+    }
+}

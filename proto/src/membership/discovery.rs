@@ -1,0 +1,414 @@
+//! Finding members: seeds, addresses added by the program, and unknown senders.
+
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Membership;
+use super::layers::{Admission, Layers, MembershipEvent};
+use super::multicast::FIRST_ANNOUNCE_PAUSE;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::node::{DATACENTER_NONE, Node, NodeRank, NodeStatus, PING_NO_DATA};
+use crate::limits;
+use crate::membership::members::{Member, MemberId, SELF};
+use crate::output::Change;
+use crate::support::retransmit::Retransmit;
+use crate::support::sorted::SortedMap;
+use crate::support::token_bucket::Bucket;
+use crate::time::Time;
+
+/// Minimum interval between two table exchanges with an unknown sender.
+const ASK_PAUSE: Duration = Duration::from_secs(1);
+/// Number of addresses that are remembered for this interval.
+pub(super) const ASKED: usize = 1024;
+/// First interval between attempts to reach an added address. It doubles each time.
+const FIRST_PAUSE: Duration = Duration::from_millis(500);
+/// Maximum interval between these attempts.
+const NAMED_PAUSE: Duration = Duration::from_secs(10);
+/// Maximum number of multicast announcements that are answered per second.
+const ANSWERS_PER_SECOND: u32 = 2;
+/// Maximum rate of immediate responses to announcements from this host.
+const LOCAL_ANSWERS_PER_SECOND: u32 = 10;
+/// Flag of SYNC_REQUEST and SYNC_RESPONSE: the sender has seeds, and no longer waits for them.
+const SEEDS_SETTLED: u8 = 4;
+
+/// Whether a node with seeds knows that it has not missed an existing cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum SeedSearch {
+    /// The node has no seeds, or still waits for them.
+    Open,
+    /// The driver has reached a seed, or has found that this node is the first.
+    Settled,
+    /// The node has exchanged tables with a member whose own search is over.
+    SettledByMember,
+}
+
+/// A node that the program added and that has not answered yet.
+#[derive(Clone, Debug)]
+pub(super) struct Named {
+    /// All addresses of the host name. Empty if it has not been resolved yet.
+    pub(super) addresses: Vec<SocketAddr>,
+    resend: Retransmit,
+    pub(super) node: Node,
+}
+
+/// State of the search for members.
+pub(super) struct Discovery {
+    pub(super) named: SortedMap<Arc<str>, Named>,
+    pub(super) changes: VecDeque<Change>,
+    pub(super) admissions: Bucket,
+    pub(super) asked: SortedMap<SocketAddr, Time>,
+    /// Short ids of the nodes that last answered at addresses that no healthy member advertises.
+    aliases: SortedMap<SocketAddr, u32>,
+    pub(super) answers: Bucket,
+    pub(super) local_answers: Bucket,
+    /// Interval until the next announcement of a node that knows no other member.
+    pub(super) announce_pause: Duration,
+    /// Whether an announcement is due although other members are known.
+    pub(super) announce_due: bool,
+    seed_search: SeedSearch,
+}
+
+impl Discovery {
+    pub(super) fn new(now: Time) -> Self {
+        Self {
+            named: SortedMap::new(),
+            changes: VecDeque::new(),
+            admissions: Bucket::new(now, limits::NEW_MEMBERS_PER_SECOND, limits::NEW_MEMBERS_BURST),
+            asked: SortedMap::new(),
+            aliases: SortedMap::new(),
+            answers: Bucket::new(now, ANSWERS_PER_SECOND, ANSWERS_PER_SECOND),
+            local_answers: Bucket::new(now, LOCAL_ANSWERS_PER_SECOND, LOCAL_ANSWERS_PER_SECOND),
+            announce_pause: FIRST_ANNOUNCE_PAUSE,
+            announce_due: true,
+            seed_search: SeedSearch::Open,
+        }
+    }
+}
+
+impl Membership {
+    /// Starts a table exchange with each address that is neither this node's own nor that of a healthy member.
+    pub(crate) fn contact(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        addresses: &[SocketAddr],
+    ) -> bool {
+        let (mut known, mut others) = (false, Vec::new());
+        for address in addresses {
+            known |= self.knows_at(*address);
+            // At any other address, a load balancer can choose a node that this one does not know.
+            if self.healthy_at(*address).is_none()
+                && self.ctx.members.by_address(*address) != Some(SELF)
+            {
+                others.push(*address);
+            }
+        }
+        // In a different order each time, so that unresponsive addresses do not always come before
+        // responsive ones.
+        self.ctx.shuffle(&mut others);
+        for address in others {
+            self.sync_up_to(admission, now, address, limits::CONNECTING);
+        }
+        known
+    }
+
+    /// Sets the reason why this node cannot know yet whether other members exist, such as a seed
+    /// that does not respond or resolve. The driver sets one before the first input if seeds are
+    /// configured, and `None` once it has reached a seed or found that this node is the first.
+    ///
+    /// The engine drops the reason by itself when it exchanges tables with a member that has got
+    /// that far. Members that still wait for their seeds, or have none, prove nothing.
+    pub(crate) fn set_unreached_seeds(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        reason: Option<Arc<str>>,
+    ) {
+        let search = &mut self.discovery.seed_search;
+        if *search == SeedSearch::SettledByMember || self.ctx.unreached_seeds == reason {
+            return;
+        }
+        *search = if reason.is_none() { SeedSearch::Settled } else { SeedSearch::Open };
+        if reason.is_none() {
+            self.end_search(layers, now);
+        }
+        self.ctx.unreached_seeds = reason;
+        layers.on_event(self, now, MembershipEvent::SearchChanged);
+    }
+
+    /// Returns the flag about seeds for this node's side of a table exchange.
+    pub(super) fn seed_flag(&self) -> u8 {
+        if self.discovery.seed_search == SeedSearch::Open { 0 } else { SEEDS_SETTLED }
+    }
+
+    /// Handles the flags of another node, a short id, in a table exchange.
+    pub(super) fn note_seed_flag(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        speaker: u32,
+        flags: u8,
+    ) {
+        let id = self.ctx.members.by_short_id(speaker).filter(|id| self.is_healthy_other(*id));
+        if flags & SEEDS_SETTLED != 0 && id.is_some() && self.ctx.unreached_seeds.is_some() {
+            self.set_unreached_seeds(layers, now, None);
+            self.discovery.seed_search = SeedSearch::SettledByMember;
+        }
+    }
+
+    fn is_healthy_other(&self, id: MemberId) -> bool {
+        id != SELF && self.ctx.members.get(id).is_some_and(Member::is_healthy)
+    }
+
+    /// Starts a table exchange with an address, even if a member uses it.
+    pub(crate) fn exchange_with(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        address: SocketAddr,
+    ) -> bool {
+        self.sync_up_to(admission, now, address, limits::CONNECTING);
+        self.syncs.under_way.values().any(|to| *to == address)
+    }
+
+    /// Returns the name of the member that uses an address or last answered there.
+    pub(crate) fn name_at(&self, address: SocketAddr) -> Option<Arc<str>> {
+        let id = self.healthy_at(address).or_else(|| self.answered_at(address))?;
+        self.ctx.members.get(id).map(|member| Arc::clone(&member.identity.name))
+    }
+
+    /// Returns whether a healthy member other than this node uses `address`.
+    pub(crate) fn knows_at(&self, address: SocketAddr) -> bool {
+        let found = self.healthy_at(address).or_else(|| self.answered_at(address));
+        found.is_some_and(|id| self.is_healthy_other(id))
+    }
+
+    /// Returns the healthy member that advertises an address. This can be this node itself.
+    fn healthy_at(&self, address: SocketAddr) -> Option<MemberId> {
+        let is_healthy = |id: &MemberId| self.ctx.members.get(*id).is_some_and(Member::is_healthy);
+        self.ctx.members.by_address(address).filter(is_healthy)
+    }
+
+    /// Returns the member that last answered at an address that no healthy member advertises. It
+    /// has several addresses or ports, or a device on the path rewrites them.
+    fn answered_at(&self, address: SocketAddr) -> Option<MemberId> {
+        self.ctx.members.by_short_id(*self.discovery.aliases.get(&address)?)
+    }
+
+    pub(super) fn note_alias(&mut self, at: SocketAddr, speaker: u32) {
+        let advertiser = self.ctx.members.by_address(at).and_then(|id| self.ctx.members.get(id));
+        if advertiser.is_some_and(|member| member.is_healthy() || member.short_id == speaker) {
+            self.discovery.aliases.remove(&at);
+            return;
+        }
+        if speaker == self.ctx.short_id() && self.knows_at(at) {
+            return; // a load balancer leads to other members too
+        }
+        if self.discovery.aliases.len() >= ASKED {
+            self.discovery.aliases.clear();
+        }
+        self.discovery.aliases.insert(at, speaker);
+    }
+
+    /// Asks an unknown sender for its table. It may be a new instance, a member that this node
+    /// missed, or a forged packet.
+    pub(super) fn ask_unknown_sender(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        from: SocketAddr,
+    ) {
+        if self.leaving.is_some() || self.waits_for_wave(now) {
+            return;
+        }
+        let asked = &mut self.discovery.asked;
+        if asked.get(&from).is_some_and(|at| now.since(*at) < ASK_PAUSE) {
+            self.ctx.stats.dropped_rate_limited += 1;
+            return;
+        }
+        if asked.len() >= ASKED {
+            asked.retain(|_, at| now.since(*at) < ASK_PAUSE);
+            if asked.len() >= ASKED {
+                self.ctx.stats.dropped_rate_limited += 1;
+                return;
+            }
+        }
+        asked.insert(from, now);
+        self.sync_with(admission, now, from);
+    }
+
+    /// Adds a node that the program named.
+    pub(crate) fn add_node(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        address: &str,
+        resolved: &[SocketAddr],
+    ) -> Result<Node> {
+        let known = resolved.iter().filter_map(|address| self.ctx.members.by_address(*address));
+        let mut known = known.filter_map(|id| self.ctx.members.snapshot(id, 0));
+        if let Some(node) = known.find(Node::is_healthy) {
+            self.drop_named(address);
+            return Ok(node);
+        }
+        // An UNKNOWN entry would hide the member with this name, possibly this node itself.
+        if let Some(id) = self.ctx.members.by_name(address)
+            && let Some(node) = self.ctx.members.snapshot(id, 0)
+            && (id == SELF || node.is_healthy())
+        {
+            return Ok(node);
+        }
+        let count = self.ctx.members.len() + self.discovery.named.len();
+        let before = self.discovery.named.get(address);
+        if let Some(before) = before.filter(|before| before.addresses == resolved) {
+            return Ok(before.node.clone());
+        }
+        if before.is_none() && count >= self.ctx.settings.max_members as usize {
+            let text = format!(
+                "the table has {count} nodes, which is max_members; {address} was not added"
+            );
+            return Err(Error::new(ErrorCode::Busy, text));
+        }
+        let node = self.named_node(now, address, resolved.first().copied());
+        let resend = Retransmit::doubling(FIRST_PAUSE, NAMED_PAUSE).starting_at(now + FIRST_PAUSE);
+        let named = Named { addresses: resolved.to_vec(), resend, node: node.clone() };
+        self.discovery.changes.push_back(Change::Put { node: node.clone(), heard: now });
+        self.discovery.named.insert(address.into(), named);
+        self.arm_retry(now);
+        self.contact(admission, now, resolved);
+        Ok(node)
+    }
+
+    fn named_node(&self, now: Time, address: &str, resolved: Option<SocketAddr>) -> Node {
+        let port = |text: &str| text.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+        Node {
+            name: address.into(),
+            address: address.into(),
+            ip: resolved.map(|address| address.ip()),
+            port: resolved.map_or_else(|| port(address).unwrap_or(0), |address| address.port()),
+            status: NodeStatus::Unknown,
+            rank: NodeRank::Normal,
+            is_lighthouse: false,
+            datacenter: DATACENTER_NONE,
+            generation: 0,
+            incarnation: 0,
+            ping_millis: PING_NO_DATA,
+            age_millis: 0,
+            timestamp_millis: self.ctx.wall_millis(now),
+            emit_counter: 0,
+            status_source: address.into(),
+            tags: Arc::default(),
+        }
+    }
+
+    fn drop_named(&mut self, text: &str) -> Option<Node> {
+        let named = self.discovery.named.remove(text)?;
+        match self.ctx.members.by_name(text) {
+            Some(id) => self.ctx.members.mark(id), // it stood behind the named address
+            None => self.discovery.changes.push_back(Change::Remove { name: text.into() }),
+        }
+        Some(named.node)
+    }
+
+    /// Removes the added address, or the added text that equals its name, once a member has
+    /// answered.
+    pub(super) fn settle_named(&mut self, id: MemberId) {
+        let Some(member) = self.ctx.members.existing(id) else {
+            return;
+        };
+        let (name, address) = (Arc::clone(&member.identity.name), member.address());
+        let named = self.drop_named(&name).is_some();
+        if self.drop_named_at(address) || named {
+            self.emit_node(id);
+        }
+    }
+
+    /// Removes all added nodes with this address.
+    pub(super) fn drop_named_at(&mut self, address: SocketAddr) -> bool {
+        let named = self.discovery.named.iter();
+        let found = named.filter(|(_, named)| named.addresses.contains(&address));
+        let texts: Vec<_> = found.map(|(text, _)| Arc::clone(text)).collect();
+        for text in &texts {
+            self.drop_named(text);
+        }
+        !texts.is_empty()
+    }
+
+    /// Removes a node from the table and leaves a tombstone for its generation.
+    pub(crate) fn remove_node(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        node: &str,
+    ) -> Result<Node> {
+        if let Some(named) = self.drop_named(node) {
+            return Ok(named);
+        }
+        let id = self.find(node)?;
+        if id == SELF {
+            return Err(Error::new(
+                ErrorCode::InvalidAddress,
+                format!(
+                    "{node} is the local node, which cannot be removed: leave or close instead"
+                ),
+            ));
+        }
+        let snapshot = self.ctx.members.snapshot(id, 0).ok_or_else(|| self.unknown(node))?;
+        layers.on_event(self, now, MembershipEvent::Forgotten(&snapshot.name));
+        self.bury(layers, now, id);
+        Ok(snapshot)
+    }
+
+    /// Sets the local timestamp of a node.
+    pub(crate) fn touch_node(&mut self, now: Time, node: &str) -> Result<()> {
+        let wall = self.ctx.wall_millis(now);
+        if let Some(named) = self.discovery.named.get_mut(node) {
+            named.node.timestamp_millis = wall;
+            let node = named.node.clone();
+            self.discovery.changes.push_back(Change::Put { node, heard: now });
+            return Ok(());
+        }
+        let id = self.find(node)?;
+        self.ctx.members.update(id, |member| member.timestamp_millis = wall);
+        Ok(())
+    }
+
+    pub(crate) fn find(&self, node: &str) -> Result<MemberId> {
+        self.ctx.members.find(node).ok_or_else(|| self.unknown(node))
+    }
+
+    pub(crate) fn unknown(&self, node: &str) -> Error {
+        let short: String = node.chars().take(80).collect();
+        Error::new(
+            ErrorCode::UnknownNode,
+            format!(
+                "{short:?} is no name or address of the {} nodes in the table",
+                self.ctx.members.len()
+            ),
+        )
+    }
+
+    /// Contacts the added nodes that are due.
+    pub(super) fn retry_named(&mut self, admission: &mut dyn Admission, now: Time) {
+        let mut due = Vec::new();
+        for named in self.discovery.named.values_mut() {
+            if !named.addresses.is_empty() && named.resend.fire(now) {
+                due.extend_from_slice(&named.addresses);
+            }
+        }
+        self.contact(admission, now, &due);
+    }
+
+    /// Returns whether a table exchange is in progress with an address that no healthy member uses, such as a seed
+    /// that has not answered yet.
+    pub(crate) fn awaits_seed(&self) -> bool {
+        self.syncs.under_way.values().any(|to| !self.knows_at(*to))
+    }
+
+    /// Returns whether the application has added this node, and it has not responded yet.
+    pub(crate) fn is_unanswered(&self, node: &str) -> bool {
+        self.discovery.named.contains_key(node)
+    }
+}

@@ -1,0 +1,87 @@
+//! A full member table. The node that refuses a member logs it, and tells the refused node by a flag
+//! in the messages of table exchanges. Otherwise that node would list the others, and never learn why
+//! they do not list it.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Membership;
+use crate::api::level::LogLevel;
+use crate::membership::members::SELF;
+use crate::time::Time;
+use crate::wire::MemberRecord;
+
+/// Flag of SYNC_REQUEST and SYNC_RESPONSE: the sender's table has no room for the receiver.
+pub(super) const NO_ROOM: u8 = 2;
+/// Interval between two warnings.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// What was logged about full tables.
+#[derive(Default)]
+pub(super) struct FullTable {
+    /// Earliest time of the next warning about a refused member.
+    warns_next: Time,
+    /// When another node last refused this one, and the reason.
+    refusal: Option<(Time, Arc<str>)>,
+}
+
+impl Membership {
+    /// Whether the table has no room, not even by removing a member that has ended.
+    fn has_no_room(&self) -> bool {
+        let members = &self.ctx.members;
+        members.len() >= self.ctx.settings.max_members as usize
+            && members.iter().all(|(id, member)| id == SELF || member.is_healthy())
+    }
+
+    /// Warns that a new member was refused, because the table is full.
+    pub(super) fn warn_of_full_table(&mut self, now: Time, refused: &MemberRecord) {
+        if now < self.full_table.warns_next {
+            return;
+        }
+        self.full_table.warns_next = now + WARNING_INTERVAL;
+        let text = format!(
+            "the member table is full with max_members = {}, so {} at {} is refused: raise max_members \
+             on all nodes",
+            self.ctx.settings.max_members, refused.identity.name, refused.address
+        );
+        self.ctx.log(LogLevel::Warn, text);
+    }
+
+    /// Returns the flag for a node, by its short id, that has just sent its record in vain.
+    pub(super) fn room_flag_for(&self, asker: Option<u32>) -> u8 {
+        let is_refused = asker.is_some_and(|asker| self.ctx.members.by_short_id(asker).is_none());
+        if is_refused && self.has_no_room() { NO_ROOM } else { 0 }
+    }
+
+    /// Returns the flag for the node at an address that this node asks for its table.
+    pub(super) fn room_flag_at(&self, address: SocketAddr) -> u8 {
+        let is_unknown = self.ctx.members.by_address(address).is_none();
+        if is_unknown && self.has_no_room() { NO_ROOM } else { 0 }
+    }
+
+    /// Handles the flags of a message of another node, a short id, in a table exchange.
+    pub(super) fn note_room(&mut self, now: Time, speaker: u32, from: SocketAddr, flags: u8) {
+        if flags & NO_ROOM == 0 || speaker == self.ctx.short_id() {
+            return;
+        }
+        let last = self.full_table.refusal.as_ref().map(|(at, _)| *at);
+        if last.is_some_and(|at| now.since(at) < WARNING_INTERVAL) {
+            return;
+        }
+        let id = self.ctx.members.by_short_id(speaker);
+        let member = id.and_then(|id| self.ctx.members.get(id));
+        let name =
+            member.map_or_else(|| from.ip().to_string(), |member| member.identity.name.to_string());
+        let reason = format!(
+            "{name} refuses this node because its member table is full: raise max_members on all nodes"
+        );
+        self.ctx.log(LogLevel::Warn, format!("{reason}. Until then it does not list this node"));
+        self.full_table.refusal = Some((now, reason.into()));
+    }
+
+    /// Returns when another node last refused this one, because its table was full, and the reason as text.
+    pub(crate) fn refusal(&self) -> Option<(Time, Arc<str>)> {
+        self.full_table.refusal.clone()
+    }
+}

@@ -1,0 +1,311 @@
+//! Dissemination of updates: piggybacked on every datagram (SWIM, section 4.1), and in gossip
+//! rounds of their own when there is something new.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use super::Membership;
+use super::heartbeat::Repeat;
+use super::layers::{Layers, Piggyback};
+use crate::context::GOSSIP_INTERVAL;
+use crate::membership::links::LinkRecord;
+use crate::membership::members::{Member, MemberId, SELF};
+use crate::membership::turns::Turns;
+use crate::output::Transmit;
+use crate::support::gossip_queue::retransmit_limit;
+use crate::time::Time;
+use crate::wire::{
+    MIN_PACKET_BYTES, MemberRecord, Message, PacketWriter, Record, Status, member_record_len,
+};
+
+/// Number of members that one gossip round reaches.
+const FANOUT: usize = 3;
+/// The same for a round with a refutation, which must arrive before the suspicion timeout.
+const REFUTATION_FANOUT: usize = 8;
+/// Number of datagrams per member and round while many broadcasts wait, because one datagram would
+/// carry fewer than the program adds.
+const CROWDED_DATAGRAMS: usize = 4;
+/// Number of waiting broadcasts from which this applies: more than two datagrams of short ones.
+const CROWD: usize = 32;
+/// Interval between the later rounds of an update.
+const TICK: Duration = Duration::from_millis(100);
+/// Delay before the second round of an update. The first round misses about one member in four.
+const SECOND_ROUND: Duration = Duration::from_millis(40);
+/// Percentage of each datagram that is reserved for broadcasts while any wait, so that neither they
+/// nor member updates starve.
+const BROADCAST_SHARE: usize = 40;
+
+/// Shortest member record. With less room in a datagram, no update fits.
+const LEAST_RECORD_BYTES: usize = 20;
+/// Number of updates that may be too long for the rest of a datagram before it counts as full. Without
+/// this limit, each datagram would try the whole queue.
+const MAX_MISFITS: usize = 16;
+
+/// State of the gossip rounds.
+#[derive(Default)]
+pub(super) struct Gossip {
+    /// Whether the next round carries a refutation.
+    pub(super) refuting: bool,
+    /// Members still to be reached in this pass over the table.
+    pub(super) order: Turns,
+}
+
+/// What a datagram carries besides its message, in the order in which it is written.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Attachments {
+    /// A query or a reply about a one-way link.
+    pub(super) link: Option<LinkRecord>,
+    /// A request for heartbeats, or the promise to send them.
+    pub(super) repeat: Option<Repeat>,
+    /// A request for a watch connection, or the consent to one.
+    pub(super) watch: bool,
+    /// The member whose record must be included.
+    pub(super) first: Option<MemberId>,
+    /// The digest of the member table.
+    pub(super) digest: bool,
+    /// Beacons, broadcasts and updates, as many as fit. Only for members.
+    pub(super) piggyback: bool,
+    /// Whether the datagram responds to a PING.
+    pub(super) is_response: bool,
+}
+
+impl Membership {
+    pub(super) fn is_quiet(&self) -> bool {
+        self.ctx.updates.is_empty()
+    }
+
+    /// Returns how often this node transmits an update within its datacenter.
+    pub(crate) fn retransmits(&self) -> u16 {
+        let alone = self.ctx.members.is_alone_in(self.ctx.settings.datacenter);
+        if self.is_split() && alone { 0 } else { retransmit_limit(self.near()) }
+    }
+
+    pub(super) fn gossip_round(&mut self, layers: &mut impl Layers, now: Time) {
+        self.ctx.last_gossip = now;
+        let fanout = if self.gossip.refuting { REFUTATION_FANOUT } else { FANOUT };
+        self.gossip.refuting = false;
+        let from = self.ctx.short_id();
+        let targets = self.gossip_targets(fanout);
+        // No member is there. A node that joins receives the whole table. But one that answers this
+        // node now does not know what has changed since the request.
+        if targets.is_empty() && !self.syncs.any_under_way() {
+            self.ctx.updates.clear();
+            self.datacenters.reports.clear();
+            self.forgotten.end_gossip();
+            layers.clear_backlog(false);
+        }
+        for to in targets {
+            for _ in 0..CROWDED_DATAGRAMS {
+                if !self.has_updates(layers) {
+                    break;
+                }
+                self.send_message(layers, now, to, &Message::Gossip { from }, None, false, true);
+                if layers.backlog().total <= CROWD {
+                    break;
+                }
+            }
+        }
+        self.gossip_across(layers, now);
+        let across = !self.datacenters.across.is_empty() || layers.backlog().far > 0;
+        if self.has_updates(layers) || across {
+            let pause = match std::mem::take(&mut self.ctx.has_new_updates) {
+                _ if layers.backlog().total > CROWD => GOSSIP_INTERVAL,
+                true => SECOND_ROUND,
+                false => TICK,
+            };
+            self.ctx.schedule_gossip_at(now + pause);
+        }
+    }
+
+    fn has_updates(&self, layers: &impl Layers) -> bool {
+        !self.ctx.updates.is_empty()
+            || layers.backlog().near > 0
+            || !self.datacenters.reports.is_empty()
+            || self.forgotten.has_news()
+            || layers.backlog().has_announcement
+    }
+
+    /// Returns the next members in shuffled order. Every member is chosen once before any is chosen
+    /// again.
+    fn gossip_targets(&mut self, fanout: usize) -> Vec<SocketAddr> {
+        let mut targets = Vec::with_capacity(fanout);
+        let mut refilled = false;
+        while targets.len() < fanout {
+            let Some(id) = self.gossip.order.pop() else {
+                if refilled {
+                    break;
+                }
+                refilled = true;
+                let mut order = Turns::default();
+                order.extend(self.near_others().map(|(id, _)| id));
+                order.shuffle(&mut self.ctx);
+                self.gossip.order = order;
+                continue;
+            };
+            let member = self
+                .ctx
+                .members
+                .get(id)
+                .filter(|member| id != SELF && member.is_healthy() && self.is_near(member));
+            if let Some(address) = member.map(|member| member.address())
+                && !targets.contains(&address)
+            {
+                targets.push(address);
+            }
+        }
+        targets
+    }
+
+    /// Sends one member's record to a node at once.
+    pub(crate) fn send_update(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        to: SocketAddr,
+        about: MemberId,
+    ) {
+        let message = Message::Gossip { from: self.ctx.short_id() };
+        self.send_message(layers, now, to, &message, Some(about), false, false);
+    }
+
+    /// Sends a message with the record of `first`, the digest and piggybacked updates, as requested.
+    pub(super) fn send_message(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        to: SocketAddr,
+        message: &Message,
+        first: Option<MemberId>,
+        digest: bool,
+        piggyback: bool,
+    ) {
+        let attached = Attachments { first, digest, piggyback, ..Attachments::default() };
+        self.send_with(layers, now, to, message, attached);
+    }
+
+    /// Sends a message with its attachments.
+    pub(super) fn send_with(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        to: SocketAddr,
+        message: &Message,
+        Attachments { link, repeat, watch, first, digest, piggyback, is_response }: Attachments,
+    ) {
+        // Do not use up the limited number of transmissions on nodes that are not members.
+        let receiver = self.ctx.members.by_address(to);
+        let living = receiver.and_then(|id| self.ctx.members.get(id));
+        let living = living.filter(|member| member.is_healthy());
+        let since = living.map_or(Time::ZERO, |member| member.joined());
+
+        let most = self.ctx.settings.max_datagram_bytes as usize;
+        let mut bytes = self.ctx.spare.take();
+        let mut packet = PacketWriter::new(&mut bytes, self.ctx.cluster_tag, message, most);
+        if let Some(link) = link {
+            packet.push(&link.into());
+        }
+        if let Some(repeat) = repeat {
+            packet.push(&repeat.into());
+        }
+        if let Some(mut record) = first.and_then(|id| self.update_about(id)) {
+            // Tags are long, and a stranger's address may be forged: it must not receive much more
+            // than was sent in its name. A record without tags says nothing about them.
+            if receiver.is_none() {
+                record.tags = None;
+            }
+            self.push_news(layers, &mut packet, &record, since);
+        }
+        if watch {
+            packet.push(&Record::Watch);
+        }
+        if digest {
+            packet.push(&Record::Digest(self.ctx.members.digest()));
+        }
+        if piggyback {
+            let is_probe = matches!(message, Message::Ping { .. } | Message::Ack { .. });
+            layers.write_first(
+                self,
+                now,
+                Piggyback { to, member: living, is_probe, is_response },
+                &mut packet,
+            );
+            let is_living = living.is_some();
+            let far = receiver.and_then(|id| self.far_of(id)).is_some();
+            if !far {
+                self.write_datacenter_records(&mut packet);
+            }
+            self.write_updates(layers, &mut packet, first, far, since);
+            layers.write_last(far, since, &mut packet);
+            if !far && is_living {
+                self.forgotten.write(now, &mut packet);
+            }
+        }
+        self.ctx.transmits.push_back(Transmit::Datagram { to, bytes });
+    }
+
+    /// Returns the record of a member that fits into a datagram, without its tags if they are too
+    /// long. The status must spread at once; the tags follow by a table exchange.
+    pub(crate) fn update_about(&self, id: MemberId) -> Option<MemberRecord> {
+        let mut record = self.ctx.members.get(id).map(Member::record)?;
+        let most = self.ctx.settings.max_datagram_bytes as usize;
+        let room = most.saturating_sub(MIN_PACKET_BYTES);
+        let fits = |record| member_record_len(record).is_some_and(|length| length <= room);
+        if record.tags.is_some() && !fits(&record) {
+            record.tags = None;
+        }
+        Some(record)
+    }
+
+    /// Adds a member's record to a datagram, and the list of its last broadcasts if it has left.
+    fn push_news(
+        &self,
+        layers: &impl Layers,
+        packet: &mut PacketWriter<'_>,
+        record: &MemberRecord,
+        since: Time,
+    ) -> bool {
+        let pushed = packet.push_member(record);
+        if pushed && record.status == Status::Left {
+            layers.write_farewell(self, record.identity.short_id(), since, packet);
+        }
+        pushed
+    }
+
+    /// Adds waiting member updates to a datagram, for this datacenter or for another one.
+    fn write_updates(
+        &mut self,
+        layers: &mut impl Layers,
+        packet: &mut PacketWriter<'_>,
+        first: Option<MemberId>,
+        far: bool,
+        since: Time,
+    ) {
+        let (mut sent, mut misfits) = (Vec::new(), 0);
+        let kept = match layers.backlog().total {
+            0 => 0,
+            _ => packet.remaining() * BROADCAST_SHARE / 100,
+        };
+        let updates = if far { &self.datacenters.across } else { &self.ctx.updates };
+        for id in updates.keys().filter(|id| Some(*id) != first && !layers.withholds_record(*id)) {
+            if packet.remaining() < kept + LEAST_RECORD_BYTES || misfits == MAX_MISFITS {
+                break;
+            }
+            let Some(record) = self.update_about(id) else {
+                continue;
+            };
+            if packet.remaining() > kept && self.push_news(layers, packet, &record, since) {
+                sent.push(id);
+            } else if !sent.is_empty() {
+                misfits += 1;
+            }
+        }
+        for id in sent {
+            if far {
+                self.datacenters.across.sent(id);
+            } else {
+                self.ctx.updates.sent(id);
+                self.ctx.members.mark(id);
+            }
+        }
+    }
+}

@@ -1,0 +1,236 @@
+//! Heartbeats: at rest, a node asks the next member on the ring to repeat its ACK, instead of
+//! pinging it again and again. That takes half of the datagrams.
+//!
+//! The asking node watches the member: if an ACK is late, it starts a probe. A member of version
+//! 0.1.0 does not promise heartbeats, and is pinged instead.
+
+use std::time::Duration;
+
+use super::Membership;
+use super::gossip::Attachments;
+use super::layers::Layers;
+use super::probe::{Probe, ProbeKind};
+use crate::membership::members::{Member, MemberId};
+use crate::time::Time;
+use crate::timers::MembershipTimer;
+use crate::wire::{Record, Status};
+
+/// Interval of the heartbeats, in tenths of the probe interval. Without heartbeats, a member is pinged
+/// once in two probe intervals by the previous one on the ring, and as often by others. With this
+/// interval, a death is noticed as early in the median.
+const INTERVAL_TENTHS: u32 = 14;
+/// Number of heartbeats that follow one PING. The next PING measures the ping time again.
+const TIMES: u8 = 64;
+/// Number of outstanding heartbeats from which on the next PING is due.
+const RENEWED_AT: u32 = 3;
+/// Part of the probe interval after which a heartbeat is late.
+const LATE_PART: u32 = 10;
+
+/// A request for heartbeats, or the promise to send them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Repeat {
+    millis: u32,
+    times: u8,
+}
+
+impl Repeat {
+    fn interval(self) -> Duration {
+        Duration::from_millis(u64::from(self.millis))
+    }
+}
+
+impl From<Repeat> for Record {
+    fn from(Repeat { millis, times }: Repeat) -> Self {
+        Self::Repeat { millis, times }
+    }
+}
+
+/// The member that watches this node.
+#[derive(Clone, Copy, Debug)]
+struct Watcher {
+    id: MemberId,
+    short_id: u32,
+    /// Sequence number of its PING, which all heartbeats repeat.
+    sequence: u32,
+    interval: Duration,
+    /// Time by which the next heartbeat was promised.
+    due: Time,
+    /// Number of heartbeats still to be sent.
+    left: u8,
+}
+
+/// The member that this node watches.
+#[derive(Clone, Copy, Debug)]
+struct Watched {
+    id: MemberId,
+    short_id: u32,
+    /// Sequence number of this node's PING.
+    sequence: u32,
+    interval: Duration,
+    /// Time of the last promised heartbeat.
+    until: Time,
+}
+
+/// State of the heartbeats. A node has at most one watcher, and watches at most one member.
+#[derive(Default)]
+pub(super) struct Heartbeats {
+    watcher: Option<Watcher>,
+    watched: Option<Watched>,
+    /// The record in the packet that is being handled.
+    received: Option<Repeat>,
+    /// Whether this node behaves like version 0.1.0, for tests of mixed clusters.
+    pub(super) is_disabled: bool,
+}
+
+impl Heartbeats {
+    /// Starts a packet: drops the record of the packet before.
+    pub(super) fn begin_packet(&mut self) {
+        self.received = None;
+    }
+
+    /// Stores a record of the packet that is being handled, for the methods that handle its
+    /// message.
+    pub(super) fn on_record(&mut self, millis: u32, times: u8) {
+        self.received = Some(Repeat { millis, times }).filter(|_| !self.is_disabled);
+    }
+
+    /// Whether the packet that is being handled promises heartbeats.
+    pub(super) const fn has_promise(&self) -> bool {
+        self.received.is_some()
+    }
+}
+
+/// The watching side.
+impl Membership {
+    /// Returns the request that goes with the PING of a probe, if its target is to be watched.
+    pub(super) fn heartbeat_request(&self, layers: &impl Layers, probe: &Probe) -> Option<Repeat> {
+        let next = self.probing.successor.and_then(|(_, next)| next);
+        let asks =
+            probe.kind == ProbeKind::Periodic && probe.target == next && self.is_at_rest(layers);
+        asks.then_some(Repeat { millis: self.rest_interval_millis(), times: TIMES })
+    }
+
+    /// Whether heartbeats of this member are expected, so that it need not be pinged.
+    pub(super) fn is_watched(&self, now: Time, id: MemberId) -> bool {
+        let watched = self.heartbeats.watched.filter(|watched| watched.id == id);
+        watched.is_some_and(|watched| {
+            let member = self.ctx.members.get(id);
+            member.is_some_and(|member| member.short_id == watched.short_id)
+                && now + watched.interval * RENEWED_AT < watched.until
+        })
+    }
+
+    /// Handles the ACK to a PING. If it promises heartbeats, this node expects them.
+    pub(super) fn begin_watch(&mut self, now: Time, id: MemberId, sequence: u32, short_id: u32) {
+        let Some(promise) = self.heartbeats.received.take() else { return };
+        let interval = promise.interval();
+        // With rarer heartbeats, the member would be watched less well than by pings.
+        if promise.times == 0 || interval > self.probe_interval() * 2 {
+            return;
+        }
+        let until = now + interval * u32::from(promise.times);
+        self.heartbeats.watched = Some(Watched { id, short_id, sequence, interval, until });
+        self.expect_heartbeat(now, interval);
+    }
+
+    fn expect_heartbeat(&mut self, now: Time, interval: Duration) {
+        self.ctx
+            .timers
+            .arm(now + interval + self.probe_interval() / LATE_PART, MembershipTimer::Watch);
+    }
+
+    /// Handles an ACK without an open probe. Returns the member if the ACK is a heartbeat.
+    pub(super) fn on_heartbeat(
+        &mut self,
+        now: Time,
+        sequence: u32,
+        short_id: u32,
+    ) -> Option<MemberId> {
+        let expected = |watched: &Watched| (watched.sequence, watched.short_id);
+        let watched = self.heartbeats.watched;
+        let watched = watched.filter(|watched| expected(watched) == (sequence, short_id))?;
+        self.ctx.stats.acks_received += 1;
+        self.expect_heartbeat(now, watched.interval);
+        Some(watched.id)
+    }
+
+    /// Probes the watched member, because its heartbeat is late.
+    pub(super) fn watch_timer(&mut self, layers: &mut impl Layers, now: Time) {
+        let Some(watched) = self.heartbeats.watched.take() else { return };
+        let member = self.ctx.members.get(watched.id);
+        let is_alive = member.is_some_and(|member| {
+            member.short_id == watched.short_id && member.status == Status::Alive
+        });
+        if is_alive && self.leaving.is_none() {
+            self.probe_overdue(layers, now, watched.id, self.probe_interval() / LATE_PART);
+        }
+    }
+}
+
+/// The watched side.
+impl Membership {
+    /// The interval of the heartbeats that suit this node.
+    fn rest_interval_millis(&self) -> u32 {
+        self.ctx.settings.heartbeat_millis * INTERVAL_TENTHS / 10
+    }
+
+    /// Returns the time until the next probe interval starts. At rest it is as long as that between
+    /// two heartbeats, because each time at which a process wakes up costs processor time.
+    pub(super) fn next_interval(&self, layers: &impl Layers) -> Duration {
+        let is_bridge = self.is_split() && self.datacenters.is_bridge();
+        let is_calm = self.is_at_rest(layers) && self.heartbeats.watched.is_some() && !is_bridge;
+        let millis = self.ctx.settings.heartbeat_millis;
+        let millis = if is_calm { self.rest_interval_millis() } else { millis };
+        Duration::from_millis(u64::from(millis))
+    }
+
+    /// Handles a PING of a member. If it asks for heartbeats, this node sends them to that member
+    /// from now on, and no longer to another one. Returns the promise that goes with the ACK.
+    pub(super) fn begin_heartbeats(
+        &mut self,
+        now: Time,
+        id: MemberId,
+        sequence: u32,
+    ) -> Option<Repeat> {
+        let Repeat { millis, times } = self.heartbeats.received.take()?;
+        let short_id = self.ctx.members.get(id).filter(|member| member.is_healthy())?.short_id;
+        let own = self.rest_interval_millis();
+        // A member that probes much more often is served better by the answers to its pings.
+        if u64::from(own) * u64::from(INTERVAL_TENTHS) > u64::from(millis) * 20 {
+            return None;
+        }
+        let promise = Repeat { millis: millis.max(own), times };
+        let (interval, left) = (promise.interval(), times);
+        let due = now + interval;
+        self.heartbeats.watcher = Some(Watcher { id, short_id, sequence, interval, due, left });
+        Some(promise)
+    }
+
+    /// Sends a heartbeat if it would be late at the start of the next probe interval.
+    pub(super) fn send_heartbeat(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        next_interval: Duration,
+    ) {
+        let watcher = self.heartbeats.watcher;
+        let Some(watcher) = watcher.filter(|watcher| now + next_interval > watcher.due) else {
+            return;
+        };
+        let member = self.ctx.members.get(watcher.id);
+        let is_there =
+            |member: &&Member| member.short_id == watcher.short_id && member.is_healthy();
+        let to = member.filter(is_there).map(Member::address).filter(|_| watcher.left > 0);
+        self.heartbeats.watcher = to.map(|to| {
+            self.send_ack(
+                layers,
+                now,
+                to,
+                watcher.sequence,
+                Some(watcher.id),
+                Attachments::default(),
+            );
+            Watcher { left: watcher.left - 1, due: now + watcher.interval, ..watcher }
+        });
+    }
+}

@@ -1,0 +1,171 @@
+//! Leaving the cluster: the node sends LEFT to a few members, which acknowledge it and gossip it.
+
+use std::time::Duration;
+
+use super::Membership;
+use super::layers::{Layers, MembershipEvent};
+use super::probe::{Probe, ProbeKind};
+use crate::api::node::NodeStatus;
+use crate::membership::members::SELF;
+use crate::output::Notice;
+use crate::support::compact_sort::CompactSort;
+use crate::support::sorted::SortedMap;
+use crate::time::Time;
+use crate::timers::MembershipTimer;
+use crate::wire::{Evidence, Status};
+
+/// Number of members that are told at once.
+const TOLD: usize = 5;
+/// Number of acknowledgements that complete the leave, or all members in a smaller cluster.
+const HEARD: usize = 3;
+/// Number of attempts, of three datagrams each, after which the node no longer waits for a member.
+const TRIES: u8 = 3;
+
+/// Upper bound of an attempt's ping timeout. Late acknowledgements count, so slow members do not
+/// matter.
+const TIMEOUT: Duration = Duration::from_millis(250);
+/// Time for which the node waits for table exchanges, which can add a member that must be told. It equals the
+/// time for a silent member. Seeds and stored peers often name hosts that no longer exist.
+const SYNC_TIMEOUT: Duration = TIMEOUT.saturating_mul(2 * TRIES as u32);
+
+/// A leave in progress.
+#[derive(Debug, Default)]
+pub(super) struct Leaving {
+    /// Number of failed attempts by short id, or `None` after an acknowledgement.
+    told: SortedMap<u32, Option<u8>>,
+    awaits_syncs_until: Time,
+    /// Whether the delivery of messages has used up the timeout. The member that took none must not make the leave
+    /// fail as well.
+    is_late: bool,
+    done: bool,
+}
+
+impl Leaving {
+    /// Returns the number of failed attempts, or `None` if the member need not be told again.
+    fn tries(&self, short_id: u32) -> Option<u8> {
+        let tries = self.told.get(&short_id).copied().unwrap_or(Some(0));
+        tries.filter(|tries| *tries < TRIES)
+    }
+
+    fn heard(&self) -> usize {
+        self.told.values().filter(|tries| tries.is_none()).count()
+    }
+}
+
+impl Membership {
+    /// Sets this node's status to LEFT, and tells a few members. [`Notice::Left`] follows.
+    pub(crate) fn begin_leave(&mut self, layers: &mut impl Layers, now: Time, is_late: bool) {
+        let incarnation = self.ctx.me().incarnation.saturating_add(1);
+        self.set_status(layers, now, SELF, Status::Left, incarnation, 0);
+        self.emit_status(layers, now, SELF, NodeStatus::Alive);
+        let awaits_syncs_until = now + SYNC_TIMEOUT;
+        self.leaving = Some(Leaving { awaits_syncs_until, is_late, ..Leaving::default() });
+        self.ctx.timers.arm(awaits_syncs_until, MembershipTimer::Leave);
+        self.watch_connections.end();
+        layers.on_event(self, now, MembershipEvent::Withdrawn);
+        self.enqueue_update(now, SELF);
+        self.announce_leaving(layers, now);
+    }
+
+    /// Returns whether this node has left, and too few members know it yet.
+    pub(crate) fn is_announcing_leave(&self) -> bool {
+        self.leaving.as_ref().is_some_and(|leaving| !leaving.done)
+    }
+
+    /// Returns whether the status of this node is LEFT.
+    pub(crate) const fn has_left(&self) -> bool {
+        self.leaving.is_some()
+    }
+
+    /// Tells a few members. Called again when a table exchange ends, because the other node then
+    /// lists this one as alive.
+    pub(super) fn announce_leaving(&mut self, layers: &mut impl Layers, now: Time) {
+        self.announce_leaving_to(layers, now, TOLD);
+        self.check_leave_progress(layers, now);
+    }
+
+    /// Tells members that have not acknowledged the leave yet, those with the fewest attempts
+    /// first.
+    fn announce_leaving_to(&mut self, layers: &mut impl Layers, now: Time, most: usize) {
+        let Some(leaving) = self.leaving.as_ref().filter(|leaving| !leaving.done) else { return };
+        let told = self.probing.waiting.values().filter(|probe| probe.kind == ProbeKind::Leave);
+        let told: Vec<_> = told.map(|probe| probe.short_id).collect();
+        let others = self.ctx.members.healthy_others();
+        let mut others: Vec<_> = others
+            .filter(|(_, other)| !told.contains(&other.short_id))
+            .filter_map(|(id, other)| {
+                // Voters that leave together must learn of each other before they exit.
+                let is_urgent = other.is_lighthouse && layers.may_delay_exit(now);
+                let turn = (leaving.tries(other.short_id)?, !is_urgent, !self.is_near(other));
+                Some((turn, id, other.short_id, other.address()))
+            })
+            .collect();
+        self.ctx.shuffle(&mut others);
+        others.compact_sort_by_key(|(turn, ..)| *turn);
+        for (_, id, short_id, address) in others.into_iter().take(most) {
+            let timeout = self.timeout_of(Some(id)).min(TIMEOUT);
+            self.begin_probe(layers, now, Some(id), short_id, address, timeout, ProbeKind::Leave);
+        }
+    }
+
+    pub(super) fn on_leave_acknowledged(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        short_id: u32,
+    ) {
+        if let Some(leaving) = &mut self.leaving {
+            leaving.told.insert(short_id, None);
+        }
+        self.check_leave_progress(layers, now);
+    }
+
+    /// Handles a member that did not acknowledge the leave in time, and tells another one or the
+    /// same one again. A late acknowledgement still counts.
+    pub(super) fn on_leave_unanswered(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        sequence: u32,
+        probe: &Probe,
+    ) {
+        if let Some(target) = probe.target {
+            self.keep_late(sequence, target, probe);
+        }
+        let Some(leaving) = &mut self.leaving else { return };
+        if let Some(tries) = leaving.told.get_or_insert_with(probe.short_id, || Some(0)) {
+            match probe.evidence {
+                // A paused process receives the datagram when it resumes. A connection can also be
+                // accepted by a proxy whose process has ended.
+                Evidence::Silent | Evidence::Hung => *tries = tries.saturating_add(1),
+                Evidence::Gone => *tries = TRIES,
+            }
+        }
+        self.check_leave_progress(layers, now);
+        self.announce_leaving_to(layers, now, 1);
+    }
+
+    /// Completes the leave if enough members have acknowledged it, or no further acknowledgement is
+    /// expected. If all members leave at once, the last ones have no member to wait for.
+    pub(crate) fn check_leave_progress(&mut self, layers: &mut impl Layers, now: Time) {
+        let Some(leaving) = self.leaving.as_ref().filter(|leaving| !leaving.done) else { return };
+        let is_open = |short_id| leaving.tries(short_id).is_some();
+        let (heard, is_late) = (leaving.heard(), leaving.is_late);
+        let open = self.ctx.members.healthy_others().any(|(_, other)| {
+            is_open(other.short_id) && (!is_late || (heard == 0 && other.status == Status::Alive))
+        });
+        let awaits_syncs =
+            !is_late && self.syncs.any_under_way() && now < leaving.awaits_syncs_until;
+        let all = !open && (heard > 0 || !awaits_syncs);
+        if heard >= HEARD || all {
+            if layers.delays_exit(self, now) {
+                return;
+            }
+            self.leaving = Some(Leaving { done: true, ..Leaving::default() });
+            self.ctx.notices.push_back(Notice::Left);
+        } else if !self.probing.waiting.values().any(|probe| probe.kind == ProbeKind::Leave) {
+            // The remaining members have joined since the last announcement.
+            self.announce_leaving_to(layers, now, TOLD);
+        }
+    }
+}

@@ -1,0 +1,533 @@
+//! Merging received member records into the table.
+//!
+//! Records of one name are ordered by instance (generation, then instance id), then by incarnation,
+//! then by status: LEFT overrides DEAD, DEAD overrides SUSPECTED, SUSPECTED overrides ALIVE. Only
+//! the member itself raises its incarnation and reports LEFT. This node checks a DEAD record of
+//! another member before it accepts it.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+
+use super::Membership;
+use super::layers::{Layers, MembershipEvent};
+use crate::api::event::Event;
+use crate::api::node::NodeStatus;
+use crate::limits;
+use crate::membership::members::{HeadStart, Member, MemberId, SELF, public_status};
+use crate::support::invariant::Invariant;
+use crate::time::Time;
+use crate::wire::{Identity, MemberRecord, Status};
+
+/// How far another node's generation, a wall clock time, may be ahead of this node's clock: 139
+/// years.
+const FARTHEST_MILLIS: u64 = 1 << 42;
+
+/// Where a member record came from.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct UpdateSource {
+    /// Address of the sender if a correction can be sent there.
+    pub(super) reply_to: Option<SocketAddr>,
+    /// Short id of the sender. A record that a member sends about itself removes its tombstone.
+    pub(super) speaker: u32,
+    /// Whether new information is gossiped. A joining node does not gossip what it learns from the
+    /// members that were there before it.
+    pub(super) gossips: bool,
+}
+
+impl UpdateSource {
+    /// Returns the source of a record that `speaker` has sent over TCP.
+    pub(crate) const fn stream(speaker: u32) -> Self {
+        Self { reply_to: None, speaker, gossips: true }
+    }
+
+    /// Returns the source of the next record of a datagram. One datagram causes at most one
+    /// correction, because its source address may be forged.
+    pub(super) const fn after(self, applied: Applied) -> Self {
+        match applied {
+            Applied::Silently => self,
+            Applied::WithCorrection => Self { reply_to: None, ..self },
+        }
+    }
+}
+
+/// Whether applying a member record sent a newer one back to the sender.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Applied {
+    Silently,
+    WithCorrection,
+}
+
+/// Orders the instances of one name: the higher one replaces the lower one.
+pub(super) fn instance_rank(identity: &Identity) -> (u64, u64) {
+    (identity.generation, identity.instance)
+}
+
+/// Returns whether another member reports that an instance has ended.
+fn is_past(record: &MemberRecord, source: UpdateSource) -> bool {
+    let over = matches!(record.status, Status::Dead | Status::Left);
+    over && source.speaker != record.identity.short_id()
+}
+
+impl Membership {
+    /// Applies a received member record, as far as it is newer than the table.
+    pub(crate) fn apply_update(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) -> Applied {
+        if !self.is_plausible(now, &record.identity) {
+            return Applied::Silently;
+        }
+        if self.ctx.members.get(SELF).is_some_and(|me| me.identity.name == record.identity.name) {
+            return self.apply_to_self(layers, now, record, source);
+        }
+        if record.status == Status::Unknown
+            || !is_usable(record.address)
+            || self.defers_member(record)
+        {
+            return Applied::Silently;
+        }
+        let Some(id) = self.ctx.members.by_name(&record.identity.name) else {
+            self.add_new_member(layers, now, record, source);
+            return Applied::Silently;
+        };
+        let Some(member) = self.ctx.members.existing(id) else {
+            return Applied::Silently;
+        };
+        match instance_rank(&record.identity).cmp(&instance_rank(&member.identity)) {
+            std::cmp::Ordering::Less => {
+                // A process whose clock was set back must learn which generation it has to exceed.
+                // For a member that was lost with its datacenter, this node would send nothing.
+                if member.lost && record.status == Status::Alive {
+                    self.ctx.members.update(id, |member| member.lost = false);
+                }
+                let applied = self.correct(layers, now, id, record, source);
+                if source.reply_to.is_none() && record.status == Status::Alive {
+                    self.notify_of_newer_generation(layers, now, id, record.address);
+                }
+                applied
+            }
+            // A wall clock that was set back gives a new process a lower generation than one that
+            // has ended. The end of that earlier process must not end the running one, which soon
+            // learns that it must raise its generation. If the running one is really the older
+            // process, its own failed probes will show it.
+            std::cmp::Ordering::Greater if member.is_healthy() && is_past(record, source) => {
+                Applied::Silently
+            }
+            std::cmp::Ordering::Greater => {
+                self.replace_instance(layers, now, id, record, source);
+                Applied::Silently
+            }
+            std::cmp::Ordering::Equal => {
+                let applied = self.apply_to_known_member(layers, now, id, record, source);
+                match self.take_tags(layers, now, id, record, source.after(applied)) {
+                    Applied::Silently => applied,
+                    Applied::WithCorrection => Applied::WithCorrection,
+                }
+            }
+        }
+    }
+
+    /// Returns false, and counts the record, if a generation is in the far future. Such a node could
+    /// never be replaced, and its name would be blocked. The bound moves with time, so the real node
+    /// overrides even a false record just below it.
+    pub(super) fn is_plausible(&mut self, now: Time, identity: &Identity) -> bool {
+        let is_far =
+            identity.generation > self.ctx.wall_millis(now).saturating_add(FARTHEST_MILLIS);
+        self.ctx.stats.dropped_malformed += u64::from(is_far);
+        !is_far
+    }
+
+    /// Adds a member that is not in the table. DEAD and LEFT records of unknown names are ignored.
+    fn add_new_member(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) {
+        let healthy = matches!(record.status, Status::Alive | Status::Suspected);
+        let speaks_itself = record.identity.short_id() == source.speaker;
+        let buried = !speaks_itself
+            && (self.ctx.members.has_tombstone(&record.identity, now)
+                || self.forgotten.covers(now, &record.identity, record.incarnation));
+        if buried && healthy && record.datacenter != self.ctx.settings.datacenter {
+            // A record from the member itself would remove the tombstone, but members of other
+            // datacenters do not send theirs here.
+            self.ask_unknown_sender(layers.admission(), now, record.address);
+        }
+        if !healthy || buried || !self.admit(layers, now, record, source) {
+            return;
+        }
+        let mut member = self.member_of(now, record);
+        member.status = Status::Alive;
+        layers.on_event(self, now, MembershipEvent::Joining(member.short_id));
+        let id = self.ctx.members.insert(member);
+        self.forgotten.remove(&record.identity.name);
+        self.descriptions.on_new_member(&mut self.ctx, now);
+        self.settle_named(id);
+        self.probe_soon(id);
+        self.probe_shared_address(layers, now, record.address);
+        self.emit_status(layers, now, id, NodeStatus::Unknown);
+        self.member_changed(layers, now, id);
+        self.spread_join(now, id, source.gossips);
+        if record.status == Status::Suspected {
+            self.learn_suspicion(layers, now, id, record.witnesses, record.source);
+        }
+    }
+
+    /// Returns whether the table has room for another member and the rate limit allows it. The
+    /// table that a joining node asked for is not rate-limited: it would receive the missing
+    /// members as updates later and gossip all of them.
+    fn admit(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) -> bool {
+        let full = self.ctx.members.len() >= self.ctx.settings.max_members as usize;
+        let has_room = !full || self.evict(layers, now);
+        let joins = !source.gossips;
+        if !has_room {
+            self.warn_of_full_table(now, record);
+        }
+        if !has_room || !(joins || self.discovery.admissions.take(now)) {
+            self.ctx.stats.members_refused += 1;
+            return false;
+        }
+        true
+    }
+
+    /// Removes the DEAD or LEFT member that was heard least recently.
+    fn evict(&mut self, layers: &mut impl Layers, now: Time) -> bool {
+        let gone =
+            self.ctx.members.iter().filter(|(id, member)| *id != SELF && !member.is_healthy());
+        let Some((id, _)) = gone.min_by_key(|(_, member)| member.heard) else {
+            return false;
+        };
+        self.bury(layers, now, id);
+        true
+    }
+
+    fn member_of(&self, now: Time, record: &MemberRecord) -> Member {
+        let mut member = Member::of(record, now, self.ctx.wall_millis(now));
+        if record.source != 0 {
+            member.stated_by(record.source, Some(self.ctx.members.name_of(record.source)));
+        }
+        member
+    }
+
+    /// Replaces a member's instance by a newer one. The earlier process has ended, whatever its
+    /// status was.
+    fn replace_instance(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) {
+        let Some(old) = self.ctx.members.existing(id) else {
+            return;
+        };
+        debug_assert_ne!(id, SELF, "no record replaces the local node");
+        let (was, old_address) = (public_status(old.status), old.address());
+        let before = (old.healthy_since, old.head_start);
+        // The process has only raised its generation, to override an earlier instance. It keeps
+        // running.
+        let goes_on = old.identity.instance == record.identity.instance;
+        if was.is_healthy() && !goes_on {
+            self.set_status(layers, now, id, Status::Dead, old.incarnation, 0);
+            self.emit_status(layers, now, id, was);
+        }
+        if !goes_on {
+            self.ctx.last_departure = now;
+        }
+        if let Some(channel) = &mut self.channel {
+            channel.on_new_process(record.address);
+        }
+        self.forget_probes(id);
+        let mut fresh = self.member_of(now, record);
+        if goes_on {
+            (fresh.healthy_since, fresh.head_start) = before;
+        }
+        layers.on_event(self, now, MembershipEvent::Joining(fresh.short_id));
+        fresh.status = Status::Alive;
+        fresh.stated_by(0, None);
+        let before =
+            self.ctx.members.get(id).map_or(NodeStatus::Dead, |old| public_status(old.status));
+        self.ctx.members.update(id, |member| *member = fresh);
+        self.descriptions.on_new_member(&mut self.ctx, now);
+        self.member_changed(layers, now, id);
+        self.repeat_pings(now, id);
+        self.probe_shared_address(layers, now, record.address);
+        self.settle_named(id);
+        self.probe_soon(id);
+        self.emit_status(layers, now, id, before);
+        if old_address != record.address {
+            self.emit_node(id);
+        }
+        if source.gossips {
+            self.enqueue_update(now, id);
+        }
+        if record.status != Status::Alive {
+            self.apply_to_known_member(layers, now, id, record, source);
+        }
+    }
+
+    /// Applies a record of the instance that is in the table.
+    fn apply_to_known_member(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) -> Applied {
+        let Some(member) = self.ctx.members.existing(id) else {
+            return Applied::Silently;
+        };
+        let (status, incarnation) = (member.status, member.incarnation);
+        if record.incarnation < incarnation {
+            return self.correct(layers, now, id, record, source);
+        }
+        let newer = record.incarnation > incarnation;
+        match record.status {
+            Status::Unknown => {}
+            Status::Alive => {
+                if newer && status != Status::Left {
+                    self.accept_alive(layers, now, id, record, source);
+                } else if self.is_restored_by_word(id) {
+                    self.restore(layers, now, id);
+                }
+            }
+            Status::Suspected => {
+                if status == Status::Alive || status == Status::Suspected {
+                    self.raise_incarnation(id, record.incarnation);
+                    self.learn_suspicion(layers, now, id, record.witnesses, record.source);
+                } else if newer && status == Status::Dead {
+                    // The member has refuted its death and is suspected again.
+                    self.accept_alive(layers, now, id, record, source);
+                    self.learn_suspicion(layers, now, id, record.witnesses, record.source);
+                }
+            }
+            Status::Dead => self.apply_death(layers, now, id, record),
+            Status::Left => {
+                if status != Status::Left {
+                    self.accept_left(layers, now, id, record);
+                }
+            }
+        }
+        Applied::Silently
+    }
+
+    /// Applies a record with which a member refutes a suspicion or its death.
+    fn accept_alive(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) {
+        let Some(member) = self.ctx.members.existing(id) else {
+            return;
+        };
+        debug_assert_ne!(member.status, Status::Left, "an instance that has left never returns");
+        let (before, datacenter) = (public_status(member.status), member.datacenter);
+        let separated = self.separated_since(id);
+        let moved = !self.is_behind(id, record) && self.relocate(id, record.address);
+        let changed = moved || datacenter != record.datacenter;
+        self.set_status(layers, now, id, Status::Alive, record.incarnation, 0);
+        self.ctx.members.update(id, |member| member.datacenter = record.datacenter);
+        self.note_return(layers, now, id, separated);
+        if before == NodeStatus::Suspected {
+            self.probing.flaps.note(now, id);
+        }
+        if before == NodeStatus::Dead {
+            self.ctx.members.update(id, |member| member.timeouts = 0); // they were of the outage
+            self.settle_named(id);
+            self.probe_soon(id);
+            self.note_reconnected(now);
+            // It may know other members that were thought dead with it, after a partition has
+            // healed.
+            self.sync_with(layers.admission(), now, record.address);
+        }
+        self.emit_status(layers, now, id, before);
+        if changed {
+            self.emit_node(id);
+        }
+        if source.gossips {
+            self.enqueue_update(now, id);
+        }
+    }
+
+    fn accept_left(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        record: &MemberRecord,
+    ) {
+        let before =
+            self.ctx.members.get(id).map_or(NodeStatus::Unknown, |m| public_status(m.status));
+        self.set_status(layers, now, id, Status::Left, record.incarnation, 0);
+        self.ctx.last_departure = now;
+        if !layers.postpones_leave(self, now, id, before) {
+            self.emit_status(layers, now, id, before);
+        }
+        self.enqueue_update(now, id);
+        self.schedule_reaping(now + limits::LEFT_LISTED);
+        self.check_leave_progress(layers, now);
+    }
+
+    /// Tells the sender of an outdated suspicion or death that the member is alive, so that the
+    /// member itself need not.
+    fn correct(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) -> Applied {
+        let accuses = matches!(record.status, Status::Suspected | Status::Dead);
+        let known_alive = self.ctx.members.get(id).is_some_and(Member::is_healthy);
+        if accuses && known_alive {
+            self.send_correction(layers, now, source, id)
+        } else {
+            Applied::Silently
+        }
+    }
+
+    /// Sends this node's record of a member to the sender of an outdated one, if `source` allows it.
+    pub(super) fn send_correction(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        source: UpdateSource,
+        about: MemberId,
+    ) -> Applied {
+        let Some(to) = source.reply_to else { return Applied::Silently };
+        self.send_update(layers, now, to, about);
+        Applied::WithCorrection
+    }
+
+    /// Tells a process with a lower generation about a later instance that has ended. The process
+    /// was started with its clock set back and must raise its generation, but other members ignore
+    /// it, and across datacenters few probe dead members.
+    fn notify_of_newer_generation(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        earlier: SocketAddr,
+    ) {
+        if self.ctx.members.get(id).is_some_and(|member| !member.is_healthy()) {
+            self.send_update(layers, now, earlier, id);
+        }
+    }
+
+    fn raise_incarnation(&mut self, id: MemberId, incarnation: u32) {
+        self.ctx
+            .members
+            .update(id, |member| member.incarnation = member.incarnation.max(incarnation));
+    }
+
+    /// Sets a member's status and handles everything that follows from it, except for the event and
+    /// the gossip, which the caller adds.
+    pub(super) fn set_status(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        status: Status,
+        incarnation: u32,
+        source: u32,
+    ) {
+        self.tcp_probes.refused.remove(&id);
+        if matches!(status, Status::Suspected | Status::Dead) {
+            self.absence.last_loss = Some(now);
+        }
+        let wall = self.ctx.wall_millis(now);
+        let source_name = match source {
+            0 => None,
+            other => Some(self.ctx.members.name_of(other)),
+        };
+        self.ctx.members.update(id, |member| {
+            if !member.is_healthy() {
+                (member.healthy_since, member.head_start) = (now, HeadStart::RETURNED);
+            }
+            debug_assert!(incarnation >= member.incarnation, "an incarnation never falls");
+            member.status = status;
+            member.incarnation = incarnation;
+            member.since = now;
+            member.timestamp_millis = wall;
+            // A dead member keeps its witnesses: others that learn of the death check it with them.
+            if !matches!(status, Status::Suspected | Status::Dead) {
+                member.clear();
+            }
+            member.stated_by(source, source_name);
+            member.end_retries();
+            member.lost = false;
+        });
+        if status == Status::Dead {
+            self.plan_retry(now, id);
+        }
+        self.follow_member(now, id);
+        layers.on_event(self, now, MembershipEvent::StatusChanged(id, status));
+    }
+
+    /// Reports that the process or the record of a member has changed.
+    pub(super) fn member_changed(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
+        self.follow_member(now, id);
+        layers.on_event(self, now, MembershipEvent::RecordChanged(id));
+    }
+
+    fn follow_member(&mut self, now: Time, id: MemberId) {
+        self.ctx.follow_roles(now, id);
+        self.follow_exit_mark(now, id);
+    }
+
+    /// Publishes a change of a member's status that the table already contains.
+    pub(super) fn emit_status(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        previous: NodeStatus,
+    ) {
+        layers.on_event(self, now, MembershipEvent::Publishing(id));
+        let Some(node) = self.ctx.node(id).invariant("only a member has a status") else { return };
+        let (status, source) = (node.status, Arc::clone(&node.status_source));
+        if status != previous {
+            self.tell_datacenter(id);
+            self.ctx.emit(Event::Status { node, status, previous, source });
+        }
+    }
+
+    pub(super) fn emit_node(&mut self, id: MemberId) {
+        if let Some(node) = self.ctx.node(id) {
+            self.ctx.emit(Event::Node { node });
+        }
+    }
+
+    /// Gossips a member's record, as often as the size of the cluster requires.
+    pub(super) fn enqueue_update(&mut self, now: Time, id: MemberId) {
+        let times = self.retransmits();
+        self.ctx.updates.begin(id, times);
+        self.pass_across(id);
+        self.ctx.members.mark(id);
+        self.ctx.schedule_gossip(now);
+    }
+}
+
+/// Returns whether a member can have this address.
+pub(super) fn is_usable(address: SocketAddr) -> bool {
+    let ip = address.ip();
+    let broadcast = ip == IpAddr::V4(std::net::Ipv4Addr::BROADCAST);
+    address.port() != 0 && !ip.is_unspecified() && !ip.is_multicast() && !broadcast
+}

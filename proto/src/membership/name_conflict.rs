@@ -1,0 +1,516 @@
+//! Other processes with this node's name: earlier instances of this node, and running processes.
+//!
+//! A name belongs to one process. If two processes use it, the one that started first keeps it:
+//!
+//! - A joining node that finds its name in the first table asks the process that has it, before it
+//!   announces itself. If that process answers, the joining node gives the name up.
+//! - Two members that meet later, after a partition, compare their generations. The one with the
+//!   lower generation started first. It takes a generation above the other's, and says so when the
+//!   other one asks. The other one then gives the name up.
+//!
+//! With `wait_for_name`, a joining node does not give up. It stays outside of the cluster, with an empty
+//! table, and asks the other process until that has ended.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Membership;
+use super::layers::{Layers, MembershipEvent};
+use super::merge::{Applied, UpdateSource, instance_rank, is_usable};
+use super::probe::ProbeKind;
+use super::shared_address::WARNING_PAUSE;
+use crate::api::event::Event;
+use crate::api::level::LogLevel;
+use crate::membership::members::SELF;
+use crate::output::Notice;
+use crate::time::Time;
+use crate::timers::MembershipTimer;
+use crate::wire::{
+    Carrier, FrameReader, FrameStep, Identity, MemberRecord, Packet, Record, Status,
+};
+
+/// Age up to which a node without contact to others counts as new.
+const NEWCOMER: Duration = Duration::from_secs(3);
+/// Minimum interval between two queries to the same rival.
+const ASK_PAUSE: Duration = Duration::from_secs(1);
+/// Maximum number of times in `TOP_PAUSE` that this node exceeds the generation of one earlier
+/// instance. An instance that has ended does not raise its generation, although some nodes may
+/// still list a lower one.
+const MOST_TOPS: u32 = 3;
+const TOP_PAUSE: Duration = Duration::from_secs(10);
+
+/// Time in which the node that this one joined by must answer by UDP. Otherwise it receives this
+/// node's record over TCP.
+const INTRODUCTION: Duration = Duration::from_millis(500);
+
+/// Interval between two queries of a node that waits for its name.
+const WAIT_INTERVAL: Duration = Duration::from_millis(500);
+/// Number of members by which such a node joins when the name is free.
+const WAITING_SEEDS: usize = 4;
+
+/// Flag of a SYNC_RESPONSE: the sender has taken a generation above that of the receiver, to keep
+/// the name that both use.
+pub(super) const KEEPS_NAME: u8 = 1;
+
+/// State of conflicts about this node's name.
+#[derive(Default)]
+pub(super) struct OwnName {
+    /// The process that was last asked whether it is running.
+    rival: Option<Rival>,
+    /// Whether the answer to a table exchange is being applied.
+    pub(super) reads_answer: bool,
+    /// Short id of the last running process whose generation this node exceeded to keep its name.
+    outranked: Option<u32>,
+    /// Address and short id of the node that this one joined by, until that node is known to list
+    /// this one.
+    joined_by: Option<(SocketAddr, u32)>,
+    /// Instance id of the last earlier instance whose generation this node exceeded, when that
+    /// began, and how often it happened.
+    topped: Option<(u64, Time, u32)>,
+    /// Why the driver cannot rule out yet that another process has this name.
+    doubt: Option<Arc<str>>,
+    /// The setting `wait_for_name`.
+    pub(super) waits: bool,
+    waiting: Option<Waiting>,
+    /// Instance id of the last process with this name that was seen at another address.
+    predecessor: Option<u64>,
+    /// Short id of the last process with this name that sent its own record.
+    namesake: Option<u32>,
+    /// The address at which that process has responded.
+    namesake_at: Option<SocketAddr>,
+}
+
+/// State of a node that waits for its name.
+struct Waiting {
+    reason: Arc<str>,
+    /// Addresses of some members of the cluster.
+    members: Vec<SocketAddr>,
+}
+
+struct Rival {
+    identity: Identity,
+    address: SocketAddr,
+    asked: Time,
+    /// Whether its answer is still expected.
+    is_open: bool,
+}
+
+impl Membership {
+    /// Applies a received record with this node's own name.
+    pub(super) fn apply_to_self(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) -> Applied {
+        let me = self.ctx.me();
+        let order = instance_rank(&record.identity).cmp(&instance_rank(&me.identity));
+        if order.is_eq() {
+            return self.apply_to_own_instance(layers, now, &me, record, source);
+        }
+        let lives = matches!(record.status, Status::Alive | Status::Suspected);
+        self.note_predecessor(layers, now, record, source);
+        let asked = self.own_name.rival.as_ref().filter(|rival| rival.is_open);
+        if !lives && asked.is_some_and(|rival| rival.identity == record.identity) {
+            if self.is_newcomer(now) {
+                self.rival_is_gone(layers, now);
+                return Applied::Silently;
+            }
+            self.close_question();
+        }
+        let competes = lives && self.leaving.is_none() && !self.name_taken;
+        let is_elsewhere = record.address != me.address && is_usable(record.address);
+        if competes && is_elsewhere && (order.is_gt() || self.is_newcomer(now)) {
+            self.ask_rival(layers, now, record, source);
+            return Applied::Silently;
+        }
+        let speaks = source.speaker == record.identity.short_id();
+        if competes && !is_elsewhere && speaks {
+            self.warn_of_twin(now, record);
+            return Applied::Silently;
+        }
+        if order.is_gt() {
+            self.outrank_earlier_instance(now, record);
+            return Applied::Silently;
+        }
+        self.send_correction(layers, now, source, SELF) // the sender lists an earlier instance
+    }
+
+    /// Restarts the silence of this voter when it learns of a process with its name at another address.
+    /// That process may have granted a lease after this one started.
+    fn note_predecessor(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) {
+        if record.address == self.ctx.me().address {
+            return;
+        }
+        let (instance, short_id) = (record.identity.instance, record.identity.short_id());
+        if source.speaker == short_id {
+            self.own_name.namesake = Some(short_id);
+            self.departures.last_unreached = now;
+        }
+        // Records of earlier instances can arrive at any time, and must not silence a voter again.
+        if !self.established && self.own_name.predecessor.replace(instance) != Some(instance) {
+            layers.on_event(self, now, MembershipEvent::PredecessorSeen);
+        }
+    }
+
+    /// Sets why the driver cannot rule out yet that another process has the name of this node. Until it
+    /// passes `None`, the node does not vote, lead or decide claims. A sole voter needs this, because no
+    /// other voter would tell it of its predecessor.
+    pub(crate) fn set_name_doubt(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        reason: Option<Arc<str>>,
+    ) {
+        if self.own_name.doubt != reason {
+            self.own_name.doubt = reason;
+            layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
+        }
+    }
+
+    /// Returns whether the last response from this address came from another process with this name.
+    pub(crate) fn is_namesake_at(&self, address: SocketAddr) -> bool {
+        self.own_name.namesake_at == Some(address)
+    }
+
+    /// Returns why another process may have the name of this node.
+    pub(crate) fn name_doubt(&self) -> Option<&Arc<str>> {
+        let waiting = self.own_name.waiting.as_ref().map(|waiting| &waiting.reason);
+        waiting.or(self.own_name.doubt.as_ref())
+    }
+
+    // Waiting for the name.
+
+    /// Applies the records of a table that have this node's name before all others, so that a node that
+    /// must wait does not begin to probe members.
+    pub(super) fn check_name_first(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        mut table: &[u8],
+    ) {
+        if !self.own_name.waits || !self.is_newcomer(now) {
+            return;
+        }
+        let (mut reader, name) = (FrameReader::new(), self.ctx.me().identity.name);
+        while let Ok(FrameStep::Frame(frame)) = reader.step(&mut table) {
+            let Ok(packet) = Packet::decode(frame, self.ctx.cluster_tag, Carrier::Stream) else {
+                return;
+            };
+            let speaker = packet.message.sender().unwrap_or(0);
+            for record in packet.records.map_while(Result::ok) {
+                if let Record::Member(record) = record
+                    && record.identity.name == name
+                {
+                    let source = UpdateSource { reply_to: None, speaker, gossips: false };
+                    self.apply_update(layers, now, &record, source);
+                }
+            }
+        }
+    }
+
+    /// Returns whether this node waits for its name, and therefore ignores this record of another member.
+    pub(super) fn defers_member(&mut self, record: &MemberRecord) -> bool {
+        let Some(Waiting { members, .. }) = &mut self.own_name.waiting else { return false };
+        if record.status == Status::Alive && !members.contains(&record.address) {
+            members.insert(0, record.address);
+            members.truncate(WAITING_SEEDS);
+        }
+        true
+    }
+
+    fn begin_waiting(&mut self, layers: &mut impl Layers, now: Time, other: SocketAddr) {
+        if self.own_name.waiting.is_none() {
+            let name = self.ctx.me().identity.name;
+            let reason =
+                format!("this node waits until the process at {other} frees the name {name}");
+            self.ctx.log(LogLevel::Info, reason.clone());
+            self.own_name.waiting = Some(Waiting { reason: reason.into(), members: Vec::new() });
+            layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
+        }
+        self.ctx.timers.arm(now + WAIT_INTERVAL, MembershipTimer::Name);
+    }
+
+    fn end_waiting(&mut self, layers: &mut impl Layers, now: Time, members: Vec<SocketAddr>) {
+        let text = format!("the name {} is free: this node joins", self.ctx.me().identity.name);
+        self.ctx.log(LogLevel::Info, text);
+        layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
+        self.report_departure(layers, now, now);
+        for address in members {
+            self.sync_with(layers.admission(), now, address);
+        }
+    }
+
+    // Earlier instances of this node, which have ended.
+
+    /// Exceeds the generation of an earlier instance, whose clock was ahead of today's.
+    fn outrank_earlier_instance(&mut self, now: Time, record: &MemberRecord) {
+        if self.leaving.is_some() || self.name_taken {
+            return; // its successor, most likely
+        }
+        let Identity { name, generation, instance } = &record.identity;
+        let before = self.own_name.topped;
+        let before =
+            before.filter(|(topped, at, _)| topped == instance && now.since(*at) < TOP_PAUSE);
+        let (_, since, times) = before.unwrap_or((*instance, now, 0));
+        if times >= MOST_TOPS {
+            return self.warn_of_twin(now, record);
+        }
+        self.own_name.topped = Some((*instance, since, times + 1));
+        let own = self.ctx.me().identity.generation;
+        self.ctx.log(
+            LogLevel::Info,
+            format!(
+                "an earlier run of {name} has generation {generation}: this one takes a higher one \
+                 than its own {own}"
+            ),
+        );
+        self.rise_above(*generation);
+        self.enqueue_update(now, SELF);
+    }
+
+    /// Warns of another node that advertises this node's address. This process holds the port
+    /// there, so the other one runs on another host.
+    fn warn_of_twin(&mut self, now: Time, record: &MemberRecord) {
+        if self.address_told.is_some_and(|at| now < at) {
+            return;
+        }
+        self.address_told = Some(now + WARNING_PAUSE);
+        let text = format!(
+            "another machine runs a node that advertises the address of this one, {}, and both are \
+             called {}: set advertise_address on each to an address that is its own",
+            record.address, record.identity.name
+        );
+        self.ctx.log(LogLevel::Warn, text);
+    }
+
+    // Other running processes with the same name.
+
+    /// Returns whether no other node knows this one yet, and it has just started or still checks its name.
+    fn is_newcomer(&self, now: Time) -> bool {
+        let started = self.ctx.members.get(SELF).map_or(now, |me| me.healthy_since);
+        let checks_name = self.own_name.waits || self.own_name.doubt.is_some();
+        !self.established && (checks_name || now.since(started) < NEWCOMER)
+    }
+
+    /// Returns whether this node must not announce its name yet, because another process may have
+    /// it. A name that equals the node's address cannot belong to another process.
+    pub(super) fn hides_name(&self, now: Time) -> bool {
+        let given = self.ctx.members.get(SELF).is_some_and(|me| !me.is_named_by_address());
+        given && (self.is_newcomer(now) || self.name_taken && !self.established)
+    }
+
+    /// Asks the process that a table lists under this node's name whether it is running. Only that
+    /// process can tell, because the table may be outdated.
+    fn ask_rival(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) {
+        let asked = self.own_name.rival.as_ref().filter(|rival| {
+            rival.identity == record.identity && now.since(rival.asked) < ASK_PAUSE
+        });
+        if asked.is_some() {
+            return;
+        }
+        let (identity, address) = (record.identity.clone(), record.address);
+        let answers = self.own_name.reads_answer && source.speaker == identity.short_id();
+        self.own_name.rival = Some(Rival { identity, address, asked: now, is_open: true });
+        if !answers {
+            self.sync_with(layers.admission(), now, address);
+        }
+        if self.is_newcomer(now) && self.own_name.waits {
+            self.begin_waiting(layers, now, address);
+        } else if self.is_newcomer(now) {
+            let patience = self.timeout_of(None);
+            self.ctx.timers.arm(now + patience, MembershipTimer::Name);
+        }
+    }
+
+    /// Handles an answer of the process `speaker` to an exchange that this node started with the
+    /// address `to`.
+    pub(super) fn note_who_answered(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        to: SocketAddr,
+        speaker: u32,
+        flags: u8,
+    ) {
+        self.own_name.namesake_at.take_if(|at| *at == to);
+        if self.own_name.namesake == Some(speaker) {
+            self.own_name.namesake_at = Some(to);
+        }
+        if speaker == self.ctx.short_id() {
+            return; // an address of this node's own, or of a service that it belongs to
+        }
+        let rival = self.own_name.rival.as_ref().filter(|rival| rival.is_open);
+        if let Some(rival) = rival {
+            if rival.identity.short_id() == speaker {
+                if self.own_name.waiting.is_some() {
+                    return;
+                }
+                let (identity, address) = (rival.identity.clone(), rival.address);
+                self.close_question();
+                self.settle_name(layers, now, &identity, address, flags);
+            } else if rival.address == to {
+                self.rival_is_gone(layers, now); // another process has its address
+            }
+        }
+        self.establish(layers, now, Some((to, speaker)));
+    }
+
+    /// Handles a failed exchange with this address.
+    pub(super) fn note_silence(&mut self, layers: &mut impl Layers, now: Time, to: SocketAddr) {
+        if self.own_name.rival.as_ref().is_some_and(|rival| rival.is_open && rival.address == to) {
+            self.rival_is_gone(layers, now);
+        }
+    }
+
+    /// Handles the timeout of a query to a rival, or of the node that this one joined by.
+    pub(super) fn name_timer(&mut self, layers: &mut impl Layers, now: Time) {
+        if let (Some(_), Some(rival)) = (&self.own_name.waiting, &self.own_name.rival) {
+            let address = rival.address;
+            self.ctx.timers.arm(now + WAIT_INTERVAL, MembershipTimer::Name);
+            return self.sync_with(layers.admission(), now, address);
+        }
+        self.rival_is_gone(layers, now);
+        let Some((to, short_id)) = self.own_name.joined_by.take() else { return };
+        let member = self.ctx.members.by_short_id(short_id).and_then(|id| self.ctx.members.get(id));
+        if member.is_some_and(|member| member.direct == Time::ZERO) {
+            self.sync_with(layers.admission(), now, to);
+        }
+    }
+
+    /// Keeps the name: the process that had it did not answer in time, or cannot.
+    fn rival_is_gone(&mut self, layers: &mut impl Layers, now: Time) {
+        let Some(rival) = self.own_name.rival.as_ref().filter(|rival| rival.is_open) else {
+            return;
+        };
+        let identity = rival.identity.clone();
+        let was_newcomer = self.is_newcomer(now);
+        self.close_question();
+        if !was_newcomer {
+            return; // the others find out, and say so
+        }
+        if instance_rank(&identity) > instance_rank(&self.ctx.me().identity) {
+            self.rise_above(identity.generation);
+            self.enqueue_update(now, SELF);
+        }
+        self.establish(layers, now, None);
+        if let Some(waiting) = self.own_name.waiting.take() {
+            self.end_waiting(layers, now, waiting.members);
+        }
+    }
+
+    fn close_question(&mut self) {
+        self.ctx.timers.disarm(MembershipTimer::Name);
+        if let Some(rival) = &mut self.own_name.rival {
+            rival.is_open = false;
+        }
+    }
+
+    /// Resolves a conflict with another running process of the same name. One of the two gives it
+    /// up.
+    fn settle_name(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        rival: &Identity,
+        address: SocketAddr,
+        flags: u8,
+    ) {
+        let is_above = instance_rank(rival) > instance_rank(&self.ctx.me().identity);
+        if self.is_newcomer(now) || is_above && flags & KEEPS_NAME != 0 {
+            return self.yield_name(layers, now, address);
+        }
+        if !is_above {
+            return; // it asks, and learns that it must give way or was there first
+        }
+        self.ctx.stats.conflicts += 1;
+        self.own_name.outranked = Some(rival.short_id());
+        self.rise_above(rival.generation);
+        self.ctx.log(
+            LogLevel::Warn,
+            format!(
+                "another running node, at {address}, started later with the name of this one, {}: this \
+                 node keeps the name",
+                rival.name
+            ),
+        );
+        self.enqueue_update(now, SELF);
+        self.send_update(layers, now, address, SELF);
+    }
+
+    /// Returns the flags of an answer to the node with this short id.
+    pub(super) fn flags_for(&self, asker: Option<u32>) -> u8 {
+        let keeps = asker.is_some() && asker == self.own_name.outranked;
+        if keeps { KEEPS_NAME } else { 0 }
+    }
+
+    /// Notes that other nodes know this one from now on, unless it still checks its name. The node
+    /// that it joined by is told at once.
+    pub(super) fn establish(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        joined_by: Option<(SocketAddr, u32)>,
+    ) {
+        let asks = self.own_name.rival.as_ref().is_some_and(|rival| rival.is_open);
+        if self.established || self.name_taken || asks && self.is_newcomer(now) {
+            return;
+        }
+        let was_hidden = self.hides_name(now);
+        self.established = true;
+        layers.on_event(self, now, MembershipEvent::Established);
+        if was_hidden {
+            let Some((to, short_id)) = joined_by else { return self.enqueue_update(now, SELF) };
+            self.send_update(layers, now, to, SELF);
+            if let Some(id) = self.ctx.members.by_short_id(short_id) {
+                self.probe(layers, now, id, ProbeKind::Reconnect);
+            }
+            self.own_name.joined_by = joined_by;
+            self.ctx.timers.arm(now + INTRODUCTION, MembershipTimer::Name);
+        }
+    }
+
+    /// Returns whether another process that may be running has the name of a joining node.
+    pub(super) fn is_name_in_use(&self, newcomer: &MemberRecord) -> bool {
+        let id = self.ctx.members.by_name(&newcomer.identity.name);
+        id.and_then(|id| self.ctx.members.get(id)).is_some_and(|member| {
+            member.is_healthy()
+                && member.identity != newcomer.identity
+                && member.address() != newcomer.address
+        })
+    }
+
+    /// Gives up the name. The driver then closes the cluster.
+    fn yield_name(&mut self, layers: &mut impl Layers, now: Time, other: SocketAddr) {
+        if self.name_taken {
+            return;
+        }
+        let at_once = self.is_newcomer(now);
+        self.name_taken = true;
+        layers.on_event(self, now, MembershipEvent::Withdrawn);
+        self.ctx.stats.conflicts += 1;
+        if let Some(node) = self.ctx.node(SELF) {
+            self.ctx.emit(Event::Conflict { node, other_address: other.to_string().into() });
+        }
+        self.ctx.notices.push_back(Notice::NameTaken { other, at_once });
+    }
+
+    /// Returns whether this node must neither vote nor lead, because another process may have its name.
+    pub(crate) fn may_lack_name(&self) -> bool {
+        self.name_taken || self.name_doubt().is_some()
+    }
+}

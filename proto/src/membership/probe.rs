@@ -1,0 +1,1126 @@
+//! The failure detector: which member is probed when, and how a probe runs (SWIM, section 3.1;
+//! Lifeguard, LHA-Probe).
+//!
+//! A probe pings its target, repeats the ping, asks relays for an indirect probe, and opens a TCP
+//! connection to learn whether the process or its host is still running.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use super::Membership;
+use super::blocked_udp::Blocked;
+use super::flap_damping::FlapDamping;
+use super::gossip::Attachments;
+use super::layers::{Layers, MembershipEvent};
+use super::merge::UpdateSource;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::validity::Hint;
+use crate::ids::Ticket;
+use crate::limits;
+use crate::membership::links::LinkRecord;
+use crate::membership::members::{MemberId, SELF};
+use crate::membership::rtt::PingHistory;
+use crate::membership::turns::Turns;
+use crate::output::Notice;
+use crate::support::compact_sort::CompactSort;
+use crate::support::ordered::Ordered;
+use crate::time::Time;
+use crate::timers::MembershipTimer;
+use crate::wire::{Evidence, Message, Status};
+
+/// Maximum number of introductions in flight.
+pub(crate) const MAX_INTRODUCTIONS: usize = 64;
+/// Number of relays that are asked to ping an unresponsive member.
+const RELAYS: usize = 3;
+/// The digest of the member table travels with the pings of one probe interval in this many. It is a
+/// multiple of [`TURN_AT_REST`], so that there is a ping at rest.
+const DIGEST_EVERY: u64 = 2 * TURN_AT_REST;
+/// Number of probe intervals after a change of the table in which every ping carries the digest. A
+/// member that missed one of many simultaneous changes, as when a hundred nodes start together,
+/// then notices it within a second.
+const CHANGED_INTERVALS: u32 = 10;
+/// Number of probe intervals for which a late acknowledgement is still matched to its ping.
+const LATE_INTERVALS: u32 = 8;
+/// Maximum number of times that the timeout of an unresponsive member is doubled.
+const MOST_DOUBLINGS: u32 = 4;
+/// At rest, the next member in turn is probed in one probe interval of this many.
+const TURN_AT_REST: u64 = 5;
+
+/// Upper bound of a ping's timeout, unless the settings ask for more. A probe takes twice this time
+/// at most, and its member is not probed again meanwhile.
+const LONGEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The purpose of a probe.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum ProbeKind {
+    /// The failure detector probes the next member.
+    Periodic,
+    /// A bridge checks whether another datacenter is reachable.
+    CrossDatacenter,
+    /// A member is suspected, and this node checks it as well.
+    Confirm,
+    /// Checks whether a DEAD member is back, or asks a member for beacons.
+    Reconnect,
+    /// Delivers this node's own record.
+    Introduction,
+    /// Delivers this node's own LEFT.
+    Leave,
+    /// The program called `ping_node`.
+    User {
+        /// Identifies the call.
+        ticket: Ticket,
+        /// When the call times out.
+        until: Time,
+    },
+    /// Another member asked this node to relay a ping.
+    Indirect {
+        /// The member that asked.
+        requester: SocketAddr,
+        /// The sequence number of that member's own probe.
+        sequence: u32,
+        /// Short id of that member if it asks when its own packets last arrived, or 0.
+        asker: u32,
+    },
+    /// Examines a link that may work one way only.
+    Link,
+}
+
+impl ProbeKind {
+    /// Whether a missing answer makes the target suspected.
+    pub(super) const fn judges(self) -> bool {
+        matches!(self, Self::Periodic | Self::CrossDatacenter | Self::Confirm)
+    }
+
+    /// Whether relays are asked for an indirect probe.
+    const fn asks(self) -> bool {
+        matches!(self, Self::Periodic | Self::CrossDatacenter | Self::Link)
+    }
+}
+
+/// A probe in progress.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Probe {
+    pub(super) kind: ProbeKind,
+    pub(super) target: Option<MemberId>,
+    /// Short id of the probed instance, or 0 for any process at the address.
+    pub(super) short_id: u32,
+    pub(super) address: SocketAddr,
+    pub(super) sent: Time,
+    /// The time from which the timeouts count. It is earlier than `sent` if a heartbeat was late.
+    pub(super) begun: Time,
+    pub(super) timeout: Duration,
+    pub(super) repeats: u32,
+    pub(super) helpers: u32,
+    pub(super) nacks: u32,
+    /// Short ids of the relays, or 0. Bit n of `nacked` is set if relay n could not reach the
+    /// target.
+    pub(super) asked: [u32; RELAYS],
+    pub(super) nacked: u8,
+    /// What a missing answer will mean, as far as the TCP probe has shown.
+    pub(super) evidence: Evidence,
+    /// Result of the TCP probe, as `why` reports it. Unlike `evidence`, it distinguishes a timeout
+    /// (`Silent`) from a missing result (`None`).
+    pub(super) hint: Hint,
+    /// The target's own host refused the TCP connection; it was not a proxy that closed it.
+    pub(super) refused: bool,
+    /// The probe was started again after a time in which this node was isolated.
+    pub(super) again: bool,
+}
+
+impl Probe {
+    /// Returns whether the answer to this probe gives no valid round-trip time.
+    ///
+    /// All repetitions of a ping carry the same sequence number, so an answer may belong to any of
+    /// them (Karn and Partridge, SIGCOMM 1987). This matters when a member returns after an outage:
+    /// the first ping was lost, and the time since then would make all later timeouts for this
+    /// member too long.
+    pub(super) fn is_ambiguous(&self) -> bool {
+        self.kind == ProbeKind::Reconnect && self.repeats > 0
+    }
+}
+
+/// A ping that timed out, kept for late acknowledgements.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Late {
+    pub(super) target: MemberId,
+    pub(super) short_id: u32,
+    pub(super) sent: Time,
+    /// Interval between the ping and its first repetition.
+    interval: Duration,
+    /// Time of the first acknowledgement that came from the target's own address.
+    answered: Option<Time>,
+    /// Whether that one promised heartbeats, which repeat it without the promise.
+    promises: bool,
+    /// The ping carried this node's LEFT.
+    pub(super) leaves: bool,
+}
+
+impl Late {
+    /// Returns the ping time if this acknowledgement shows that the link is slow.
+    ///
+    /// A ping that timed out was repeated, so several acknowledgements follow. A slow link delivers
+    /// them at the intervals of the pings. A process that was paused sends them all at once when it
+    /// resumes, and the time until then says nothing about the next pings.
+    fn ping_time(&self, now: Time) -> Option<Duration> {
+        let first = self.answered?;
+        (now.since(first) >= self.interval / 8).then(|| first.since(self.sent))
+    }
+}
+
+/// State of the failure detector.
+#[derive(Default)]
+pub(super) struct Probing {
+    pub(super) waiting: Ordered<u32, Probe>,
+    pub(super) late: Ordered<u32, Late>,
+    pub(super) sequence: u32,
+    intervals: u64,
+    /// The digest at the last probe interval, and the number of intervals in which every ping still
+    /// carries it.
+    digest: [u8; 16],
+    digest_intervals: u32,
+    /// Members still to be probed in this round, the next one last.
+    pub(super) order: Turns,
+    /// The next member on the ring, valid as long as the table has this stamp. Finding it takes a
+    /// pass over the whole table.
+    pub(super) successor: Option<(u64, Option<MemberId>)>,
+    pub(super) flaps: FlapDamping,
+    pub(super) blocked: Blocked,
+}
+
+impl Membership {
+    /// Starts the probe of one probe interval, alternately in round-robin order and along the ring.
+    ///
+    /// Round-robin order bounds the time until every member is probed. Probing the next living
+    /// member on a ring shortens the longest detection times. Heartbeats of that member make these
+    /// probes unnecessary.
+    pub(super) fn probe_tick(&mut self, layers: &mut impl Layers, now: Time) {
+        let heartbeat = self.probe_interval();
+        let next = self.next_interval(layers);
+        self.ctx.timers.arm(now + next, MembershipTimer::ProbeInterval);
+        self.send_heartbeat(layers, now, next);
+        layers.on_event(self, now, MembershipEvent::ProbeInterval { next });
+        if self.leaving.is_some() {
+            return;
+        }
+        self.probing.intervals += 1;
+        self.watch_digest(now);
+        let forgotten = now - heartbeat * LATE_INTERVALS;
+        self.probing.late.retain(|late| late.sent >= forgotten);
+        if self.probing.intervals.is_multiple_of(2) {
+            let next = self.successor_on_ring().filter(|id| !self.is_watched(now, *id));
+            self.probe_periodically(layers, now, next);
+        }
+        let is_probe_needed = layers.needs_probe(self, now);
+        let is_turn = match self.is_at_rest(layers) {
+            true => self.probing.intervals.is_multiple_of(TURN_AT_REST),
+            false => !self.probing.intervals.is_multiple_of(2),
+        };
+        if is_turn || is_probe_needed {
+            let next = self.next_in_turn();
+            self.probe_periodically(layers, now, next);
+        }
+        self.probe_across(layers, now);
+        self.update_watch_connections(now);
+    }
+
+    /// The configured interval.
+    pub(super) fn probe_interval(&self) -> Duration {
+        Duration::from_millis(u64::from(self.ctx.settings.heartbeat_millis))
+    }
+
+    fn probe_periodically(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        target: Option<MemberId>,
+    ) {
+        if let Some(id) = target {
+            self.probe(layers, now, id, ProbeKind::Periodic);
+        }
+    }
+
+    /// Whether nothing has happened in the cluster for a while, so that fewer probes suffice.
+    pub(crate) fn is_at_rest(&self, layers: &impl Layers) -> bool {
+        self.is_calm() && layers.allows_rest(self)
+    }
+
+    /// Whether membership alone would be [at rest](Self::is_at_rest).
+    pub(crate) fn is_calm(&self) -> bool {
+        let datacenter = self.ctx.settings.datacenter;
+        !self.heartbeats.is_disabled
+            && self.near() > 2
+            && self.probing.digest_intervals == 0
+            && self.awareness.score() == 0
+            && self.ctx.members.status_count(Status::Suspected) == 0
+            && self.histories.get(&datacenter).is_some_and(PingHistory::is_measured)
+    }
+
+    fn watch_digest(&mut self, now: Time) {
+        let digest = self.ctx.members.digest();
+        if digest == self.probing.digest {
+            self.probing.digest_intervals = self.probing.digest_intervals.saturating_sub(1);
+        } else {
+            self.probing.digest = digest;
+            self.probing.digest_intervals = CHANGED_INTERVALS;
+            self.syncs.hurry(now, self.ctx.members.len());
+        }
+    }
+
+    /// Returns the next member in round-robin order. A member with a probe in progress is skipped,
+    /// so that many unresponsive members do not delay the others.
+    fn next_in_turn(&mut self) -> Option<MemberId> {
+        let busy = self.being_probed(ProbeKind::Periodic);
+        for _ in 0..2 {
+            while let Some(id) = self.probing.order.pop() {
+                let member = self.ctx.members.get(id).filter(|member| self.is_near(member));
+                let fits = member.is_some_and(crate::membership::members::Member::is_healthy);
+                if id != SELF && fits && !busy.contains(&id) {
+                    return Some(id);
+                }
+            }
+            let mut order = std::mem::take(&mut self.probing.order);
+            order.extend(self.near_others().map(|(id, _)| id));
+            order.shuffle(&mut self.ctx);
+            self.probing.order = order;
+        }
+        None
+    }
+
+    /// Returns the members that a probe of this kind is in progress for.
+    pub(super) fn being_probed(&self, kind: ProbeKind) -> Vec<MemberId> {
+        let probes = self.probing.waiting.values().filter(|probe| probe.kind == kind);
+        probes.filter_map(|probe| probe.target).collect()
+    }
+
+    /// Returns the next member on the ring that is neither suspected nor being probed.
+    fn successor_on_ring(&mut self) -> Option<MemberId> {
+        let stamp = self.ctx.members.stamp;
+        let known = self.probing.successor.filter(|(of, _)| *of == stamp).map(|(_, id)| id);
+        let next = known.unwrap_or_else(|| self.nearest_on_ring(|_| true));
+        self.probing.successor = Some((stamp, next));
+        let probed = |id| {
+            let mut probes = self.probing.waiting.values();
+            probes.any(|probe| probe.kind == ProbeKind::Periodic && probe.target == Some(id))
+        };
+        next.filter(|id| !probed(*id)).or_else(|| self.nearest_on_ring(|id| !probed(id)))
+    }
+
+    fn nearest_on_ring(&self, wanted: impl Fn(MemberId) -> bool) -> Option<MemberId> {
+        let mine = self.ctx.members.get(SELF)?.ring;
+        let alive = self.near_others().filter(|(_, member)| member.status == Status::Alive);
+        let alive = alive.filter(|(id, _)| wanted(*id));
+        alive.min_by_key(|(_, member)| member.ring.wrapping_sub(mine)).map(|(id, _)| id)
+    }
+
+    /// Adds a member to this round at a random position. A member that is listed already keeps its
+    /// position; otherwise reports of ever newer instances of one member would make the round
+    /// longer and longer.
+    pub(super) fn probe_soon(&mut self, id: MemberId) {
+        if self.probing.order.contains(id) {
+            return;
+        }
+        let places = self.probing.order.len() as u64 + 1;
+        let place = self.ctx.below(places);
+        // At most the length, which is a usize.
+        self.probing.order.insert(usize::try_from(place).unwrap_or(0), id);
+    }
+
+    /// The ping times of a datacenter.
+    fn history_of(&mut self, datacenter: u8) -> &mut PingHistory {
+        let frontload = Duration::from_millis(u64::from(self.ctx.settings.frontload_millis()));
+        self.histories.get_or_insert_with(datacenter, || PingHistory::shared(frontload))
+    }
+
+    /// Returns the ping timeout of a member.
+    pub(crate) fn timeout_of(&mut self, id: Option<MemberId>) -> Duration {
+        let member = id.and_then(|id| self.ctx.members.get(id));
+        let own = member.filter(|member| member.history.is_settled());
+        let doublings =
+            member.map_or(0, |m| u32::from(m.timeouts.saturating_sub(1)).min(MOST_DOUBLINGS));
+        let datacenter = member.map_or(self.ctx.settings.datacenter, |member| member.datacenter);
+        let millis = match own {
+            Some(member) => member.history.timeout_millis(),
+            None => self.history_of(datacenter).timeout_millis(),
+        };
+        let least = self.ctx.settings.min_ping_time_millis;
+        let millis = millis.max(f64::from(least));
+        let factor = self.awareness.factor() << doublings;
+        let timeout = Duration::from_secs_f64(millis / 1000.0);
+        let slowest = least.max(self.ctx.settings.frontload_millis());
+        (timeout * factor).min(LONGEST_TIMEOUT.max(Duration::from_millis(slowest.into())))
+    }
+
+    /// Starts a probe, unless one of the same kind is in progress.
+    pub(crate) fn probe(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        kind: ProbeKind,
+    ) {
+        let Some(member) = self.ctx.members.get(id) else {
+            return;
+        };
+        let (short_id, address) = (member.short_id, member.address());
+        let same = |probe: &Probe| probe.short_id == short_id && probe.kind == kind;
+        if self.probing.waiting.values().any(same) {
+            return;
+        }
+        if kind.judges() {
+            self.ctx.stats.probes_sent += 1;
+        }
+        let timeout = self.timeout_of(Some(id));
+        self.begin_probe(layers, now, Some(id), short_id, address, timeout, kind);
+    }
+
+    /// Starts a probe of a member whose heartbeat is late by `late`. Its timeouts count from the
+    /// time at which the heartbeat was due.
+    pub(super) fn probe_overdue(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        late: Duration,
+    ) {
+        let before = self.probing.sequence;
+        self.probe(layers, now, id, ProbeKind::Periodic);
+        let sequence = self.probing.sequence;
+        if sequence != before
+            && let Some(probe) = self.probing.waiting.get_mut(sequence)
+        {
+            probe.begun = now - late;
+            let next = probe.begun + probe.timeout / 2;
+            self.ctx.timers.arm(next.max(now), MembershipTimer::ProbeTimeout(sequence));
+        }
+    }
+
+    pub(super) fn begin_probe(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        target: Option<MemberId>,
+        short_id: u32,
+        address: SocketAddr,
+        timeout: Duration,
+        kind: ProbeKind,
+    ) {
+        // The number of this node's own probes is bounded by one per member and kind. Probes on
+        // behalf of others must not take their place.
+        let guest = matches!(kind, ProbeKind::User { .. } | ProbeKind::Indirect { .. });
+        if guest && self.probing.waiting.len() >= limits::PROBES_WAITING {
+            return;
+        }
+        self.probing.sequence = self.probing.sequence.wrapping_add(1);
+        let sequence = self.probing.sequence;
+        let probe = Probe {
+            kind,
+            target,
+            short_id,
+            address,
+            sent: now,
+            begun: now,
+            timeout,
+            repeats: 0,
+            helpers: 0,
+            nacks: 0,
+            asked: [0; RELAYS],
+            nacked: 0,
+            evidence: Evidence::Silent,
+            hint: Hint::None,
+            refused: false,
+            again: false,
+        };
+        self.probing.waiting.insert(sequence, probe);
+        self.send_ping(layers, now, sequence, &probe);
+        if kind == ProbeKind::Confirm {
+            self.start_tcp_probe(sequence, &probe);
+        }
+        self.ctx.timers.arm(now + timeout / 2, MembershipTimer::ProbeTimeout(sequence));
+    }
+
+    pub(super) fn send_ping(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        sequence: u32,
+        probe: &Probe,
+    ) {
+        let from = self.ctx.short_id();
+        let message = Message::Ping { sequence, from, to: probe.short_id };
+        // A suspected or dead member learns of it from each ping, so that it can refute (Lifeguard,
+        // Buddy System).
+        let accused = probe.target.filter(|id| self.is_accused(*id));
+        let first = match probe.kind {
+            ProbeKind::Introduction | ProbeKind::Leave => Some(SELF),
+            ProbeKind::Periodic
+            | ProbeKind::CrossDatacenter
+            | ProbeKind::Confirm
+            | ProbeKind::Reconnect
+            | ProbeKind::User { .. }
+            | ProbeKind::Link
+            | ProbeKind::Indirect { .. } => accused,
+        };
+        let due = self.probing.digest_intervals > 0
+            || self.probing.intervals.is_multiple_of(DIGEST_EVERY);
+        let digest = matches!(probe.kind, ProbeKind::Periodic | ProbeKind::CrossDatacenter) && due;
+        let member = probe.target.is_some();
+        let mut attached =
+            Attachments { first, digest, piggyback: member, ..Attachments::default() };
+        attached.repeat = self.heartbeat_request(layers, probe);
+        attached.watch = self.asks_to_watch(now, probe);
+        if let ProbeKind::Indirect { asker: peer @ 1.., .. } = probe.kind {
+            attached.link = Some(LinkRecord::Query { peer });
+        }
+        self.send_with(layers, now, probe.address, &message, attached);
+    }
+
+    fn is_accused(&self, id: MemberId) -> bool {
+        let status = self.ctx.members.get(id).map(|member| member.status);
+        matches!(status, Some(Status::Suspected | Status::Dead))
+            && !self.ctx.members.get(id).is_some_and(|member| member.lost)
+    }
+
+    /// Continues a probe. It repeats the ping after half its timeout and after the whole timeout,
+    /// then also asks relays, and ends after twice the timeout.
+    pub(super) fn probe_timer(&mut self, layers: &mut impl Layers, now: Time, sequence: u32) {
+        let Some(probe) = self.probing.waiting.get(sequence).copied() else {
+            return;
+        };
+        let ends = match probe.kind {
+            ProbeKind::User { until, .. } => until,
+            ProbeKind::Periodic | ProbeKind::CrossDatacenter | ProbeKind::Link => {
+                probe.begun + probe.timeout * 2 + self.mean_ping_of(&probe)
+            }
+            // No indirect probe: the member that raised the suspicion asked relays already.
+            ProbeKind::Confirm => probe.begun + probe.timeout + self.mean_ping_of(&probe),
+            ProbeKind::Reconnect
+            | ProbeKind::Leave
+            | ProbeKind::Introduction
+            | ProbeKind::Indirect { .. } => probe.begun + probe.timeout * 2,
+        };
+        if now >= ends {
+            self.probing.waiting.remove(sequence);
+            self.end_probe(layers, now, sequence, &probe);
+            return;
+        }
+        let mut probe = probe;
+        if probe.repeats < 2 {
+            probe.repeats += 1;
+            // These have no TCP probe, which otherwise starts the tunnel.
+            if probe.repeats == 2 && matches!(probe.kind, ProbeKind::Link | ProbeKind::User { .. })
+            {
+                self.doubt_udp(now, probe.address);
+            }
+            self.send_ping(layers, now, sequence, &probe);
+            if probe.repeats == 2 && probe.kind.asks() {
+                self.ask_relays(layers, now, sequence, &mut probe);
+            }
+            if probe.repeats == 2
+                && matches!(probe.kind, ProbeKind::Periodic | ProbeKind::CrossDatacenter)
+            {
+                self.start_tcp_probe(sequence, &probe);
+            }
+            // Earlier than for other probes, because a call waits for the result.
+            if probe.repeats == 1
+                && matches!(probe.kind, ProbeKind::Introduction | ProbeKind::Leave)
+            {
+                self.start_tcp_probe(sequence, &probe);
+            }
+        }
+        self.probing.waiting.insert(sequence, probe);
+        let next = if probe.repeats < 2 { probe.begun + probe.timeout } else { ends };
+        self.ctx.timers.arm(next.max(now), MembershipTimer::ProbeTimeout(sequence));
+    }
+
+    fn mean_ping_of(&self, probe: &Probe) -> Duration {
+        probe.target.map_or(Duration::ZERO, |id| self.ctx.members.mean_ping(id))
+    }
+
+    fn ask_relays(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        sequence: u32,
+        probe: &mut Probe,
+    ) {
+        let others = self.ctx.members.iter().filter(|(id, member)| {
+            *id != SELF && Some(*id) != probe.target && member.status == Status::Alive
+        });
+        let there = probe.target.and_then(|id| self.far_of(id));
+        // To reach another datacenter, prefer relays in a third one: they may have a route that
+        // this node lacks.
+        let rank = |member: &crate::membership::members::Member| match there {
+            Some(there) if member.datacenter == there => 2,
+            Some(_) => u8::from(self.is_near(member)),
+            None => u8::from(!self.is_near(member)),
+        };
+        let mut helpers: Vec<_> = others.map(|(_, m)| (rank(m), m.short_id, m.address())).collect();
+        self.ctx.shuffle(&mut helpers);
+        helpers.compact_sort_by_key(|(rank, ..)| *rank);
+        let from = self.ctx.short_id();
+        let message =
+            Message::PingReq { sequence, from, to: probe.short_id, target: probe.address };
+        let link = (probe.kind == ProbeKind::Link).then_some(LinkRecord::Query { peer: from });
+        let attached = Attachments { link, piggyback: true, ..Attachments::default() };
+        for (place, (_, short_id, helper)) in probe.asked.iter_mut().zip(helpers) {
+            *place = short_id;
+            probe.helpers += 1;
+            self.ctx.stats.indirect_probes_sent += 1;
+            self.send_with(layers, now, helper, &message, attached);
+        }
+    }
+
+    /// Drops earlier probes of a member that has answered a later ping. They no longer show a
+    /// problem, and one with a long timeout could still run for many seconds.
+    fn drop_probes_before(&mut self, short_id: u32, sent: Time) {
+        let earlier =
+            |probe: &Probe| probe.short_id == short_id && probe.sent < sent && probe.kind.judges();
+        self.drop_probes(earlier);
+    }
+
+    /// Drops the probes of an instance that has ended, so that reports of ever newer instances
+    /// cannot pile up probes.
+    pub(super) fn forget_probes(&mut self, id: MemberId) {
+        self.probing.flaps.forget(id);
+        self.probing.blocked.forget(id);
+        self.tcp_probes.refused.remove(&id);
+        let own = |probe: &Probe| {
+            probe.kind.judges() || matches!(probe.kind, ProbeKind::Reconnect | ProbeKind::Link)
+        };
+        let gone = |probe: &Probe| probe.target == Some(id) && own(probe);
+        let gone = self.probing.waiting.take_out(gone);
+        for (sequence, _) in gone {
+            self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
+        }
+    }
+
+    /// Gives the failure detector's probes the time back that a pause has taken. Their pings are repeated, or
+    /// this node would fall silent.
+    pub(super) fn extend_own_probes(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        pause: Duration,
+    ) {
+        for sequence in self.probing.waiting.keys_of(|probe| probe.kind.judges()) {
+            let timer = MembershipTimer::ProbeTimeout(sequence);
+            if let Some(probe) = self.probing.waiting.get_mut(sequence)
+                && let Some(due) = self.ctx.timers.when(timer)
+            {
+                probe.begun = probe.begun + pause;
+                let probe = *probe;
+                self.ctx.timers.arm(due + pause, timer);
+                self.send_ping(layers, now, sequence, &probe);
+            }
+        }
+    }
+
+    pub(super) fn drop_probes(&mut self, which: impl Fn(&Probe) -> bool) {
+        let dropped = self.probing.waiting.take_out(which);
+        for (sequence, probe) in dropped {
+            self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
+            if let Some(target) = probe.target {
+                self.keep_late(sequence, target, &probe);
+            }
+        }
+    }
+}
+
+impl Membership {
+    pub(super) fn handle_nack(&mut self, sequence: u32, helper: u32) {
+        self.ctx.stats.nacks_received += 1;
+        if let Some(probe) = self.probing.waiting.get_mut(sequence) {
+            probe.nacks += 1;
+            if let Some(place) = probe.asked.iter().position(|asked| *asked == helper) {
+                probe.nacked |= 1 << place;
+            }
+        }
+    }
+
+    /// Answers a ping. Only a known member gets more than the bare acknowledgement, so that nobody
+    /// can make this node send more data to a third party than it received.
+    pub(super) fn answer_ping(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        sequence: u32,
+        to: u32,
+        member: Option<MemberId>,
+        link: Option<LinkRecord>,
+    ) {
+        if to != 0 && to != self.ctx.short_id() {
+            // The PING is meant for an earlier instance: report this one.
+            let message = Message::Gossip { from: self.ctx.short_id() };
+            let attached = Attachments { link, first: Some(SELF), ..Attachments::default() };
+            self.send_with(layers, now, from, &message, attached);
+            return;
+        }
+        // Short ids are no secret, so the address must match as well.
+        let member = member.filter(|id| self.speaks_at(*id, from));
+        let repeat = member.and_then(|id| self.begin_heartbeats(now, id, sequence));
+        let watch = member.is_some_and(|id| self.agrees_to_watch(id));
+        let attached =
+            Attachments { link, repeat, watch, is_response: true, ..Attachments::default() };
+        self.send_ack(layers, now, from, sequence, member, attached);
+    }
+
+    /// Sends an ACK. A suspected or dead member learns of it from every one, and every member learns
+    /// that this node leaves.
+    pub(super) fn send_ack(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        to: SocketAddr,
+        sequence: u32,
+        member: Option<MemberId>,
+        attached: Attachments,
+    ) {
+        let incarnation = self.ctx.members.get(SELF).map_or(0, |me| me.incarnation);
+        let message = Message::Ack { sequence, from: self.ctx.short_id(), incarnation };
+        let first = match (member, self.leaving.is_some()) {
+            (Some(_), true) => Some(SELF),
+            (member, _) => member.filter(|id| self.is_accused(*id)),
+        };
+        let attached = Attachments { first, piggyback: member.is_some(), ..attached };
+        self.send_with(layers, now, to, &message, attached);
+    }
+
+    pub(super) fn handle_ack(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        sequence: u32,
+        short_id: u32,
+        incarnation: u32,
+    ) {
+        let Some(probe) = self.probing.waiting.get(sequence).copied() else {
+            self.tunnels.on_ack(&mut self.ctx, now, sequence);
+            match self.on_heartbeat(now, sequence, short_id) {
+                Some(id) => self.take_incarnation(layers, now, id, short_id, incarnation),
+                None => self.handle_late_ack(layers, now, from, sequence, short_id),
+            }
+            return;
+        };
+        if probe.short_id != 0 && probe.short_id != short_id {
+            return;
+        }
+        self.probing.waiting.remove(sequence);
+        self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
+        self.ctx.timers.disarm(MembershipTimer::Nack(sequence));
+        self.ctx.stats.acks_received += 1;
+        let round_trip = now.since(probe.sent);
+        if let ProbeKind::Indirect { requester, sequence, .. } = probe.kind {
+            let message = Message::Ack { sequence, from: short_id, incarnation };
+            let link = self.links.relayed_reply();
+            let attached = Attachments { link, ..Attachments::default() };
+            self.send_with(layers, now, requester, &message, attached);
+            return;
+        }
+        self.drop_probes_before(probe.short_id, probe.sent);
+        if let Some(id) = probe.target {
+            let timed = from == probe.address && !probe.is_ambiguous();
+            let in_time = self.is_in_time(&probe, round_trip);
+            self.note_answer(layers, now, id, short_id, (timed && in_time).then_some(round_trip));
+            if timed && !in_time {
+                self.keep_late(sequence, id, &probe);
+                if let Some(late) = self.probing.late.get_mut(sequence) {
+                    (late.answered, late.promises) = (Some(now), self.heartbeats.has_promise());
+                }
+            }
+            self.note_path(layers, now, id, &probe, from);
+            self.take_incarnation(layers, now, id, short_id, incarnation);
+            self.begin_watch(now, id, sequence, short_id);
+            self.connect_if_agreed(now, &probe);
+        }
+        match probe.kind {
+            ProbeKind::Periodic => self.awareness.better(),
+            ProbeKind::Introduction => layers.on_event(
+                self,
+                now,
+                MembershipEvent::Introduced { short_id: probe.short_id, failure: None },
+            ),
+            ProbeKind::Leave => self.on_leave_acknowledged(layers, now, short_id),
+            ProbeKind::User { ticket, .. } => {
+                let millis = Some(round_trip.as_secs_f64() * 1000.0);
+                self.ctx.notices.push_back(Notice::Pong { ticket: ticket.0, millis });
+            }
+            ProbeKind::CrossDatacenter
+            | ProbeKind::Confirm
+            | ProbeKind::Reconnect
+            | ProbeKind::Link
+            | ProbeKind::Indirect { .. } => {}
+        }
+    }
+
+    /// Returns whether an answer came as soon as expected. The time of a later one is measured only
+    /// if [`Late::ping_time`] confirms it. After failed probes, the timeout is longer than expected.
+    fn is_in_time(&self, probe: &Probe, round_trip: Duration) -> bool {
+        let least = Duration::from_millis(u64::from(self.ctx.settings.min_ping_time_millis));
+        let member = probe.target.and_then(|id| self.ctx.members.get(id));
+        let has_failed = member.is_some_and(|member| member.timeouts > 0);
+        round_trip <= least || !has_failed && round_trip <= probe.timeout
+    }
+
+    /// Records that a member answered, either itself or through a relay. A relayed answer has no
+    /// round-trip time.
+    fn note_answer(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        short_id: u32,
+        round_trip: Option<Duration>,
+    ) {
+        let wall = self.ctx.wall_millis(now);
+        let datacenter = self.ctx.members.get(id).filter(|member| member.short_id == short_id);
+        let Some(datacenter) = datacenter.map(|member| member.datacenter) else {
+            return;
+        };
+        self.ctx.members.update(id, |member| {
+            member.heard = now;
+            member.timestamp_millis = wall;
+            member.timeouts = 0;
+            if let Some(time) = round_trip {
+                member.note_ping(Some(time));
+            }
+        });
+        if let Some(time) = round_trip {
+            self.history_of(datacenter).record(time);
+        }
+        self.note_answered(id);
+        self.on_heard_across(layers, now, id, true);
+    }
+
+    /// Applies the incarnation in an acknowledgement. A higher one than known shows that the member
+    /// has refuted a suspicion.
+    fn take_incarnation(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        short_id: u32,
+        incarnation: u32,
+    ) {
+        let Some(member) = self.ctx.members.get(id) else {
+            return;
+        };
+        if member.short_id != short_id
+            || member.incarnation >= incarnation
+            || member.status == Status::Left
+        {
+            return;
+        }
+        let mut record = member.record();
+        record.status = Status::Alive;
+        record.incarnation = incarnation;
+        record.source = 0;
+        let source = UpdateSource { reply_to: None, speaker: short_id, gossips: true };
+        self.apply_update(layers, now, &record, source);
+    }
+
+    /// Keeps a ping that timed out, so that late acknowledgements can be matched. Drops the oldest
+    /// one if there are too many.
+    pub(super) fn keep_late(&mut self, sequence: u32, target: MemberId, probe: &Probe) {
+        let most = self.most_probes();
+        while self.probing.late.len() >= most && self.probing.late.pop_first().is_some() {}
+        let leaves = probe.kind == ProbeKind::Leave;
+        let (short_id, sent, interval) = (probe.short_id, probe.sent, probe.timeout / 2);
+        let late =
+            Late { target, short_id, sent, interval, answered: None, promises: false, leaves };
+        self.probing.late.insert(sequence, late);
+    }
+
+    fn handle_late_ack(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        sequence: u32,
+        short_id: u32,
+    ) {
+        let Some(late) = self.probing.late.remove(sequence) else {
+            return;
+        };
+        if late.short_id != short_id {
+            return;
+        }
+        let is_direct = self.is_direct(late.target, from);
+        let promises = self.heartbeats.has_promise();
+        if late.answered.is_some() {
+            let is_heartbeat = late.promises && !promises;
+            match late.ping_time(now).filter(|_| is_direct && !is_heartbeat) {
+                Some(time) => self.note_answer(layers, now, late.target, short_id, Some(time)),
+                None => self.probing.late.insert(sequence, late),
+            }
+            return;
+        }
+        if is_direct {
+            let late = Late { answered: Some(now), promises, ..late };
+            self.probing.late.insert(sequence, late);
+        }
+        self.ctx.stats.acks_late += 1;
+        self.note_answer(layers, now, late.target, short_id, None);
+        if is_direct {
+            self.links.on_direct_answer(&mut self.ctx, now, late.target);
+        }
+        if late.leaves {
+            self.on_leave_acknowledged(layers, now, short_id);
+        }
+    }
+
+    /// Pings `target` on behalf of another member.
+    pub(super) fn relay_ping(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        kind: ProbeKind,
+        short_id: u32,
+        target: SocketAddr,
+    ) {
+        // Only known members, so that nobody can direct this node at a stranger.
+        let Some(id) = self.ctx.members.by_address(target) else {
+            return;
+        };
+        let known = self.probing.waiting.values().any(|probe| probe.kind == kind);
+        if known || self.probing.waiting.len() >= limits::PROBES_WAITING {
+            return;
+        }
+        self.ctx.stats.indirect_probes_served += 1;
+        let timeout = self.timeout_of(Some(id));
+        self.begin_probe(layers, now, Some(id), short_id, target, timeout, kind);
+        // The requester does not wait longer if this node is unhealthy or has measured a slow
+        // target, so the plain timeout counts.
+        let plain = Duration::from_millis(u64::from(self.ctx.settings.min_ping_time_millis));
+        let at = now + plain.min(timeout).mul_f64(0.8);
+        self.ctx.timers.arm(at, MembershipTimer::Nack(self.probing.sequence));
+    }
+
+    pub(super) fn nack_timer(&mut self, layers: &mut impl Layers, now: Time, sequence: u32) {
+        let Some(probe) = self.probing.waiting.get(sequence) else {
+            return;
+        };
+        if let ProbeKind::Indirect { requester, sequence, .. } = probe.kind {
+            let message = Message::Nack { sequence, from: self.ctx.short_id() };
+            self.send_message(layers, now, requester, &message, None, false, false);
+        }
+    }
+
+    /// Pings the process that answers at an address.
+    pub(crate) fn ping(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        to: SocketAddr,
+        ticket: u64,
+        timeout: Duration,
+    ) -> Result<()> {
+        let id = self.ctx.members.by_address(to).filter(|id| *id != SELF);
+        self.begin_ping(layers, now, id, 0, to, Ticket(ticket), timeout)
+    }
+
+    /// Pings a member by its name: another process at the member's address does not answer, a new process of the same
+    /// name does.
+    pub(crate) fn ping_member(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        node: &str,
+        ticket: u64,
+        timeout: Duration,
+    ) -> Result<()> {
+        let id = self.find(node)?;
+        let member = self.ctx.members.get(id).ok_or_else(|| self.unknown(node))?;
+        let is_address = node.parse::<SocketAddr>().is_ok();
+        let (short_id, to) = (if is_address { 0 } else { member.short_id }, member.address());
+        self.begin_ping(
+            layers,
+            now,
+            Some(id).filter(|id| *id != SELF),
+            short_id,
+            to,
+            Ticket(ticket),
+            timeout,
+        )
+    }
+
+    fn begin_ping(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: Option<MemberId>,
+        short_id: u32,
+        to: SocketAddr,
+        ticket: Ticket,
+        timeout: Duration,
+    ) -> Result<()> {
+        // With keys, a node rejects its own packets as replays.
+        if id.is_none() && to == self.ctx.me().address {
+            self.ctx.notices.push_back(Notice::Pong { ticket: ticket.0, millis: Some(0.0) });
+            return Ok(());
+        }
+        if self.probing.waiting.len() >= limits::PROBES_WAITING {
+            let text =
+                format!("{} pings wait for answers, which is the limit", limits::PROBES_WAITING);
+            return Err(Error::new(ErrorCode::Busy, text));
+        }
+        let kind = ProbeKind::User { ticket, until: now + timeout };
+        let repeat_after = self.timeout_of(id).min(timeout);
+        self.begin_probe(layers, now, id, short_id, to, repeat_after, kind);
+        Ok(())
+    }
+
+    /// Redirects the program's pings of a member to its new instance.
+    pub(super) fn repeat_pings(&mut self, now: Time, id: MemberId) {
+        let Some((short_id, address)) =
+            self.ctx.members.existing(id).map(|m| (m.short_id, m.address()))
+        else {
+            return;
+        };
+        let is_one = |probe: &Probe| {
+            let pings = matches!(probe.kind, ProbeKind::User { .. });
+            pings && probe.target == Some(id) && probe.short_id != 0
+        };
+        for (sequence, probe) in self.probing.waiting.take_out(is_one) {
+            let probe = Probe { short_id, address, sent: now, begun: now, repeats: 0, ..probe };
+            self.probing.waiting.insert(sequence, probe);
+            self.ctx.timers.arm(now, MembershipTimer::ProbeTimeout(sequence));
+        }
+    }
+}
+
+/// Health score from which on this node does not confirm suspicions of others (Lifeguard).
+const SICK: u32 = 2;
+/// Number of members that are probed at once after a process was found to have ended while no other
+/// member was heard.
+const AROUND: usize = 3;
+
+impl Membership {
+    pub(super) fn end_probe(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        sequence: u32,
+        probe: &Probe,
+    ) {
+        match probe.kind {
+            ProbeKind::Periodic | ProbeKind::CrossDatacenter => {
+                self.end_detection(layers, now, sequence, probe);
+            }
+            ProbeKind::Confirm => {
+                self.end_detection(layers, now, sequence, probe);
+                self.probe_again(now, probe);
+            }
+            ProbeKind::Reconnect | ProbeKind::Indirect { .. } => {}
+            ProbeKind::Link => self.link_unanswered(sequence, probe),
+            ProbeKind::Introduction => layers.on_event(
+                self,
+                now,
+                MembershipEvent::Introduced {
+                    short_id: probe.short_id,
+                    failure: Some(probe.evidence),
+                },
+            ),
+            ProbeKind::Leave => self.on_leave_unanswered(layers, now, sequence, probe),
+            ProbeKind::User { ticket, .. } => {
+                if let Some(id) = probe.target {
+                    self.ctx.members.update(id, |member| member.note_ping(None));
+                }
+                self.ctx.notices.push_back(Notice::Pong { ticket: ticket.0, millis: None });
+            }
+        }
+    }
+
+    /// Decides what a failed probe means. It raises a suspicion only if another member was heard
+    /// meanwhile, or the target's own host answered; otherwise this node may be isolated.
+    fn end_detection(&mut self, layers: &mut impl Layers, now: Time, sequence: u32, probe: &Probe) {
+        let Some(id) = probe.target else { return };
+        let is_same_instance =
+            self.ctx.members.get(id).is_some_and(|member| member.short_id == probe.short_id);
+        if !is_same_instance {
+            return;
+        }
+        self.ctx.stats.probes_failed += 1;
+        if probe.evidence == Evidence::Silent && probe.kind == ProbeKind::Periodic {
+            layers.on_event(self, now, MembershipEvent::Silent(id));
+        }
+        self.keep_late(sequence, id, probe);
+        self.ctx.members.update(id, |member| {
+            member.note_ping(None);
+            member.timeouts = member.timeouts.saturating_add(1);
+        });
+        self.note_unanswered(id, probe.sent);
+        if probe.kind == ProbeKind::CrossDatacenter && !self.end_across(id, probe) {
+            return;
+        }
+        if probe.evidence == Evidence::Silent && probe.nacks < probe.helpers {
+            self.awareness.worse(); // helpers that can reach nobody say so; silence is our own
+        }
+        // An unhealthy node does not confirm suspicions (Lifeguard).
+        if probe.kind == ProbeKind::Confirm && self.awareness.score() >= SICK {
+            return;
+        }
+        if self.is_damped(layers, now, id, probe) {
+            return;
+        }
+        let alone = self.running_beside(id) <= 2;
+        let told = probe.evidence != Evidence::Silent; // the target's own host was heard
+        let heard = self.heard_other_than(id) > probe.sent;
+        if alone || told || heard {
+            self.suspect(layers, now, id, probe.evidence);
+            self.note_failure(id, probe);
+            if probe.refused {
+                self.note_refusal(now, id);
+                if !heard {
+                    self.probe_others(layers, now);
+                }
+            }
+        } else if probe.kind == ProbeKind::Periodic {
+            self.awareness.worse();
+            self.suspect_while_isolated(layers, now, id);
+            self.note_failure(id, probe);
+        }
+    }
+
+    /// Probes a few more members at once. If a process has ended and no other member was heard,
+    /// others may have ended with it, and one probe per interval would find that out slowly.
+    fn probe_others(&mut self, layers: &mut impl Layers, now: Time) {
+        let others = self.near_others().filter(|(_, member)| member.status == Status::Alive);
+        let mut others: Vec<_> = others.map(|(id, _)| id).collect();
+        self.ctx.shuffle(&mut others);
+        for id in others.into_iter().take(AROUND) {
+            self.probe(layers, now, id, ProbeKind::Confirm);
+        }
+    }
+
+    /// Pings members with this node's record, as many as [`MAX_INTRODUCTIONS`] allows.
+    /// [`MembershipEvent::Introduced`] reports each result.
+    pub(crate) fn introduce_to(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        members: &[MemberId],
+    ) {
+        if self.hides_name(now) || self.leaving.is_some() {
+            return;
+        }
+        let mut in_flight = self.being_probed(ProbeKind::Introduction);
+        for id in members {
+            if in_flight.len() < MAX_INTRODUCTIONS && !in_flight.contains(id) {
+                in_flight.push(*id);
+                self.probe(layers, now, *id, ProbeKind::Introduction);
+            }
+        }
+    }
+
+    pub(crate) fn cancel_introductions(&mut self) {
+        self.drop_probes(|probe| probe.kind == ProbeKind::Introduction);
+    }
+
+    /// Returns the maximum number of probes: one for each member and kind, and those on behalf of
+    /// others.
+    pub(crate) fn most_probes(&self) -> usize {
+        4 * self.ctx.settings.max_members as usize + limits::PROBES_WAITING + limits::LINKS
+    }
+}

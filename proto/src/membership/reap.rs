@@ -1,0 +1,86 @@
+//! Removing members that are gone from the table: those that have LEFT, and DEAD ones if the
+//! settings say so.
+
+use std::time::Duration;
+
+use super::Membership;
+use super::layers::{Layers, MembershipEvent};
+use crate::limits;
+use crate::membership::members::member::Member;
+use crate::membership::members::{MemberId, SELF};
+use crate::time::Time;
+use crate::timers::MembershipTimer;
+use crate::wire::Status;
+
+impl Membership {
+    /// Removes a member and leaves a tombstone for its instance.
+    pub(super) fn bury(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
+        if let Some(member) = self.take_out(layers, now, id) {
+            self.ctx.members.add_tombstone(&member.identity, now);
+        }
+    }
+
+    /// Removes a member and everything that refers to it.
+    pub(super) fn take_out(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+    ) -> Option<Member> {
+        if self.ctx.members.get(id).is_some_and(|member| member.status != Status::Left) {
+            self.ctx.last_departure = now;
+        }
+
+        self.ctx.updates.end(id);
+        self.datacenters.across.end(id);
+        self.forget_probes(id);
+        self.descriptions.remove(id);
+        self.ctx.roles.remove(id);
+        layers.on_event(self, now, MembershipEvent::Removing(id));
+        self.ctx.members.remove(id)
+    }
+
+    /// Removes DEAD members that were forgotten, or have been dead for the configured time. If every
+    /// process has a new name, as containers do, ended ones would fill the table. They get no
+    /// tombstone, because the two sides of a long partition must find each other again.
+    pub(super) fn reap_dead(&mut self, layers: &mut impl Layers, now: Time) {
+        if self.forgotten.len() > 0 {
+            let dead: Vec<_> = self.ctx.members.dead().map(|(id, _)| id).collect();
+            for id in dead {
+                self.remove_if_forgotten(layers, now, id);
+            }
+        }
+        let after = Duration::from_secs(self.ctx.settings.forget_dead_after_seconds.into());
+        if after.is_zero() {
+            return;
+        }
+        let gone = self.ctx.members.dead().filter(|(_, member)| now.since(member.since) >= after);
+        let gone: Vec<_> = gone.map(|(id, _)| id).collect();
+        for id in gone {
+            self.take_out(layers, now, id);
+        }
+    }
+
+    /// Schedules the removal of nodes that have LEFT. One timer serves all; it is set for the first
+    /// one.
+    pub(super) fn schedule_reaping(&mut self, at: Time) {
+        if self.ctx.timers.when(MembershipTimer::Reap).is_none() {
+            self.ctx.timers.arm(at, MembershipTimer::Reap);
+        }
+    }
+
+    /// Removes LEFT nodes and tombstones whose time has passed.
+    pub(super) fn reap_tick(&mut self, layers: &mut impl Layers, now: Time) {
+        let left =
+            self.ctx.members.iter().filter(|(id, m)| *id != SELF && m.status == Status::Left);
+        let left = left.map(|(id, member)| (id, member.since + limits::LEFT_LISTED));
+        let (gone, listed): (Vec<_>, Vec<_>) = left.partition(|(_, until)| *until <= now);
+        for (id, _) in gone {
+            self.bury(layers, now, id);
+        }
+        if let Some(first) = listed.into_iter().map(|(_, until)| until).min() {
+            self.schedule_reaping(first);
+        }
+        self.ctx.members.forget_tombstones(now);
+    }
+}

@@ -1,0 +1,351 @@
+//! Received datagrams: decryption, decoding, and dispatch of each message and record.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use super::Membership;
+use super::layers::{ForeignMessage, Layers, MembershipEvent};
+use super::merge::UpdateSource;
+use super::probe::ProbeKind;
+use crate::api::level::LogLevel;
+use crate::membership::links::LinkRecord;
+use crate::membership::members::{MemberId, SELF};
+use crate::output::StreamFailure;
+use crate::time::Time;
+use crate::wire::report::from_stream;
+use crate::wire::{Carrier, DecodeError, Message, Packet, Record, RecordIter, Status};
+
+/// Interval between two warnings about packets that are refused for the same reason.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Returns the short id of the instance for which a message is meant, if it names one.
+const fn receiver_of(message: &Message) -> Option<u32> {
+    if let Message::Ping { to, .. } | Message::Direct { to, .. } = *message {
+        Some(to)
+    } else {
+        None
+    }
+}
+
+impl Membership {
+    /// Handles a received datagram.
+    pub(crate) fn handle_datagram(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        bytes: &[u8],
+    ) {
+        let Some(channel) = &mut self.channel else {
+            self.tunnels.on_udp(&self.ctx, now, from);
+            return self.handle_plain(layers, now, from, bytes);
+        };
+        let mut plain = self.ctx.spare.take();
+        if channel.open(now, from, bytes, &mut plain) {
+            self.tunnels.on_udp(&self.ctx, now, from);
+            self.handle_plain(layers, now, from, &plain);
+        }
+        self.ctx.spare.give(plain);
+    }
+
+    /// Handles a packet from the tunnel with the node at `from`. With keys, the driver has authenticated it.
+    pub(crate) fn handle_tunneled(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        packet: &[u8],
+    ) {
+        self.tunnels.on_tunneled(&self.ctx, now, from);
+        self.handle_plain(layers, now, from, packet);
+    }
+
+    fn handle_plain(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        bytes: &[u8],
+    ) {
+        self.ctx.trace("from", from, bytes);
+        match Packet::decode(bytes, self.ctx.cluster_tag, Carrier::Datagram) {
+            Ok(packet) => self.handle_packet(layers, now, from, packet),
+            Err(error) => self.refuse_plain(now, from, error),
+        }
+    }
+
+    /// Counts a refused packet. Warns once a minute about each reason that suggests a mistake in the
+    /// configuration.
+    pub(crate) fn refuse_plain(&mut self, now: Time, from: SocketAddr, error: DecodeError) {
+        self.count_refused(error);
+        let [cluster, key, version] = &mut self.refusals_told;
+        let (next, why) = match error {
+            DecodeError::ForeignCluster => (cluster, "with another cluster_name"),
+            DecodeError::Sealed => (key, "with encryption, but this node has no key"),
+            DecodeError::BadVersion => {
+                (version, "in an unknown format (another program, or an incompatible version)")
+            }
+            DecodeError::UnknownKind(_)
+            | DecodeError::Oversized
+            | DecodeError::Truncated
+            | DecodeError::BadField(_) => return,
+        };
+        if now >= *next {
+            *next = now + WARNING_INTERVAL;
+            let text = format!("{from} speaks to this node {why}, so its packets are dropped");
+            self.ctx.log(LogLevel::Warn, text);
+        }
+    }
+
+    fn handle_packet(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        packet: Packet<'_>,
+    ) {
+        let Packet { message, mut records, .. } = packet;
+        let Some(sender) = message.sender() else {
+            self.ctx.stats.multicast_ignored += 1; // an announcement that came to the unicast socket
+            return;
+        };
+        let known = self.note_sender(layers, now, sender, from);
+        if known.is_none() && !self.trusts_sender(layers.admission(), sender, receiver_of(&message))
+        {
+            records.by_ref().for_each(drop);
+        }
+        self.handle_message(layers, now, from, sender, known, &message, records);
+        if known.is_none() && self.ctx.members.by_short_id(sender).is_none() {
+            self.ask_unknown_sender(layers.admission(), now, from); // its record was not in the datagram
+        }
+    }
+
+    /// Handles a message and its records. `known` is the member that has sent it.
+    fn handle_message(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        sender: u32,
+        known: Option<MemberId>,
+        message: &Message,
+        records: RecordIter<'_>,
+    ) {
+        match *message {
+            Message::Ping { sequence, to, .. } => {
+                // The records come first, so that the acknowledgement can carry a refutation.
+                self.handle_records(layers, now, from, sender, records);
+                let is_member = known.is_some_and(|id| self.speaks_at(id, from));
+                let link = self.links.on_ping(&mut self.ctx, now, is_member);
+                self.answer_ping(layers, now, from, sequence, to, known, link);
+            }
+            Message::Ack { sequence, from: short_id, incarnation } => {
+                self.handle_records(layers, now, from, sender, records);
+                self.handle_ack(layers, now, from, sequence, short_id, incarnation);
+            }
+            Message::PingReq { sequence, to, target, .. } => {
+                self.handle_records(layers, now, from, sender, records);
+                if known.is_some() {
+                    let asker = self.links.relayed_query(sender);
+                    let kind = ProbeKind::Indirect { requester: from, sequence, asker };
+                    self.relay_ping(layers, now, kind, to, target);
+                }
+            }
+            Message::Nack { sequence, .. } => {
+                self.handle_records(layers, now, from, sender, records);
+                self.handle_nack(sequence, sender);
+            }
+            Message::Gossip { .. } => {
+                drop(self.handle_records(layers, now, from, sender, records));
+                self.on_answer_from_shared_address(layers, now, from, sender);
+            }
+            Message::KeysAsk { sequence, first, .. } => {
+                if known.is_some() {
+                    self.on_keys_query(layers, from, sequence, first);
+                }
+            }
+            Message::KeysTell { sequence, ids, .. } => {
+                self.on_keys_answer(layers, now, sequence, known, ids);
+            }
+            Message::Direct { .. }
+            | Message::DirectAck { .. }
+            | Message::Claim { .. }
+            | Message::Register { .. }
+            | Message::JobLease { .. }
+            | Message::WorkAsk { .. }
+            | Message::WorkTell { .. }
+            | Message::GroupCopy { .. }
+            | Message::GroupCopied { .. }
+            | Message::Ended { .. }
+            | Message::EndedAck { .. }
+            | Message::Elect { .. } => {
+                let payload = &self.handle_records(layers, now, from, sender, records.clone());
+                layers.on_message(
+                    self,
+                    now,
+                    ForeignMessage { from, sender: known, message, records, payload },
+                );
+            }
+            Message::Announce {}
+            | Message::SyncRequest { .. }
+            | Message::SyncResponse { .. }
+            | Message::DirectStream { .. }
+            | Message::DirectStreamAck { .. }
+            | Message::ReportAsk { .. }
+            | Message::ReportTell { .. }
+            | Message::ClaimRows { .. }
+            | Message::WatchOpen { .. }
+            | Message::GroupOpen { .. }
+            | Message::GroupOpened { .. } => {
+                self.ctx.stats.dropped_malformed += 1; // the codec lets none of these through here
+            }
+        }
+    }
+
+    /// Applies the records of a datagram up to the first malformed one. Returns the joined pieces
+    /// of a message.
+    fn handle_records(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        speaker: u32,
+        records: RecordIter<'_>,
+    ) -> Vec<u8> {
+        self.links.begin_packet();
+        self.heartbeats.begin_packet();
+        self.watch_connections.has_record = false;
+        let (mut payload, mut about, mut left) = (Vec::new(), None, Vec::new());
+        let mut source = UpdateSource { reply_to: Some(from), speaker, gossips: true };
+        for record in records {
+            match record {
+                // Applied last, because the member sent the broadcasts of this datagram before it
+                // left.
+                Ok(Record::Member(member)) if member.status == Status::Left => left.push(member),
+                Ok(Record::Member(member)) => {
+                    source = source.after(self.apply_update(layers, now, &member, source));
+                }
+                Ok(Record::Digest(digest)) => {
+                    self.compare_digest(layers.admission(), now, speaker, digest)
+                }
+                Ok(Record::About(bytes)) => about = Some(bytes),
+                Ok(Record::Tombstone(it)) => {
+                    self.apply_tombstone(
+                        layers,
+                        now,
+                        it,
+                        UpdateSource { reply_to: None, ..source },
+                    );
+                }
+                Ok(Record::Piece(piece)) => payload.extend_from_slice(&piece),
+                Ok(Record::Ask { peer }) => self.links.on_record(LinkRecord::Query { peer }),
+                Ok(Record::Heard { peer, millis }) => {
+                    self.links.on_record(LinkRecord::Reply { peer, millis });
+                }
+                Ok(Record::Repeat { millis, times }) => self.heartbeats.on_record(millis, times),
+                Ok(Record::Watch) => self.watch_connections.has_record = true,
+                Ok(Record::Datacenter(word)) => self.apply_datacenter_record(layers, now, &word),
+                Ok(other) => layers.on_record(self, now, from, speaker, other, &payload),
+                Err(error) => {
+                    self.count_refused(error);
+                    break;
+                }
+            }
+        }
+        for member in left {
+            let origin = member.identity.short_id();
+            layers.on_event(self, now, MembershipEvent::BeforeLeaveRecord(origin));
+            source = source.after(self.apply_update(layers, now, &member, source));
+            layers.on_event(self, now, MembershipEvent::AfterLeaveRecord(origin));
+        }
+        layers.on_event(self, now, MembershipEvent::RecordsEnded { from, speaker });
+        if let Some(bytes) = about
+            && let Some(id) = self.member_at(speaker, from)
+        {
+            self.descriptions.on_record(&mut self.ctx, id, from, bytes);
+        }
+        payload
+    }
+
+    /// Returns the member with this short id if it uses the address. As with acknowledgements, only
+    /// such a sender gets more than it sent.
+    pub(crate) fn member_at(&self, speaker: u32, from: SocketAddr) -> Option<MemberId> {
+        self.ctx.members.by_short_id(speaker).filter(|id| *id != SELF && self.speaks_at(*id, from))
+    }
+
+    pub(crate) fn count_refused(&mut self, error: DecodeError) {
+        let counter = match error {
+            DecodeError::BadVersion => &mut self.ctx.stats.dropped_version,
+            DecodeError::Sealed => &mut self.ctx.stats.dropped_sealed,
+            DecodeError::ForeignCluster => &mut self.ctx.stats.dropped_foreign_cluster,
+            DecodeError::UnknownKind(_) => &mut self.ctx.stats.dropped_unknown_kind,
+            DecodeError::Oversized => &mut self.ctx.stats.dropped_oversized,
+            DecodeError::Truncated | DecodeError::BadField(_) => {
+                &mut self.ctx.stats.dropped_malformed
+            }
+        };
+        *counter += 1;
+    }
+
+    /// Records that a member was heard. Returns its id if it is known.
+    fn note_sender(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        short_id: u32,
+        from: SocketAddr,
+    ) -> Option<MemberId> {
+        let id = self.ctx.members.by_short_id(short_id).filter(|id| *id != SELF)?;
+        let was_deaf = self.is_isolated(now);
+        let last_heard = self.heard_other_than(SELF);
+        let direct = self.is_direct(id, from);
+        self.ctx.members.update(id, |member| {
+            (member.heard, member.spoke) = (now, true);
+            if direct {
+                member.direct = now;
+            }
+        });
+        if self.heard[0].0 != id {
+            self.heard[1] = self.heard[0];
+        }
+        self.heard[0] = (id, now);
+        if was_deaf {
+            self.end_isolation(layers, now);
+        }
+        if now.since(last_heard) > self.isolation_delay() {
+            self.end_silence(now, last_heard);
+        }
+        self.explain_silence(layers, now, id);
+        if self.speaks_at(id, from) {
+            self.on_heard_across(layers, now, id, false);
+        }
+        Some(id)
+    }
+
+    /// Returns whether the member uses the address from which a datagram came. With keys, the
+    /// session has proved this, and a host may have several addresses; without keys, only the
+    /// advertised address counts.
+    pub(crate) fn speaks_at(&self, id: MemberId, from: SocketAddr) -> bool {
+        self.channel.is_some() || self.ctx.members.get(id).is_some_and(|member| member.is_at(from))
+    }
+
+    /// Returns when any member other than `id` was last heard.
+    pub(super) fn heard_other_than(&self, id: MemberId) -> Time {
+        let other = self.heard.iter().find(|(heard, _)| *heard != id && *heard != SELF);
+        other.map_or(Time::ZERO, |(_, at)| *at)
+    }
+
+    /// Returns the payload of a `REPORT_TELL`.
+    pub(crate) fn read_report(
+        &mut self,
+        answer: &Result<Vec<u8>, StreamFailure>,
+    ) -> Option<Vec<u8>> {
+        // Earlier versions close the connection without an answer.
+        let bytes = answer.as_ref().ok().filter(|bytes| !bytes.is_empty());
+        let payload = bytes.map(|bytes| match from_stream(self.ctx.cluster_tag, bytes)? {
+            (Message::ReportTell { .. }, payload) => Ok(payload),
+            _ => Err(DecodeError::BadField("message kind")),
+        });
+        payload?.map_err(|error| self.count_refused(error)).ok()
+    }
+}

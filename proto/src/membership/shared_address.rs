@@ -1,0 +1,123 @@
+//! Several members with the same address. If a new process answers there, the earlier one has
+//! ended. A TCP probe cannot show this, because the new process accepts the connection.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use super::Membership;
+use super::layers::Layers;
+use super::probe::Probe;
+use crate::api::level::LogLevel;
+use crate::api::validity::Hint;
+use crate::membership::members::{Member, MemberId, SELF};
+use crate::time::Time;
+use crate::timers::MembershipTimer;
+use crate::wire::Evidence;
+
+/// Time for which datagrams of a process can arrive after it has ended.
+const IN_FLIGHT: Duration = Duration::from_secs(2);
+/// Maximum number of healthy members at one address that are probed. More of them are an error in
+/// the records.
+const MOST_THERE: usize = 4;
+/// Interval between two warnings about shared addresses.
+pub(super) const WARNING_PAUSE: Duration = Duration::from_secs(60);
+
+impl Membership {
+    /// Handles a member that appears at an address. If other healthy members have the same address,
+    /// a few nodes probe all of them at once, because only one process can answer.
+    pub(super) fn probe_shared_address(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        address: SocketAddr,
+    ) {
+        let is_healthy = |id: &MemberId| self.ctx.members.get(*id).is_some_and(Member::is_healthy);
+        let there = self.ctx.members.at_address(&address).filter(is_healthy);
+        let there: Vec<_> = there.take(MOST_THERE + 1).collect();
+        if !(2..=MOST_THERE).contains(&there.len()) {
+            return;
+        }
+        if let Some(channel) = &mut self.channel {
+            channel.on_new_process(address); // the session may be that of the process before
+        }
+        for id in there.into_iter().filter(|id| *id != SELF) {
+            self.plan_confirmation(layers, now, id);
+        }
+    }
+
+    /// Ends the probes of other members at the address from which `sender` wrote. Those members
+    /// have ended, unless they were heard after `sender` appeared.
+    pub(super) fn on_answer_from_shared_address(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        sender: u32,
+    ) {
+        let is_one = |probe: &Probe| {
+            probe.address == from && probe.short_id != sender && probe.kind.judges()
+        };
+        if !self.probing.waiting.values().any(is_one) {
+            return;
+        }
+        let there = self.ctx.members.by_short_id(sender);
+        let Some(there) =
+            there.filter(|id| self.ctx.members.get(*id).is_some_and(|m| m.is_at(from)))
+        else {
+            return;
+        };
+        let probed = self.probing.waiting.values().filter(|probe| is_one(probe));
+        let gone: Vec<_> = probed
+            .filter_map(|probe| probe.target)
+            .filter(|id| self.is_replaced_by(*id, there))
+            .collect();
+        let is_gone =
+            |probe: &Probe| is_one(probe) && probe.target.is_some_and(|id| gone.contains(&id));
+        for (sequence, mut probe) in self.probing.waiting.take_out(is_gone) {
+            self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
+            (probe.evidence, probe.hint) = (Evidence::Gone, Hint::Gone);
+            self.end_probe(layers, now, sequence, &probe);
+        }
+        let shared = self.probing.waiting.values().find(|probe| is_one(probe));
+        if let Some(other) = shared.and_then(|probe| probe.target) {
+            self.warn_of_shared_address(now, other, there);
+        }
+    }
+
+    /// Returns whether the process `there`, which has the address of `id`, shows that `id` has
+    /// ended. Two running hosts behind address translation can advertise one address; then the
+    /// other one is heard again after `there` appeared.
+    fn is_replaced_by(&self, id: MemberId, there: MemberId) -> bool {
+        let (Some(member), Some(there_now)) =
+            (self.ctx.members.get(id), self.ctx.members.get(there))
+        else {
+            return false;
+        };
+        if there == SELF {
+            return !member.spoke;
+        }
+        member.healthy_since <= there_now.healthy_since
+            && member.heard <= there_now.healthy_since + IN_FLIGHT
+    }
+
+    /// Warns that two running processes advertise one address, so that other members reach only one
+    /// of them.
+    fn warn_of_shared_address(&mut self, now: Time, one: MemberId, other: MemberId) {
+        let names =
+            [one, other].map(|id| self.ctx.members.get(id).map(|m| m.identity.name.clone()));
+        let [Some(one), Some(other)] = names else { return };
+        let Some(address) = self.ctx.members.by_name(&one).and_then(|id| self.ctx.members.get(id))
+        else {
+            return;
+        };
+        let text = format!(
+            "{one} and {other} both run and advertise the address {}, so others reach only one of \
+             them: set advertise_address on each to an address that is its own",
+            address.address()
+        );
+        if self.address_told.is_none_or(|at| now >= at) {
+            self.address_told = Some(now + WARNING_PAUSE);
+            self.ctx.log(LogLevel::Warn, text);
+        }
+    }
+}

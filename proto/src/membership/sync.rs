@@ -1,0 +1,485 @@
+//! Anti-entropy: two members exchange their whole tables over TCP when a node joins, and when the
+//! digests of their tables differ.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use super::Membership;
+use super::layers::{Admission, Layers, MembershipEvent};
+use super::merge::UpdateSource;
+use crate::membership::members::SELF;
+use crate::output::{StreamFailure, StreamKind, Transmit};
+use crate::support::paged::PagedSet;
+use crate::support::sorted::SortedMap;
+use crate::time::Time;
+use crate::wire::{
+    Carrier, DecodeError, FrameReader, FrameStep, FrameWriter, MAX_FRAME_BYTES, Message, Packet,
+    Record,
+};
+use crate::{hash, limits};
+
+/// Minimum interval between exchanges caused by different digests, for each member in the table,
+/// because a whole table travels in both directions.
+const PAUSE_A_MEMBER: Duration = Duration::from_millis(1);
+/// Lower bound of this interval.
+const LEAST_PAUSE: Duration = Duration::from_millis(100);
+/// Upper bound of this interval.
+const FULL_PAUSE: Duration = Duration::from_secs(1);
+/// Upper bound to which the interval doubles while exchanges change nothing, for example because a
+/// member was removed by hand.
+const MOST_PAUSE: Duration = Duration::from_secs(64);
+
+/// While updates are being gossiped all the time, tables always differ and digests prove nothing.
+/// Then tables are exchanged at this interval for each member, which costs a node some 250 bytes a
+/// second.
+const AMID_NEWS_A_MEMBER: Duration = Duration::from_millis(200);
+/// Lower bound of that interval.
+const AMID_NEWS: Duration = Duration::from_secs(10);
+
+/// Returns the interval between two exchanges for a table of this size.
+fn pause_of(members: usize) -> Duration {
+    let members = u32::try_from(members).unwrap_or(u32::MAX);
+    PAUSE_A_MEMBER.saturating_mul(members).clamp(LEAST_PAUSE, FULL_PAUSE)
+}
+
+/// What a node sends when it begins an exchange.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Offer {
+    Table,
+    OwnRecord,
+    /// Only its credential. It joins if it admits the other node.
+    Credential,
+}
+
+/// Exchanges that this node started.
+pub(super) struct Syncs {
+    pub(super) under_way: SortedMap<u64, SocketAddr>,
+    /// The tokens of those that offer only the credential.
+    queries: PagedSet<u64>,
+    /// Earliest time of the next exchange caused by a digest.
+    not_before: Time,
+    pause: Duration,
+    /// When another member's table was last equal to this one, or was exchanged.
+    alike: Time,
+}
+
+impl Syncs {
+    pub(super) fn new(now: Time) -> Self {
+        let (not_before, pause) = (now, LEAST_PAUSE);
+        Self {
+            under_way: SortedMap::new(),
+            queries: PagedSet::new(),
+            not_before,
+            pause,
+            alike: now,
+        }
+    }
+
+    pub(super) fn any_under_way(&self) -> bool {
+        !self.under_way.is_empty()
+    }
+
+    pub(super) fn is_under_way(&self, to: SocketAddr) -> bool {
+        self.under_way.values().any(|other| *other == to)
+    }
+
+    /// Resets the interval, because the table has changed.
+    pub(super) fn hurry(&mut self, now: Time, members: usize) {
+        self.pause = pause_of(members);
+        self.not_before = self.not_before.min(now + self.pause);
+    }
+}
+
+/// Returns the first message of a TCP stream.
+pub(crate) fn first_message(mut bytes: &[u8], cluster_tag: u32) -> Option<Message> {
+    let mut reader = FrameReader::new();
+    let Ok(FrameStep::Frame(frame)) = reader.step(&mut bytes) else {
+        return None;
+    };
+    let packet = Packet::decode(frame, cluster_tag, Carrier::Stream).ok()?;
+    Some(packet.message)
+}
+
+impl Membership {
+    /// Starts an exchange with the node at this address, unless one is in progress or too many are.
+    pub(super) fn sync_with(&mut self, admission: &mut dyn Admission, now: Time, to: SocketAddr) {
+        self.sync_up_to(admission, now, to, limits::SYNCS);
+    }
+
+    /// Like [`sync_with`](Self::sync_with), with a lower limit for exchanges that strangers cause,
+    /// so that they leave room for the addresses that the user configured.
+    pub(super) fn sync_up_to(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        to: SocketAddr,
+        most: usize,
+    ) {
+        self.begin_sync(admission, now, to, most, Offer::Table);
+    }
+
+    /// Starts an exchange in which this node sends only its own record, because the other node is likely
+    /// to know all that this one knows.
+    pub(super) fn request_table(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        to: SocketAddr,
+    ) {
+        let offer = if self.hides_name(now) { Offer::Table } else { Offer::OwnRecord };
+        self.begin_sync(admission, now, to, limits::SYNCS, offer);
+    }
+
+    /// Asks the node at an address for its credential. A released node would admit any member that it is sent.
+    pub(crate) fn query_credential_at(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        to: SocketAddr,
+    ) {
+        if !self.knows_at(to) && self.ctx.members.by_address(to) != Some(SELF) {
+            self.begin_sync(admission, now, to, limits::CONNECTING, Offer::Credential);
+        }
+    }
+
+    fn begin_sync(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        to: SocketAddr,
+        most: usize,
+        offer: Offer,
+    ) {
+        if admission.is_undecided() {
+            return admission.contact_later(to);
+        }
+        let syncs = &mut self.syncs;
+        let full = syncs.under_way.len() >= most;
+        if full || syncs.is_under_way(to) {
+            return;
+        }
+        let token = self.ctx.next_token();
+        syncs.under_way.insert(token, to);
+        syncs.queries.extend((offer == Offer::Credential).then_some(token));
+        syncs.not_before = now + syncs.pause;
+        syncs.alike = now;
+        self.ctx.stats.syncs_started += 1;
+        let flags = self.room_flag_at(to) | self.seed_flag();
+        let message = Message::SyncRequest { from: self.ctx.short_id(), flags };
+        let request = match offer {
+            Offer::Table => self.full_state(admission, now, &message),
+            Offer::OwnRecord => self.own_state(admission, now, &message),
+            Offer::Credential => self.credential_only(admission, now, &message),
+        };
+        self.ctx.transmits.push_back(Transmit::Stream {
+            to,
+            token,
+            request,
+            kind: StreamKind::Tables,
+        });
+    }
+
+    fn full_state(&self, admission: &dyn Admission, now: Time, message: &Message) -> Vec<u8> {
+        let hides_self = self.hides_name(now);
+        let mut bytes = Vec::new();
+        let mut frames =
+            FrameWriter::new(&mut bytes, self.ctx.cluster_tag, message, MAX_FRAME_BYTES);
+        if let Some(record) = admission.credential(now) {
+            frames.push(&record);
+        }
+        // Before the members, which are judged by it.
+        for word in self.datacenters.reports_about(self.ctx.settings.datacenter) {
+            frames.push(&Record::Datacenter(word));
+        }
+        for tombstone in self.forgotten.records(now) {
+            frames.push(&tombstone);
+        }
+        for (id, member) in self.ctx.members.iter().filter(|(_, member)| !member.lost) {
+            if id != SELF || !hides_self {
+                frames.push_member(&member.record());
+            } else if matches!(message, Message::SyncRequest { .. }) {
+                frames.push(&Record::Newcomer(member.record()));
+            }
+        }
+        self.write_departures(now, &mut frames);
+        frames.finish();
+        bytes
+    }
+
+    /// Returns a message with this node's own record only.
+    fn own_state(&self, admission: &dyn Admission, now: Time, message: &Message) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        let mut frames =
+            FrameWriter::new(&mut bytes, self.ctx.cluster_tag, message, MAX_FRAME_BYTES);
+        if let Some(record) = admission.credential(now) {
+            frames.push(&record);
+        }
+        frames.push_member(&self.ctx.me());
+        self.write_departures(now, &mut frames);
+        frames.finish();
+        bytes
+    }
+
+    /// Responds to the first side of a table exchange. `asker` is the short id of its sender.
+    pub(crate) fn serve_exchange(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        from: SocketAddr,
+        asker: Option<u32>,
+        request: &[u8],
+    ) -> Option<Vec<u8>> {
+        // The answer is this node's table before the request is applied, so that the peer does not
+        // get its own records back.
+        let flags = self.flags_for(asker) | self.seed_flag();
+        let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
+        if layers.admission().is_undecided() {
+            return None;
+        }
+        if layers.admission().admits(&mut self.ctx, now, from, request) == Some(false) {
+            return Some(self.credential_only(layers.admission(), now, &message));
+        }
+        if asker.is_some_and(|short_id| self.ctx.members.by_short_id(short_id).is_none()) {
+            self.join_wave.note_newcomer(now);
+        }
+        let was_hidden = self.hides_name(now);
+        let mut answer = self.full_state(layers.admission(), now, &message);
+        match self.take_frames(layers, now, request, true, None) {
+            Ok((speaker, said)) => {
+                self.ctx.stats.syncs_served += 1;
+                self.note_room(now, speaker, from, said);
+                self.note_seed_flag(layers, now, speaker, said);
+                let no_room = self.room_flag_for(asker);
+                if no_room != 0 {
+                    let flags = flags | no_room;
+                    let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
+                    answer = self.full_state(layers.admission(), now, &message);
+                }
+                if asker != Some(self.ctx.short_id()) {
+                    self.establish(layers, now, None);
+                }
+                if was_hidden && !self.hides_name(now) {
+                    answer = self.own_state(layers.admission(), now, &message); // it knew nobody else
+                }
+                Some(answer)
+            }
+            Err(error) => {
+                self.refuse_plain(now, from, error);
+                None
+            }
+        }
+    }
+
+    /// Handles the response to a table exchange that this node has started.
+    pub(crate) fn end_exchange(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        token: u64,
+        answer: Result<Vec<u8>, StreamFailure>,
+    ) {
+        let Some(to) = self.syncs.under_way.remove(&token) else { return };
+        if matches!(answer, Err(StreamFailure::TimedOut | StreamFailure::Broken)) {
+            self.departures.last_unreached = now;
+        }
+        if matches!(answer, Err(StreamFailure::Refused)) {
+            self.note_refused_exchange(layers, now, to);
+        }
+        let verdict = answer
+            .as_ref()
+            .ok()
+            .and_then(|table| layers.admission().admits(&mut self.ctx, now, to, table));
+        let is_query = self.syncs.queries.remove(&token);
+        if is_query && verdict == Some(true) {
+            self.sync_up_to(layers.admission(), now, to, limits::CONNECTING);
+        }
+        let is_admitted = !is_query && verdict != Some(false);
+        let answer = answer.ok().filter(|table| is_admitted && !table.is_empty());
+        if answer.is_none() && verdict != Some(true) {
+            self.note_silence(layers, now, to);
+        }
+        // The driver counts failures and contacts seeds again.
+        if let Some(answer) = answer
+            && let Some((speaker, flags)) = self.take_answer(layers, now, &answer)
+        {
+            self.note_room(now, speaker, to, flags);
+            self.note_seed_flag(layers, now, speaker, flags);
+            self.note_who_answered(layers, now, to, speaker, flags);
+            self.drop_named_at(to); // whoever answers there may be advertised under another address
+            self.note_alias(to, speaker);
+        }
+        self.announce_leaving(layers, now);
+    }
+
+    /// Applies the table that a peer answered with. Returns the peer's short id and the flags of
+    /// its answer.
+    fn take_answer(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        answer: &[u8],
+    ) -> Option<(u32, u8)> {
+        let before = self.ctx.members.digest();
+        // All members already know what a joining node learns, so there is nothing to gossip.
+        let joins = self.ctx.members.len() == 1;
+        let mut listed = self.is_split().then(PagedSet::new);
+        self.own_name.reads_answer = true;
+        let taken = self.take_frames(layers, now, answer, !joins, listed.as_mut());
+        self.own_name.reads_answer = false;
+        let (speaker, flags) = match taken {
+            Ok(speaker) => speaker,
+            Err(error) => {
+                self.count_refused(error);
+                return None;
+            }
+        };
+        self.ctx.stats.syncs_completed += 1;
+        let changed = self.ctx.members.digest() != before;
+        self.join_wave.note_table(now, speaker, joins, changed);
+        if joins {
+            self.follow_wave(now); // the first table can show a wave
+        }
+        self.syncs.pause = if changed {
+            pause_of(self.ctx.members.len())
+        } else {
+            (self.syncs.pause * 2).min(MOST_PAUSE)
+        };
+        self.syncs.not_before = now + self.syncs.pause;
+        layers.on_event(self, now, MembershipEvent::TableReceived(speaker));
+        if let Some(listed) = listed {
+            self.look_at_unlisted(layers, now, &listed);
+        }
+        Some((speaker, flags))
+    }
+
+    /// Applies the frames of one side of an exchange. Returns the sender's short id and flags.
+    fn take_frames(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        mut bytes: &[u8],
+        gossips: bool,
+        mut listed: Option<&mut PagedSet<u32>>,
+    ) -> Result<(u32, u8), DecodeError> {
+        self.check_name_first(layers, now, bytes);
+        let mut reader = FrameReader::new();
+        let was_alone = self.ctx.members.len() == 1;
+        let mut said = 0;
+        let mut source = UpdateSource { reply_to: None, speaker: 0, gossips };
+        let mut heard = true; // nobody speaks yet
+        loop {
+            match reader.step(&mut bytes)? {
+                FrameStep::Frame(frame) => {
+                    let packet = Packet::decode(frame, self.ctx.cluster_tag, Carrier::Stream)?;
+                    if let Message::SyncRequest { from, flags }
+                    | Message::SyncResponse { from, flags } = packet.message
+                    {
+                        (source.speaker, said) = (from, flags);
+                        self.departures.note_exchange(now, from);
+                        heard = self.note_stream_sender(layers, now, from);
+                    }
+                    for record in packet.records {
+                        let record = record?;
+                        let member = if let Record::Member(member) = &record {
+                            Some(member)
+                        } else if let Record::Newcomer(member) = &record {
+                            Some(member).filter(|member| !self.is_name_in_use(member))
+                        } else {
+                            None
+                        };
+                        if let Some(member) = member {
+                            if let Some(listed) = &mut listed {
+                                listed.insert(hash::short_id(&member.identity));
+                            }
+                            self.apply_update(layers, now, member, source);
+                            // An unknown sender becomes known by its own record.
+                            heard = heard || self.note_stream_sender(layers, now, source.speaker);
+                        }
+                        if let Record::Datacenter(word) = &record {
+                            self.apply_datacenter_record(layers, now, word);
+                        }
+                        if let Record::Heard { peer, millis } = record {
+                            self.read_departure(now, source.speaker, peer, millis);
+                        }
+                        if let Record::Tombstone(tombstone) = record {
+                            self.apply_tombstone(layers, now, tombstone, source);
+                        }
+                    }
+                }
+                FrameStep::End => break,
+                FrameStep::More => {
+                    reader.finish()?;
+                    break;
+                }
+            }
+        }
+        if was_alone {
+            self.end_solitude(layers, now);
+        }
+        Ok((source.speaker, said))
+    }
+
+    /// Notes that a member was heard over TCP. Returns whether it is known.
+    fn note_stream_sender(&mut self, layers: &mut impl Layers, now: Time, speaker: u32) -> bool {
+        let known = self.ctx.members.by_short_id(speaker);
+        if let Some(id) = known {
+            self.ctx.members.update(id, |member| member.spoke = true);
+            self.note_stream_of(now, id);
+            self.on_heard_across(layers, now, id, true);
+        }
+        known.is_some()
+    }
+
+    /// Compares the digest of a member's table with this node's. Starts an exchange if they differ
+    /// although no updates are being gossiped, or have differed for long.
+    pub(super) fn compare_digest(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        speaker: u32,
+        digest: [u8; 16],
+    ) {
+        if digest == self.ctx.members.digest() {
+            self.syncs.pause = pause_of(self.ctx.members.len());
+            self.syncs.alike = now;
+            return;
+        }
+        self.ctx.stats.digests_differing += 1;
+        let member = self.ctx.members.by_short_id(speaker).and_then(|id| self.ctx.members.get(id));
+        let Some(address) = member.map(|member| member.address()) else {
+            return;
+        };
+        let members = u32::try_from(self.ctx.members.len()).unwrap_or(u32::MAX);
+        let patience = AMID_NEWS_A_MEMBER.saturating_mul(members).max(AMID_NEWS);
+        let due = self.is_quiet() || now >= self.syncs.alike + patience;
+        if due && now >= self.syncs.not_before && !self.waits_for_wave(now) {
+            self.sync_with(admission, now, address);
+        }
+    }
+
+    /// Returns one side of an exchange without any member.
+    fn credential_only(&self, admission: &dyn Admission, now: Time, message: &Message) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        let mut frames =
+            FrameWriter::new(&mut bytes, self.ctx.cluster_tag, message, MAX_FRAME_BYTES);
+        if let Some(record) = admission.credential(now) {
+            frames.push(&record);
+        }
+        frames.finish();
+        bytes
+    }
+
+    /// Returns whether the records of a packet count, outside of a table exchange. A node that addresses
+    /// this very instance has it in its table, so it has passed the check. Any other stranger may have meant
+    /// an earlier user of this address.
+    pub(crate) fn trusts_sender(
+        &self,
+        admission: &dyn Admission,
+        sender: u32,
+        receiver: Option<u32>,
+    ) -> bool {
+        !admission.is_required()
+            || receiver == Some(self.ctx.short_id())
+            || self.ctx.members.by_short_id(sender).is_some()
+    }
+}

@@ -1,0 +1,218 @@
+//! Groups: the calls of the host program, and those of the driver for their connections.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Messaging;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::node::Node;
+use crate::context::Context;
+use crate::ids::{ConnectionId, GroupId, Ticket};
+use crate::membership::Membership;
+use crate::membership::members::tags::Tags;
+use crate::membership::members::{MemberId, SELF};
+use crate::messaging::groups::{Audience, Call, Env, Group, Groups, Io, SharedWork, left};
+use crate::messaging::transport::{Copied, Copies, GroupRun};
+use crate::output::StreamFailure;
+use crate::support::compact_sort::CompactSort;
+use crate::time::Time;
+use crate::wire::Message;
+use crate::wire::roles::RoleRecord;
+
+impl Messaging {
+    /// Publishes the entries of this node's groups, if they have changed.
+    pub(crate) fn publish_groups(
+        &mut self,
+        membership: &mut Membership,
+        work: &mut dyn SharedWork,
+        now: Time,
+    ) {
+        if let Some(tag) = membership.ctx.set_own_roles(&self.groups.roles(work)) {
+            membership.update_self(now, |me| {
+                me.tags = Tags::own(me.tags.version(), me.tags.map(), &tag.text);
+            });
+        }
+    }
+
+    /// Handles the end of a TCP exchange. Returns false if it was no request for the roles of a member.
+    pub(crate) fn on_roles_stream(
+        &mut self,
+        membership: &mut Membership,
+        work: &mut dyn SharedWork,
+        now: Time,
+        token: u64,
+        response: &Result<Vec<u8>, StreamFailure>,
+    ) -> bool {
+        let Some(id) = membership.ctx.role_source(token) else { return false };
+        let record = membership.read_report(response).map(|payload| RoleRecord::decode(&payload));
+        let record = record.and_then(|it| it.map_err(|error| membership.count_refused(error)).ok());
+        membership.ctx.on_role_record(now, id, record);
+        self.with_groups(&mut membership.ctx, work, now, |groups, env| {
+            groups.update_member(env, id)
+        });
+        true
+    }
+
+    pub(crate) fn other_members(&self, group: GroupId) -> impl Iterator<Item = MemberId> {
+        self.groups.get(group).into_iter().flat_map(Group::members)
+    }
+
+    /// Returns all groups of the cluster, with the names of their healthy members, both sorted.
+    pub(crate) fn groups(&self, ctx: &Context) -> BTreeMap<String, Vec<Arc<str>>> {
+        let mut groups: BTreeMap<String, Vec<Arc<str>>> = BTreeMap::new();
+        let others = ctx.members.healthy_others().map(|(id, _)| id);
+        for id in std::iter::once(SELF).chain(others) {
+            let Some(member) = ctx.members.get(id) else { continue };
+            for name in ctx.roles_of(id).names() {
+                groups.entry(name.to_string()).or_default().push(Arc::clone(&member.identity.name));
+            }
+        }
+        groups.values_mut().for_each(|members| members.compact_sort());
+        groups
+    }
+
+    /// Returns the groups from which programs do not read, by the names of the members.
+    pub(crate) fn stuck_groups(&self, ctx: &Context) -> BTreeMap<Arc<str>, Vec<Arc<str>>> {
+        let mut stuck: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (id, group) in self.groups.stuck() {
+            if let Some(member) = ctx.members.get(id) {
+                stuck.entry(Arc::clone(&member.identity.name)).or_default().push(Arc::clone(group));
+            }
+        }
+        stuck
+    }
+
+    pub(crate) fn send_in_group(
+        &mut self,
+        membership: &mut Membership,
+        work: &mut dyn SharedWork,
+        now: Time,
+        group: GroupId,
+        send: impl FnOnce(&mut Group, &mut Io<'_>) -> Result<()>,
+    ) -> Result<()> {
+        self.has_sent = true;
+        self.has_sent_to_group = true;
+        if self.groups.is_sealed(group) {
+            return Err(left());
+        }
+        // The members have replaced this process, and would drop its messages without a report.
+        if membership.name_taken && membership.established {
+            let text = "this node is closing, because another process has its name";
+            return Err(Error::new(ErrorCode::Closed, text));
+        }
+        self.with_group(&mut membership.ctx, work, now, group, send).unwrap_or_else(|| Err(left()))
+    }
+
+    /// Sends messages to those members of a group that have one of these names or addresses.
+    pub(crate) fn send_to_part_of_group(
+        &mut self,
+        membership: &mut Membership,
+        work: &mut dyn SharedWork,
+        now: Time,
+        (group, names): (u64, &[&str]),
+        payloads: &[Arc<[u8]>],
+        call: Option<(u64, Option<Duration>)>,
+    ) -> Result<()> {
+        let mut part: Vec<_> =
+            names.iter().filter_map(|name| membership.ctx.members.find(name)).collect();
+        part.compact_sort();
+        part.dedup();
+        let call = call.map(|(ticket, timeout)| Call { ticket: Ticket(ticket), timeout });
+        self.send_in_group(membership, work, now, GroupId(group), |group, io| {
+            group.sender().send(io, Audience::Part(&part), payloads, call)
+        })
+    }
+
+    /// Handles a datagram with frames of a group, if it is for this instance and from a member.
+    pub(crate) fn on_group_datagram(
+        &mut self,
+        membership: &mut Membership,
+        work: &mut dyn SharedWork,
+        now: Time,
+        from: SocketAddr,
+        sender: Option<MemberId>,
+        message: &Message,
+        payload: &[u8],
+    ) {
+        let Some(id) = sender.filter(|id| membership.speaks_at(*id, from)) else { return };
+        let me = membership.ctx.short_id();
+        let handled = if let Message::GroupCopy { to, epoch, acknowledged, .. } = *message
+            && to == me
+        {
+            let copies = Copies::read(epoch, acknowledged, payload);
+            copies.map(|copies| {
+                self.with_groups(&mut membership.ctx, work, now, |it, env| {
+                    it.on_copies(env, id, copies)
+                })
+            })
+        } else if let Message::GroupCopied { to, epoch, delivered, .. } = *message
+            && to == me
+        {
+            let copied = Copied::read(epoch, delivered, payload);
+            copied.map(|copied| {
+                self.with_groups(&mut membership.ctx, work, now, |it, env| {
+                    it.on_copied(env, id, copied)
+                })
+            })
+        } else {
+            return;
+        };
+        membership.ctx.stats.dropped_malformed += u64::from(handled.is_none());
+    }
+
+    pub(crate) fn on_group_batch(
+        &mut self,
+        ctx: &mut Context,
+        now: Option<Time>,
+        token: u64,
+        batch: GroupRun,
+        frames: &[u8],
+    ) -> Option<(u64, Arc<Node>)> {
+        if !ctx.notices.is_empty() {
+            return None; // the messages would overtake these
+        }
+        let (group, sender) = self.groups.on_batch(ctx, now, ConnectionId(token), batch, frames)?;
+        Some((group.0, sender))
+    }
+
+    /// Checks the connections of groups. The link to an unreachable member is examined without waiting for its turn,
+    /// which also informs that member.
+    pub(super) fn group_connect_timer(
+        &mut self,
+        membership: &mut Membership,
+        work: &mut dyn SharedWork,
+        now: Time,
+    ) {
+        if membership.is_isolated(now) {
+            self.with_groups(&mut membership.ctx, work, now, Groups::on_isolation);
+        }
+        self.with_groups(&mut membership.ctx, work, now, Groups::connect_timer);
+        for id in self.groups.unreachable() {
+            membership.links.watch(&mut membership.ctx, now, id);
+        }
+    }
+
+    pub(crate) fn with_groups<R>(
+        &mut self,
+        ctx: &mut Context,
+        work: &mut dyn SharedWork,
+        now: Time,
+        call: impl FnOnce(&mut Groups, Env<'_>) -> R,
+    ) -> R {
+        call(&mut self.groups, Env { ctx, now, work })
+    }
+
+    /// Calls a group. Returns `None` if this node has left it.
+    pub(crate) fn with_group<R>(
+        &mut self,
+        ctx: &mut Context,
+        work: &mut dyn SharedWork,
+        now: Time,
+        id: GroupId,
+        call: impl FnOnce(&mut Group, &mut Io<'_>) -> R,
+    ) -> Option<R> {
+        self.with_groups(ctx, work, now, |groups, env| groups.with(env, id, call))
+    }
+}
