@@ -10,10 +10,10 @@ use seafoam_proto::unstable::{RegisterRow, StoreRequest, StoreResponse};
 use seafoam_proto::{Engine, StreamFailure, TcpProbeResult, Time, Transmit};
 use seafoam_proto::{Node, NodeStatus, Notice};
 
-use crate::claims::ClaimFile;
-use crate::connections::AtEnd;
-use crate::watches::{AtWatch, WatchSocket};
-use crate::wills::{Local, LocalSockets};
+use crate::coordination::claims::ClaimFile;
+use crate::coordination::wills::{Local, LocalSockets};
+use crate::membership::watches::{AtWatch, WatchSocket};
+use crate::messaging::connections::AtEnd;
 use crate::world::World;
 
 /// Number of datagrams that a kernel buffers for a process that does not read. The usual buffer of

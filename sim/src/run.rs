@@ -9,9 +9,9 @@ use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Change, Notice, StreamFailure, StreamKind, Time, Transmit, WorkNotice};
 use seafoam_proto::{Event, GroupEvent, limits};
 
-use crate::connections::AtEnd;
 use crate::happening::{Happened, Happening, Seen, SeenInGroup};
 use crate::host::{Arrival, Host, SOCKET_DATAGRAMS};
+use crate::messaging::connections::AtEnd;
 use crate::world::World;
 
 /// Maximum delay before the seeds are contacted again. It matches the runtime.

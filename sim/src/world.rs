@@ -14,12 +14,12 @@ use seafoam_proto::{AllSettings, Config, LogLevel, Node, NodeStatus, Stats};
 use seafoam_proto::{Engine, LocalNode, Notice, Time};
 use siphasher::sip::SipHasher24;
 
-use crate::connections::Connections;
+use crate::coordination::leaders::Leaders;
+use crate::coordination::store::Store;
 use crate::happening::{Happened, Happening, Seen, SeenInGroup};
 use crate::host::{Arrival, Host};
-use crate::leaders::Leaders;
+use crate::messaging::connections::Connections;
 use crate::network::Network;
-use crate::store::Store;
 use crate::trace::Trace;
 
 /// Wall clock time at which every world starts, in milliseconds since the epoch.

@@ -121,7 +121,7 @@ def overlay(release: Release, folder: Path) -> Path:
         (folder / name).unlink()
         shutil.copy2(release.tree() / name, folder / name)
     for name in release.replaced:
-        top, _, rest = name.partition("/")
+        top, _, rest = name.replace("src/swarm_groups", "src/messaging/swarm_groups").partition("/")
         shutil.copy2(TREE / MOVED.get(top, top) / rest, folder / name)
     for name, texts in release.adapted.items():
         text = (folder / name).read_text("utf-8")

@@ -9,8 +9,8 @@ use seafoam_proto::hash::cluster_tag;
 use seafoam_proto::wire::{Carrier, Message, Packet};
 use seafoam_proto::{Time, Transmit};
 
+use crate::coordination::onlooker::{Moment, Onlooker};
 use crate::host::Disk;
-use crate::onlooker::{Moment, Onlooker};
 use crate::world::World;
 
 /// Default time that a disk needs to write a file.
