@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 
 use seafoam_proto::Config;
 use seafoam_proto::Goal;
+use seafoam_proto::api::task::LockOptions;
 use seafoam_proto::secure::{Key, KeyList, Seeded};
+use seafoam_proto::unstable::EngineExt;
 use seafoam_sim::matrix::{self, Cell};
 use seafoam_sim::trace::{RECORDED_OUTPUTS, Recording, record};
 use seafoam_sim::{World, parallel};
@@ -30,7 +32,8 @@ fn run_matrix(seed: u64, _: &Asked) -> Report {
     Report::default()
 }
 
-/// Runs a cluster that replaces its key while packets are lost. Every other one uses only TCP.
+/// Runs a cluster that replaces its key while packets are lost. Every other one uses only TCP. It also takes a lock
+/// without holds, as no other scenario does.
 fn rotate_keys(seed: u64, _: &Asked) -> Report {
     let key = |number| Key::generate(&mut Seeded::new(number));
     let keys: Vec<_> = [key(1), key(2)].into_iter().flatten().collect();
@@ -45,6 +48,7 @@ fn rotate_keys(seed: u64, _: &Asked) -> Report {
             engine.survey_keys(now, 1, goal, Duration::from_secs(10)).ok()
         });
     }
+    world.command(4, |engine, now| engine.begin_lock(now, "lock", LockOptions::default()).ok());
     world.run(Duration::from_secs(20));
     Report::default()
 }

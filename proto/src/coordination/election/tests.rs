@@ -47,7 +47,7 @@ impl Node {
     fn run(&mut self, span: Duration, local: LocalState) -> (bool, bool) {
         let (end, mut has_gossiped) = (self.now + span, false);
         while let Some(timer) = self.ctx.timers.pop_due(end) {
-            if timer == MembershipTimer::Gossip {
+            if timer == MembershipTimer::Gossip.into() {
                 has_gossiped = true;
             } else {
                 let ((), effects) = self.handle(local, Participant::on_timer);
