@@ -257,10 +257,12 @@ impl HoldCalls {
         self.stale.extend(self.users.keys().cloned());
     }
 
-    /// Returns whether a thread takes part in a tenure, a task or a lock.
-    pub(super) fn has_work_on(&mut self, thread: &ThreadMark) -> bool {
-        let mut all = self.users.values_mut().flat_map(|users| users.holders.values_mut());
-        all.any(|holders| holders.runs_on(thread))
+    /// Returns whether a thread takes part in a tenure, which a leave ends. Tasks and locks continue.
+    pub(super) fn has_tenure_on(&mut self, thread: &ThreadMark) -> bool {
+        let tenures = self.users.iter_mut().filter(|(key, _)| !matches!(key, HoldKey::Run(_)));
+        tenures
+            .flat_map(|(_, users)| users.holders.values_mut())
+            .any(|holders| holders.runs_on(thread))
     }
 
     pub(super) fn set_leave_callers(&mut self, callers: Vec<ThreadMark>) {

@@ -3,8 +3,8 @@
 //! A thread that blocks in `leave` cannot stop any work, so the node does not wait for the tenures that it
 //! holds, or for the groups that it reads. The same applies to threads that have exited.
 //!
-//! Work whose thread blocks on the events of a group cannot stop before they end, so the node leaves that group
-//! first. The work can send to it until it has stopped.
+//! A leader or job whose thread blocks on the events of a group cannot stop before they end, so the node leaves that
+//! group first. The work can send to it until it has stopped.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -139,8 +139,8 @@ impl Shared {
                 engine.end_work_wait(now, group, has_stopped);
             }
             for (thread, group) in blocked {
-                let is_work = self.holds.lock().has_work_on(&thread);
-                if is_work && self.leaving.begin_ending(group) {
+                let has_tenure = self.holds.lock().has_tenure_on(&thread);
+                if has_tenure && self.leaving.begin_ending(group) {
                     engine.leave_group(now, group);
                 }
             }

@@ -120,3 +120,32 @@ fn a_block_runs_only_with_its_lock_and_is_dropped_at_a_loss() {
     // Spawning it also shows that the future is `Send`.
     assert!(block_on(async { tokio::spawn(story).await }).unwrap().unwrap());
 }
+
+#[test]
+fn a_leave_keeps_the_group_that_the_holder_of_a_lock_reads() {
+    let (voter, member) = pair();
+    let (here, there) = (member.group("orders").unwrap(), voter.group("orders").unwrap());
+    here.ready(2, LONG).wait().unwrap();
+    there.ready(2, LONG).wait().unwrap();
+    let (began, has_begun) = std::sync::mpsc::channel();
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            let lock = try_lock(&member, LockOptions::default()).unwrap();
+            assert!(lock.is_held());
+            began.send(()).unwrap();
+            let mut events = std::iter::from_fn(|| here.events().next_timeout(LONG).unwrap());
+            assert!(events.any(|event| event.payload() == Some(b"result")));
+        });
+        has_begun.recv_timeout(LONG).unwrap();
+        scope.spawn(|| member.leave(LONG).wait().unwrap());
+        // A leave of the group would show here within milliseconds.
+        let until = std::time::Instant::now() + Duration::from_millis(500);
+        while there
+            .events()
+            .next_timeout(until.saturating_duration_since(std::time::Instant::now()))
+            .unwrap()
+            .is_some()
+        {}
+        assert_eq!(there.publish(b"result").wait().unwrap().confirmed.len(), 1);
+    });
+}
