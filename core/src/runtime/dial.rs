@@ -11,7 +11,7 @@ use socket2::SockRef;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{sleep, timeout};
+use tokio::time::{sleep, timeout, timeout_at};
 
 use super::channel::{CHECK, Channel, Seal, await_response, greeting_of};
 use super::idle::IdleConnections;
@@ -35,6 +35,10 @@ const ANSWER_TIME: Duration = Duration::from_millis(100);
 const CLOSE_TIME: Duration = Duration::from_secs(1);
 /// Delay before a table exchange is retried with a peer that was busy. It doubles each time.
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
+/// Number of consecutive refusals that show that no node listens behind the address of a seed.
+const REFUSALS: usize = 16;
+/// Time limit for them. Linux limits the rate of ICMP errors, with which a Kubernetes Service without pods refuses.
+const REFUSAL_PATIENCE: Duration = Duration::from_millis(200);
 
 /// Number of attempts to open a connection, on systems that repeat refused ones.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -306,11 +310,34 @@ impl Dialer {
         }
     }
 
+    /// Opens a connection. A refusal by a seed would show that this node is the first member, but a load balancer
+    /// also refuses on behalf of a single backend. So the first search tries such an address again.
+    async fn connect(
+        &self,
+        shared: &Shared,
+        to: SocketAddr,
+        attempts: Attempts,
+    ) -> Result<TcpStream, StreamFailure> {
+        let result = self.connect_once(shared, to, attempts).await;
+        let is_refused = matches!(result, Err(StreamFailure::Refused));
+        if is_refused && !to.ip().is_loopback() && shared.seeds.is_sought(to) {
+            let deadline = (Instant::now() + REFUSAL_PATIENCE).into();
+            for _ in 1..REFUSALS {
+                match timeout_at(deadline, self.connect_once(shared, to, Attempts::One)).await {
+                    Ok(Ok(stream)) => return Ok(stream),
+                    Ok(Err(_)) => {}
+                    Err(_) => break,
+                }
+            }
+        }
+        result
+    }
+
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "the system has many kinds of errors, and most are treated the same"
     )]
-    async fn connect(
+    async fn connect_once(
         &self,
         shared: &Shared,
         to: SocketAddr,

@@ -213,6 +213,11 @@ impl Seeds {
         self.addresses.lock().values().flatten().map(|address| address.at).collect()
     }
 
+    /// Returns whether an address belongs to a seed, and the first search is still inconclusive.
+    pub(crate) fn is_sought(&self, at: SocketAddr) -> bool {
+        self.first_contact.is_open() && self.all_addresses().contains(&at)
+    }
+
     /// Stores the result of a lookup. An address that is searched again keeps its last finding.
     /// `unresolved` says why another host of the seed has no address.
     pub(crate) fn found(&self, seed: &str, mut new: Vec<SeedAddress>, unresolved: Option<String>) {

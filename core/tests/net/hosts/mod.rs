@@ -291,3 +291,16 @@ fn an_added_node_that_gives_no_valid_answer_is_logged() {
     let adding = net.start("host", &Role::node(&[]).adding("10.0.0.1:9000"));
     adding.until(|state| state.warnings(&["10.0.0.1:9000", "another cluster_name"]) > 0);
 }
+
+#[test]
+fn a_seed_that_refuses_some_connections_is_tried_again_immediately() {
+    let Some(net) = Network::new() else { return };
+    connect_two_machines(&net);
+    if !net.refuse_first("one", 12) {
+        return crate::net_support::skip("needs nft");
+    }
+    let seed = net.node("one", &[]);
+    seed.state();
+    // With the usual pauses, the first accepted attempt would begin after 85 s.
+    net.node("two", &[("initial_hosts", "10.0.0.1")]).meets(2);
+}

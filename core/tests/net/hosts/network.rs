@@ -72,6 +72,17 @@ impl Network {
         ]));
     }
 
+    /// Makes a machine refuse the first connections to the default port, as a load balancer does for a backend that
+    /// has exited. Returns false if `nft` is missing.
+    pub fn refuse_first(&self, machine: &str, connections: u32) -> bool {
+        let rules = format!(
+            "add table ip t; add chain ip t in {{ type filter hook input priority 0; }}; add rule ip t in \
+             tcp dport 9999 tcp flags syn numgen inc mod 1000 < {connections} reject with tcp reset"
+        );
+        let arguments = ["netns", "exec", &self.namespace(machine), "nft", &rules];
+        Command::new("ip").args(arguments).status().is_ok_and(|status| status.success())
+    }
+
     /// Adds the bridge `docker0` with one port that is up, as on a machine with a running container.
     pub fn docker_bridge(&self, machine: &str) {
         for arguments in [
