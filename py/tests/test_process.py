@@ -305,3 +305,13 @@ def test_the_module_checks_itself() -> None:
     assert lines[2] == "one hears two: hello"
     assert lines[3] == "two: alive -> left"
     assert lines[-1] == "self-check passed"
+
+
+def test_an_exit_handler_from_before_the_start_can_leave() -> None:
+    ended = python("""
+        import atexit
+        from seafoam.blocking import Cluster
+        atexit.register(lambda: print(cluster.broadcast("bye") and cluster.leave()))
+        cluster = Cluster.start(listen_port=0, multicast_enabled=False)
+    """)
+    assert (ended.stdout, "Traceback" in ended.stderr) == ("None\n", False), ended.stderr

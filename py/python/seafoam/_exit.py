@@ -21,20 +21,15 @@ class Joinable(Protocol):
 
 
 _threads: weakref.WeakSet[Joinable] = weakref.WeakSet()
-_registered = False
 
 
 def prepare() -> None:
-    """Prepare the process for a start: forward the log, and close all clusters at exit.
+    """Prepare the process for a start: forward the log.
 
     Raises RuntimeError if the patches of gevent or eventlet are incomplete.
     """
-    global _registered
     _check_greenlets()
     _log.start()
-    if not _registered:
-        _registered = True
-        atexit.register(_end)
 
 
 def has_greenlets() -> bool:
@@ -74,3 +69,7 @@ def _end() -> None:
     for thread in list(_threads):
         thread.join()
     _log.stop()
+
+
+# At import, because exit functions run in reverse order, and the application's need their cluster.
+atexit.register(_end)
