@@ -54,7 +54,7 @@ impl Messaging {
         let delivered = self.broadcasts.receive(&mut membership.ctx, now, from, &record);
         let Some(delivered) = delivered else { return };
         if let Some(id) = delivered.origin {
-            self.on_last_broadcast(&mut membership.ctx, id);
+            self.on_last_broadcast(&mut membership.ctx, now, id);
         }
         let fanout = self.fanout(membership, delivered.datacenter);
         if self.broadcasts.forward(&mut membership.ctx, now, record, fanout) {

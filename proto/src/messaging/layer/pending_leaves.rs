@@ -3,7 +3,7 @@
 //! Broadcasts and the record of a leave are gossiped on different paths, so one can overtake the
 //! other. Each datagram that reports a member as LEFT therefore lists the recent broadcasts of that
 //! member (`Have`). A receiver that lacks one of them requests it, and postpones the event until it
-//! has them all, for at most [`PATIENCE`]. If it gives up, it emits `lagged`.
+//! has them all. If none arrives for [`PATIENCE`], it gives up and emits `lagged`.
 //!
 //! A table that arrives by TCP has no such list. A receiver that learns of a leave from a table
 //! waits for a datagram that has one, and does not gossip the leave before.
@@ -20,7 +20,7 @@ use crate::time::Time;
 use crate::timers::MessagingTimer;
 use crate::wire::{Identity, IndexSet, PacketWriter, Record};
 
-/// Maximum delay of the event while broadcasts are missing.
+/// Maximum time for which the event waits for the next missing broadcast.
 const PATIENCE: Duration = Duration::from_secs(1);
 /// Maximum delay of the event while the list of broadcasts is missing.
 const UNLISTED: Duration = Duration::from_millis(300);
@@ -72,8 +72,7 @@ impl Messaging {
             && farewell.missing.is_none()
         {
             farewell.missing = missing;
-            farewell.until = now + PATIENCE;
-            self.on_last_broadcast(ctx, id);
+            self.on_last_broadcast(ctx, now, id);
             self.schedule_pending_leaves(ctx);
         }
     }
@@ -115,11 +114,13 @@ impl Messaging {
         }
     }
 
-    /// Checks whether a delivered broadcast was the last one that a postponed event waits for.
-    pub(super) fn on_last_broadcast(&mut self, ctx: &mut Context, id: MemberId) {
-        let Some(farewell) = self.pending_leaves.waiting.get(&id) else { return };
+    /// Publishes a postponed event if no listed broadcast is missing any more, and otherwise waits for the next one.
+    pub(super) fn on_last_broadcast(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
+        let farewell = self.pending_leaves.waiting.get_mut(&id);
+        let Some(farewell) = farewell.filter(|it| it.missing.is_some()) else { return };
+        farewell.until = now + PATIENCE;
         let seen = |index| self.broadcasts.has_received(&farewell.origin, index);
-        if farewell.missing.is_some() && farewell.listed().all(seen) {
+        if farewell.listed().all(seen) {
             self.end_pending_leave(ctx, id);
         }
     }
