@@ -329,3 +329,17 @@ fn a_shutdown_warns_and_does_not_wait_if_the_voters_have_another_list() {
     assert!(stop(world, 4) < seconds(8));
     assert!(world.log.iter().flatten().any(|(.., text)| text.contains("leaves before the end")));
 }
+
+/// Each process runs once, on a database that scales to zero in between.
+#[test]
+fn without_peers_a_restart_of_the_store_does_not_revive_the_lock_of_a_dead_holder() {
+    for world in &mut worlds() {
+        Call::lock(world, 0, "report", leased()).held(world);
+        world.crash(0);
+        world.crash(1);
+        world.run(seconds(25));
+        world.store().restart();
+        let script = world.start(&[]);
+        Call::lock(world, script, "report", leased()).held(world);
+    }
+}

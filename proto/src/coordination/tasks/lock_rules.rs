@@ -199,6 +199,15 @@ impl LockRequest {
         if !found.recovery.is_zero() && (is_own || lock.held.is_zero()) {
             return Verdict::Recovering(found.recovery);
         }
+        // Nothing shows that this holder runs. A caller that exits during the reprieve would leave it to the next one,
+        // which renews it if the store has restarted again.
+        if !ctx.has_peers
+            && !self.waits
+            && lock.entry.state == LockState::Overdue
+            && !lock.held.is_zero()
+        {
+            return Verdict::Recovering(lock.held.max(found.recovery));
+        }
         let token = lock.entry.token;
         if self.waits && !is_own {
             lock.entry.enqueue(Waiter { caller: self.caller, rank: self.rank.unwrap_or(token) });
