@@ -203,9 +203,17 @@ impl TableSetup<'_> {
         let writers = if self.policy.private_tables { Writers::OwnerOnly } else { Writers::Logins };
         // A table of names is not added later, because a tool may manage the schema.
         let is_first_start = self.table == Table::Records && missing_for.is_none();
-        let uses_rows = is_first_start
-            && self.policy.start_with_rows
-            && self.pool.read(&[(OTHER_LOGINS, &[schema])]).await?.is_empty();
+        let mut uses_rows = is_first_start && self.policy.start_with_rows;
+        if uses_rows
+            && let [role, ..] = &self.pool.read(&[(OTHER_LOGINS, &[schema])]).await?.concat()[..]
+        {
+            uses_rows = false;
+            logged!(
+                Info,
+                "arbiter: this cluster starts with records, because the role {role} would need a grant for a \
+                 second table. `seafoam store rows` converts it to rows, which write much less"
+            );
+        }
         let names = uses_rows.then_some(Table::Names);
         let tables = std::iter::once(self.table).chain(names);
         let sql = Vec::from_iter(tables.map(|table| create_table(table, Some(schema), writers)));
