@@ -30,7 +30,7 @@ function markProject(cluster) {
   const marker = { group: null, hasWarned: false }
   markers.set(cluster, marker)
   try {
-    if (cluster.get('clusterName') !== DEFAULT_NAME) return
+    if (cluster.get('clusterName') !== DEFAULT_NAME || !cluster.get('peersEnabled')) return
     const project = `${process.cwd()}\n${process.env.DJANGO_SETTINGS_MODULE ?? ''}`
     const name = PREFIX + createHash('sha256').update(project).digest('hex').slice(0, 6)
     marker.group = cluster.group(name, { reads: false })

@@ -55,3 +55,11 @@ def test_another_project_causes_one_warning(
         second = python(code, seconds=3 * SECONDS)
     assert second.returncode == 0, second.stderr
     assert second.stderr.count("belong to another project") == warnings, second.stderr
+
+
+def test_a_node_without_peers_looks_for_no_project(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("SEAFOAM_CLUSTER_NAME", "seafoam")
+    monkeypatch.setenv("SEAFOAM_ARBITER", "in-process")
+    monkeypatch.setenv("SEAFOAM_PEERS_ENABLED", "false")
+    marked = python("import seafoam, seafoam._project; seafoam._project.mark(seafoam.shared())")
+    assert (marked.returncode, "other projects" in marked.stderr) == (0, False), marked.stderr

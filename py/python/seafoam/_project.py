@@ -31,7 +31,7 @@ def mark(cluster: Cluster) -> None:
         return
     _marker, _has_warned = (cluster, None), False
     try:
-        if cluster.get("cluster_name") == _DEFAULT_NAME:
+        if cluster.get("cluster_name") == _DEFAULT_NAME and cluster.get("peers_enabled") == "true":
             project = f"{os.getcwd()}\n{os.environ.get('DJANGO_SETTINGS_MODULE', '')}"  # noqa: PTH109
             name = _PREFIX + hashlib.sha256(os.fsencode(project)).hexdigest()[:6]
             _marker = (cluster, cluster.group(name, reads=False))
