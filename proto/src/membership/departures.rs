@@ -154,8 +154,10 @@ impl Membership {
         }
         let began = noticed.map_or(Time::ZERO, |noticed| noticed - UNNOTICED);
         let is_missing = |member: &Member| {
+            let had_exited = member.has_exited() && member.since < began;
             matches!(member.status, Status::Suspected | Status::Dead)
                 && member.since >= began - SAME_CUT
+                && !had_exited
         };
         let lacks_member = self.ctx.members.iter().any(|(_, member)| is_missing(member));
         let departure = returned

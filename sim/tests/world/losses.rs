@@ -88,12 +88,13 @@ fn only_the_crash_of_a_sender_is_reported() {
 
 #[test]
 fn a_sender_that_returns_from_a_short_cut_causes_no_report() {
-    for cut_millis in [1500, 2000, 3000, 4000, 5000] {
+    let cuts = [1500, 2000, 3000, 4000, 5000];
+    for (cut_millis, since_crash) in cuts.into_iter().flat_map(|cut| [(cut, 20), (cut, 60)]) {
         let (mut world, groups) = chat(cut_millis, 7);
         leave_and_exit(&mut world, 5);
         world.crash(6);
         post(&mut world, 4, groups[4], 1, 10);
-        world.run(seconds(60));
+        world.run(seconds(since_crash));
         world.network.silence(4, true);
         post(&mut world, 4, groups[4], 1, 10);
         world.run(millis(cut_millis));

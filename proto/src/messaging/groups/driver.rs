@@ -90,7 +90,8 @@ impl Groups {
             return false;
         };
         let (at, io) = (peer.channel.peer(), &mut self.shared.io(env));
-        peer.reach.has_connected = true;
+        peer.reach.advice =
+            "Connections open, so the path may drop only long packets: check the MTU";
         peer.on_acknowledged(io, done);
         peer.channel.recover_responses(io.ctx, io.now);
         group_of(&mut self.joined, at)

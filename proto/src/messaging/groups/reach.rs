@@ -37,8 +37,8 @@ pub(super) struct Reach {
     waited: Duration,
     /// The same, without the time that a long message needs.
     pub(super) silence: Duration,
-    /// Whether a connection has opened in that time, so that short packets pass.
-    pub(super) has_connected: bool,
+    /// The likely cause, by what has happened in that time.
+    pub(super) advice: &'static str,
     /// The silence at which the member is informed next.
     next_notice: Duration,
     /// Until when datagrams are known not to pass either.
@@ -51,7 +51,7 @@ impl Reach {
         acknowledged: 0,
         waited: Duration::ZERO,
         silence: Duration::ZERO,
-        has_connected: false,
+        advice: "Check firewalls, routes and the MTU",
         next_notice: FIRST_NOTICE,
         broken_until: Time::ZERO,
     };
@@ -129,11 +129,7 @@ impl Peer {
         if was_unreachable || !self.is_unreachable() {
             return false;
         }
-        let advice = match self.reach.has_connected {
-            true => "Connections open, so the path may drop only long packets: check the MTU",
-            false => "Check firewalls, routes and the MTU",
-        };
-        let advice = io.ctx.network_advice(io.now, advice);
+        let advice = io.ctx.network_advice(io.now, self.reach.advice);
         self.log(io.ctx, LogLevel::Warn, |name, group| {
             format!(
                 "{name} is healthy, but this node cannot reach it by TCP. Its messages in the group {group:?} stay \
@@ -166,6 +162,10 @@ impl Groups {
         self.each(env, |group, _| {
             for peer in group.peers.values_mut() {
                 peer.reach.next_notice = peer.reach.next_notice.max(NOTICE_INTERVAL);
+                if peer.reach.checked_at.is_some() {
+                    peer.reach.advice =
+                        "This node has heard no member for a while, so its own network may be down";
+                }
             }
         });
     }
