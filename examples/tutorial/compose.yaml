@@ -6,6 +6,7 @@ services:
       context: .
       additional_contexts: { wheels: ../../dist }
     restart: on-failure
+    stop_grace_period: 30s
     deploy:
       replicas: 3
     environment:
