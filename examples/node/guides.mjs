@@ -70,6 +70,6 @@ export async function report(cluster, scheduled, sendReport) {
  */
 export async function upgrade(cluster, migrate) {
   // snippet lock
-  await cluster.lock('migrate', (lock) => migrate(lock.token, lock.signal))
+  await cluster.lock('migrate', (lock) => migrate(lock.token, lock.signal), { leaseMillis: 90_000 })
   // end
 }

@@ -102,7 +102,8 @@ func Report(ctx context.Context, cluster *seafoam.Cluster, scheduled time.Time,
 // Upgrade works under a lock.
 func Upgrade(ctx context.Context, cluster *seafoam.Cluster, migrate func(context.Context, uint64) error) error {
 	// snippet lock
-	return cluster.Lock(ctx, "migrate", seafoam.LockOptions{}, func(ctx context.Context, lock *seafoam.Lock) error {
+	options := seafoam.LockOptions{Lease: 90 * time.Second}
+	return cluster.Lock(ctx, "migrate", options, func(ctx context.Context, lock *seafoam.Lock) error {
 		return migrate(ctx, lock.Token)
 	})
 	// end
