@@ -343,3 +343,22 @@ fn without_peers_a_restart_of_the_store_does_not_revive_the_lock_of_a_dead_holde
         Call::lock(world, script, "report", leased()).held(world);
     }
 }
+
+#[test]
+fn without_peers_callers_that_give_up_do_not_keep_the_lock_of_a_dead_holder() {
+    for world in &mut worlds() {
+        Call::lock(world, 0, "report", leased()).held(world);
+        world.crash(0);
+        world.crash(1);
+        let mut run_script = || {
+            world.run(seconds(25));
+            world.store().restart();
+            let script = world.start(&[]);
+            let is_held =
+                Call::waiter(world, script, "report", Some(seconds(10))).acquire(world).is_ok();
+            world.crash(script);
+            is_held
+        };
+        assert!(run_script() || run_script());
+    }
+}

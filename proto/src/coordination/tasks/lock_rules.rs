@@ -199,8 +199,7 @@ impl LockRequest {
         if !found.recovery.is_zero() && (is_own || lock.held.is_zero()) {
             return Verdict::Recovering(found.recovery);
         }
-        // Nothing shows that this holder runs. A caller that exits during the reprieve would leave it to the next one,
-        // which renews it if the store has restarted again.
+        // Nothing shows that this holder runs. If it does not, a caller that gave up now would skip its work for nothing.
         if !ctx.has_peers
             && !self.waits
             && lock.entry.state == LockState::Overdue

@@ -220,8 +220,10 @@ impl<'a> Found<'a> {
         let lease = ctx.settings.leader_lease();
         let earns_reprieve =
             if *is_overdue { self.was_interrupted(ctx) } else { self.content.held.is_zero() };
-        // Without peers, no crash is detected. The slow login of each new process must not protect a dead one.
-        let may_be_login = *is_overdue && self.own_delay <= lease && self.recovery.is_zero();
+        // Without peers, no crash is detected. The slow login of each new process must not protect a dead one, nor
+        // must the restart of a database that had scaled to zero.
+        let is_cut_short = !self.recovery.is_zero() && !self.content.held.is_zero();
+        let may_be_login = *is_overdue && self.own_delay <= lease && !is_cut_short;
         let may_live =
             is_living(ctx, holder) || (!ctx.has_peers && !self.is_forsaken && !may_be_login);
         if *is_overdue && has_exited(ctx, holder) {
