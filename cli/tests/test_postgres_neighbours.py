@@ -136,8 +136,12 @@ def test_a_busy_process_has_one_connection(
 
 
 @pytest.mark.slow
-def test_a_connection_outlasts_a_stall_at_the_limit(postgres: Postgres) -> None:
-    with Cluster(arbiter=postgres.url(), peers_enabled=False, defaults="0.3") as cluster:
+@pytest.mark.parametrize("is_pooled", [False, True])
+def test_a_connection_outlasts_a_stall_at_the_limit(postgres: Postgres, is_pooled: bool) -> None:
+    if is_pooled and not find("pgbouncer"):
+        pytest.skip("PgBouncer is not installed")
+    url = postgres.pooler("default_pool_size = 1\n") if is_pooled else postgres.url()
+    with Cluster(arbiter=url, peers_enabled=False, defaults="0.3") as cluster:
         use_locks(cluster)
         until("it leads", cluster.is_leader)
         postgres.ask("ALTER DATABASE shop CONNECTION LIMIT 0")
@@ -150,6 +154,7 @@ def test_a_connection_outlasts_a_stall_at_the_limit(postgres: Postgres) -> None:
             os.kill(backend, signal.SIGCONT)
         until("it leads again", cluster.is_leader)
         use_locks(cluster)
+        assert postgres.ask(BACKENDS.replace("count(*)", "pid")) == str(backend)
 
 
 @pytest.mark.skipif(not find("pgbouncer"), reason="PgBouncer is not installed")

@@ -27,6 +27,9 @@ const ABANDONED_WRITES: usize = 2;
 const LONGEST_STALL: Duration = Duration::from_secs(30);
 /// Time for which an abandoned write counts if the role cannot see its statements in `pg_stat_activity`.
 const UNOBSERVED_WAIT: Duration = Duration::from_secs(30);
+/// Time for a login to end after it has become needless. PgBouncer closes the server connection of a client that
+/// leaves during a query, and a full server may not accept another.
+const NEEDLESS_LOGIN: Duration = Duration::from_millis(250);
 /// Time for the login that checks where new connections lead.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -195,7 +198,7 @@ impl Pool {
 
     /// Waits until the open connection has caught up, or a new one has logged in.
     async fn connect(&self) -> io::Result<()> {
-        let mut login = pin!(self.connector.connect());
+        let (mut login, mut is_logging_in) = (pin!(self.connector.connect()), false);
         poll_fn(|context| {
             let mut state = self.state.lock();
             state.drive(context);
@@ -209,13 +212,19 @@ impl Pool {
             if is_lost || state.abandoned.len() >= ABANDONED_WRITES {
                 state.close();
             }
-            let session = ready!(login.as_mut().poll(context))?;
+            let attempt = login.as_mut().poll(context);
+            is_logging_in = attempt.is_pending();
+            let session = ready!(attempt)?;
             let random = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
             state.close();
             state.pipeline = Some(Pipeline::new(session, format!("{random:016x}")));
-            Poll::Ready(Ok(()))
+            Poll::Ready(io::Result::Ok(()))
         })
-        .await
+        .await?;
+        if is_logging_in {
+            drop(timeout(NEEDLESS_LOGIN, login).await);
+        }
+        Ok(())
     }
 
     /// Forgets the abandoned writes that have ended. Fails if another write would hang too.
