@@ -44,7 +44,9 @@ class RateLimitStore {
 
   async increment(key) {
     const ttlMillis = args.number('windowMs of init()', this.#windowMillis)
-    return usage(await this.#link.call((map) => map.add(this.#stored(key), 1, { ttlMillis })))
+    const used = usage(await this.#link.call((map) => map.add(this.#stored(key), 1, { ttlMillis })))
+    // Concurrent decrements can make the counter negative for a moment.
+    return { ...used, totalHits: Math.max(used.totalHits, 1) }
   }
 
   decrement(key) {

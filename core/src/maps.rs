@@ -268,7 +268,8 @@ impl Map {
         self.call(Call::MapChanges, MapCall::Changes { prefix, cursor })
     }
 
-    /// For the adapters: a map that evicts then takes the entry that was not used for longest.
+    /// For the adapters: a map that evicts then takes the entry that was not used for longest. On one machine, scripts
+    /// then do not back up a server's map.
     #[doc(hidden)]
     pub fn serve_as_cache(&self) -> Result<()> {
         self.shared.with_engine(|engine, _| {

@@ -67,8 +67,7 @@ class MapLink {
           return await map.ready({ timeoutMillis: LOAD_POLL_MILLIS })
         } catch (error) {
           if (error.code !== 'timeout') throw error
-          const { problem, hasCopy } = cluster.maps().find(({ name }) => name === this.#name)
-          if (!problem && !hasCopy) activeAt = performance.now()
+          if (this.#isLoading(cluster)) activeAt = performance.now()
           if (performance.now() >= Math.min(activeAt + LOAD_IDLE_MILLIS, deadline))
             return log('warn', `the application starts, although ${error.message}`)
         }
@@ -92,12 +91,27 @@ class MapLink {
     })
   }
 
+  /** The copy of a new process can take longer than one call may. */
   scan(prefix) {
-    return this.call((map) => map.scan(prefix))
+    return this.call(async (map, cluster) => {
+      for (const deadline = performance.now() + LONGEST_LOAD_MILLIS; ; ) {
+        try {
+          return await map.scan(prefix)
+        } catch (error) {
+          if (error.code !== 'timeout' || performance.now() >= deadline || !this.#isLoading(cluster))
+            throw error
+        }
+      }
+    })
   }
 
   async clear(prefix) {
     await inBatches(await this.scan(prefix), ({ key }) => this.call((map) => map.delete(key)))
+  }
+
+  #isLoading(cluster) {
+    const { problem, hasCopy } = cluster.maps().find(({ name }) => name === this.#name)
+    return !problem && !hasCopy
   }
 
   async #open() {

@@ -67,8 +67,33 @@ def test_the_cache_takes_any_key_integer_and_timeout(cache: Cache) -> None:
     cache.set_many(values, timeout=1e12)
     assert (cache.touch("\0", None), cache.touch("missing")) == (True, False)
     assert repr(cache.get_many(values)) == repr(values)
+    cache.set(["user", 5], 1)
+    assert cache.get(["user", 5]) == 1
     cache.clear()
     assert cache.get_many(values) == {}
+
+
+def test_clear_outlasts_its_timeout_only_while_the_copy_loads(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    loading = [True, True, False]
+    monkeypatch.setattr(MapLink, "native", SimpleNamespace(scan=lambda _: 1.0))
+    monkeypatch.setattr(MapLink, "_is_loading", lambda _: loading.pop(0))
+    steps, timeout = MapLink("large", {}).clear(), seafoam.SeafoamTimeoutError("late")
+    assert [next(steps), steps.throw(timeout), steps.throw(timeout)] == [1.0] * 3
+    with pytest.raises(seafoam.SeafoamTimeoutError):
+        steps.throw(timeout)
+
+
+def test_a_script_does_not_back_up_the_counts_of_a_server() -> None:
+    Storage("seafoam://counts", timeout=SECONDS).ready(SECONDS)
+    done = python("""
+        import time, seafoam, seafoam.limits
+        seafoam.limits.Storage("seafoam://counts").incr("key", 60)
+        time.sleep(1)
+        print(len(seafoam.shared().maps()[0].copies))
+    """)
+    assert done.stdout == "1\n", done.stderr
 
 
 @pytest.mark.parametrize(("max_bytes", "size"), [(2**26, 2**20), (2**16, 2**16)])

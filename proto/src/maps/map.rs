@@ -62,7 +62,7 @@ pub(crate) enum LeaveStage {
 #[derive(Default)]
 pub(super) struct OpenMap {
     pub(super) options: MapOptions,
-    /// Whether the map evicts, and an adapter uses it as the cache of a framework.
+    /// Whether an adapter uses the map for a framework, as a cache or for rate limits.
     pub(super) is_cache: bool,
     pub(super) decider: MapDecider,
     pub(super) register: MapRegister,

@@ -132,7 +132,7 @@ impl Maps {
 
     pub(crate) fn mark_cache(&mut self, id: MapId) {
         if let Some(map) = self.open.get_mut(&id) {
-            map.is_cache = map.options.evict;
+            map.is_cache = true;
         }
     }
 

@@ -314,7 +314,7 @@ impl Primary {
             replica,
             uncommitted,
             options,
-            is_cache: self.is_cache,
+            is_cache: self.is_cache && options.evict,
             evictions: &mut io.out.evictions,
             epoch: self.epoch,
             clock,

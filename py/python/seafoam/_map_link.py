@@ -73,15 +73,14 @@ class MapLink:
 
     def load(self) -> Steps[None]:
         """Wait while this process receives its copy. Only log a warning if none arrives."""
-        native, cluster = self.native, _shared.shared()
+        native = self.native
         # The idle time counts from the opening, so that the waits for several maps overlap.
         active_at, deadline = self._opened_at, time.monotonic() + _LONGEST_LOAD_SECONDS
         while True:
             try:
                 yield native.ready(_LOAD_POLL_SECONDS)
             except SeafoamTimeoutError as error:
-                info = next(info for info in cluster.maps() if info.name == self._name)
-                if info.problem is None and not info.has_copy:
+                if self._is_loading():
                     active_at = time.monotonic()
                 if time.monotonic() < min(active_at + _LOAD_IDLE_SECONDS, deadline):
                     continue
@@ -107,7 +106,7 @@ class MapLink:
 
     def clear(self) -> Steps[int]:
         """Remove all entries that were written before this call, and return their number."""
-        entries = yield self.native.scan("")
+        entries = yield from self._scan()
         removed = yield from self.delete_all([entry.key for entry in entries])
         return sum(entry is not None for entry in removed)
 
@@ -128,6 +127,20 @@ class MapLink:
         raise SeafoamTimeoutError(
             f"map {self._name}: other callers kept changing the entry for {_PATIENCE_SECONDS} s"
         )
+
+    def _is_loading(self) -> bool:
+        info = next(info for info in _shared.shared().maps() if info.name == self._name)
+        return info.problem is None and not info.has_copy
+
+    def _scan(self) -> Steps[list[MapEntry]]:
+        """Return all entries. The copy of a new process can take longer than one call may."""
+        native, deadline = self.native, time.monotonic() + _LONGEST_LOAD_SECONDS
+        while True:
+            try:
+                return cast("list[MapEntry]", (yield native.scan("")))
+            except SeafoamTimeoutError:
+                if time.monotonic() >= deadline or not self._is_loading():
+                    raise
 
     def _each(
         self, call: Callable[[str], Pending], keys: Sequence[str], width: int = _CONCURRENT_CALLS

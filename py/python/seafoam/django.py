@@ -100,7 +100,7 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         For Django's own caches of pages, fragments and sessions, that error is only logged.
         """
         try:
-            self._store({key: value}, timeout, version)
+            self._store([(key, value)], timeout, version)
         except SeafoamError as error:
             if not str(key).startswith(_DJANGOS_KEYS):
                 raise
@@ -113,7 +113,7 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         version: int | None = None,
     ) -> list[Any]:
         """Store several values. An oversized one raises as in `set`, but the others are stored."""
-        self._store(data, timeout, version)
+        self._store(data.items(), timeout, version)
         return []
 
     def add(
@@ -217,13 +217,13 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         await sync_to_async(self.delete_many)(keys, version)
 
     def _store(
-        self, data: Mapping[Any, object], timeout: float | None, version: int | None
+        self, items: Iterable[tuple[object, object]], timeout: float | None, version: int | None
     ) -> None:
         if (ttl := self._ttl(timeout)) == 0:
-            self.delete_many(data, version)
+            self.delete_many([key for key, _ in items], version)
             return
         values = {}
-        for key, value in data.items():
+        for key, value in items:
             stored = self._key(key, version)
             values[stored] = _encode(stored, value)
         run_blocking(self._link.set_all(values, ttl))
