@@ -283,7 +283,7 @@ const (
 	LevelAll LogLevel = 0
 	// LevelTrace: Details finer than debug. Not used today.
 	LevelTrace LogLevel = 1
-	// LevelDebug: Members that join or are suspected, and rejected packets.
+	// LevelDebug: Members that are suspected, and rejected packets.
 	LevelDebug LogLevel = 2
 	// LevelInfo: What an operator wants to know.
 	LevelInfo LogLevel = 3

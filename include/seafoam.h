@@ -185,7 +185,7 @@ enum {
   SEAFOAM_LOG_ALL = 0,
   /** Details finer than `debug`. Not used today. */
   SEAFOAM_LOG_TRACE = 1,
-  /** Members that join or are suspected, and rejected packets. */
+  /** Members that are suspected, and rejected packets. */
   SEAFOAM_LOG_DEBUG = 2,
   /** What an operator wants to know. */
   SEAFOAM_LOG_INFO = 3,

@@ -175,7 +175,7 @@ enum class LogLevel : std::int32_t {
   all = 0,
   /// Details finer than `debug`. Not used today.
   trace = 1,
-  /// Members that join or are suspected, and rejected packets.
+  /// Members that are suspected, and rejected packets.
   debug = 2,
   /// What an operator wants to know.
   info = 3,

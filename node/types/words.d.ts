@@ -177,7 +177,7 @@ export declare const LogLevel: {
   readonly ALL: 0
   /** Details finer than `debug`. Not used today. */
   readonly TRACE: 1
-  /** Members that join or are suspected, and rejected packets. */
+  /** Members that are suspected, and rejected packets. */
   readonly DEBUG: 2
   /** What an operator wants to know. */
   readonly INFO: 3

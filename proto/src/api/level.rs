@@ -7,7 +7,7 @@ words! {
     LogLevel {
         All = 0, "all", "As a threshold: log everything.";
         Trace = 1, "trace", "Details finer than `debug`. Not used today.";
-        Debug = 2, "debug", "Members that join or are suspected, and rejected packets.";
+        Debug = 2, "debug", "Members that are suspected, and rejected packets.";
         Info = 3, "info", "What an operator wants to know.";
         Warn = 4, "warn", "A problem that seafoam works around.";
         Error = 5, "error", "An operation failed.";

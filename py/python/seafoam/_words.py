@@ -135,7 +135,7 @@ class LogLevel(Word):
     TRACE = 1
     """Details finer than `debug`. Not used today."""
     DEBUG = 2
-    """Members that join or are suspected, and rejected packets."""
+    """Members that are suspected, and rejected packets."""
     INFO = 3
     """What an operator wants to know."""
     WARN = 4

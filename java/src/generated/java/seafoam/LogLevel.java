@@ -10,7 +10,7 @@ public enum LogLevel {
   /** Details finer than <code>debug</code>. Not used today. */
   TRACE(1, "trace"),
 
-  /** Members that join or are suspected, and rejected packets. */
+  /** Members that are suspected, and rejected packets. */
   DEBUG(2, "debug"),
 
   /** What an operator wants to know. */
