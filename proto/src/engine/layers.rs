@@ -52,6 +52,7 @@ impl Layers for UpperLayers<'_> {
         }
     }
 
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the other kinds belong to other layers")]
     fn on_message(&mut self, membership: &mut Membership, now: Time, incoming: ForeignMessage<'_>) {
         let ForeignMessage { from, sender, message, payload, .. } = incoming;
         let ctx = &mut membership.ctx;
@@ -65,19 +66,18 @@ impl Layers for UpperLayers<'_> {
                     payload,
                 ) {
                     Received::Acknowledge => {
-                        ctx.send(from, &Message::DirectAck { sequence, from: ctx.short_id() })
+                        ctx.send(from, &Message::DirectAck { sequence, from: ctx.short_id() });
                     }
                     Received::SendOwnRecord => membership.send_update(self, now, from, SELF),
                     Received::Ignore => {}
                 }
             }
             Message::DirectAck { sequence, .. } => {
-                self.messaging.unicast.on_ack(ctx, now, from, sequence)
+                self.messaging.unicast.on_ack(ctx, now, from, sequence);
             }
             Message::GroupCopy { .. } | Message::GroupCopied { .. } => {
                 let work = &mut self.coordination.work;
-                self.messaging
-                    .on_group_datagram(membership, work, now, from, sender, message, payload);
+                self.messaging.on_group_datagram(membership, work, now, &incoming);
             }
             _ => self.coordination.on_message(membership, now, incoming),
         }
@@ -109,8 +109,13 @@ impl Layers for UpperLayers<'_> {
         outgoing: Piggyback<'_>,
         packet: &mut PacketWriter<'_>,
     ) {
-        let is_at_rest = self.coordination.has_piggyback() && membership.is_at_rest(self);
-        self.coordination.write_beacons(membership, now, outgoing, is_at_rest, packet);
+        let relies_on_hub = outgoing.is_probe
+            && !outgoing.is_response
+            && self.coordination.has_hub(membership)
+            && membership.is_at_rest(self);
+        if !relies_on_hub {
+            self.coordination.write_beacons(membership, now, outgoing, packet);
+        }
         if outgoing.is_probe {
             self.messaging.broadcasts.write_offers(now, packet);
             if let Some(member) = outgoing.member {
@@ -122,7 +127,10 @@ impl Layers for UpperLayers<'_> {
                 );
             }
         }
-        self.coordination.write_announcement(membership, now, outgoing, is_at_rest, packet);
+        if !relies_on_hub && self.coordination.announcements().is_some() {
+            let is_at_rest = membership.is_at_rest(self);
+            self.coordination.write_announcement(membership, now, outgoing, is_at_rest, packet);
+        }
     }
 
     fn write_last(&mut self, far: bool, since: Time, packet: &mut PacketWriter<'_>) {

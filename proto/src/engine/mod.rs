@@ -150,10 +150,10 @@ impl Engine {
                     }
                 }
                 Timer::Messaging(timer) => {
-                    messaging.on_timer(membership, &mut coordination.work, now, timer)
+                    messaging.on_timer(membership, &mut coordination.work, now, timer);
                 }
                 Timer::Coordination(timer) => {
-                    coordination.on_timer(membership, &messaging.groups, now, timer)
+                    coordination.on_timer(membership, &messaging.groups, now, timer);
                 }
                 Timer::Introductions => self.introduce(now),
                 Timer::Validity => self.check_quorum(now),

@@ -47,6 +47,7 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use super::Membership;
+use super::gossip::Attachments;
 use super::layers::Layers;
 use super::probe::{Probe, ProbeKind};
 use crate::api::event::Event;
@@ -593,7 +594,8 @@ impl Membership {
             if !self.has_news_across(layers) {
                 break;
             }
-            self.send_message(layers, now, to, &Message::Gossip { from }, None, false, true);
+            let attached = Attachments { piggyback: true, ..Attachments::default() };
+            self.send_with(layers, now, to, &Message::Gossip { from }, attached);
         }
     }
 

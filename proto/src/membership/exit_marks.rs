@@ -10,6 +10,7 @@
 use std::time::Duration;
 
 use super::Membership;
+use super::gossip::Attachments;
 use super::layers::Layers;
 use crate::api::validity::Hint;
 use crate::membership::members::{Member, MemberId, SELF};
@@ -195,7 +196,8 @@ impl Membership {
             local.filter_map(|it| self.ctx.members.get(it.member)).map(Member::address).collect();
         let message = Message::Gossip { from: self.ctx.short_id() };
         for to in addresses {
-            self.send_message(layers, now, to, &message, Some(id), false, false);
+            let attached = Attachments { first: Some(id), ..Attachments::default() };
+            self.send_with(layers, now, to, &message, attached);
         }
     }
 

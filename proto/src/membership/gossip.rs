@@ -99,7 +99,8 @@ impl Membership {
                 if !self.has_updates(layers) {
                     break;
                 }
-                self.send_message(layers, now, to, &Message::Gossip { from }, None, false, true);
+                let attached = Attachments { piggyback: true, ..Attachments::default() };
+                self.send_with(layers, now, to, &Message::Gossip { from }, attached);
                 if layers.backlog().total <= CROWD {
                     break;
                 }
@@ -165,22 +166,8 @@ impl Membership {
         about: MemberId,
     ) {
         let message = Message::Gossip { from: self.ctx.short_id() };
-        self.send_message(layers, now, to, &message, Some(about), false, false);
-    }
-
-    /// Sends a message with the record of `first`, the digest and piggybacked updates, as requested.
-    pub(super) fn send_message(
-        &mut self,
-        layers: &mut impl Layers,
-        now: Time,
-        to: SocketAddr,
-        message: &Message,
-        first: Option<MemberId>,
-        digest: bool,
-        piggyback: bool,
-    ) {
-        let attached = Attachments { first, digest, piggyback, ..Attachments::default() };
-        self.send_with(layers, now, to, message, attached);
+        let attached = Attachments { first: Some(about), ..Attachments::default() };
+        self.send_with(layers, now, to, &message, attached);
     }
 
     /// Sends a message with its attachments.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
-use super::probe::{Probe, ProbeKind};
+use super::probe::{Addressee, Probe, ProbeKind};
 use crate::api::node::NodeStatus;
 use crate::membership::members::SELF;
 use crate::output::Notice;
@@ -104,7 +104,8 @@ impl Membership {
         others.compact_sort_by_key(|(turn, ..)| *turn);
         for (_, id, short_id, address) in others.into_iter().take(most) {
             let timeout = self.timeout_of(Some(id)).min(TIMEOUT);
-            self.begin_probe(layers, now, Some(id), short_id, address, timeout, ProbeKind::Leave);
+            let to = Addressee { member: Some(id), short_id, address };
+            self.begin_probe(layers, now, to, timeout, ProbeKind::Leave);
         }
     }
 

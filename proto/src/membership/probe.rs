@@ -13,6 +13,7 @@ use super::flap_damping::FlapDamping;
 use super::gossip::Attachments;
 use super::layers::{Layers, MembershipEvent};
 use super::merge::UpdateSource;
+use super::receive::Origin;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::validity::Hint;
 use crate::ids::Ticket;
@@ -185,6 +186,15 @@ pub(super) struct Probing {
     pub(super) successor: Option<(u64, Option<MemberId>)>,
     pub(super) flaps: FlapDamping,
     pub(super) blocked: Blocked,
+}
+
+/// The node to which a probe goes.
+#[derive(Clone, Copy)]
+pub(super) struct Addressee {
+    pub(super) member: Option<MemberId>,
+    /// With 0, any instance at the address may respond.
+    pub(super) short_id: u32,
+    pub(super) address: SocketAddr,
 }
 
 impl Membership {
@@ -370,7 +380,8 @@ impl Membership {
             self.ctx.stats.probes_sent += 1;
         }
         let timeout = self.timeout_of(Some(id));
-        self.begin_probe(layers, now, Some(id), short_id, address, timeout, kind);
+        let to = Addressee { member: Some(id), short_id, address };
+        self.begin_probe(layers, now, to, timeout, kind);
     }
 
     /// Starts a probe of a member whose heartbeat is late by `late`. Its timeouts count from the
@@ -398,9 +409,7 @@ impl Membership {
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        target: Option<MemberId>,
-        short_id: u32,
-        address: SocketAddr,
+        Addressee { member: target, short_id, address }: Addressee,
         timeout: Duration,
         kind: ProbeKind,
     ) {
@@ -643,10 +652,9 @@ impl Membership {
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        from: SocketAddr,
+        Origin { from, known: member, .. }: Origin,
         sequence: u32,
         to: u32,
-        member: Option<MemberId>,
         link: Option<LinkRecord>,
     ) {
         if to != 0 && to != self.ctx.short_id() {
@@ -889,7 +897,8 @@ impl Membership {
         }
         self.ctx.stats.indirect_probes_served += 1;
         let timeout = self.timeout_of(Some(id));
-        self.begin_probe(layers, now, Some(id), short_id, target, timeout, kind);
+        let to = Addressee { member: Some(id), short_id, address: target };
+        self.begin_probe(layers, now, to, timeout, kind);
         // The requester does not wait longer if this node is unhealthy or has measured a slow
         // target, so the plain timeout counts.
         let plain = Duration::from_millis(u64::from(self.ctx.settings.min_ping_time_millis));
@@ -903,7 +912,7 @@ impl Membership {
         };
         if let ProbeKind::Indirect { requester, sequence, .. } = probe.kind {
             let message = Message::Nack { sequence, from: self.ctx.short_id() };
-            self.send_message(layers, now, requester, &message, None, false, false);
+            self.send_with(layers, now, requester, &message, Attachments::default());
         }
     }
 
@@ -917,7 +926,8 @@ impl Membership {
         timeout: Duration,
     ) -> Result<()> {
         let id = self.ctx.members.by_address(to).filter(|id| *id != SELF);
-        self.begin_ping(layers, now, id, 0, to, Ticket(ticket), timeout)
+        let to = Addressee { member: id, short_id: 0, address: to };
+        self.begin_ping(layers, now, to, Ticket(ticket), timeout)
     }
 
     /// Pings a member by its name: another process at the member's address does not answer, a new process of the same
@@ -933,30 +943,24 @@ impl Membership {
         let id = self.find(node)?;
         let member = self.ctx.members.get(id).ok_or_else(|| self.unknown(node))?;
         let is_address = node.parse::<SocketAddr>().is_ok();
-        let (short_id, to) = (if is_address { 0 } else { member.short_id }, member.address());
-        self.begin_ping(
-            layers,
-            now,
-            Some(id).filter(|id| *id != SELF),
-            short_id,
-            to,
-            Ticket(ticket),
-            timeout,
-        )
+        let to = Addressee {
+            member: Some(id).filter(|id| *id != SELF),
+            short_id: if is_address { 0 } else { member.short_id },
+            address: member.address(),
+        };
+        self.begin_ping(layers, now, to, Ticket(ticket), timeout)
     }
 
     fn begin_ping(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        id: Option<MemberId>,
-        short_id: u32,
-        to: SocketAddr,
+        to: Addressee,
         ticket: Ticket,
         timeout: Duration,
     ) -> Result<()> {
         // With keys, a node rejects its own packets as replays.
-        if id.is_none() && to == self.ctx.me().address {
+        if to.member.is_none() && to.address == self.ctx.me().address {
             self.ctx.notices.push_back(Notice::Pong { ticket: ticket.0, millis: Some(0.0) });
             return Ok(());
         }
@@ -966,8 +970,8 @@ impl Membership {
             return Err(Error::new(ErrorCode::Busy, text));
         }
         let kind = ProbeKind::User { ticket, until: now + timeout };
-        let repeat_after = self.timeout_of(id).min(timeout);
-        self.begin_probe(layers, now, id, short_id, to, repeat_after, kind);
+        let repeat_after = self.timeout_of(to.member).min(timeout);
+        self.begin_probe(layers, now, to, repeat_after, kind);
         Ok(())
     }
 

@@ -27,6 +27,16 @@ const fn receiver_of(message: &Message) -> Option<u32> {
     }
 }
 
+/// Where a datagram comes from.
+#[derive(Clone, Copy)]
+pub(super) struct Origin {
+    pub(super) from: SocketAddr,
+    /// The short id that the message states.
+    sender: u32,
+    /// The member with that id.
+    pub(super) known: Option<MemberId>,
+}
+
 impl Membership {
     /// Handles a received datagram.
     pub(crate) fn handle_datagram(
@@ -114,30 +124,29 @@ impl Membership {
         {
             records.by_ref().for_each(drop);
         }
-        self.handle_message(layers, now, from, sender, known, &message, records);
+        self.handle_message(layers, now, Origin { from, sender, known }, &message, records);
         if known.is_none() && self.ctx.members.by_short_id(sender).is_none() {
             self.ask_unknown_sender(layers.admission(), now, from); // its record was not in the datagram
         }
     }
 
-    /// Handles a message and its records. `known` is the member that has sent it.
+    /// Handles a message and its records.
     fn handle_message(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        from: SocketAddr,
-        sender: u32,
-        known: Option<MemberId>,
+        origin: Origin,
         message: &Message,
         records: RecordIter<'_>,
     ) {
+        let Origin { from, sender, known } = origin;
         match *message {
             Message::Ping { sequence, to, .. } => {
                 // The records come first, so that the acknowledgement can carry a refutation.
                 self.handle_records(layers, now, from, sender, records);
                 let is_member = known.is_some_and(|id| self.speaks_at(id, from));
                 let link = self.links.on_ping(&mut self.ctx, now, is_member);
-                self.answer_ping(layers, now, from, sequence, to, known, link);
+                self.answer_ping(layers, now, origin, sequence, to, link);
             }
             Message::Ack { sequence, from: short_id, incarnation } => {
                 self.handle_records(layers, now, from, sender, records);
@@ -226,7 +235,7 @@ impl Membership {
                     source = source.after(self.apply_update(layers, now, &member, source));
                 }
                 Ok(Record::Digest(digest)) => {
-                    self.compare_digest(layers.admission(), now, speaker, digest)
+                    self.compare_digest(layers.admission(), now, speaker, digest);
                 }
                 Ok(Record::About(bytes)) => about = Some(bytes),
                 Ok(Record::Tombstone(it)) => {

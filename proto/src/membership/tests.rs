@@ -151,7 +151,7 @@ impl Network {
             };
             match (transmit, &mut self.nodes[usize::from(to.port() - 1000)]) {
                 (Transmit::Datagram { bytes, .. }, Some((peer, its))) => {
-                    peer.handle_datagram(its, now, from, &bytes)
+                    peer.handle_datagram(its, now, from, &bytes);
                 }
                 (Transmit::Stream { token, request, .. }, peer) => {
                     let asker = Some(node.ctx.short_id());
@@ -161,7 +161,7 @@ impl Network {
                     node.end_exchange(listener, now, token, response.ok_or(StreamFailure::Refused));
                 }
                 (Transmit::TcpProbe { token, .. }, None) => {
-                    node.end_tcp_probe(listener, now, token, TcpProbeResult::Refused)
+                    node.end_tcp_probe(listener, now, token, TcpProbeResult::Refused);
                 }
                 _ => {}
             }

@@ -153,11 +153,11 @@ impl Coordination {
         if let Some(sender) = sender.filter(|id| self.accepts_votes_of(membership, *id, from)) {
             if message == RegisterMessage::turn(message.key, message.sent) {
                 return self.with_tasks(&mut membership.ctx, now, |tasks, io| {
-                    tasks.on_turn(io, message.sent)
+                    tasks.on_turn(io, message.sent);
                 });
             }
             self.with_claims(&mut membership.ctx, now, |it, ctx| {
-                it.on_register_message(ctx, now, sender, message)
+                it.on_register_message(ctx, now, sender, message);
             });
         }
     }

@@ -313,7 +313,7 @@ impl Coordination {
         }
     }
 
-    pub(super) fn announcements(&self) -> Option<&LeaderAnnouncements> {
+    pub(crate) fn announcements(&self) -> Option<&LeaderAnnouncements> {
         let of_arbiter = self.arbiter.as_deref().map(Arbiter::announcements);
         of_arbiter.or(self.election.as_deref().map(Election::announcements))
     }

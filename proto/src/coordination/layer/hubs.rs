@@ -38,7 +38,7 @@ impl Coordination {
 
     /// Returns whether this node gets the beacons from a hub. The leader does not: its pings bring the voters its
     /// announcements.
-    fn has_hub(&self, membership: &Membership) -> bool {
+    pub(crate) fn has_hub(&self, membership: &Membership) -> bool {
         self.uses_hubs(membership)
             && !self.quorum.is_lighthouse()
             && self.hub.found.is_some_and(|(_, id)| id != SELF)
@@ -110,16 +110,15 @@ impl Coordination {
         id
     }
 
-    /// Adds the beacons to a datagram, unless its receiver needs none from this node.
+    /// Adds the beacons that are due to a datagram.
     pub(crate) fn write_beacons(
         &mut self,
         membership: &Membership,
         now: Time,
         outgoing: Piggyback<'_>,
-        is_at_rest: bool,
         packet: &mut PacketWriter<'_>,
     ) {
-        if !membership.has_left() && !self.relies_on_hub(membership, outgoing, is_at_rest) {
+        if !membership.has_left() {
             let tells_all = outgoing.is_response && self.uses_hubs(membership);
             self.quorum.write_beacons(&membership.ctx, now, outgoing.to, tells_all, packet);
         }
@@ -134,9 +133,7 @@ impl Coordination {
         is_at_rest: bool,
         packet: &mut PacketWriter<'_>,
     ) {
-        let Some(member) =
-            outgoing.member.filter(|_| !self.relies_on_hub(membership, outgoing, is_at_rest))
-        else {
+        let Some(member) = outgoing.member else {
             return;
         };
         let always = is_at_rest || outgoing.is_response && self.uses_hubs(membership);
@@ -147,19 +144,5 @@ impl Coordination {
         {
             all.write(now, always, packet);
         }
-    }
-
-    fn relies_on_hub(
-        &self,
-        membership: &Membership,
-        outgoing: Piggyback<'_>,
-        is_at_rest: bool,
-    ) -> bool {
-        is_at_rest && outgoing.is_probe && !outgoing.is_response && self.has_hub(membership)
-    }
-
-    /// Returns whether datagrams can carry beacons or announcements.
-    pub(crate) fn has_piggyback(&self) -> bool {
-        self.quorum.len() > 0 || self.announcements().is_some()
     }
 }

@@ -131,6 +131,7 @@ impl Coordination {
         }
     }
 
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the other kinds belong to other layers")]
     pub(crate) fn on_message(
         &mut self,
         membership: &mut Membership,
@@ -140,13 +141,13 @@ impl Coordination {
         let ForeignMessage { from, sender, message, records, payload } = incoming;
         match *message {
             Message::Claim { message, .. } => {
-                self.on_claim_message(membership, now, from, sender, message, payload)
+                self.on_claim_message(membership, now, from, sender, message, payload);
             }
             Message::Register { .. } => {
-                self.on_register_message(membership, now, from, sender, payload)
+                self.on_register_message(membership, now, from, sender, payload);
             }
             Message::JobLease { configuration, .. } => {
-                self.on_job_lease_message(membership, now, from, sender, configuration, payload)
+                self.on_job_lease_message(membership, now, from, sender, configuration, payload);
             }
             Message::WorkAsk { .. } | Message::WorkTell { .. } => {
                 self.on_work_message(
@@ -159,7 +160,7 @@ impl Coordination {
                 );
             }
             Message::Ended { .. } | Message::EndedAck { .. } => {
-                self.on_will_message(membership, now, from, sender, message, payload)
+                self.on_will_message(membership, now, from, sender, message, payload);
             }
             Message::Elect { configuration, word, .. } => {
                 let input = Incoming { configuration, message: &word, attached: payload };
@@ -170,6 +171,7 @@ impl Coordination {
     }
 
     /// Handles a record of a datagram. `payload` has the pieces that precede it.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the other kinds belong to other layers")]
     pub(crate) fn on_record(
         &mut self,
         membership: &mut Membership,
@@ -190,10 +192,10 @@ impl Coordination {
                 self.on_beacon(membership, now, Beacon { lighthouse, sequence, age, interval });
             }
             Record::TimedAnnouncement { announcement, lease } => {
-                self.on_timed_announcement(membership, now, announcement, lease, payload)
+                self.on_timed_announcement(membership, now, announcement, lease, payload);
             }
             Record::LeaderAnnouncement(announcement) => {
-                self.on_announcement(membership, now, announcement, payload)
+                self.on_announcement(membership, now, announcement, payload);
             }
             _ => {}
         }
@@ -215,36 +217,36 @@ impl Coordination {
         let ctx = &mut membership.ctx;
         match timer {
             CoordinationTimer::Claim(id) => {
-                self.with_claims(ctx, now, |it, ctx| it.call_timer(ctx, now, id))
+                self.with_claims(ctx, now, |it, ctx| it.call_timer(ctx, now, id));
             }
             CoordinationTimer::ClaimReport(id) => {
-                self.with_claims(ctx, now, |it, ctx| it.report_timer(ctx, now, id))
+                self.with_claims(ctx, now, |it, ctx| it.report_timer(ctx, now, id));
             }
             CoordinationTimer::ClaimCopies => {
-                self.with_claims(ctx, now, |it, ctx| it.copy_timer(ctx, now))
+                self.with_claims(ctx, now, |it, ctx| it.copy_timer(ctx, now));
             }
             CoordinationTimer::Register(key) => {
-                self.with_claims(ctx, now, |it, ctx| it.register_timer(ctx, now, key))
+                self.with_claims(ctx, now, |it, ctx| it.register_timer(ctx, now, key));
             }
             CoordinationTimer::GroupWork(id) => {
-                self.key_work_timer(ctx, now, id, groups, KeyWork::division_timer)
+                self.key_work_timer(ctx, now, id, groups, KeyWork::division_timer);
             }
             CoordinationTimer::GroupPause(id) => {
-                self.key_work_timer(ctx, now, id, groups, KeyWork::pause_timer)
+                self.key_work_timer(ctx, now, id, groups, KeyWork::pause_timer);
             }
             CoordinationTimer::GroupLease(id) => self.group_lease_timer(membership, now, id),
             CoordinationTimer::Election => {
-                self.with_election(membership, now, |node, io| node.on_timer(io))
+                self.with_election(membership, now, |node, io| node.on_timer(io));
             }
             CoordinationTimer::MachineLock => self.update_machine(membership, now),
             CoordinationTimer::Will => self.will_timer(ctx, now),
             CoordinationTimer::Ended => self.send_wills(ctx, now),
             CoordinationTimer::Arbiter => self.update_arbiter(membership, now),
             CoordinationTimer::StoreClaim(index, caller) => {
-                self.time_out_claim(membership, now, index, caller)
+                self.time_out_claim(membership, now, index, caller);
             }
             CoordinationTimer::Run(id) => {
-                self.with_tasks(ctx, now, |tasks, io| tasks.on_timer(io, id))
+                self.with_tasks(ctx, now, |tasks, io| tasks.on_timer(io, id));
             }
             CoordinationTimer::StoreRegisters => self.with_tasks(ctx, now, |_, _| ()),
             CoordinationTimer::Holds => self.holds.mark_all_due(),

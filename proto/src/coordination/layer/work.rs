@@ -162,7 +162,7 @@ impl Coordination {
             let permit = membership.ctx.permit_times().permit;
             match work_wire::read_answer(sent, version, piece, details, permit) {
                 Some((name, answer)) => {
-                    self.on_work_answer(&mut membership.ctx, now, name, &answer)
+                    self.on_work_answer(&mut membership.ctx, now, name, &answer);
                 }
                 None => membership.ctx.stats.dropped_malformed += 1,
             }

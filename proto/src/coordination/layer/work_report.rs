@@ -152,7 +152,7 @@ impl Coordination {
         match (survey.finish(), ticket) {
             (None, _) => self.work_reports.surveys.push((ticket, survey)),
             (Some(report), None) => {
-                self.work_reports.watch.on_report(&mut membership.ctx, now, &report)
+                self.work_reports.watch.on_report(&mut membership.ctx, now, &report);
             }
             (Some(report), Some(ticket)) => {
                 membership

@@ -31,7 +31,7 @@ impl Engine {
 
     pub(crate) fn handle_exit_mark(&mut self, now: Time, mark: ExitMark, exists: bool) {
         self.with_layers(|membership, layers| {
-            membership.handle_exit_mark(layers, now, mark, exists)
+            membership.handle_exit_mark(layers, now, mark, exists);
         });
     }
 
@@ -76,7 +76,7 @@ impl Engine {
 
     pub(crate) fn handle_tunneled(&mut self, now: Time, from: SocketAddr, packet: &[u8]) {
         self.with_layers(|membership, layers| {
-            membership.handle_tunneled(layers, now, from, packet)
+            membership.handle_tunneled(layers, now, from, packet);
         });
     }
 

@@ -110,14 +110,14 @@ impl Engine {
     /// Handles the result of a [`Transmit::Persist`](crate::Transmit::Persist).
     pub fn handle_persisted(&mut self, now: Time, file: &TermFile, written: bool) {
         self.coordination.with_election(&mut self.membership, now, |node, io| {
-            node.on_term_persisted(io, file, written)
+            node.on_term_persisted(io, file, written);
         });
     }
 
     /// Handles the result of a [`Transmit::PersistList`](crate::Transmit::PersistList).
     pub fn handle_list_persisted(&mut self, now: Time, file: &ListFile, written: bool) {
         self.coordination.with_election(&mut self.membership, now, |node, io| {
-            node.on_list_persisted(io, file, written)
+            node.on_list_persisted(io, file, written);
         });
     }
 

@@ -36,7 +36,7 @@ impl Engine {
                 Order::Withdraw(key) => _ = self.request_hold(now, &key, false), // this cannot fail
                 Order::ReleaseJob { name, token } => self.resign_job(now, &name, token),
                 Order::Resign(resignation) => {
-                    self.coordination.complete_resignation(&mut self.membership, now, resignation)
+                    self.coordination.complete_resignation(&mut self.membership, now, resignation);
                 }
                 Order::Leave(timeout) => self.leave_within(now, timeout),
             }

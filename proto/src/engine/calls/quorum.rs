@@ -46,7 +46,7 @@ impl Engine {
     pub(in crate::engine) fn check_quorum(&mut self, now: Time) {
         for id in self.coordination.quorum.watched_lighthouses(&self.membership.ctx, now) {
             self.with_layers(|membership, layers| {
-                membership.probe(layers, now, id, ProbeKind::Reconnect)
+                membership.probe(layers, now, id, ProbeKind::Reconnect);
             });
         }
         self.coordination.update_quorum(&mut self.membership, now);

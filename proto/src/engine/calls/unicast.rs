@@ -66,7 +66,7 @@ impl Engine {
             Received::SendOwnRecord => {
                 let to = self.membership.ctx.members.get(sender)?.address();
                 self.with_layers(|membership, layers| {
-                    membership.send_update(layers, now, to, SELF)
+                    membership.send_update(layers, now, to, SELF);
                 });
                 None
             }

@@ -114,7 +114,7 @@ pub(super) fn on_member_changed(group: &mut Group, io: &mut Io<'_>, id: MemberId
 pub(super) fn absence_timer(group: &mut Group, io: &mut Io<'_>) {
     match group.losses.absent.values().map(|(_, until)| *until).min() {
         Some(until) if until > io.now => {
-            io.ctx.timers.arm(until, MessagingTimer::GroupAbsence(group.id))
+            io.ctx.timers.arm(until, MessagingTimer::GroupAbsence(group.id));
         }
         Some(_) => {
             group.losses.absent.clear();

@@ -1,7 +1,6 @@
 //! Groups: the calls of the host program, and those of the driver for their connections.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::{ConnectionId, GroupId, Ticket};
 use crate::membership::Membership;
+use crate::membership::layers::ForeignMessage;
 use crate::membership::members::tags::Tags;
 use crate::membership::members::{MemberId, SELF};
 use crate::messaging::groups::{Audience, Call, Env, Group, Groups, Io, SharedWork, left};
@@ -50,7 +50,7 @@ impl Messaging {
         let record = record.and_then(|it| it.map_err(|error| membership.count_refused(error)).ok());
         membership.ctx.on_role_record(now, id, record);
         self.with_groups(&mut membership.ctx, work, now, |groups, env| {
-            groups.update_member(env, id)
+            groups.update_member(env, id);
         });
         true
     }
@@ -131,11 +131,9 @@ impl Messaging {
         membership: &mut Membership,
         work: &mut dyn SharedWork,
         now: Time,
-        from: SocketAddr,
-        sender: Option<MemberId>,
-        message: &Message,
-        payload: &[u8],
+        incoming: &ForeignMessage<'_>,
     ) {
+        let ForeignMessage { from, sender, message, payload, .. } = *incoming;
         let Some(id) = sender.filter(|id| membership.speaks_at(*id, from)) else { return };
         let me = membership.ctx.short_id();
         let handled = if let Message::GroupCopy { to, epoch, acknowledged, .. } = *message
@@ -144,8 +142,8 @@ impl Messaging {
             let copies = Copies::read(epoch, acknowledged, payload);
             copies.map(|copies| {
                 self.with_groups(&mut membership.ctx, work, now, |it, env| {
-                    it.on_copies(env, id, copies)
-                })
+                    it.on_copies(env, id, copies);
+                });
             })
         } else if let Message::GroupCopied { to, epoch, delivered, .. } = *message
             && to == me
@@ -153,8 +151,8 @@ impl Messaging {
             let copied = Copied::read(epoch, delivered, payload);
             copied.map(|copied| {
                 self.with_groups(&mut membership.ctx, work, now, |it, env| {
-                    it.on_copied(env, id, copied)
-                })
+                    it.on_copied(env, id, copied);
+                });
             })
         } else {
             return;

@@ -172,7 +172,7 @@ impl Messaging {
             ready.informed.clear();
         }
         self.with_group(&mut membership.ctx, work, now, group, |group, io| {
-            losses::on_ready(group, io, ready, &reached)
+            losses::on_ready(group, io, ready, &reached);
         });
     }
 }

@@ -82,33 +82,33 @@ impl Messaging {
             MembershipEvent::Removing(id) => {
                 self.unicast.fail_messages_to(ctx, now, id);
                 self.with_groups(ctx, work, now, |it, env| {
-                    it.each(env, |group, io| group.remove_peer(io, id))
+                    it.each(env, |group, io| group.remove_peer(io, id));
                 });
             }
             MembershipEvent::BeforeLeaveRecord(origin) => self.before_leave_record(ctx, origin),
             MembershipEvent::AfterLeaveRecord(origin) => self.after_leave_record(ctx, now, origin),
             MembershipEvent::RecordsEnded { from, speaker } => {
-                self.on_repair_records(membership, now, from, speaker)
+                self.on_repair_records(membership, now, from, speaker);
             }
             MembershipEvent::Introduced { short_id, failure } => {
-                self.end_introduction(ctx, work, now, short_id, failure)
+                self.end_introduction(ctx, work, now, short_id, failure);
             }
             MembershipEvent::Established => self.wake_introductions(ctx, now),
             MembershipEvent::LinkBroken(id) => {
-                self.with_groups(ctx, work, now, |it, env| it.on_broken_link(env, id))
+                self.with_groups(ctx, work, now, |it, env| it.on_broken_link(env, id));
             }
             MembershipEvent::ExitBehindBrokenLink => {
-                self.with_groups(ctx, work, now, reach::on_exit_behind_broken_link)
+                self.with_groups(ctx, work, now, reach::on_exit_behind_broken_link);
             }
             MembershipEvent::Absent => self.broadcasts.report_absence(ctx, now),
             MembershipEvent::UnseenDeparture(at) => {
                 self.with_groups(ctx, work, now, |it, env| {
-                    it.each(env, |group, io| losses::on_departure(group, io, at))
+                    it.each(env, |group, io| losses::on_departure(group, io, at));
                 });
             }
             MembershipEvent::CutEnded { departure } => {
                 self.with_groups(ctx, work, now, |it, env| {
-                    it.each(env, |group, io| losses::after_cut(group, io, departure))
+                    it.each(env, |group, io| losses::after_cut(group, io, departure));
                 });
             }
             MembershipEvent::Forgotten(_)
@@ -134,6 +134,7 @@ impl Messaging {
     }
 
     /// Handles a record of a datagram. Returns it if it is not about messaging.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the other kinds belong to other layers")]
     pub(crate) fn on_record(
         &mut self,
         membership: &mut Membership,
@@ -144,13 +145,13 @@ impl Messaging {
     ) -> Option<Record> {
         match record {
             Record::Broadcast(broadcast) => {
-                self.receive_broadcast(membership, now, from, broadcast)
+                self.receive_broadcast(membership, now, from, broadcast);
             }
             Record::Have(set) => self.repair.offered.push(set),
             Record::Want(set) => self.repair.wanted.push(set),
             Record::Tally(tally) => self.repair.tally = Some(tally),
             Record::Receipt { origin, index } => {
-                self.broadcasts.on_receipt(&mut membership.ctx, now, speaker, origin, index)
+                self.broadcasts.on_receipt(&mut membership.ctx, now, speaker, origin, index);
             }
             other => return Some(other),
         }
@@ -178,7 +179,7 @@ impl Messaging {
             MessagingTimer::GroupState(id) => {
                 let is_searching = membership.awaits_seed();
                 self.with_group(&mut membership.ctx, work, now, id, |group, io| {
-                    group.state_timer(io, is_searching)
+                    group.state_timer(io, is_searching);
                 });
             }
             MessagingTimer::GroupLagged(id) => self.groups.loss_timer(env, id),
