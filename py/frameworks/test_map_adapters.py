@@ -126,7 +126,14 @@ async def test_calls_for_many_keys_use_the_methods_of_a_subclass(cache: Cache) -
         def get(self, key: object, default: object = None, version: int | None = None) -> object:
             return -super().get(key, default, version)
 
+        def set_many(self, *arguments: Any, **options: Any) -> list[Any]:  # noqa: ANN401
+            return super().set_many(*arguments, **options)
+
+        def delete_many(self, keys: object, version: int | None = None) -> None:
+            raise AssertionError(keys)
+
     negating = Negating("", {"OPTIONS": {"timeout": SECONDS}})
+    negating.set("a", 1, 0)
     negating.set_many({"a": 1})
     await negating.aset_many({"b": 2})
     assert cache.get_many("ab") == {"a": -1, "b": -2}

@@ -53,17 +53,6 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
     Pickles are signed with `SECRET_KEY`. One without a valid signature is a miss.
     """
 
-    def __init_subclass__(cls, **options: object) -> None:
-        """Send the calls for many keys through the methods for one key that a subclass replaces."""
-        super().__init_subclass__(**options)
-
-        def replaces(name: str) -> bool:
-            return getattr(cls, name) is not getattr(Cache, name)
-
-        for one in ("set", "aset", "aget", "adelete"):
-            if (replaces(one) or replaces(one.removeprefix("a"))) and not replaces(f"{one}_many"):
-                setattr(cls, f"{one}_many", getattr(BaseCache, f"{one}_many"))
-
     def __init__(self, location: str, params: Mapping[str, Any]) -> None:
         """Check the configuration keys. The node starts at the first call."""
         super().__init__(params)
@@ -113,6 +102,8 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         version: int | None = None,
     ) -> list[Any]:
         """Store several values. An oversized one raises as in `set`, but the others are stored."""
+        if self._overrides("set"):
+            return list(super().set_many(data, timeout, version))
         self._store(data.items(), timeout, version)
         return []
 
@@ -201,7 +192,9 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
 
     async def aget_many(self, keys: Iterable[object], version: int | None = None) -> dict[Any, Any]:
         """Call `get_many`. The base class makes a round trip for each key."""
-        return await sync_to_async(self.get_many)(keys, version)
+        if self._overrides("get", "aget"):
+            return dict(await super().aget_many(keys, version))
+        return await sync_to_async(Cache.get_many)(self, keys, version)
 
     async def aset_many(
         self,
@@ -210,17 +203,26 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         version: int | None = None,
     ) -> list[Any]:
         """Call `set_many`."""
-        return await sync_to_async(self.set_many)(data, timeout, version)
+        if self._overrides("set", "aset"):
+            return list(await super().aset_many(data, timeout, version))
+        return await sync_to_async(Cache.set_many)(self, data, timeout, version)
 
     async def adelete_many(self, keys: Iterable[object], version: int | None = None) -> None:
         """Call `delete_many`."""
-        await sync_to_async(self.delete_many)(keys, version)
+        if self._overrides("delete", "adelete"):
+            await super().adelete_many(keys, version)
+        else:
+            await sync_to_async(Cache.delete_many)(self, keys, version)
+
+    def _overrides(self, *names: str) -> bool:
+        """Return whether a subclass replaces a call for one key, which many keys must then use."""
+        return any(getattr(type(self), name) is not getattr(Cache, name) for name in names)
 
     def _store(
         self, items: Iterable[tuple[object, object]], timeout: float | None, version: int | None
     ) -> None:
         if (ttl := self._ttl(timeout)) == 0:
-            self.delete_many([key for key, _ in items], version)
+            Cache.delete_many(self, [key for key, _ in items], version)
             return
         values = {}
         for key, value in items:
