@@ -236,3 +236,34 @@ def test_wrong_arguments_and_configurations_are_rejected_immediately() -> None:
                 call()
         with pytest.raises(TypeError, match="coroutine"):
             cluster.run_task("a", now, asyncio.sleep)  # type: ignore[arg-type]
+
+
+@pytest.mark.parametrize("is_awaited", [True, False])
+def test_a_run_lasts_as_long_as_its_thread(is_awaited: bool) -> None:
+    begun, may_end = threading.Event(), threading.Event()
+    runs: list[seafoam.Run] = []
+
+    def export() -> None:
+        begun.set()
+        may_end.wait(SECONDS)
+
+    async def work(run: seafoam.Run) -> None:
+        runs.append(run)
+        beside = asyncio.create_task(run.to_thread(export))
+        await (beside if is_awaited else asyncio.Event().wait())
+
+    async def main() -> None:
+        async with joined(1) as (cluster,):
+            task = asyncio.create_task(cluster.run_task("export", None, work))
+            await until_true(begun.is_set)
+            for _ in range(3):
+                task.cancel()
+                await asyncio.wait([task], timeout=0.05)  # lets the run end, if it can
+                assert (task.done(), runs[0].held()) == (False, True)
+            may_end.set()
+            with pytest.raises(asyncio.CancelledError):
+                await task
+            with pytest.raises(seafoam.LeadershipLost):
+                await runs[0].to_thread(pytest.fail, "called after the run")
+
+    run(main())

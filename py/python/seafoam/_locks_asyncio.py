@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 from contextlib import closing
-from contextvars import copy_context
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
@@ -15,7 +14,7 @@ from seafoam._forked import left_to_parent
 from seafoam._locks import BaseLock, is_interruption, reporting_loss, take_block
 from seafoam._loop import result
 from seafoam._loss_watch import LossWatch
-from seafoam._runs import reject_coroutine
+from seafoam._threads_asyncio import call_in_thread, join
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -24,18 +23,6 @@ if TYPE_CHECKING:
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
-
-
-async def _join(threads: Collection[asyncio.Future[Any]]) -> None:
-    """Wait until the threads have ended, and only then raise a cancellation of the caller."""
-    cancellation = None
-    while not all(thread.done() for thread in threads):
-        try:
-            await asyncio.wait(threads)
-        except asyncio.CancelledError as error:
-            cancellation = error
-    if cancellation is not None:
-        raise cancellation
 
 
 class Lock(BaseLock):
@@ -64,19 +51,9 @@ class Lock(BaseLock):
         def call() -> _T:
             if not self.held():
                 raise LockLost("the function was not called, because the lock is not held")
-            try:
-                value = function(*args, **kwargs)
-            except StopIteration as error:  # the future would never complete
-                raise RuntimeError("the function raised StopIteration") from error
-            reject_coroutine(value)
-            return value
+            return function(*args, **kwargs)
 
-        # A task would not do, because `asyncio.run` cancels all tasks at its end.
-        thread = asyncio.get_running_loop().run_in_executor(None, copy_context().run, call)
-        self._threads.add(thread)
-        thread.add_done_callback(self._threads.discard)
-        await _join([thread])
-        return thread.result()
+        return await call_in_thread(call, self._threads)
 
     async def wait_lost(self) -> None:
         """Wait until the caller no longer has the lock, for any reason."""
@@ -95,7 +72,7 @@ class Lock(BaseLock):
     async def release(self) -> None:
         """Release the lock if it was acquired. Wait until that is recorded, for 2 s at most."""
         try:
-            await _join(self._threads)
+            await join(self._threads)
         finally:
             ended = self._runner.end(None)
         await result(ended)
@@ -154,7 +131,7 @@ class Locking:
         is_cancelled_by_loss = watch.leave(error)
         is_interrupted = is_interruption(error) and not is_cancelled_by_loss
         with closing(lock._runner), reporting_loss(error, is_interrupted=is_interrupted):
-            await _join(lock._threads)
+            await join(lock._threads)
             await result(lock._runner.unlock())
 
 

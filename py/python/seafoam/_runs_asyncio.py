@@ -6,20 +6,47 @@ import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from seafoam._errors import LeadershipLost
 from seafoam._loop import result
 from seafoam._runs import BaseRun, describe, reject_coroutine
+from seafoam._threads_asyncio import call_in_thread, join
 
 if TYPE_CHECKING:
     from typing_extensions import Self
 
-    from seafoam._native import NativeRunner
+    from seafoam._native import NativeRun, NativeRunner
+
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
 
 
 class Run(BaseRun):
     """One call of the function of a task or a leader. Its task is cancelled if it is lost."""
+
+    def __init__(self, native: NativeRun) -> None:
+        """Create a run. Applications get runs from `run_task` and `run_as_leader`."""
+        super().__init__(native)
+        self._threads = set[asyncio.Future[Any]]()
+
+    async def to_thread(
+        self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
+    ) -> _T:
+        """Call a blocking function as `asyncio.to_thread` does, and end the run only after it.
+
+        A thread cannot be interrupted, so a cancellation and the end of the run wait for the
+        function. The lease can still expire: a long function should check `held()`.
+
+        Raises LeadershipLost, without calling the function, if the run is not held.
+        """
+
+        def call() -> _T:
+            if not self.held():
+                raise LeadershipLost(self.token)
+            return function(*args, **kwargs)
+
+        return await call_in_thread(call, self._threads)
 
     async def wait_lost(self) -> None:
         """Wait until this run is no longer held, for any reason."""
@@ -41,7 +68,10 @@ async def call_while_held(function: Function, run: Run) -> None:
         is_lost = not work.done()
         work.cancel()
         lost.cancel()
-        await asyncio.wait([work, lost])  # the run must not end before its work has stopped
+        try:
+            await asyncio.wait([work, lost])  # the run must not end before its work has stopped
+        finally:
+            await join(run._threads)
     if is_lost and work.cancelled():
         raise LeadershipLost(run.token)
     try:
