@@ -11,8 +11,8 @@ from builder.report import Package
 
 PLATFORM = "linux-x64"
 # 5 % above the sizes in docs/internals/measurements.md.
-PACKAGE_BYTES = {"python": 7_800_000, "free-threaded-python": 7_800_000, "node": 7_550_000}
-LIBRARY_BYTES = 10_950_000
+PACKAGE_BYTES = {"python": 7_250_000, "free-threaded-python": 7_250_000, "node": 7_000_000}
+LIBRARY_BYTES = 10_850_000
 
 
 def problems(packages: Sequence[Package], libraries: Mapping[Platform, Path]) -> dict[str, str]:
