@@ -14,16 +14,10 @@ use crate::api::level::LogLevel;
 use crate::coordination::register::Ballot;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
-use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use crate::wire::claims::{Page, RowsRequest};
 use crate::wire::registers::{Proposal, RegisterRow, Vote};
 use crate::wire::{ClaimAnswer, ClaimKey, ClaimMessage, ClaimRow, RowId};
-
-/// Share of the table's limit from which the log warns.
-const WARNING_PERCENT: usize = 80;
-/// Interval between two such warnings.
-const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
 
 const MUST_LEAVE: &str = "this node is the only voter of its list and has no state_dir: to add a \
     voter, stop this node with `leave` while the new voter runs. Otherwise its claims, tasks and \
@@ -42,8 +36,6 @@ struct PendingVote {
 pub(super) struct Keeper {
     pub(super) kept: KeptRows,
     pending_votes: Vec<PendingVote>,
-    /// Earliest time of the next warning that the table is nearly full.
-    next_warning: Time,
     has_warned_of_successors: bool,
     offers: Offers,
     pub(super) pulls: Pulls,
@@ -61,7 +53,6 @@ impl Keeper {
 
     pub(super) fn tick(&mut self, io: &mut Io<'_>) {
         self.kept.table.sweep(io.now);
-        self.warn_of_limit(io);
         let may_warn = !self.has_warned_of_successors && !self.kept.table.is_empty();
         if may_warn && self.kept.relies_on_successors(io) {
             self.has_warned_of_successors = true;
@@ -157,27 +148,6 @@ impl Keeper {
         } else {
             self.kept.table.is_memory_written()
         }
-    }
-
-    /// Warns when the table is nearly full, and again at intervals while it stays so.
-    fn warn_of_limit(&mut self, io: &mut Io<'_>) {
-        if io.now < self.next_warning {
-            return;
-        }
-        let mut check = |rows: usize, limit: usize, all: &str, one: &str, fix: &str| {
-            if rows >= limit / 100 * WARNING_PERCENT {
-                self.next_warning = io.now + WARNING_INTERVAL;
-                let text = format!(
-                    "this node stores {rows} {all}; at {limit}, every new {one} fails with busy: {fix}"
-                );
-                io.ctx.log(LogLevel::Warn, text);
-            }
-        };
-        let table = &self.kept.table;
-        let shorter = "pass a shorter `remember` for names that are claimed often";
-        check(table.len(), limits::CLAIMS, "claims", "claim", shorter);
-        let fewer = "use `claim` for names that occur only once";
-        check(table.registers.len(), limits::REGISTERS, "tasks and locks", "one", fewer);
     }
 
     /// Records the outcome of an attempt, and removes the vote for it.
