@@ -186,8 +186,9 @@ impl Timers {
     pub(crate) fn arm(&mut self, at: Time, timer: impl Into<Timer>) {
         let timer = timer.into();
         self.serial += 1; // timers with equal deadlines fire in the order in which they were set
-        self.disarm(timer);
-        self.armed.insert(timer, (at, self.serial));
+        if let Some((at, serial)) = self.armed.insert(timer, (at, self.serial)) {
+            self.queue.remove(&(at, serial, timer));
+        }
         self.queue.insert((at, self.serial, timer));
     }
 
@@ -221,11 +222,11 @@ impl Timers {
     }
 
     pub(crate) fn pop_due(&mut self, now: Time) -> Option<Timer> {
-        let (at, _, timer) = *self.queue.first()?;
-        if at > now {
+        if self.next() > now {
             return None;
         }
-        self.disarm(timer);
+        let (_, _, timer) = self.queue.pop_first()?;
+        self.armed.remove(&timer);
         Some(timer)
     }
 }

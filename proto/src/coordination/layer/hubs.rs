@@ -120,7 +120,7 @@ impl Coordination {
     ) {
         if !membership.has_left() {
             let tells_all = outgoing.is_response && self.uses_hubs(membership);
-            self.quorum.write_beacons(&membership.ctx, now, outgoing.to, tells_all, packet);
+            self.quorum.write_beacons(&membership.ctx, now, outgoing, tells_all, packet);
         }
     }
 

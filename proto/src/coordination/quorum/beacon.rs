@@ -2,7 +2,6 @@
 //!
 //! Each lighthouse counts its beacons, and every member passes on the newest beacon of each.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +10,8 @@ use super::{Quorum, QuorumChange};
 use crate::api::config::Settings;
 use crate::api::validity::ValidityBasis;
 use crate::context::Context;
-use crate::membership::members::{Member, MemberId, SELF};
+use crate::membership::layers::Piggyback;
+use crate::membership::members::{MemberId, SELF};
 use crate::time::Time;
 use crate::wire::{PacketWriter, Status};
 
@@ -223,7 +223,7 @@ impl Quorum {
         &mut self,
         ctx: &Context,
         now: Time,
-        to: SocketAddr,
+        Piggyback { to, member, .. }: Piggyback<'_>,
         all: bool,
         packet: &mut PacketWriter<'_>,
     ) {
@@ -238,8 +238,7 @@ impl Quorum {
         }
         self.write_question(ctx, to, packet);
         // A copy to a DEAD member does not count, because nobody may receive it.
-        let is_healthy = |id| ctx.members.get(id).is_some_and(Member::is_healthy);
-        let copies = u16::from(ctx.members.by_address(to).is_some_and(is_healthy));
+        let copies = u16::from(member.is_some());
         for beacon in self
             .lighthouses
             .values_mut()
