@@ -12,7 +12,7 @@ from stores import ENCODED_PASSWORD, PASSWORD, Postgres, convert_store
 pytestmark = pytest.mark.with_arbiter
 
 SETTINGS = {"keys": KEYS[0], "listen_ip": "127.0.0.1", "state_dir": ""}
-SCHEMAS = "SELECT schemaname FROM pg_tables WHERE tablename LIKE 'seafoam%'"
+SCHEMAS = "SELECT DISTINCT schemaname FROM pg_tables WHERE tablename LIKE 'seafoam%'"
 LIBPQ = "postgres://shop:{password}@{server}/shop?"
 JDBC = "jdbc:postgresql://{server}/shop?user=shop&password={password}&"
 
