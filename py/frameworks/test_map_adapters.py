@@ -90,7 +90,7 @@ def test_a_script_does_not_back_up_the_counts_of_a_server() -> None:
     done = python("""
         import time, seafoam, seafoam.limits
         seafoam.limits.Storage("seafoam://counts").incr("key", 60)
-        time.sleep(1)
+        time.sleep(1)  # no event shows that the primary has chosen no backup
         print(len(seafoam.shared().maps()[0].copies))
     """)
     assert done.stdout == "1\n", done.stderr

@@ -1,4 +1,4 @@
-//! The interface between membership and whatever is built on it.
+//! The interface through which membership calls messaging and coordination.
 //!
 //! Membership reports each change as a [`MembershipEvent`] while it happens, so the receiver sees the table in the
 //! state that the event describes. A receiver may call membership again.

@@ -14,7 +14,7 @@ use crate::time::Time;
 use crate::{hash, limits};
 
 impl Coordination {
-    /// Calls the component with the registers of whoever decides.
+    /// Calls `Tasks` with the registers of the arbiter, or else with those that the members store.
     pub(crate) fn with_tasks<R>(
         &mut self,
         ctx: &mut Context,
