@@ -117,6 +117,19 @@ def test_a_new_cluster_keeps_records_if_another_role_may_get_a_grant(postgres: P
     assert "uses records" in store(postgres.url())
 
 
+def test_a_later_role_needs_only_a_grant_on_the_records(postgres: Postgres) -> None:
+    postgres.ask("REVOKE CONNECT ON DATABASE shop FROM PUBLIC")  # other tests leave roles
+    assert start_with_new_defaults(postgres.url())
+    postgres.ask(
+        f"CREATE ROLE later LOGIN PASSWORD '{PASSWORD}'; CREATE ROLE reader LOGIN;"
+        "GRANT CONNECT ON DATABASE shop TO later; GRANT SELECT ON seafoam_records TO reader;"
+        "GRANT SELECT, INSERT, UPDATE ON seafoam_records TO later"
+    )
+    assert not start_with_new_defaults(postgres.url(user="later"))  # it finds the first claim
+    assert "uses rows" in store(postgres.url())
+    assert postgres.ask("SELECT has_table_privilege('reader', 'seafoam_names', 'SELECT')") == "f"
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("user", "cause"), [("nobody", "nobody"), ("shop", "too many")])
 def test_a_lock_without_a_timeout_reports_a_rejected_login(

@@ -127,9 +127,13 @@ BEGIN{create_schema}
 END
 "
     );
+    format!("DO {}", dollar_quoted(&body))
+}
+
+pub(super) fn dollar_quoted(body: &str) -> String {
     let mut quote = "$$".to_owned();
     while body.contains(&quote) {
         quote.insert(1, 'x');
     }
-    format!("DO {quote}{body}{quote}")
+    format!("{quote}{body}{quote}")
 }

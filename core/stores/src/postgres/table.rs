@@ -12,6 +12,7 @@ use seafoam_proto::unstable::Policy;
 use super::connection::{Failure, Row};
 use super::migration::{Table, Writers, create_table, shortest_migration};
 use super::pool::Pool;
+use super::rows::grants;
 use crate::host::logged;
 
 /// Lists the roles that could run a node in the schema `$1` after a grant. A setup for version 0.3.0 grants them only
@@ -224,7 +225,14 @@ impl TableSetup<'_> {
                 false => Ok(()),
             },
             Err(failure) => Err(failure),
-            Ok(_) => self.warn_of_other_writers(&self.table.name_in(Some(schema))).await,
+            Ok(_) => {
+                // Without the function, a further role gets an error that names its grant.
+                if uses_rows && let Err(failure) = grants::create_function(self.pool, schema).await
+                {
+                    logged!(Debug, "arbiter: cannot create seafoam_copy_grants: {failure}");
+                }
+                self.warn_of_other_writers(&self.table.name_in(Some(schema))).await
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! The row format: one row of the table `seafoam_names` for each claim, task and lock.
 
 pub(crate) mod conversion;
+pub(super) mod grants;
 mod sql;
 pub(super) mod start;
 mod sweep;
@@ -15,6 +16,7 @@ use tokio::time::Instant;
 
 use super::connection::{Failure, Row};
 use super::migration::Table;
+use super::pipeline::INSUFFICIENT_PRIVILEGE;
 use super::records::{LOCK_NOT_AVAILABLE, Records, UNDEFINED_TABLE};
 use super::table::columns;
 use crate::host::logged;
@@ -66,7 +68,14 @@ impl Rows {
         request: &RowRequest,
     ) -> Result<RowResponse, Failure> {
         let schema = records.schema()?;
-        let rows = match self.query(records, &Tables::new(&schema), request).await {
+        let tables = Tables::new(&schema);
+        let rows = match self.query(records, &tables, request).await {
+            Err(failure) if failure.has_code(INSUFFICIENT_PRIVILEGE) => {
+                if !grants::copy(&records.pool, &schema).await? {
+                    return Err(failure);
+                }
+                self.query(records, &tables, request).await?
+            }
             Err(failure) if failure.has_code(UNDEFINED_TABLE) => {
                 return self.without_table(records, request).await?.ok_or(failure);
             }
@@ -145,7 +154,7 @@ impl Rows {
         let values = [records.cluster.clone(), record, key, count.to_string(), lock.to_string()];
         match run(records, &tables, SWEEP_TIMEOUTS, &tables.sweep(), &values).await {
             Ok(last) => self.sweeper.lock().continue_after(columns(last)),
-            Err(failure) if failure.has_code(super::pipeline::INSUFFICIENT_PRIVILEGE) => {
+            Err(failure) if failure.has_code(INSUFFICIENT_PRIVILEGE) => {
                 logged!(
                     Warn,
                     "arbiter: expired rows stay, because the role lacks DELETE: {failure}"
