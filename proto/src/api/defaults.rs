@@ -116,7 +116,7 @@ const CHANGES: &[Change] = &[
     Change {
         applies: |settings| settings.arbiter.is_some() || has_seeds(settings),
         effect: Effect::Behaviour,
-        text: "`leave` fails with `timeout` if members lack messages, instead of logging a warning",
+        text: "`leave` fails with `timeout` if members lack messages of a group, instead of logging a warning",
     },
     Change {
         applies: |settings| settings.arbiter.is_some() || has_seeds(settings),

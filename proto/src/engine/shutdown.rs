@@ -203,8 +203,9 @@ impl Engine {
     }
 
     fn leave_now(&mut self, now: Time) {
+        let mut is_late = self.undelivered.is_some();
         for (kind, counts) in self.messaging.end_delivery(&mut self.membership.ctx) {
-            self.report_undelivered("the cluster", kind, &counts);
+            is_late |= self.warn_of_undelivered("the cluster", kind, &counts).is_some();
         }
         self.leaves_cluster_at = None;
         self.end_maps(now);
@@ -218,19 +219,25 @@ impl Engine {
         }
         self.with_groups(now, |groups, env| groups.each(env, Group::repeat_last_answers));
         self.coordination.stay_deadline = now + limits::LEFT_LISTED;
-        let is_late = self.undelivered.is_some();
         self.with_layers(|membership, layers| membership.begin_leave(layers, now, is_late));
     }
 
-    /// Describes the first messages that a leave of the cluster could not deliver in time.
+    /// Describes the first messages of a group that a leave of the cluster could not deliver in time. Broadcasts and
+    /// messages of `send` only cause a warning: released programs leave successfully without their acknowledgement.
     pub(crate) fn undelivered(&self) -> Option<&str> {
         self.undelivered.as_deref()
     }
 
-    /// Warns of the members in `counts`, which have not acknowledged that many messages of a `kind`.
-    fn report_undelivered(&mut self, left: &str, kind: &str, counts: &Undelivered) {
+    /// Warns of the members in `counts`, which have not acknowledged that many messages of a `kind`. Returns the
+    /// warning, if there is one.
+    fn warn_of_undelivered(
+        &mut self,
+        left: &str,
+        kind: &str,
+        counts: &Undelivered,
+    ) -> Option<String> {
         if counts.is_empty() {
-            return;
+            return None;
         }
         let mut parts: Vec<_> =
             counts.iter().take(NAMED).map(|(name, count)| format!("{count} for {name}")).collect();
@@ -243,14 +250,16 @@ impl Engine {
             parts.join(", ")
         );
         self.membership.ctx.log(LogLevel::Warn, text.clone());
-        if self.leaves_cluster_at.is_some() {
-            self.undelivered.get_or_insert(text);
-        }
+        Some(text)
     }
 
     pub(super) fn leave_group_now(&mut self, now: Time, id: GroupId) {
         if let Some((name, counts)) = self.with_groups(now, |groups, env| groups.leave(env, id)) {
-            self.report_undelivered(&format!("the group {name:?}"), "messages", &counts);
+            let warning =
+                self.warn_of_undelivered(&format!("the group {name:?}"), "messages", &counts);
+            if self.leaves_cluster_at.is_some() && self.undelivered.is_none() {
+                self.undelivered = warning;
+            }
         }
         self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
     }

@@ -130,9 +130,10 @@ fn messages_to_one_member_arrive_before_the_leave() {
 }
 
 #[test]
-fn a_leave_reports_what_paused_members_lack() {
+fn a_leave_warns_of_what_paused_members_lack() {
     for kind in ["broadcasts", "messages"] {
         let mut world = joined(1, plain(), 3);
+        world.log = Some(std::collections::VecDeque::new());
         (0..3).filter(|node| *node != LEAVER).for_each(|node| world.pause(node, seconds(4)));
         world.command(LEAVER, |engine, now| {
             match kind {
@@ -142,8 +143,9 @@ fn a_leave_reports_what_paused_members_lack() {
             engine.leave_within(now, seconds(2));
         });
         world.run(seconds(2));
-        let report = world.engine(LEAVER).unwrap().undelivered().unwrap();
-        assert!(report.contains(&format!("{kind}: 1 for {}", World::address(0))), "{report}");
+        assert_eq!(world.engine(LEAVER).unwrap().undelivered(), None);
+        let warning = format!("{kind}: 1 for {}", World::address(0));
+        assert!(world.log.unwrap().iter().any(|(.., text)| text.contains(&warning)), "{kind}");
     }
 }
 
@@ -163,9 +165,9 @@ fn a_leave_waits_neither_for_an_exited_member_nor_for_a_paused_one_that_others_c
         }
         world.command(LEAVER, |engine, now| engine.leave(now));
         assert!(world.run_until(seconds(1), |world| world.has_left(LEAVER)));
-        assert_eq!(world.engine(LEAVER).unwrap().undelivered(), None);
-        let has_warned =
-            world.log.unwrap().iter().any(|(.., text)| text.contains("1 silent or dead"));
-        assert_eq!(has_warned, !has_exited);
+        let log = world.log.unwrap();
+        let has_logged = |words| log.iter().any(|(.., text)| text.contains(words));
+        assert!(!has_logged("unacknowledged"));
+        assert_eq!(has_logged("1 silent or dead"), !has_exited);
     }
 }
