@@ -228,7 +228,10 @@ func (c *Cluster) Leave(ctx context.Context) error {
 	watching, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go skipExited(watching, c.work.skipOwn())
-	err := wait(ctx, "leave", func(call uintptr) error { return c.call(seafoamFlatLeaveAsync, timeout, call) })
+	err := wait(ctx, "leave", func(call uintptr) error {
+		defer c.work.leaveAwaitedGroups()
+		return c.call(seafoamFlatLeaveAsync, timeout, call)
+	})
 	if err == nil || ctx.Err() == nil {
 		return err
 	}

@@ -123,7 +123,9 @@ class Cluster {
     const timeout = args.number('timeoutMillis', timeoutMillis ?? LEAVE_MILLIS)
     this.#ending.isExpected = true
     this.#ending.skipIdleGroups()
-    await this.#settle(this.leave, (handle) => handle.leave(timeout), args.signal(signal))
+    const left = this.#settle(this.leave, (handle) => handle.leave(timeout), args.signal(signal))
+    this.#loops.leaveReadGroups()
+    await left
   }
 
   async close() {
@@ -350,7 +352,7 @@ class Cluster {
   }
 
   #joinGroup(name, join) {
-    const group = new Group(name, this.#run(this.group, join))
+    const group = new Group(name, this.#run(this.group, join), this.#loops)
     this.#ending.addGroup(group)
     return group
   }
