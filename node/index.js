@@ -5,7 +5,8 @@ const { Cluster } = require('./lib/cluster.js')
 const { SeafoamError, run } = require('./lib/errors.js')
 const log = require('./lib/log.js')
 const { shared } = require('./lib/shared.js')
-const tables = require('./lib/tables.js')
+const { constants } = require('./lib/tables.js')
+const { version } = require('./package.json')
 
 /** This machine's address, or null where there is none but loopback. */
 function localIp() {
@@ -33,9 +34,6 @@ module.exports = {
   logLevel: log.logLevel,
   setLogLevel: log.setLogLevel,
   setLogger: log.setLogger,
-  version: tables.version,
-  PING_NO_DATA: tables.PING_NO_DATA,
-  PING_TIMED_OUT: tables.PING_TIMED_OUT,
-  DATACENTER_NONE: tables.DATACENTER_NONE,
-  ...tables.constants,
+  version,
+  ...constants,
 }

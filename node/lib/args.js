@@ -14,13 +14,14 @@ function nodeName(value) {
   throw refused('node', value, 'a name, an address or a node')
 }
 
-/** Returns the names of several nodes. */
-function nodeNames(name, value) {
-  if (typeof value === 'string' || typeof value?.[Symbol.iterator] !== 'function') {
-    throw refused(name, value, 'an array of names, addresses or nodes')
-  }
-  return Array.from(value, nodeName)
+/** Returns the items of an iterable that is no string. */
+function items(name, value, accepts, convert) {
+  if (typeof value !== 'string' && typeof value?.[Symbol.iterator] === 'function')
+    return Array.from(value, convert)
+  throw refused(name, value, accepts)
 }
+
+const nodeNames = (name, value) => items(name, value, 'an array of names, addresses or nodes', nodeName)
 
 /** Returns bytes unchanged, and text as UTF-8. */
 function bytes(name, value) {
@@ -34,18 +35,14 @@ function text(name, value) {
   throw refused(name, value, 'a string')
 }
 
-/** Returns an array of strings. */
-function texts(name, value) {
-  if (typeof value === 'string' || typeof value?.[Symbol.iterator] !== 'function') {
-    throw refused(name, value, 'an array of strings')
-  }
-  return Array.from(value, (item) => text(name, item))
-}
+const texts = (name, value) => items(name, value, 'an array of strings', (item) => text(name, item))
 
 function number(name, value) {
   if (typeof value === 'number') return value
   throw refused(name, value, 'a number')
 }
+
+const optionalNumber = (name, value) => (value === undefined ? undefined : number(name, value))
 
 function flag(name, value) {
   if (typeof value === 'boolean') return value
@@ -102,6 +99,18 @@ function options(value, keys) {
   return value
 }
 
+/** Returns the signal of a call that has no other option. */
+const onlySignal = (value) => signal(options(value, ['signal']).signal)
+
+/** Returns the timeout and the signal of a call that has no other option. */
+function wait(value, defaultMillis) {
+  const given = options(value, ['timeoutMillis', 'signal'])
+  return {
+    timeout: number('timeoutMillis', given.timeoutMillis ?? defaultMillis),
+    signal: signal(given.signal),
+  }
+}
+
 module.exports = {
   nodeName,
   nodeNames,
@@ -115,4 +124,7 @@ module.exports = {
   word,
   map,
   options,
+  optionalNumber,
+  onlySignal,
+  wait,
 }

@@ -16,7 +16,7 @@ const { CallbackHandle, Listeners } = require('./listeners.js')
 const { KeptTenures, roleOf, tenures } = require('./leadership.js')
 const runs = require('./runs.js')
 const { LogReader, receiver } = require('./log.js')
-const { loop, rest, settle } = require('./loop.js')
+const { complete, loop, rest } = require('./loop.js')
 const { SharedMap } = require('./map.js')
 const { OpenLoops } = require('./open-loops.js')
 const { passAll } = require('./outbox.js')
@@ -74,7 +74,7 @@ class Cluster {
   }
 
   static async start(config = {}, options) {
-    const signal = onlySignal(options)
+    const signal = args.onlySignal(options)
     const native_ = new native.Config()
     const { on, logger, onCallbackError, ...keys } = config ?? {}
     apply(native_, typeof config === 'object' && config !== null ? keys : config)
@@ -89,8 +89,7 @@ class Cluster {
     try {
       log = reading(prepared, logger, Cluster.start)
       for (const entry of entriesOf(on)) listeners.prepare(entry)
-      const pending = run(Cluster.start, () => prepared.start())
-      return new Cluster(await settle(pending, Cluster.start, signal), listeners, log)
+      return new Cluster(await complete(Cluster.start, () => prepared.start(), signal), listeners, log)
     } catch (error) {
       log?.close()
       listeners.abandon()
@@ -194,7 +193,7 @@ class Cluster {
 
   async pingNode(node, options) {
     const given = [args.nodeName(node)]
-    const signal = onlySignal(options)
+    const signal = args.onlySignal(options)
     return this.#settle(this.pingNode, (handle) => handle.pingNode(...given), signal)
   }
 
@@ -204,13 +203,13 @@ class Cluster {
   }
 
   async resign(options) {
-    const signal = onlySignal(options)
+    const signal = args.onlySignal(options)
     await this.#settle(this.resign, (handle) => handle.resign(), signal)
   }
 
   async transferLeadership(node, options) {
     const given = [args.nodeName(node)]
-    const signal = onlySignal(options)
+    const signal = args.onlySignal(options)
     await this.#settle(this.transferLeadership, (handle) => handle.transferLeadership(...given), signal)
   }
 
@@ -231,7 +230,7 @@ class Cluster {
 
   async send(node, payload, options) {
     const given = [args.nodeName(node), args.bytes('payload', payload)]
-    const signal = onlySignal(options)
+    const signal = args.onlySignal(options)
     await this.#settle(this.send, (handle) => handle.send(...given), signal)
   }
 
@@ -248,10 +247,9 @@ class Cluster {
 
   async join(addresses, options) {
     const texts = args.texts('addresses', addresses)
-    const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
-    const timeout = args.number('timeoutMillis', timeoutMillis ?? JOIN_MILLIS)
+    const { timeout, signal } = args.wait(options, JOIN_MILLIS)
     const call = (handle) => handle.join(texts, timeout)
-    const { members, failures } = await this.#settle(this.join, call, args.signal(signal))
+    const { members, failures } = await this.#settle(this.join, call, signal)
     return { members: decodeNodes(members), failures }
   }
 
@@ -260,7 +258,7 @@ class Cluster {
     const { rank, datacenter } = args.options(options, ['rank', 'datacenter'])
     const status_ = args.word('status', status)
     const rank_ = rank === undefined ? undefined : args.word('rank', rank)
-    const datacenter_ = datacenter === undefined ? undefined : args.number('datacenter', datacenter)
+    const datacenter_ = args.optionalNumber('datacenter', datacenter)
     this.#run(this.updateNodeStatus, (handle) => handle.updateNodeStatus(name, status_, rank_, datacenter_))
   }
 
@@ -271,10 +269,9 @@ class Cluster {
 
   async broadcastWithReceipt(payload, options) {
     const bytes = args.bytes('payload', payload)
-    const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
-    const timeout = args.number('timeoutMillis', timeoutMillis ?? RECEIPT_MILLIS)
+    const { timeout, signal } = args.wait(options, RECEIPT_MILLIS)
     const call = (handle) => handle.broadcastWithReceipt(bytes, timeout)
-    const receipt = await this.#settle(this.broadcastWithReceipt, call, args.signal(signal))
+    const receipt = await this.#settle(this.broadcastWithReceipt, call, signal)
     const { label, confirmed, missing } = receipt
     return { label, confirmed: decodeNodes(confirmed), missing: decodeNodes(missing) }
   }
@@ -304,8 +301,8 @@ class Cluster {
   async claim(name, options) {
     const text = args.text('name', name)
     const given = args.options(options, ['rememberMillis', 'timeoutMillis', 'signal'])
-    const millis = (key) => (given[key] === undefined ? undefined : args.number(key, given[key]))
-    const [remember, timeout] = [millis('rememberMillis'), millis('timeoutMillis')]
+    const remember = args.optionalNumber('rememberMillis', given.rememberMillis)
+    const timeout = args.optionalNumber('timeoutMillis', given.timeoutMillis)
     const signal = args.signal(given.signal) // first: a claim that was sent cannot be taken back
     return this.#settle(this.claim, (handle) => handle.claim(text, remember, timeout), signal)
   }
@@ -315,7 +312,7 @@ class Cluster {
   }
 
   async tasks(options) {
-    const signal = args.signal(args.options(options, ['signal']).signal)
+    const signal = args.onlySignal(options)
     return this.#settle(this.tasks, (handle) => handle.tasks(), signal)
   }
 
@@ -500,9 +497,10 @@ class Cluster {
   }
 
   #install(from, entry) {
-    const complete = completed(entry)
-    this.#run(from, () => this.#listeners.add(complete))
-    return new CallbackHandle(this.#listeners, complete)
+    return new CallbackHandle(
+      this.#listeners,
+      run(from, () => this.#listeners.add(completed(entry))),
+    )
   }
 
   #run(from, call) {
@@ -510,7 +508,7 @@ class Cluster {
   }
 
   #settle(from, call, signal) {
-    const result = settle(this.#run(from, call), from, signal)
+    const result = complete(from, () => call(this.#native), signal)
     const endsTenures = from === this.leave || from === this.resign || from === this.transferLeadership
     return endsTenures ? this.#loops.skipCallers(result) : result
   }
@@ -562,9 +560,6 @@ function entriesOf(on) {
       completed({ type: typeOf(type), callback: args.callback(callback), call: callback }),
     )
 }
-
-/** Returns the signal of a call that has no other option. */
-const onlySignal = (options) => args.signal(args.options(options, ['signal']).signal)
 
 const jobName = (job) => (job === undefined ? undefined : args.text('job', job))
 

@@ -5,11 +5,11 @@
 const native = require('../native.js')
 const { translate } = require('./errors.js')
 const { Group } = require('./group.js')
+const { block } = require('./loop.js')
 const { passAll } = require('./outbox.js')
 
 /** Time for the leave at exit. PM2 kills a process 1600 ms after it has asked it to stop. */
 const LEAVE_MILLIS = 1500
-const POLL_MILLIS = 2
 
 const EARLY_END =
   'the process ends, although the cluster has callbacks: they do not keep it alive. Call cluster.ref() to ' +
@@ -81,14 +81,9 @@ class Ending {
 
   /** Leaves without the event loop, which does not run again. The engine has its own thread. */
   #leave() {
-    const cell = new Int32Array(new SharedArrayBuffer(4))
     const groups = this.#liveGroups()
     try {
-      const pending = this.#native.leaveAtExit(LEAVE_MILLIS)
-      while (pending.take() === null) {
-        for (const group of groups) Group.discard(group)
-        Atomics.wait(cell, 0, 0, POLL_MILLIS)
-      }
+      block(this.#native.leaveAtExit(LEAVE_MILLIS), () => groups.forEach(Group.discard))
     } catch (error) {
       if (this.#native.isClosed()) return // it has logged the reason
       native.log('warn', `the process exits before its leave is complete: ${translate(error).message}`)

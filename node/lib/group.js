@@ -4,7 +4,7 @@ const args = require('./args.js')
 const { decodeNode, decodeNodes } = require('./decode.js')
 const { SeafoamError, refused, run } = require('./errors.js')
 const { EventStream } = require('./events.js')
-const { onAbort, settle } = require('./loop.js')
+const { complete, onAbort } = require('./loop.js')
 const { Outbox } = require('./outbox.js')
 const { Server, entryOf } = require('./serve.js')
 
@@ -56,11 +56,10 @@ class Group {
   async ready(minMembers, options) {
     const [count, given] = typeof minMembers === 'object' ? [undefined, minMembers] : [minMembers, options]
     const least = count === undefined ? undefined : args.number('minMembers', count)
-    const { timeoutMillis, signal } = args.options(given, ['timeoutMillis', 'signal'])
-    const timeout = args.number('timeoutMillis', timeoutMillis ?? READY_MILLIS)
+    const { timeout, signal } = args.wait(given, READY_MILLIS)
     const call = () =>
       least === undefined ? this.#native.settled(timeout) : this.#native.ready(least, timeout)
-    await this.#settle(this.ready, call, args.signal(signal))
+    await complete(this.ready, call, signal)
   }
 
   owner(key) {
@@ -97,17 +96,16 @@ class Group {
     const bytes = args.bytes('payload', payload)
     const { timeout, signal } = waitOptions(options)
     this.#outbox.pass()
-    await this.#settle(this.send, () => this.#native.send(name, bytes, timeout), signal)
+    await complete(this.send, () => this.#native.send(name, bytes, timeout), signal)
   }
 
   async request(node, payload, options) {
     const name = args.nodeName(node)
     const bytes = args.bytes('payload', payload)
-    const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
-    const timeout = args.number('timeoutMillis', timeoutMillis ?? ANSWER_MILLIS)
+    const { timeout, signal } = args.wait(options, ANSWER_MILLIS)
     const call = () => this.#native.request(name, bytes, timeout)
     this.#outbox.pass()
-    return this.#settle(this.request, call, args.signal(signal))
+    return complete(this.request, call, signal)
   }
 
   ask(payload, options) {
@@ -123,23 +121,23 @@ class Group {
     const { timeout = ANSWER_MILLIS, signal } = waitOptions(options)
     const call = () => this.#native.requestSubject(args.text('subject', subject), bytes, timeout)
     this.#outbox.pass()
-    return this.#settle(this.requestSubject, call, signal)
+    return complete(this.requestSubject, call, signal)
   }
 
   async subscribe(subject, options) {
     const call = () => this.#native.subscribe(args.text('subject', subject))
-    await this.#settle(this.subscribe, call, signalOf(options))
+    await complete(this.subscribe, call, args.onlySignal(options))
   }
 
   async announce(subject, key, value = '', options = undefined) {
     const bytes = args.bytes('value', value)
     const call = () => this.#native.announce(args.text('subject', subject), args.text('key', key), bytes)
     this.#outbox.pass()
-    await this.#settle(this.announce, call, signalOf(options))
+    await complete(this.announce, call, args.onlySignal(options))
   }
 
   async presence(subject, options) {
-    const signal = signalOf(options)
+    const signal = args.onlySignal(options)
     const events = run(this.presence, () => this.#native.presence(args.text('subject', subject)))
     const entries = []
     for await (const event of new EventStream(events, signal)) {
@@ -272,10 +270,6 @@ class Group {
       else if (event.id !== undefined) group.refuse(event.id, 'its process ends')
     }
   }
-
-  #settle(from, call, signal) {
-    return settle(run(from, call), from, signal)
-  }
 }
 
 /** Checks the options that choose the receivers of a message, and returns the names in `to`. */
@@ -289,11 +283,8 @@ function receivers(to, subject) {
 /** Returns the options of a call that waits for members only if it has a timeout. */
 function waitOptions(options) {
   const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
-  const timeout = timeoutMillis === undefined ? undefined : args.number('timeoutMillis', timeoutMillis)
-  return { timeout, signal: args.signal(signal) }
+  return { timeout: args.optionalNumber('timeoutMillis', timeoutMillis), signal: args.signal(signal) }
 }
-
-const signalOf = (options) => args.signal(args.options(options, ['signal']).signal)
 
 /** Yields the answers of a request, without the event that ends them. */
 async function* answers(stream) {

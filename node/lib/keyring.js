@@ -2,7 +2,7 @@
 
 const args = require('./args.js')
 const { run } = require('./errors.js')
-const { settle } = require('./loop.js')
+const { complete } = require('./loop.js')
 
 const REPORT_MILLIS = 5_000
 const ROTATE_MILLIS = 30_000
@@ -40,26 +40,14 @@ class Keyring {
   }
 
   async report(options) {
-    const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
-    const timeout = args.number('timeoutMillis', timeoutMillis ?? REPORT_MILLIS)
-    const ended = args.signal(signal)
-    return settle(
-      run(this.report, () => this.#native.report(timeout)),
-      this.report,
-      ended,
-    )
+    const { timeout, signal } = args.wait(options, REPORT_MILLIS)
+    return complete(this.report, () => this.#native.report(timeout), signal)
   }
 
   async rotate(keyId, options) {
     const id = args.text('keyId', keyId)
-    const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
-    const timeout = args.number('timeoutMillis', timeoutMillis ?? ROTATE_MILLIS)
-    const ended = args.signal(signal)
-    return settle(
-      run(this.rotate, () => this.#native.rotate(id, timeout)),
-      this.rotate,
-      ended,
-    )
+    const { timeout, signal } = args.wait(options, ROTATE_MILLIS)
+    return complete(this.rotate, () => this.#native.rotate(id, timeout), signal)
   }
 }
 

@@ -5,7 +5,7 @@
 
 const { run } = require('./errors.js')
 const { Hold } = require('./hold.js')
-const { settle } = require('./loop.js')
+const { complete } = require('./loop.js')
 
 /** Maximum number of signals of one term that are watched after their loops. */
 const MAX_KEPT = 1024
@@ -38,8 +38,7 @@ class Tenure {
   }
 
   async resign() {
-    const pending = run(this.resign, () => this.#native.stepDown(this.term))
-    await settle(pending, this.resign)
+    await complete(this.resign, () => this.#native.stepDown(this.term))
   }
 }
 
@@ -110,11 +109,7 @@ async function* tenures(loop, kept, { job, signal, resigns }) {
 async function next(native, after, signal) {
   if (signal?.aborted) throw signal.reason
   try {
-    return await settle(
-      run(next, () => native.elected(after)),
-      next,
-      signal,
-    )
+    return await complete(next, () => native.elected(after), signal)
   } catch (error) {
     if (error?.code === 'closed') return null
     throw error

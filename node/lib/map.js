@@ -25,18 +25,17 @@ class SharedMap {
   constructor(cluster, name, options) {
     const given = args.options(options, MAP_OPTIONS)
     this.#native = cluster.map(args.text('name', name), {
-      maxBytes: optionalNumber('maxBytes', given.maxBytes),
+      maxBytes: args.optionalNumber('maxBytes', given.maxBytes),
       evict: args.flag('evict', given.evict ?? false),
       copy: args.flag('copy', given.copy ?? true),
-      leaseMillis: optionalNumber('leaseMillis', given.leaseMillis),
-      timeoutMillis: optionalNumber('timeoutMillis', given.timeoutMillis),
+      leaseMillis: args.optionalNumber('leaseMillis', given.leaseMillis),
+      timeoutMillis: args.optionalNumber('timeoutMillis', given.timeoutMillis),
     })
     this.name = name
   }
 
   async ready(options) {
-    const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
-    const timeout = args.number('timeoutMillis', timeoutMillis ?? READY_MILLIS)
+    const { timeout, signal } = args.wait(options, READY_MILLIS)
     await outcome(() => this.#native.ready(timeout), signal)
   }
 
@@ -48,14 +47,14 @@ class SharedMap {
   async set(key, value, options) {
     const { ttlMillis, ifVersion, signal } = args.options(options, ['ttlMillis', 'ifVersion', 'signal'])
     const bytes = args.bytes('value', value)
-    const ttl = optionalNumber('ttlMillis', ttlMillis ?? undefined)
-    const version = optionalNumber('ifVersion', ifVersion)
+    const ttl = args.optionalNumber('ttlMillis', ttlMillis ?? undefined)
+    const version = args.optionalNumber('ifVersion', ifVersion)
     return await outcome(() => this.#native.set(wellFormed('key', key), bytes, ttl, version), signal)
   }
 
   async delete(key, options) {
     const { ifVersion, signal } = args.options(options, ['ifVersion', 'signal'])
-    const version = optionalNumber('ifVersion', ifVersion)
+    const version = args.optionalNumber('ifVersion', ifVersion)
     return await outcome(() => this.#native.delete(wellFormed('key', key), version), signal)
   }
 
@@ -64,7 +63,7 @@ class SharedMap {
     const isBig = typeof amount === 'bigint'
     const fits = isBig ? BigInt.asIntN(64, amount) === amount : Number.isSafeInteger(amount)
     if (!fits) throw refused('amount', amount, 'a safe integer, or a signed bigint of 64 bits')
-    const ttl = optionalNumber('ttlMillis', ttlMillis ?? undefined)
+    const ttl = args.optionalNumber('ttlMillis', ttlMillis ?? undefined)
     const counter = await outcome(() => this.#native.add(wellFormed('key', key), BigInt(amount), ttl), signal)
     if (!isBig) counter.value = exactNumber(counter.value)
     return counter
@@ -134,8 +133,6 @@ async function outcome(start, givenSignal) {
     throw error
   }
 }
-
-const optionalNumber = (name, value) => (value === undefined ? undefined : args.number(name, value))
 
 /** Rejects lone surrogates, with which different keys would have the same UTF-8. A key can be a secret. */
 function wellFormed(name, value) {

@@ -6,7 +6,7 @@ const { inspect } = require('node:util')
 const args = require('./args.js')
 const { run: call } = require('./errors.js')
 const { Hold } = require('./hold.js')
-const { hold: keepAlive, onAbort, release: allowExit, settle } = require('./loop.js')
+const { complete, hold: keepAlive, onAbort, release: allowExit, settle } = require('./loop.js')
 
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose')
 const LOCK_OPTIONS = ['atLeastMillis', 'atMostMillis', 'leaseMillis', 'timeoutMillis']
@@ -104,8 +104,7 @@ function heldLock(runner, { token, signal, isHeld }) {
     const { atLeastMillis = 0, atMostMillis } = args.options(options, ['atLeastMillis', 'atMostMillis'])
     const atLeast = args.number('atLeastMillis', atLeastMillis)
     const atMost = args.number('atMostMillis', atMostMillis)
-    const pending = call(extend, () => runner.extend(atLeast, atMost))
-    return settle(pending, extend)
+    return complete(extend, () => runner.extend(atLeast, atMost))
   }
   return { token, signal, isHeld, extend }
 }

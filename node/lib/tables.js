@@ -1,50 +1,39 @@
 'use strict'
 
-// Names of the core in the form that JavaScript uses. The addon provides all lists.
+// Names of the core in the form that JavaScript uses.
 
 const native = require('../native.js')
-
-const tables = native.tables()
+const manifest = require('./manifest.json')
 
 /** Converts `listen_port` to `listenPort`. */
 const camel = (name) => name.replace(/_([a-z0-9])/g, (_, letter) => letter.toUpperCase())
 
 /** Configuration rows by their JavaScript name. */
-const configKeys = new Map(tables.config.map((row) => [camel(row.name), row]))
+const configKeys = new Map(manifest.config.map((row) => [camel(row.name), row]))
 
-const vocabularies = {}
-for (const { vocabulary, word, number } of tables.words) {
-  vocabularies[vocabulary] ??= { constants: {}, byNumber: [] }
-  vocabularies[vocabulary].constants[word.toUpperCase()] = number
-  vocabularies[vocabulary].byNumber[number] = word
+/** Numbers, and vocabularies as frozen objects such as `{ ALIVE: 1, ... }`, by name. */
+const constants = { ...manifest.constants }
+const wordsByNumber = {}
+for (const [name, numbers] of Object.entries(manifest.vocabularies)) {
+  constants[name] = {}
+  wordsByNumber[name] = []
+  for (const [word, number] of Object.entries(numbers)) {
+    constants[name][word.toUpperCase()] = number
+    wordsByNumber[name][number] = word
+  }
+  Object.freeze(constants[name])
 }
 
 /** Returns the words of a vocabulary, indexed by number. */
-const words = (vocabulary) => vocabularies[vocabulary].byNumber
-
-/** Vocabularies by name, as frozen objects such as `{ ALIVE: 1, ... }`. */
-const constants = Object.fromEntries(
-  Object.entries(vocabularies).map(([name, { constants }]) => [name, Object.freeze(constants)]),
-)
+const words = (vocabulary) => wordsByNumber[vocabulary]
 
 /** Kinds of events, indexed by number: the word, and the name and type of each field. */
-const eventKinds = []
-for (const { number, word, fields } of tables.events) {
-  eventKinds[number] = { word, fields: fields.map(({ name, shape }) => ({ name: camel(name), shape })) }
-}
+const eventKinds = words('EventKind').map((word) => ({
+  word,
+  fields: manifest.eventFields[word].map(({ name, shape }) => ({ name: camel(name), shape })),
+}))
 
-const statNames = tables.stats.map(camel)
+const clusterKinds = native.clusterKinds()
+const statNames = native.statNames().map(camel)
 
-module.exports = {
-  camel,
-  clusterKinds: tables.clusterKinds,
-  configKeys,
-  constants,
-  words,
-  eventKinds,
-  statNames,
-  version: tables.version,
-  PING_NO_DATA: tables.pingNoData,
-  PING_TIMED_OUT: tables.pingTimedOut,
-  DATACENTER_NONE: tables.datacenterNone,
-}
+module.exports = { camel, clusterKinds, configKeys, constants, words, eventKinds, statNames }

@@ -12,23 +12,56 @@ use seafoam::{
 };
 
 use crate::cluster::NativeCluster;
-use crate::error::{Failure, guard};
+use crate::error::{Result, guard};
 use crate::pack;
 
 /// Publishes so many broadcasts into the cluster's subscriptions, on this thread.
 #[napi]
-pub fn bench_publish(
-    cluster: &NativeCluster,
-    count: u32,
-    payload_bytes: u32,
-) -> Result<(), Failure> {
-    guard(|| cluster.cluster().bench_publish(count, payload_bytes as usize))
+pub fn bench_publish(cluster: &NativeCluster, count: u32, payload_bytes: u32) -> Result<()> {
+    guard(|| cluster.cluster.bench_publish(count, payload_bytes as usize))
+}
+
+/// A thread that calls a function after each pause, until it is stopped or the function fails.
+struct Repeater(Arc<AtomicBool>);
+
+impl Repeater {
+    fn start(
+        name: &str,
+        pause_micros: u32,
+        call: impl Fn() -> seafoam::Result<()> + Send + 'static,
+    ) -> Result<Self> {
+        let stop = Arc::new(AtomicBool::new(false));
+        let stopped = Arc::clone(&stop);
+        let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
+            loop {
+                std::thread::sleep(Duration::from_micros(pause_micros.into()));
+                if stopped.load(Ordering::Acquire) || call().is_err() {
+                    return;
+                }
+            }
+        });
+        guard(|| match thread {
+            Ok(_) => Ok(Self(stop)),
+            Err(error) => Err(Error::new(ErrorCode::Internal, error.to_string())),
+        })
+    }
+
+    fn stop(&self) {
+        self.0.store(true, Ordering::Release);
+    }
+}
+
+/// The thread keeps the cluster open: it must not outlive the environment.
+impl Drop for Repeater {
+    fn drop(&mut self) {
+        self.stop();
+    }
 }
 
 /// A thread that publishes without pause until it is stopped or the cluster is closed.
 #[napi(js_name = "Flood")]
 pub struct NativeFlood {
-    stop: Arc<AtomicBool>,
+    repeater: Repeater,
 }
 
 #[napi]
@@ -40,34 +73,15 @@ impl NativeFlood {
         burst: u32,
         payload_bytes: u32,
         pause_micros: u32,
-    ) -> Result<Self, Failure> {
-        let stop = Arc::new(AtomicBool::new(false));
-        let (stopped, cluster) = (Arc::clone(&stop), cluster.cluster().clone());
-        let pause = Duration::from_micros(u64::from(pause_micros));
-        let flood = move || {
-            while !stopped.load(Ordering::Acquire)
-                && cluster.bench_publish(burst, payload_bytes as usize).is_ok()
-            {
-                std::thread::sleep(pause);
-            }
-        };
-        let thread = std::thread::Builder::new().name("seafoam-flood".to_owned());
-        guard(|| match thread.spawn(flood) {
-            Ok(_) => Ok(Self { stop }),
-            Err(error) => Err(Error::new(ErrorCode::Internal, error.to_string())),
-        })
+    ) -> Result<Self> {
+        let cluster = cluster.cluster.clone();
+        let publish = move || cluster.bench_publish(burst, payload_bytes as usize);
+        Ok(Self { repeater: Repeater::start("seafoam-flood", pause_micros, publish)? })
     }
 
     #[napi]
     pub fn stop(&self) {
-        self.stop.store(true, Ordering::Release);
-    }
-}
-
-/// The thread keeps the cluster open: it must not outlive the environment.
-impl Drop for NativeFlood {
-    fn drop(&mut self) {
-        self.stop();
+        self.repeater.stop();
     }
 }
 
@@ -76,6 +90,7 @@ impl Drop for NativeFlood {
 #[napi(js_name = "Pulse")]
 pub struct NativePulse {
     shared: Arc<Pulse>,
+    repeater: Repeater,
 }
 
 struct Pulse {
@@ -83,7 +98,6 @@ struct Pulse {
     epoch: Instant,
     /// When the event that is on its way was published, nanoseconds; 0 while there is none.
     published: AtomicU64,
-    stop: AtomicBool,
 }
 
 impl Pulse {
@@ -95,35 +109,17 @@ impl Pulse {
 #[napi]
 impl NativePulse {
     #[napi(constructor)]
-    pub fn new(
-        cluster: &NativeCluster,
-        payload_bytes: u32,
-        pause_micros: u32,
-    ) -> Result<Self, Failure> {
-        let shared = Arc::new(Pulse {
-            epoch: Instant::now(),
-            published: AtomicU64::new(0),
-            stop: AtomicBool::new(false),
-        });
-        let (pulse, cluster) = (Arc::clone(&shared), cluster.cluster().clone());
-        let pause = Duration::from_micros(u64::from(pause_micros));
+    pub fn new(cluster: &NativeCluster, payload_bytes: u32, pause_micros: u32) -> Result<Self> {
+        let shared = Arc::new(Pulse { epoch: Instant::now(), published: AtomicU64::new(0) });
+        let (pulse, cluster) = (Arc::clone(&shared), cluster.cluster.clone());
         let beat = move || {
-            while !pulse.stop.load(Ordering::Acquire) {
-                std::thread::sleep(pause);
-                if pulse.published.load(Ordering::Acquire) != 0 {
-                    continue; // it was not seen yet
-                }
-                pulse.published.store(pulse.nanos(), Ordering::Release);
-                if cluster.bench_publish(1, payload_bytes as usize).is_err() {
-                    return;
-                }
+            if pulse.published.load(Ordering::Acquire) != 0 {
+                return Ok(()); // it was not seen yet
             }
+            pulse.published.store(pulse.nanos(), Ordering::Release);
+            cluster.bench_publish(1, payload_bytes as usize)
         };
-        let thread = std::thread::Builder::new().name("seafoam-pulse".to_owned());
-        guard(|| match thread.spawn(beat) {
-            Ok(_) => Ok(Self { shared }),
-            Err(error) => Err(Error::new(ErrorCode::Internal, error.to_string())),
-        })
+        Ok(Self { shared, repeater: Repeater::start("seafoam-pulse", pause_micros, beat)? })
     }
 
     /// Microseconds since the event that was just seen was published; the next one may come.
@@ -136,22 +132,15 @@ impl NativePulse {
 
     #[napi]
     pub fn stop(&self) {
-        self.shared.stop.store(true, Ordering::Release);
-    }
-}
-
-/// As that of [`NativeFlood`].
-impl Drop for NativePulse {
-    fn drop(&mut self) {
-        self.stop();
+        self.repeater.stop();
     }
 }
 
 /// One event of each kind about the cluster's own node, packed.
 #[napi]
-pub fn sample_events(cluster: &NativeCluster) -> Result<Either<u32, Buffer>, Failure> {
+pub fn sample_events(cluster: &NativeCluster) -> Result<Either<u32, Buffer>> {
     guard(|| {
-        let node = cluster.cluster().local_node()?;
+        let node = cluster.cluster.local_node()?;
         let cluster = samples(&node).into_iter().map(|event| Arc::new(event).into());
         let groups = group_samples(&node).into_iter().map(|event| Arc::new(event).into());
         let events: Vec<AnyEvent> = cluster.chain(groups).collect();

@@ -6,7 +6,7 @@ use napi_derive::napi;
 use seafoam::Cluster;
 use seafoam::unstable::CacheLink;
 
-use crate::error::{Failure, guard};
+use crate::error::{Result, guard};
 use crate::pending::NativePending;
 use crate::wake::Bell;
 
@@ -30,17 +30,17 @@ impl NativeCache {
 #[napi]
 impl NativeCache {
     #[napi]
-    pub fn send(&self, key: Option<String>) -> Result<(), Failure> {
+    pub fn send(&self, key: Option<String>) -> Result<()> {
         guard(|| self.link.send(&self.name, key.as_deref()))
     }
 
     #[napi]
-    pub fn flush(&self) -> Result<NativePending, Failure> {
+    pub fn flush(&self) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.link.flush(), &self.bell)))
     }
 
     #[napi]
-    pub fn readable(&self) -> Result<NativePending, Failure> {
+    pub fn readable(&self) -> Result<NativePending> {
         guard(|| Ok(NativePending::flag(self.link.readable(), &self.bell)))
     }
 

@@ -1,6 +1,6 @@
 //! The facade's calls, one by one.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use napi::bindgen_prelude::Buffer;
@@ -8,7 +8,7 @@ use napi_derive::napi;
 use seafoam::{Cluster, Config, GroupOptions, NodeRank, NodeStatus, Prepared};
 
 use crate::caches::NativeCache;
-use crate::error::{Failure, guard};
+use crate::error::{Result, guard};
 use crate::event::{EventArguments, NativeEvents};
 use crate::group::NativeGroup;
 use crate::job::NativeJob;
@@ -38,7 +38,7 @@ impl NativeConfig {
     }
 
     #[napi]
-    pub fn set(&mut self, name: String, value: String) -> Result<(), Failure> {
+    pub fn set(&mut self, name: String, value: String) -> Result<()> {
         guard(|| self.config.set(&name, &value))
     }
 
@@ -49,7 +49,7 @@ impl NativeConfig {
 
     /// Passes `process.env`, after all values are set.
     #[napi]
-    pub fn set_environment(&mut self, variables: HashMap<String, String>) {
+    pub fn set_environment(&mut self, variables: BTreeMap<String, String>) {
         let variables = variables.into_iter().collect();
         self.config = std::mem::take(&mut self.config).with_environment_copy(variables);
     }
@@ -62,7 +62,7 @@ impl NativeConfig {
 
     /// A cluster to start later, whose subscriptions and results ring the bell of `host`.
     #[napi]
-    pub fn prepare(&self, host: &NativeLoop) -> Result<NativePrepared, Failure> {
+    pub fn prepare(&self, host: &NativeLoop) -> Result<NativePrepared> {
         let bell = host.bell();
         guard(|| Ok(NativePrepared { prepared: Cluster::prepare(self.config.clone()), bell }))
     }
@@ -78,20 +78,17 @@ pub struct NativePrepared {
 #[napi]
 impl NativePrepared {
     #[napi]
-    pub fn events(&self, arguments: EventArguments) -> Result<NativeEvents, Failure> {
-        guard(|| {
-            let events = self.prepared.events(arguments.options()?)?;
-            Ok(NativeEvents::new(events, &self.bell))
-        })
+    pub fn events(&self, arguments: EventArguments) -> Result<NativeEvents> {
+        guard(|| Ok(NativeEvents::new(self.prepared.events(arguments.options()?)?, &self.bell)))
     }
 
     #[napi]
-    pub fn log_lines(&self) -> Result<NativeClusterLogLines, Failure> {
+    pub fn log_lines(&self) -> Result<NativeClusterLogLines> {
         guard(|| Ok(NativeClusterLogLines::new(self.prepared.log_lines()?, &self.bell)))
     }
 
     #[napi]
-    pub fn start(&self) -> Result<NativePending, Failure> {
+    pub fn start(&self) -> Result<NativePending> {
         guard(|| Ok(NativePending::cluster(self.prepared.start(), &self.bell)))
     }
 }
@@ -99,74 +96,56 @@ impl NativePrepared {
 /// One membership. Nodes cross as packed batches, see `pack`.
 #[napi(js_name = "Cluster")]
 pub struct NativeCluster {
-    cluster: Cluster,
-    bell: Arc<Bell>,
-}
-
-impl NativeCluster {
-    pub fn new(cluster: Cluster, bell: Arc<Bell>) -> Self {
-        Self { cluster, bell }
-    }
-
-    #[cfg(feature = "bench")]
-    pub const fn cluster(&self) -> &Cluster {
-        &self.cluster
-    }
+    pub(crate) cluster: Cluster,
+    pub(crate) bell: Arc<Bell>,
 }
 
 #[napi]
 impl NativeCluster {
     #[napi]
-    pub fn check_shared(&self, wanted: &NativeConfig, others: Vec<String>) -> Result<(), Failure> {
+    pub fn check_shared(&self, wanted: &NativeConfig, others: Vec<String>) -> Result<()> {
         guard(|| self.cluster.check_shared(&wanted.config, &others))
     }
 
     #[napi]
-    pub fn ready(
-        &self,
-        min_members: f64,
-        valid: bool,
-        timeout: f64,
-    ) -> Result<NativePending, Failure> {
+    pub fn ready(&self, min_members: f64, valid: bool, timeout: f64) -> Result<NativePending> {
         guard(|| {
             let least = parse::whole("minMembers", min_members, 0, u32::MAX)? as usize;
-            let timeout = parse::millis("timeoutMillis", timeout)?;
-            let pending = self.cluster.ready(least, valid, timeout);
+            let pending = self.cluster.ready(least, valid, parse::timeout(timeout)?);
             Ok(NativePending::done(pending, &self.bell))
         })
     }
 
     #[napi]
-    pub fn settled(&self, timeout: f64) -> Result<NativePending, Failure> {
+    pub fn settled(&self, timeout: f64) -> Result<NativePending> {
         guard(|| {
-            let pending = self.cluster.settled(parse::millis("timeoutMillis", timeout)?);
+            let pending = self.cluster.settled(parse::timeout(timeout)?);
             Ok(NativePending::done(pending, &self.bell))
         })
     }
 
     #[napi]
-    pub fn leave(&self, timeout: f64) -> Result<NativePending, Failure> {
+    pub fn leave(&self, timeout: f64) -> Result<NativePending> {
+        guard(|| Ok(NativePending::done(self.cluster.leave(parse::timeout(timeout)?), &self.bell)))
+    }
+
+    #[napi]
+    pub fn leave_at_exit(&self, timeout: f64) -> Result<NativePending> {
         guard(|| {
-            let timeout = parse::millis("timeoutMillis", timeout)?;
-            Ok(NativePending::done(self.cluster.leave(timeout), &self.bell))
+            Ok(NativePending::done(
+                self.cluster.leave_at_exit(parse::timeout(timeout)?),
+                &self.bell,
+            ))
         })
     }
 
     #[napi]
-    pub fn leave_at_exit(&self, timeout: f64) -> Result<NativePending, Failure> {
-        guard(|| {
-            let timeout = parse::millis("timeoutMillis", timeout)?;
-            Ok(NativePending::done(self.cluster.leave_at_exit(timeout), &self.bell))
-        })
-    }
-
-    #[napi]
-    pub fn close(&self) -> Result<NativePending, Failure> {
+    pub fn close(&self) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.cluster.close(), &self.bell)))
     }
 
     #[napi]
-    pub fn log_lines(&self) -> Result<NativeClusterLogLines, Failure> {
+    pub fn log_lines(&self) -> Result<NativeClusterLogLines> {
         guard(|| Ok(NativeClusterLogLines::new(self.cluster.log_lines()?, &self.bell)))
     }
 
@@ -177,87 +156,89 @@ impl NativeCluster {
 
     // Wrappers: generated by `make bless`.
     #[napi]
-    pub fn all_nodes(&self) -> Result<Buffer, Failure> {
+    pub fn all_nodes(&self) -> Result<Buffer> {
         guard(|| Ok(nodes(&self.cluster.all_nodes()?)))
     }
 
     #[napi]
-    pub fn healthy_nodes(&self) -> Result<Buffer, Failure> {
+    pub fn healthy_nodes(&self) -> Result<Buffer> {
         guard(|| Ok(nodes(&self.cluster.healthy_nodes()?)))
     }
 
     #[napi]
-    pub fn add_node(&self, address: String) -> Result<Buffer, Failure> {
+    pub fn add_node(&self, address: String) -> Result<Buffer> {
         guard(|| Ok(nodes(&[self.cluster.add_node(&address)?])))
     }
 
     #[napi]
-    pub fn remove_node(&self, node: String) -> Result<Buffer, Failure> {
+    pub fn remove_node(&self, node: String) -> Result<Buffer> {
         guard(|| Ok(nodes(&[self.cluster.remove_node(&node)?])))
     }
 
     #[napi]
-    pub fn forget(&self, node: String) -> Result<Buffer, Failure> {
+    pub fn forget(&self, node: String) -> Result<Buffer> {
         guard(|| Ok(nodes(&[self.cluster.forget(&node)?])))
     }
 
     #[napi]
-    pub fn ping_node(&self, node: String) -> Result<NativePending, Failure> {
+    pub fn ping_node(&self, node: String) -> Result<NativePending> {
         guard(|| Ok(NativePending::millis(self.cluster.ping_node(&node), &self.bell)))
     }
 
     #[napi]
-    pub fn touch_node(&self, node: String) -> Result<(), Failure> {
+    pub fn touch_node(&self, node: String) -> Result<()> {
         guard(|| self.cluster.touch_node(&node))
     }
 
     #[napi]
-    pub fn resign(&self) -> Result<NativePending, Failure> {
+    pub fn resign(&self) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.cluster.resign(), &self.bell)))
     }
 
     #[napi]
-    pub fn transfer_leadership(&self, node: String) -> Result<NativePending, Failure> {
+    pub fn transfer_leadership(&self, node: String) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.cluster.transfer_leadership(&node), &self.bell)))
     }
 
     #[napi]
-    pub fn set_tag(&self, name: String, value: String) -> Result<(), Failure> {
+    pub fn set_tag(&self, name: String, value: String) -> Result<()> {
         guard(|| self.cluster.set_tag(&name, &value))
     }
 
     #[napi]
-    pub fn remove_tag(&self, name: String) -> Result<(), Failure> {
+    pub fn remove_tag(&self, name: String) -> Result<()> {
         guard(|| self.cluster.remove_tag(&name))
     }
 
     #[napi]
-    pub fn set_meta(&self, bytes: &[u8]) -> Result<(), Failure> {
+    pub fn set_meta(&self, bytes: &[u8]) -> Result<()> {
         guard(|| self.cluster.set_meta(bytes))
     }
 
     #[napi]
-    pub fn send(&self, node: String, bytes: &[u8]) -> Result<NativePending, Failure> {
+    pub fn send(&self, node: String, bytes: &[u8]) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.cluster.send(&node, bytes), &self.bell)))
     }
 
     // End of wrappers.
 
     #[napi]
-    pub fn local_node(&self) -> Result<Buffer, Failure> {
+    pub fn local_node(&self) -> Result<Buffer> {
         guard(|| Ok(nodes(&[self.cluster.local_node()?])))
     }
 
     #[napi]
-    pub fn node(&self, name_or_address: String) -> Result<Option<Buffer>, Failure> {
+    pub fn node(&self, name_or_address: String) -> Result<Option<Buffer>> {
         guard(|| Ok(node(self.cluster.node(&name_or_address)?)))
     }
 
     #[napi]
-    pub fn join(&self, addresses: Vec<String>, timeout: f64) -> Result<NativePending, Failure> {
+    pub fn join(&self, addresses: Vec<String>, timeout: f64) -> Result<NativePending> {
         guard(|| {
-            let timeout = parse::millis("timeoutMillis", timeout)?;
-            Ok(NativePending::joined(self.cluster.join(&addresses, timeout), &self.bell))
+            Ok(NativePending::joined(
+                self.cluster.join(&addresses, parse::timeout(timeout)?),
+                &self.bell,
+            ))
         })
     }
 
@@ -268,7 +249,7 @@ impl NativeCluster {
         status: String,
         rank: Option<String>,
         datacenter: Option<f64>,
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         guard(|| {
             let status = parse::word("status", &status, NodeStatus::ALL, NodeStatus::number)?;
             let rank = rank
@@ -282,25 +263,20 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn broadcast(&self, bytes: &[u8]) -> Result<String, Failure> {
+    pub fn broadcast(&self, bytes: &[u8]) -> Result<String> {
         guard(|| self.cluster.broadcast(bytes))
     }
 
     #[napi]
-    pub fn broadcast_with_receipt(
-        &self,
-        bytes: &[u8],
-        timeout: f64,
-    ) -> Result<NativePending, Failure> {
+    pub fn broadcast_with_receipt(&self, bytes: &[u8], timeout: f64) -> Result<NativePending> {
         guard(|| {
-            let timeout = parse::millis("timeoutMillis", timeout)?;
-            let pending = self.cluster.broadcast_with_receipt(bytes, timeout);
+            let pending = self.cluster.broadcast_with_receipt(bytes, parse::timeout(timeout)?);
             Ok(NativePending::receipt(pending, &self.bell))
         })
     }
 
     #[napi]
-    pub fn leader(&self) -> Result<Option<Buffer>, Failure> {
+    pub fn leader(&self) -> Result<Option<Buffer>> {
         guard(|| Ok(node(self.cluster.leader()?)))
     }
 
@@ -310,26 +286,23 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn lease(&self) -> Result<Option<NativeLease>, Failure> {
+    pub fn lease(&self) -> Result<Option<NativeLease>> {
         guard(|| Ok(self.cluster.lease()?.map(NativeLease::from)))
     }
 
     /// The lease of the next tenure in a term above `after_term`.
     #[napi]
-    pub fn elected(&self, after_term: f64) -> Result<NativePending, Failure> {
-        guard(|| {
-            let pending = self.cluster.elected(after_term as u64);
-            Ok(NativePending::lease(pending, &self.bell))
-        })
+    pub fn elected(&self, after_term: f64) -> Result<NativePending> {
+        guard(|| Ok(NativePending::lease(self.cluster.elected(after_term as u64), &self.bell)))
     }
 
     #[napi]
-    pub fn deposed(&self, term: f64) -> Result<NativePending, Failure> {
+    pub fn deposed(&self, term: f64) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.cluster.deposed(term as u64), &self.bell)))
     }
 
     #[napi]
-    pub fn step_down(&self, term: f64) -> Result<NativePending, Failure> {
+    pub fn step_down(&self, term: f64) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.cluster.step_down(term as u64), &self.bell)))
     }
 
@@ -339,7 +312,7 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn job(&self, name: String) -> Result<NativeJob, Failure> {
+    pub fn job(&self, name: String) -> Result<NativeJob> {
         guard(|| NativeJob::new(&self.cluster, &name, &self.bell))
     }
 
@@ -349,10 +322,10 @@ impl NativeCluster {
         name: String,
         remember: Option<f64>,
         timeout: Option<f64>,
-    ) -> Result<NativePending, Failure> {
+    ) -> Result<NativePending> {
         guard(|| {
-            let remember = remember.map(|it| parse::millis("rememberMillis", it)).transpose()?;
-            let timeout = timeout.map(|it| parse::millis("timeoutMillis", it)).transpose()?;
+            let remember = parse::optional_millis("rememberMillis", remember)?;
+            let timeout = parse::optional_millis("timeoutMillis", timeout)?;
             Ok(NativePending::flag(self.cluster.claim_with(&name, remember, timeout), &self.bell))
         })
     }
@@ -363,7 +336,7 @@ impl NativeCluster {
         name: String,
         scheduled: Option<f64>,
         options: RunOptions,
-    ) -> Result<NativeRunner, Failure> {
+    ) -> Result<NativeRunner> {
         guard(|| Ok(NativeRunner::new(options.task(&self.cluster, &name, scheduled)?, &self.bell)))
     }
 
@@ -373,60 +346,52 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn waiting_lock_runner(
-        &self,
-        name: String,
-        options: RunOptions,
-    ) -> Result<NativeRunner, Failure> {
+    pub fn waiting_lock_runner(&self, name: String, options: RunOptions) -> Result<NativeRunner> {
         guard(|| Ok(NativeRunner::new(options.waiting_lock(&self.cluster, &name)?, &self.bell)))
     }
 
     #[napi]
-    pub fn lock_runner(&self, name: String, options: RunOptions) -> Result<NativeRunner, Failure> {
+    pub fn lock_runner(&self, name: String, options: RunOptions) -> Result<NativeRunner> {
         guard(|| Ok(NativeRunner::new(options.lock(&self.cluster, &name)?, &self.bell)))
     }
 
     #[napi]
-    pub fn leader_runner(
-        &self,
-        job: Option<String>,
-        options: RunOptions,
-    ) -> Result<NativeRunner, Failure> {
+    pub fn leader_runner(&self, job: Option<String>, options: RunOptions) -> Result<NativeRunner> {
         guard(|| Ok(NativeRunner::new(options.leader(&self.cluster, job.as_deref())?, &self.bell)))
     }
 
     #[napi]
-    pub fn group(&self, name: String, shares_state: bool) -> Result<NativeGroup, Failure> {
+    pub fn group(&self, name: String, shares_state: bool) -> Result<NativeGroup> {
         guard(|| {
             let group = self.cluster.group_with(&name, GroupOptions { shares_state })?;
-            Ok(NativeGroup::new(group, Arc::clone(&self.bell)))
+            Ok(NativeGroup { group, bell: Arc::clone(&self.bell) })
         })
     }
 
     #[napi]
-    pub fn group_with_all_subjects(&self, name: String) -> Result<NativeGroup, Failure> {
+    pub fn group_with_all_subjects(&self, name: String) -> Result<NativeGroup> {
         guard(|| {
             let group = self.cluster.group_with_all_subjects(&name)?;
-            Ok(NativeGroup::new(group, Arc::clone(&self.bell)))
+            Ok(NativeGroup { group, bell: Arc::clone(&self.bell) })
         })
     }
 
     #[napi]
-    pub fn group_for_sending(&self, name: String) -> Result<NativeGroup, Failure> {
+    pub fn group_for_sending(&self, name: String) -> Result<NativeGroup> {
         guard(|| {
             let group = self.cluster.group_for_sending(&name)?;
-            Ok(NativeGroup::new(group, Arc::clone(&self.bell)))
+            Ok(NativeGroup { group, bell: Arc::clone(&self.bell) })
         })
     }
 
     #[napi]
-    pub fn cache(&self, name: String) -> Result<NativeCache, Failure> {
+    pub fn cache(&self, name: String) -> Result<NativeCache> {
         guard(|| NativeCache::new(&self.cluster, name, &self.bell))
     }
 
     /// For each group of the cluster: its name, followed by the names of its members.
     #[napi]
-    pub fn groups(&self) -> Result<Vec<Vec<String>>, Failure> {
+    pub fn groups(&self) -> Result<Vec<Vec<String>>> {
         let row = |(group, names): (String, Vec<Arc<str>>)| {
             std::iter::once(group).chain(names.iter().map(ToString::to_string)).collect()
         };
@@ -434,22 +399,22 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn map(&self, name: String, arguments: MapArguments) -> Result<NativeMap, Failure> {
+    pub fn map(&self, name: String, arguments: MapArguments) -> Result<NativeMap> {
         guard(|| NativeMap::open(&self.cluster, &name, &arguments, &self.bell))
     }
 
     #[napi]
-    pub fn maps(&self) -> Result<Vec<NativeMapInfo>, Failure> {
+    pub fn maps(&self) -> Result<Vec<NativeMapInfo>> {
         guard(|| Ok(self.cluster.maps()?.into_iter().map(From::from).collect()))
     }
 
     #[napi]
     pub fn keyring(&self) -> NativeKeyring {
-        NativeKeyring::new(self.cluster.keyring(), Arc::clone(&self.bell))
+        NativeKeyring { keyring: self.cluster.keyring(), bell: Arc::clone(&self.bell) }
     }
 
     #[napi]
-    pub fn validity(&self) -> Result<NativeValidity, Failure> {
+    pub fn validity(&self) -> Result<NativeValidity> {
         guard(|| Ok(NativeValidity::from(&*self.cluster.validity()?)))
     }
 
@@ -459,16 +424,13 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn events(&self, arguments: EventArguments) -> Result<NativeEvents, Failure> {
-        guard(|| {
-            let events = self.cluster.events(arguments.options()?)?;
-            Ok(NativeEvents::new(events, &self.bell))
-        })
+    pub fn events(&self, arguments: EventArguments) -> Result<NativeEvents> {
+        guard(|| Ok(NativeEvents::new(self.cluster.events(arguments.options()?)?, &self.bell)))
     }
 
     /// The values in the order of the statistics table.
     #[napi]
-    pub fn stats(&self) -> Result<Vec<f64>, Failure> {
+    pub fn stats(&self) -> Result<Vec<f64>> {
         guard(|| {
             let values = self.cluster.all_stats()?.values();
             Ok(values.into_iter().map(|value| value as f64).collect())
@@ -476,24 +438,17 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn set_tags(&self, tags: HashMap<String, String>) -> Result<(), Failure> {
-        let tags: BTreeMap<_, _> = tags.into_iter().collect();
+    pub fn set_tags(&self, tags: BTreeMap<String, String>) -> Result<()> {
         guard(|| self.cluster.set_tags(&tags))
     }
 
     #[napi]
-    pub fn why(&self, name: String) -> Result<NativeWhy, Failure> {
+    pub fn why(&self, name: String) -> Result<NativeWhy> {
         guard(|| Ok(NativeWhy::from(self.cluster.why(&name)?)))
     }
 
     #[napi]
-    pub fn owners(
-        &self,
-        key: &[u8],
-        count: f64,
-        tags: HashMap<String, String>,
-    ) -> Result<Buffer, Failure> {
-        let tags: BTreeMap<_, _> = tags.into_iter().collect();
+    pub fn owners(&self, key: &[u8], count: f64, tags: BTreeMap<String, String>) -> Result<Buffer> {
         guard(|| {
             let count = parse::whole("count", count, 0, u32::MAX)? as usize;
             Ok(nodes(&self.cluster.owners(key, count, &tags)?))
@@ -501,22 +456,17 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn owner(
-        &self,
-        key: &[u8],
-        tags: HashMap<String, String>,
-    ) -> Result<Option<Buffer>, Failure> {
-        let tags: BTreeMap<_, _> = tags.into_iter().collect();
+    pub fn owner(&self, key: &[u8], tags: BTreeMap<String, String>) -> Result<Option<Buffer>> {
         guard(|| Ok(node(self.cluster.owner(key, &tags)?)))
     }
 
     #[napi]
-    pub fn get(&self, key: String) -> Result<String, Failure> {
+    pub fn get(&self, key: String) -> Result<String> {
         guard(|| self.cluster.get(&key))
     }
 
     #[napi]
-    pub fn set(&self, key: String, value: String) -> Result<(), Failure> {
+    pub fn set(&self, key: String, value: String) -> Result<()> {
         guard(|| self.cluster.set(&key, &value))
     }
 }

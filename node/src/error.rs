@@ -5,10 +5,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use seafoam::{Error, ErrorCode};
 
 /// An error with one of seafoam's words as its `code`; `lib/errors.js` makes a `SeafoamError` of it.
-pub type Failure = napi::Error<&'static str>;
+type Failure = napi::Error<&'static str>;
+
+/// The result of a function that JavaScript calls.
+pub type Result<T> = std::result::Result<T, Failure>;
 
 /// Runs one call of the facade. A panic becomes an `internal` error: it never crosses into Node.
-pub fn guard<T>(call: impl FnOnce() -> seafoam::Result<T>) -> Result<T, Failure> {
+pub fn guard<T>(call: impl FnOnce() -> seafoam::Result<T>) -> Result<T> {
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(result) => result.map_err(|error| failure(&error)),
         Err(_) => Err(failure(&Error::new(
@@ -19,7 +22,7 @@ pub fn guard<T>(call: impl FnOnce() -> seafoam::Result<T>) -> Result<T, Failure>
 }
 
 /// Translates an error of the facade.
-pub fn failure(error: &Error) -> Failure {
+fn failure(error: &Error) -> Failure {
     Failure::new(error.code().word(), error.message())
 }
 

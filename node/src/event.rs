@@ -7,7 +7,7 @@ use napi::bindgen_prelude::{Buffer, BufferSlice, Either};
 use napi_derive::napi;
 use seafoam::{AnyEvent, AnyEvents, EventKind, EventKinds, EventOptions, limits};
 
-use crate::error::{Failure, guard};
+use crate::error::{Result, guard};
 use crate::wake::{Bell, Source};
 use crate::{pack, parse};
 
@@ -74,7 +74,7 @@ impl NativeEvents {
         &mut self,
         most: u32,
         mut room: BufferSlice<'_>,
-    ) -> Result<Option<Either<u32, Buffer>>, Failure> {
+    ) -> Result<Option<Either<u32, Buffer>>> {
         guard(|| {
             let Some(events) = &self.events else {
                 return Ok(None);
@@ -92,7 +92,7 @@ impl NativeEvents {
 
     /// Adds kinds to those that the subscription was opened with, and the early payloads of these kinds.
     #[napi]
-    pub fn add_kinds(&self, words: Option<Vec<String>>) -> Result<(), Failure> {
+    pub fn add_kinds(&self, words: Option<Vec<String>>) -> Result<()> {
         guard(|| {
             let kinds = kinds(words.as_deref())?;
             if let Some(events) = &self.events {

@@ -7,7 +7,7 @@ use napi_derive::napi;
 use seafoam::Group;
 use seafoam::unstable::Concurrency;
 
-use crate::error::{Failure, guard};
+use crate::error::{Result, guard};
 use crate::event::NativeEvents;
 use crate::pack::nodes;
 use crate::parse;
@@ -18,14 +18,8 @@ use crate::wake::Bell;
 /// One membership in a group. Dropping it leaves the group.
 #[napi(js_name = "Group")]
 pub struct NativeGroup {
-    group: Group,
-    bell: Arc<Bell>,
-}
-
-impl NativeGroup {
-    pub fn new(group: Group, bell: Arc<Bell>) -> Self {
-        Self { group, bell }
-    }
+    pub(crate) group: Group,
+    pub(crate) bell: Arc<Bell>,
 }
 
 #[napi]
@@ -36,13 +30,13 @@ impl NativeGroup {
     }
 
     #[napi]
-    pub fn serve(&self) -> Result<NativeEvents, Failure> {
+    pub fn serve(&self) -> Result<NativeEvents> {
         let begin = || self.group.dispatcher().begin(Concurrency::TASKS);
         guard(|| Ok(NativeEvents::new(begin()?, &self.bell)))
     }
 
     #[napi]
-    pub fn respond(&self, id: f64, bytes: &[u8]) -> Result<(), Failure> {
+    pub fn respond(&self, id: f64, bytes: &[u8]) -> Result<()> {
         guard(|| self.group.dispatcher().respond(id as u64, bytes))
     }
 
@@ -77,47 +71,45 @@ impl NativeGroup {
     }
 
     #[napi]
-    pub fn members(&self) -> Result<Buffer, Failure> {
+    pub fn members(&self) -> Result<Buffer> {
         guard(|| Ok(nodes(&self.group.members()?)))
     }
 
     #[napi]
-    pub fn ready(&self, min_members: f64, timeout: f64) -> Result<NativePending, Failure> {
+    pub fn ready(&self, min_members: f64, timeout: f64) -> Result<NativePending> {
         guard(|| {
             let least = parse::whole("minMembers", min_members, 0, u32::MAX)? as usize;
-            let pending = self.group.ready(least, parse::millis("timeoutMillis", timeout)?);
+            let pending = self.group.ready(least, parse::timeout(timeout)?);
             Ok(NativePending::done(pending, &self.bell))
         })
     }
 
     #[napi]
-    pub fn settled(&self, timeout: f64) -> Result<NativePending, Failure> {
+    pub fn settled(&self, timeout: f64) -> Result<NativePending> {
         guard(|| {
-            let pending = self.group.settled(parse::millis("timeoutMillis", timeout)?);
+            let pending = self.group.settled(parse::timeout(timeout)?);
             Ok(NativePending::done(pending, &self.bell))
         })
     }
 
     #[napi]
-    pub fn owner(&self, key: &[u8]) -> Result<Option<Buffer>, Failure> {
+    pub fn owner(&self, key: &[u8]) -> Result<Option<Buffer>> {
         guard(|| Ok(node(self.group.owner(key)?)))
     }
 
     #[napi]
-    pub fn publish(&self, bytes: &[u8], timeout: Option<f64>) -> Result<NativePending, Failure> {
+    pub fn publish(&self, bytes: &[u8], timeout: Option<f64>) -> Result<NativePending> {
         guard(|| {
             let receipt = match timeout {
                 None => self.group.publish(bytes),
-                Some(timeout) => {
-                    self.group.publish_within(bytes, parse::millis("timeoutMillis", timeout)?)
-                }
+                Some(timeout) => self.group.publish_within(bytes, parse::timeout(timeout)?),
             };
             Ok(NativePending::receipt(receipt, &self.bell))
         })
     }
 
     #[napi]
-    pub fn post(&self, bytes: &[u8]) -> Result<(), Failure> {
+    pub fn post(&self, bytes: &[u8]) -> Result<()> {
         guard(|| self.group.post(bytes))
     }
 
@@ -127,22 +119,22 @@ impl NativeGroup {
         members: Vec<String>,
         bytes: &[u8],
         timeout: Option<f64>,
-    ) -> Result<NativePending, Failure> {
+    ) -> Result<NativePending> {
         guard(|| {
-            let timeout = timeout.map(|it| parse::millis("timeoutMillis", it)).transpose()?;
+            let timeout = parse::optional_millis("timeoutMillis", timeout)?;
             Ok(NativePending::receipt(self.group.publish_to(&members, bytes, timeout), &self.bell))
         })
     }
 
     #[napi]
-    pub fn post_to(&self, members: Vec<String>, bytes: &[u8]) -> Result<(), Failure> {
+    pub fn post_to(&self, members: Vec<String>, bytes: &[u8]) -> Result<()> {
         guard(|| self.group.post_to(&members, bytes))
     }
 
     /// Publishes the messages of a buffer, in which the length of each precedes it as a
     /// little-endian u32. There is one receipt for all of them.
     #[napi]
-    pub fn publish_all(&self, mut packed: &[u8]) -> Result<NativePending, Failure> {
+    pub fn publish_all(&self, mut packed: &[u8]) -> Result<NativePending> {
         let mut messages = Vec::new();
         while let Some((length, rest)) = packed.split_first_chunk() {
             let (message, rest) = rest.split_at(u32::from_le_bytes(*length) as usize);
@@ -153,33 +145,23 @@ impl NativeGroup {
     }
 
     #[napi]
-    pub fn send(
-        &self,
-        name: String,
-        bytes: &[u8],
-        timeout: Option<f64>,
-    ) -> Result<NativePending, Failure> {
+    pub fn send(&self, name: String, bytes: &[u8], timeout: Option<f64>) -> Result<NativePending> {
         guard(|| {
             let sent = match timeout {
                 None => self.group.send(&name, bytes),
-                Some(timeout) => {
-                    self.group.send_within(&name, bytes, parse::millis("timeoutMillis", timeout)?)
-                }
+                Some(timeout) => self.group.send_within(&name, bytes, parse::timeout(timeout)?),
             };
             Ok(NativePending::done(sent, &self.bell))
         })
     }
 
     #[napi]
-    pub fn request(
-        &self,
-        name: String,
-        bytes: &[u8],
-        timeout: f64,
-    ) -> Result<NativePending, Failure> {
+    pub fn request(&self, name: String, bytes: &[u8], timeout: f64) -> Result<NativePending> {
         guard(|| {
-            let timeout = parse::millis("timeoutMillis", timeout)?;
-            Ok(NativePending::answer(self.group.request(&name, bytes, timeout), &self.bell))
+            Ok(NativePending::answer(
+                self.group.request(&name, bytes, parse::timeout(timeout)?),
+                &self.bell,
+            ))
         })
     }
 
@@ -189,16 +171,16 @@ impl NativeGroup {
         subject: String,
         bytes: &[u8],
         timeout: Option<f64>,
-    ) -> Result<NativePending, Failure> {
+    ) -> Result<NativePending> {
         guard(|| {
-            let timeout = timeout.map(|it| parse::millis("timeoutMillis", it)).transpose()?;
+            let timeout = parse::optional_millis("timeoutMillis", timeout)?;
             let receipt = self.group.publish_subject(&subject, bytes, timeout);
             Ok(NativePending::receipt(receipt, &self.bell))
         })
     }
 
     #[napi]
-    pub fn post_subject(&self, subject: String, bytes: &[u8]) -> Result<(), Failure> {
+    pub fn post_subject(&self, subject: String, bytes: &[u8]) -> Result<()> {
         guard(|| self.group.post_subject(&subject, bytes))
     }
 
@@ -208,74 +190,68 @@ impl NativeGroup {
         subject: String,
         bytes: &[u8],
         timeout: f64,
-    ) -> Result<NativePending, Failure> {
+    ) -> Result<NativePending> {
         guard(|| {
-            let timeout = parse::millis("timeoutMillis", timeout)?;
-            let response = self.group.request_subject(&subject, bytes, timeout);
+            let response = self.group.request_subject(&subject, bytes, parse::timeout(timeout)?);
             Ok(NativePending::answer(response, &self.bell))
         })
     }
 
     #[napi]
-    pub fn subscribe(&self, subject: String) -> Result<NativePending, Failure> {
+    pub fn subscribe(&self, subject: String) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.group.subscribe(&subject), &self.bell)))
     }
 
     #[napi]
-    pub fn announce(
-        &self,
-        subject: String,
-        key: String,
-        value: &[u8],
-    ) -> Result<NativePending, Failure> {
+    pub fn announce(&self, subject: String, key: String, value: &[u8]) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.group.announce(&subject, &key, value), &self.bell)))
     }
 
     #[napi]
-    pub fn presence(&self, subject: String) -> Result<NativeEvents, Failure> {
+    pub fn presence(&self, subject: String) -> Result<NativeEvents> {
         guard(|| Ok(NativeEvents::new(self.group.presence_events(&subject)?, &self.bell)))
     }
 
     #[napi]
-    pub fn unsubscribe(&self, subject: String) -> Result<(), Failure> {
+    pub fn unsubscribe(&self, subject: String) -> Result<()> {
         guard(|| self.group.unsubscribe(&subject))
     }
 
     #[napi]
-    pub fn withdraw(&self, subject: String, key: String) -> Result<(), Failure> {
+    pub fn withdraw(&self, subject: String, key: String) -> Result<()> {
         guard(|| self.group.withdraw(&subject, &key))
     }
 
     #[napi]
-    pub fn watch_presence(&self, subject: String) -> Result<(), Failure> {
+    pub fn watch_presence(&self, subject: String) -> Result<()> {
         guard(|| self.group.watch_presence(&subject))
     }
 
     #[napi]
-    pub fn unwatch_presence(&self, subject: String) -> Result<(), Failure> {
+    pub fn unwatch_presence(&self, subject: String) -> Result<()> {
         guard(|| self.group.unwatch_presence(&subject))
     }
 
     #[napi]
-    pub fn include_older_members(&self) -> Result<(), Failure> {
+    pub fn include_older_members(&self) -> Result<()> {
         guard(|| self.group.include_older_members())
     }
 
     #[napi]
-    pub fn ask(&self, bytes: &[u8], timeout: f64) -> Result<NativeEvents, Failure> {
+    pub fn ask(&self, bytes: &[u8], timeout: f64) -> Result<NativeEvents> {
         guard(|| {
-            let answers = self.group.ask(bytes, parse::millis("timeoutMillis", timeout)?)?;
+            let answers = self.group.ask(bytes, parse::timeout(timeout)?)?;
             Ok(NativeEvents::new(answers, &self.bell))
         })
     }
 
     #[napi]
-    pub fn reply(&self, id: f64, bytes: &[u8]) -> Result<(), Failure> {
+    pub fn reply(&self, id: f64, bytes: &[u8]) -> Result<()> {
         guard(|| self.group.reply(id as u64, bytes))
     }
 
     #[napi]
-    pub fn refuse(&self, id: f64, reason: String) -> Result<(), Failure> {
+    pub fn refuse(&self, id: f64, reason: String) -> Result<()> {
         guard(|| self.group.refuse(id as u64, &reason))
     }
 
@@ -285,7 +261,7 @@ impl NativeGroup {
     }
 
     #[napi]
-    pub fn share(&self, keys: Vec<String>, weight: f64) -> Result<(), Failure> {
+    pub fn share(&self, keys: Vec<String>, weight: f64) -> Result<()> {
         guard(|| {
             let weight = parse::whole("weight", weight, 0, u8::MAX.into())? as u8;
             self.group.share(&keys, weight)
@@ -293,7 +269,7 @@ impl NativeGroup {
     }
 
     #[napi]
-    pub fn share_exclusively(&self, keys: Vec<String>, weight: f64) -> Result<(), Failure> {
+    pub fn share_exclusively(&self, keys: Vec<String>, weight: f64) -> Result<()> {
         guard(|| {
             let weight = parse::whole("weight", weight, 0, u8::MAX.into())? as u8;
             self.group.share_exclusively(&keys, weight)
@@ -301,13 +277,13 @@ impl NativeGroup {
     }
 
     #[napi]
-    pub fn token(&self, key: String) -> Result<Option<f64>, Failure> {
+    pub fn token(&self, key: String) -> Result<Option<f64>> {
         guard(|| Ok(self.group.token(&key)?.map(|token| token as f64)))
     }
 
     /// Returns the number in decimal digits, because it exceeds what a number can hold.
     #[napi]
-    pub fn fence(&self, key: String) -> Result<Option<String>, Failure> {
+    pub fn fence(&self, key: String) -> Result<Option<String>> {
         guard(|| Ok(self.group.fence(&key)?.map(|number| number.to_string())))
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use napi_derive::napi;
 use seafoam::{Cluster, Job};
 
-use crate::error::{Failure, guard};
+use crate::error::{Result, guard};
 use crate::pending::NativePending;
 use crate::snapshot::NativeLease;
 use crate::wake::Bell;
@@ -37,17 +37,17 @@ impl NativeJob {
     }
 
     #[napi]
-    pub fn lease(&self) -> Result<Option<NativeLease>, Failure> {
+    pub fn lease(&self) -> Result<Option<NativeLease>> {
         guard(|| Ok(self.job.lease()?.map(NativeLease::from)))
     }
 
     #[napi]
-    pub fn elected(&self, after_term: f64) -> Result<NativePending, Failure> {
+    pub fn elected(&self, after_term: f64) -> Result<NativePending> {
         guard(|| Ok(NativePending::lease(self.job.elected(after_term as u64), &self.bell)))
     }
 
     #[napi]
-    pub fn deposed(&self, term: f64) -> Result<NativePending, Failure> {
+    pub fn deposed(&self, term: f64) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.job.deposed(term as u64), &self.bell)))
     }
 
@@ -57,7 +57,7 @@ impl NativeJob {
     }
 
     #[napi]
-    pub fn step_down(&self, term: f64) -> Result<NativePending, Failure> {
+    pub fn step_down(&self, term: f64) -> Result<NativePending> {
         guard(|| Ok(NativePending::done(self.job.step_down(term as u64), &self.bell)))
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use napi_derive::napi;
 use seafoam::{KeyInfo, Keyring, MemberKeys};
 
-use crate::error::{Failure, guard};
+use crate::error::{Result, guard};
 use crate::parse;
 use crate::pending::NativePending;
 use crate::wake::Bell;
@@ -36,63 +36,59 @@ impl From<MemberKeys> for NativeMemberKeys {
 }
 
 #[napi]
-pub fn generate_key() -> Result<String, Failure> {
+pub fn generate_key() -> Result<String> {
     guard(seafoam::generate_key)
 }
 
 /// The keys of one cluster.
 #[napi(js_name = "Keyring")]
 pub struct NativeKeyring {
-    keyring: Keyring,
-    bell: Arc<Bell>,
-}
-
-impl NativeKeyring {
-    pub fn new(keyring: Keyring, bell: Arc<Bell>) -> Self {
-        Self { keyring, bell }
-    }
+    pub(crate) keyring: Keyring,
+    pub(crate) bell: Arc<Bell>,
 }
 
 #[napi]
 impl NativeKeyring {
     #[napi]
-    pub fn list(&self) -> Result<Vec<NativeKeyInfo>, Failure> {
+    pub fn list(&self) -> Result<Vec<NativeKeyInfo>> {
         guard(|| Ok(self.keyring.list()?.into_iter().map(From::from).collect()))
     }
 
     #[napi]
-    pub fn install(&self, key: String) -> Result<String, Failure> {
+    pub fn install(&self, key: String) -> Result<String> {
         guard(|| self.keyring.install(&key))
     }
 
     #[napi]
-    pub fn use_key(&self, key_id: String) -> Result<(), Failure> {
+    pub fn use_key(&self, key_id: String) -> Result<()> {
         guard(|| self.keyring.use_key(&key_id))
     }
 
     #[napi]
-    pub fn retire(&self, key_id: String) -> Result<(), Failure> {
+    pub fn retire(&self, key_id: String) -> Result<()> {
         guard(|| self.keyring.retire(&key_id))
     }
 
     #[napi]
-    pub fn reload(&self) -> Result<Vec<NativeKeyInfo>, Failure> {
+    pub fn reload(&self) -> Result<Vec<NativeKeyInfo>> {
         guard(|| Ok(self.keyring.reload()?.into_iter().map(From::from).collect()))
     }
 
     #[napi]
-    pub fn report(&self, timeout_millis: f64) -> Result<NativePending, Failure> {
+    pub fn report(&self, timeout: f64) -> Result<NativePending> {
         guard(|| {
-            let pending = self.keyring.report(parse::millis("timeoutMillis", timeout_millis)?);
+            let pending = self.keyring.report(parse::timeout(timeout)?);
             Ok(NativePending::report(pending, &self.bell))
         })
     }
 
     #[napi]
-    pub fn rotate(&self, key_id: String, timeout_millis: f64) -> Result<NativePending, Failure> {
+    pub fn rotate(&self, key_id: String, timeout: f64) -> Result<NativePending> {
         guard(|| {
-            let timeout = parse::millis("timeoutMillis", timeout_millis)?;
-            Ok(NativePending::report(self.keyring.rotate(&key_id, timeout), &self.bell))
+            Ok(NativePending::report(
+                self.keyring.rotate(&key_id, parse::timeout(timeout)?),
+                &self.bell,
+            ))
         })
     }
 }

@@ -24,9 +24,9 @@ mod map;
 mod pack;
 mod parse;
 mod pending;
+mod process;
 mod runner;
 mod snapshot;
-mod tables;
 mod task_records;
 mod wake;
 

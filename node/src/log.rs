@@ -7,7 +7,7 @@ use napi_derive::napi;
 use parking_lot::Mutex;
 use seafoam::{LogLevel, LogLines};
 
-use crate::error::{Failure, guard};
+use crate::error::{Result, guard};
 use crate::parse;
 use crate::wake::{Bell, NativeLoop, Source};
 
@@ -145,7 +145,7 @@ fn level_of(word: &str) -> seafoam::Result<LogLevel> {
 }
 
 #[napi]
-pub fn log(level: String, text: String) -> Result<(), Failure> {
+pub fn log(level: String, text: String) -> Result<()> {
     guard(|| {
         seafoam::log(level_of(&level)?, &text);
         Ok(())
@@ -153,7 +153,7 @@ pub fn log(level: String, text: String) -> Result<(), Failure> {
 }
 
 #[napi]
-pub fn set_log_level(level: String) -> Result<(), Failure> {
+pub fn set_log_level(level: String) -> Result<()> {
     guard(|| {
         seafoam::set_log_level(level_of(&level)?);
         Ok(())

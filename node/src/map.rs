@@ -9,7 +9,7 @@ use seafoam::{
     Cluster, Map, MapChanges, MapCounter, MapEntry, MapEvent, MapInfo, MapOptions, Pending,
 };
 
-use crate::error::{Failure, guard, refused};
+use crate::error::{Result, guard, refused};
 use crate::parse;
 use crate::pending::{NativePending, Taken};
 use crate::wake::Bell;
@@ -66,15 +66,12 @@ impl NativeMap {
 #[napi]
 impl NativeMap {
     #[napi]
-    pub fn ready(&self, timeout_millis: f64) -> Result<NativePending, Failure> {
-        guard(|| {
-            let timeout = parse::millis("timeoutMillis", timeout_millis)?;
-            Ok(NativePending::done(self.map.ready(timeout), &self.bell))
-        })
+    pub fn ready(&self, timeout: f64) -> Result<NativePending> {
+        guard(|| Ok(NativePending::done(self.map.ready(parse::timeout(timeout)?), &self.bell)))
     }
 
     #[napi]
-    pub fn get(&self, key: String) -> Result<NativePending, Failure> {
+    pub fn get(&self, key: String) -> Result<NativePending> {
         guard(|| Ok(self.pending_entry(self.map.get(&key))))
     }
 
@@ -85,7 +82,7 @@ impl NativeMap {
         value: &[u8],
         ttl_millis: Option<f64>,
         if_version: Option<f64>,
-    ) -> Result<NativePending, Failure> {
+    ) -> Result<NativePending> {
         guard(|| {
             let ttl = duration("ttlMillis", ttl_millis)?;
             let pending = self.map.set(&key, value, ttl, unsigned("ifVersion", if_version)?);
@@ -94,7 +91,7 @@ impl NativeMap {
     }
 
     #[napi]
-    pub fn delete(&self, key: String, if_version: Option<f64>) -> Result<NativePending, Failure> {
+    pub fn delete(&self, key: String, if_version: Option<f64>) -> Result<NativePending> {
         guard(|| Ok(self.pending_entry(self.map.delete(&key, unsigned("ifVersion", if_version)?))))
     }
 
@@ -105,7 +102,7 @@ impl NativeMap {
         key: String,
         amount: BigInt,
         ttl_millis: Option<f64>,
-    ) -> Result<NativePending, Failure> {
+    ) -> Result<NativePending> {
         guard(|| {
             let (amount, _) = amount.get_i128();
             let pending = self.map.add(&key, amount as i64, duration("ttlMillis", ttl_millis)?);
@@ -114,12 +111,12 @@ impl NativeMap {
     }
 
     #[napi]
-    pub fn touch(&self, key: String, ttl_millis: Option<f64>) -> Result<NativePending, Failure> {
+    pub fn touch(&self, key: String, ttl_millis: Option<f64>) -> Result<NativePending> {
         guard(|| Ok(self.pending_version(self.map.touch(&key, duration("ttlMillis", ttl_millis)?))))
     }
 
     #[napi]
-    pub fn scan(&self, prefix: String) -> Result<NativePending, Failure> {
+    pub fn scan(&self, prefix: String) -> Result<NativePending> {
         guard(|| {
             Ok(NativePending::new(self.map.scan(&prefix), &self.bell, |entries| {
                 Taken::M(entries.into_iter().map(From::from).collect())
@@ -128,7 +125,7 @@ impl NativeMap {
     }
 
     #[napi]
-    pub fn serve_as_cache(&self) -> Result<(), Failure> {
+    pub fn serve_as_cache(&self) -> Result<()> {
         guard(|| self.map.serve_as_cache())
     }
 
@@ -138,17 +135,17 @@ impl NativeMap {
     }
 
     #[napi]
-    pub fn peek(&self, key: String) -> Result<Option<NativeMapEntry>, Failure> {
+    pub fn peek(&self, key: String) -> Result<Option<NativeMapEntry>> {
         guard(|| Ok(self.map.peek(&key)?.map(From::from)))
     }
 
     #[napi]
-    pub fn entries(&self, prefix: String) -> Result<Vec<NativeMapEntry>, Failure> {
+    pub fn entries(&self, prefix: String) -> Result<Vec<NativeMapEntry>> {
         guard(|| Ok(self.map.entries(&prefix)?.into_iter().map(From::from).collect()))
     }
 
     #[napi]
-    pub fn changes(&self, prefix: String, cursor: &[u8]) -> Result<NativePending, Failure> {
+    pub fn changes(&self, prefix: String, cursor: &[u8]) -> Result<NativePending> {
         guard(|| {
             let pending = self.map.changes(&prefix, cursor);
             Ok(NativePending::new(pending, &self.bell, |changes| Taken::L(changes.into())))

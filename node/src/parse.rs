@@ -39,3 +39,13 @@ pub fn millis(name: &str, value: f64) -> Result<Duration> {
     }
     Ok(Duration::try_from_secs_f64(value / 1000.0).unwrap_or(limits::WAIT).min(limits::WAIT))
 }
+
+/// Like [`millis`], for an optional argument.
+pub fn optional_millis(name: &str, given: Option<f64>) -> Result<Option<Duration>> {
+    given.map(|value| millis(name, value)).transpose()
+}
+
+/// Converts the option `timeoutMillis`.
+pub fn timeout(value: f64) -> Result<Duration> {
+    millis("timeoutMillis", value)
+}

@@ -7,7 +7,7 @@ use napi_derive::napi;
 use seafoam::{Cluster, Joined, Lease, MemberKeys, Pending, Receipt, TaskRecord};
 
 use crate::cluster::NativeCluster;
-use crate::error::{Failure, guard};
+use crate::error::{Result, guard};
 use crate::keyring::NativeMemberKeys;
 use crate::map::{NativeMapChanges, NativeMapCounter, NativeMapEntry};
 use crate::snapshot::{NativeJoined, NativeLease, NativeReceipt};
@@ -58,7 +58,7 @@ impl NativePending {
     pub fn cluster(pending: Pending<Cluster>, bell: &Arc<Bell>) -> Self {
         let own_bell = Arc::clone(bell);
         Self::new(pending, bell, move |cluster| {
-            Taken::A(NativeCluster::new(cluster, Arc::clone(&own_bell)))
+            Taken::A(NativeCluster { cluster, bell: Arc::clone(&own_bell) })
         })
     }
 
@@ -109,7 +109,7 @@ impl NativePending {
 
     /// Returns the result once, or null if it has not arrived. Throws the call's error.
     #[napi]
-    pub fn take(&self) -> Result<Option<Taken>, Failure> {
+    pub fn take(&self) -> Result<Option<Taken>> {
         guard(|| self.try_take.as_ref().map_or(Ok(None), |try_take| try_take()))
     }
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use napi_derive::napi;
 use seafoam::{Cluster, LockOptions, Overlap, Run, Runner, TaskOptions};
 
-use crate::error::{Failure, guard};
-use crate::parse;
+use crate::error::{Result, guard};
+use crate::parse::{self, optional_millis};
 use crate::pending::NativePending;
 use crate::wake::Bell;
 
@@ -23,10 +23,6 @@ pub struct RunOptions {
     pub progress_timeout_millis: Option<f64>,
 }
 
-fn millis(name: &str, given: Option<f64>) -> seafoam::Result<Option<std::time::Duration>> {
-    given.map(|value| parse::millis(name, value)).transpose()
-}
-
 impl RunOptions {
     pub fn task(
         &self,
@@ -35,8 +31,8 @@ impl RunOptions {
         scheduled: Option<f64>,
     ) -> seafoam::Result<Runner> {
         let mut options = TaskOptions::default();
-        options.grace = millis("graceMillis", self.grace_millis)?.unwrap_or(options.grace);
-        options.lease = millis("leaseMillis", self.lease_millis)?;
+        options.grace = optional_millis("graceMillis", self.grace_millis)?.unwrap_or(options.grace);
+        options.lease = optional_millis("leaseMillis", self.lease_millis)?;
         options.retries =
             parse::whole("retries", self.retries.unwrap_or(0.0), 0, seafoam::limits::TASK_RETRIES)?;
         if let Some(word) = &self.overlap {
@@ -47,25 +43,30 @@ impl RunOptions {
 
     fn hold_times(&self) -> seafoam::Result<LockOptions> {
         let mut options = LockOptions::default();
-        options.at_least = millis("atLeastMillis", self.at_least_millis)?.unwrap_or_default();
-        options.at_most = millis("atMostMillis", self.at_most_millis)?;
-        options.lease = millis("leaseMillis", self.lease_millis)?;
+        options.at_least =
+            optional_millis("atLeastMillis", self.at_least_millis)?.unwrap_or_default();
+        options.at_most = optional_millis("atMostMillis", self.at_most_millis)?;
+        options.lease = optional_millis("leaseMillis", self.lease_millis)?;
         Ok(options)
     }
 
     pub fn waiting_lock(&self, cluster: &Cluster, name: &str) -> seafoam::Result<Runner> {
-        let wait = millis("timeoutMillis", self.timeout_millis)?;
+        let wait = optional_millis("timeoutMillis", self.timeout_millis)?;
         cluster.waiting_lock_runner(name, wait, self.hold_times()?)
     }
 
     pub fn lock(&self, cluster: &Cluster, name: &str) -> seafoam::Result<Runner> {
         let mut options = self.hold_times()?;
-        options.timeout = millis("timeoutMillis", self.timeout_millis)?.unwrap_or(options.timeout);
+        options.timeout =
+            optional_millis("timeoutMillis", self.timeout_millis)?.unwrap_or(options.timeout);
         cluster.lock_runner(name, options)
     }
 
     pub fn leader(&self, cluster: &Cluster, job: Option<&str>) -> seafoam::Result<Runner> {
-        cluster.leader_runner(job, millis("progressTimeoutMillis", self.progress_timeout_millis)?)
+        cluster.leader_runner(
+            job,
+            optional_millis("progressTimeoutMillis", self.progress_timeout_millis)?,
+        )
     }
 }
 
@@ -89,7 +90,7 @@ impl NativeRunner {
     }
 
     #[napi]
-    pub fn start(&self) -> Result<Option<NativeRun>, Failure> {
+    pub fn start(&self) -> Result<Option<NativeRun>> {
         guard(|| {
             Ok(self.runner.start()?.map(|run| NativeRun { run, bell: Arc::clone(&self.bell) }))
         })
@@ -106,7 +107,7 @@ impl NativeRunner {
     }
 
     #[napi]
-    pub fn extend(&self, at_least: f64, at_most: f64) -> Result<NativePending, Failure> {
+    pub fn extend(&self, at_least: f64, at_most: f64) -> Result<NativePending> {
         guard(|| {
             let at_least = parse::millis("atLeastMillis", at_least)?;
             let at_most = parse::millis("atMostMillis", at_most)?;

@@ -12,7 +12,7 @@ use napi::threadsafe_function::{ThreadsafeFunction, ThreadsafeFunctionCallMode};
 use napi_derive::napi;
 use parking_lot::Mutex;
 
-use crate::error::{Failure, of_napi};
+use crate::error::{Result, of_napi};
 
 /// A function of JavaScript that is rung from any thread, without arguments, and weakly.
 type Ring = ThreadsafeFunction<(), (), (), napi::Status, false, true>;
@@ -93,7 +93,7 @@ impl NativeLoop {
     /// Calls `wake` on the JavaScript thread whenever [`take`](Self::take) has tokens, and once at first
     /// for the sources that became ready earlier.
     #[napi]
-    pub fn connect(&self, wake: Function<'_, (), ()>) -> Result<(), Failure> {
+    pub fn connect(&self, wake: Function<'_, (), ()>) -> Result<()> {
         let ring = wake
             .build_threadsafe_function()
             .callee_handled::<false>()

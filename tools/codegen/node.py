@@ -1,6 +1,8 @@
-"""The type declarations of the Node package that follow from the manifest."""
+"""The type declarations and the tables of the Node package that follow from the manifest."""
 
 from __future__ import annotations
+
+import json
 
 from codegen.text import NOTICE, camel, with_region
 from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources
@@ -49,9 +51,25 @@ def _statistic(row: Row) -> str:
     return _member(f"{row['doc']} A {row['kind']}.", f"readonly {camel(row['name'])}", "number")
 
 
+def _tables(api: Row) -> str:
+    """Return the part of the manifest that `lib/tables.js` reads."""
+    columns = ("name", "accepts", "shape", "live")
+    tables = {
+        "config": [{column: key[column] for column in columns} for key in api["config_keys"]],
+        "vocabularies": {
+            name: {row["name"]: row["number"] for row in api[table]}
+            for table, name, _ in VOCABULARIES
+        },
+        "eventFields": {kind["name"]: kind["fields"] for kind in api["event_kinds"]},
+        "constants": api["constants"],
+    }
+    return json.dumps({"notice": NOTICE, **tables}, indent=1) + "\n"
+
+
 def write(sources: Sources) -> None:
     """Write the vocabularies, the configuration keys and the statistics."""
     api = sources.api
+    sources.write("node/lib/manifest.json", _tables(api))
     words = "".join(_vocabulary(api[table], name, doc) for table, name, doc in VOCABULARIES)
     sources.write("node/types/words.d.ts", f"// {NOTICE}\n{words}")
     live = [camel(key["name"]) for key in api["config_keys"] if key["live"]]

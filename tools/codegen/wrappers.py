@@ -224,7 +224,7 @@ def _java(call: Call) -> str:
 
 def _napi(call: Call) -> str:
     parameters, arguments, _, result = _parts(call, "napi")
-    tail = f" -> Result<{result.declared}, Failure> {{"
+    tail = f" -> Result<{result.declared}> {{"
     made = result.converted.format(f"self.cluster.{call.name}({', '.join(arguments)})")
     head = _signature(f"pub fn {call.name}", ["&self", *parameters], tail)
     return f"    #[napi]\n{head}        guard(|| {made})\n    }}\n"
@@ -239,7 +239,7 @@ def _js(call: Call) -> str:
     if call.waits:
         name, made = f"async {name}", f"this.#settle({passed}, signal)"
         parameters.append("options")
-        body.append("const signal = onlySignal(options)")
+        body.append("const signal = args.onlySignal(options)")
     body.append(result.converted.format(made))
     return f"  {name}({', '.join(parameters)}) {{\n{prefixed('    ', body)}  }}\n"
 

@@ -1,0 +1,52 @@
+//! Calls of the process, and the names that must be those of this build.
+
+use napi_derive::napi;
+use seafoam::{AllStats, EventKind, batch};
+
+use crate::error::{Result, guard};
+
+/// Which package this addon belongs to; `native.js` compares it before it calls anything else.
+#[napi(object)]
+pub struct Identity {
+    pub version: String,
+    /// Version of the layout of batches.
+    pub layout: String,
+}
+
+#[napi]
+pub fn identity() -> Identity {
+    Identity { version: seafoam::VERSION.to_owned(), layout: batch::VERSION.to_string() }
+}
+
+/// Returns the kinds that a cluster emits. The others belong to groups.
+#[napi]
+pub fn cluster_kinds() -> Vec<&'static str> {
+    EventKind::ALL.iter().map(|kind| kind.word()).collect()
+}
+
+/// Returns the names of the statistics, in the order of `Cluster.stats()`.
+#[napi]
+pub fn stat_names() -> Vec<&'static str> {
+    AllStats::ROWS.iter().map(|(name, ..)| *name).collect()
+}
+
+/// What to say of a key that does not exist: the key that was probably meant, or all of them.
+#[napi]
+pub fn suggest_key(name: String) -> String {
+    seafoam::api::config::suggest(&name)
+}
+
+#[napi]
+pub fn set_language(language: String) {
+    seafoam::set_language(&language);
+}
+
+#[napi]
+pub fn local_ip() -> Result<Option<String>> {
+    guard(|| Ok(seafoam::local_ip()?.map(|ip| ip.to_string())))
+}
+
+#[napi]
+pub fn now_millis() -> f64 {
+    seafoam::now_millis() as f64
+}
