@@ -24,6 +24,7 @@ from codegen import (
     node,
     python,
     reference,
+    stub,
     wrappers,
 )
 from codegen.tree import HEADER, MANIFEST, SourceError, Sources
@@ -51,6 +52,7 @@ def generate(sources: Sources, *, only_rust: bool = False) -> list[str]:
     for language in documentation.BINDINGS:
         documentation.write(sources, table, language)
     blocking.write(sources)
+    stub.write(sources)
     reference.write(sources, table)
     return stale
 

@@ -1,6 +1,5 @@
 //! The invalidations of `seafoam.caches`.
 
-use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use seafoam::unstable::CacheLink;
 
@@ -13,24 +12,25 @@ pub(crate) struct NativeCaches(pub(crate) CacheLink);
 
 #[pymethods]
 impl NativeCaches {
-    fn add(&self, py: Python<'_>, cache: &str) -> PyResult<()> {
-        self.0.add(cache).map_err(|error| raise(py, error))
+    fn add(&self, cache: &str) -> PyResult<()> {
+        self.0.add(cache).map_err(raise)
     }
 
-    fn send(&self, py: Python<'_>, cache: &str, key: Option<&str>) -> PyResult<()> {
-        self.0.send(cache, key).map_err(|error| raise(py, error))
+    fn send(&self, cache: &str, key: Option<&str>) -> PyResult<()> {
+        self.0.send(cache, key).map_err(raise)
     }
 
     fn flush(&self) -> Pending {
         Pending::nothing(self.0.flush())
     }
 
+    /// The result is whether a member has joined.
     fn readable(&self) -> Pending {
-        Pending::new(self.0.readable(), |py, has_new_member| has_new_member.into_py_any(py))
+        Pending::of(self.0.readable())
     }
 
-    fn take(&self, py: Python<'_>) -> PyResult<Option<(String, Option<String>)>> {
-        let next = self.0.take().map_err(|error| raise(py, error))?;
+    fn take(&self) -> PyResult<Option<(String, Option<String>)>> {
+        let next = self.0.take().map_err(raise)?;
         Ok(next.map(|invalidation| (invalidation.cache.to_string(), invalidation.key)))
     }
 }

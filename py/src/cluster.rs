@@ -2,28 +2,28 @@
 //! [`seafoam::Cluster`] and converts the result.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
 
-use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
 use seafoam::unstable::CacheLink;
-use seafoam::{AllStats, Cluster, Error, ErrorCode, EventKind, EventOptions, Events, GroupOptions};
+use seafoam::{Cluster, Error, ErrorCode, EventKind, EventOptions, Events, GroupOptions};
 
+use crate::arguments::{Kinds, NodeArgument, Payload, RankArgument, StatusArgument};
 use crate::caches::NativeCaches;
 use crate::config::{Tags, bytes_of, text, texts};
-use crate::error::raise;
+use crate::error::{failure, raise};
 use crate::group::{NativeGroup, check_role};
 use crate::job::NativeJob;
 use crate::keyring::NativeKeyring;
 use crate::log::{FirstSend, LogReader};
 use crate::map::MapInfo;
-use crate::node::{Joined, Lease, Node, Receipt, Validity, Why, name_of};
-use crate::pending::{Pending, seconds, span};
+use crate::node::{Joined, Lease, Node, Receipt, Stats, Validity, Why, name_of, nodes, stats};
+use crate::pending::{Pending, limit, optional_span, seconds};
 use crate::process;
 use crate::setup::Setup;
-use crate::subscription::{BlockingEvents, Subscription, limit};
+use crate::subscription::{BlockingEvents, Subscription};
 use crate::words::{event_kinds, value};
 
 /// Base class of `seafoam.Cluster` and `seafoam.blocking.Cluster`: the constructor, and every call
@@ -47,28 +47,31 @@ pub(crate) struct ClusterBase {
 static NUMBERS: AtomicU64 = AtomicU64::new(1);
 
 impl ClusterBase {
-    pub(crate) fn cluster(&self, py: Python<'_>) -> PyResult<&Cluster> {
+    pub(crate) fn cluster(&self) -> PyResult<&Cluster> {
         self.running.get().ok_or_else(|| {
             let text = format!("the cluster was not started: {}", self.way_to_start);
-            raise(py, Error::new(ErrorCode::Closed, text))
+            failure(ErrorCode::Closed, text)
         })
     }
 
-    fn subscribe(&self, py: Python<'_>, options: EventOptions) -> PyResult<Events> {
+    fn subscribe(
+        &self,
+        py: Python<'_>,
+        kinds: Option<&Kinds<'_>>,
+        capacity: Option<usize>,
+        initial: bool,
+    ) -> PyResult<Events> {
+        let options = EventOptions { kinds: event_kinds(kinds)?, capacity, initial };
         let events = match self.running.get() {
             Some(cluster) => cluster.events(options),
             None => self.setup.prepared(py)?.events(options),
         };
-        events.map_err(|error| raise(py, error))
+        events.map_err(raise)
     }
 
     /// Calls a method of the engine and converts its error.
-    pub(crate) fn call<T>(
-        &self,
-        py: Python<'_>,
-        call: impl FnOnce(&Cluster) -> seafoam::Result<T>,
-    ) -> PyResult<T> {
-        call(self.cluster(py)?).map_err(|error| raise(py, error))
+    pub(crate) fn call<T>(&self, call: impl FnOnce(&Cluster) -> seafoam::Result<T>) -> PyResult<T> {
+        call(self.cluster()?).map_err(raise)
     }
 }
 
@@ -83,14 +86,14 @@ impl Start {
         let base = self.cluster.get();
         let cluster = started.map_err(|error| {
             self.failed.store(true, Ordering::Release);
-            raise(py, error)
+            raise(error)
         })?;
         let _ = base.running.set(cluster.clone()); // `begun` ensures that this is set once
         base.setup.discard(); // the cluster now owns its subscriptions
         if base.unwanted.load(Ordering::Acquire) {
             drop(py.detach(|| cluster.close())); // no caller waits for this close
             let text = "the cluster was closed while it started";
-            return Err(raise(py, Error::new(ErrorCode::Closed, text)));
+            return Err(failure(ErrorCode::Closed, text));
         }
         process::register(base.number, cluster);
         Ok(py.None())
@@ -143,9 +146,9 @@ impl ClusterBase {
     /// Checks the settings of a later call of `shared`. The error shows values as Python does.
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
     fn _check_shared(&self, given: &Bound<'_, PyDict>, others: Vec<String>) -> PyResult<()> {
-        let wanted = crate::config::config(given.py(), Some(given))?;
+        let wanted = crate::config::config(Some(given))?;
         let quoted = |it: Error| Error::new(it.code(), it.message().replace('"', "'"));
-        self.call(given.py(), |cluster| cluster.check_shared(&wanted, &others).map_err(quoted))
+        self.call(|cluster| cluster.check_shared(&wanted, &others).map_err(quoted))
     }
 
     /// Selects the default ports for the workers of a server, and leaves at exit. Call this before the start.
@@ -161,7 +164,7 @@ impl ClusterBase {
         let prepared = this.setup.prepared(py)?;
         if this.begun.swap(true, Ordering::AcqRel) {
             let text = "the cluster was started before: make a new one to start again";
-            return Err(raise(py, Error::new(ErrorCode::Busy, text)));
+            return Err(failure(ErrorCode::Busy, text));
         }
         let pending = py.detach(|| prepared.start());
         let start = Start { cluster: slf.unbind(), failed: AtomicBool::new(false) };
@@ -169,8 +172,8 @@ impl ClusterBase {
     }
 
     /// Makes this object, which has not started, a second handle of a running cluster.
-    fn _attach(&self, py: Python<'_>, other: &Self) -> PyResult<()> {
-        let cluster = other.cluster(py)?;
+    fn _attach(&self, other: &Self) -> PyResult<()> {
+        let cluster = other.cluster()?;
         if !self.begun.swap(true, Ordering::AcqRel) {
             let _ = self.running.set(cluster.clone()); // `begun` ensures that this is set once
         }
@@ -179,13 +182,12 @@ impl ClusterBase {
 
     fn _ready(
         &self,
-        py: Python<'_>,
         min_members: Option<usize>,
         valid: bool,
         timeout: Option<f64>,
     ) -> PyResult<Pending> {
-        let timeout = seconds(py, timeout)?;
-        let cluster = self.cluster(py)?;
+        let timeout = seconds(timeout)?;
+        let cluster = self.cluster()?;
         let pending = match min_members {
             Some(least) => cluster.ready(least, valid, timeout),
             None => cluster.settled_with(valid, timeout),
@@ -193,9 +195,9 @@ impl ClusterBase {
         Ok(Pending::nothing(pending))
     }
 
-    fn _leave(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Pending> {
-        let timeout = seconds(py, timeout)?;
-        Ok(Pending::nothing(self.cluster(py)?.leave(timeout)))
+    fn _leave(&self, timeout: Option<f64>) -> PyResult<Pending> {
+        let timeout = seconds(timeout)?;
+        Ok(Pending::nothing(self.cluster()?.leave(timeout)))
     }
 
     /// Returns None if the cluster is not running. If a start is in progress, the cluster closes
@@ -210,133 +212,100 @@ impl ClusterBase {
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn _join(
-        &self,
-        py: Python<'_>,
-        addresses: Vec<String>,
-        timeout: Option<f64>,
-    ) -> PyResult<Pending> {
-        let timeout = seconds(py, timeout)?;
-        let pending = self.cluster(py)?.join(&addresses, timeout);
-        Ok(Pending::new(pending, |py, joined| Ok(Py::new(py, Joined(joined))?.into_any())))
+    fn _join(&self, addresses: Vec<String>, timeout: Option<f64>) -> PyResult<Pending> {
+        let timeout = seconds(timeout)?;
+        Ok(Pending::new(self.cluster()?.join(&addresses, timeout), Joined))
     }
 
     /// Waits until this node leads in a term higher than `after_term`, and returns the lease.
-    fn _elected(&self, py: Python<'_>, after_term: u64) -> PyResult<Pending> {
-        let pending = self.cluster(py)?.elected(after_term);
-        Ok(Pending::new(pending, |py, lease| Ok(Py::new(py, Lease(lease))?.into_any())))
+    fn _elected(&self, after_term: u64) -> PyResult<Pending> {
+        Ok(Pending::new(self.cluster()?.elected(after_term), Lease))
     }
 
-    fn _deposed(&self, py: Python<'_>, term: u64) -> PyResult<Pending> {
-        Ok(Pending::nothing(self.cluster(py)?.deposed(term)))
+    fn _deposed(&self, term: u64) -> PyResult<Pending> {
+        Ok(Pending::nothing(self.cluster()?.deposed(term)))
     }
 
-    fn _step_down(&self, py: Python<'_>, term: u64) -> PyResult<Pending> {
-        Ok(Pending::nothing(self.cluster(py)?.step_down(term)))
+    fn _step_down(&self, term: u64) -> PyResult<Pending> {
+        Ok(Pending::nothing(self.cluster()?.step_down(term)))
     }
 
     fn _work_returned(&self, term: u64) {
         self.running.get().inspect(|cluster| cluster.work_returned(None, term));
     }
 
-    fn _job(&self, py: Python<'_>, name: &str) -> PyResult<NativeJob> {
-        self.call(py, |cluster| NativeJob::new(cluster, name))
+    fn _job(&self, name: &str) -> PyResult<NativeJob> {
+        self.call(|cluster| NativeJob::new(cluster, name))
     }
 
-    fn _claim(
-        &self,
-        py: Python<'_>,
-        name: &str,
-        remember: Option<f64>,
-        timeout: Option<f64>,
-    ) -> PyResult<Pending> {
-        let remember = remember.map(|given| span(py, "remember", given)).transpose()?;
-        let pending = self.cluster(py)?.claim_with(name, remember, Some(seconds(py, timeout)?));
-        Ok(Pending::new(pending, |py, won: bool| won.into_py_any(py)))
+    fn _claim(&self, name: &str, remember: Option<f64>, timeout: Option<f64>) -> PyResult<Pending> {
+        let remember = optional_span("remember", remember)?;
+        Ok(Pending::of(self.cluster()?.claim_with(name, remember, Some(seconds(timeout)?))))
     }
 
-    fn _keyring(&self, py: Python<'_>) -> PyResult<NativeKeyring> {
-        Ok(NativeKeyring::new(self.cluster(py)?.keyring()))
+    fn _keyring(&self) -> PyResult<NativeKeyring> {
+        Ok(NativeKeyring(self.cluster()?.keyring()))
     }
 
-    fn _caches(&self, py: Python<'_>, first: &str) -> PyResult<NativeCaches> {
-        self.call(py, |cluster| CacheLink::open(cluster, first)).map(NativeCaches)
+    fn _caches(&self, first: &str) -> PyResult<NativeCaches> {
+        self.call(|cluster| CacheLink::open(cluster, first)).map(NativeCaches)
     }
 
-    fn _groups(&self, py: Python<'_>) -> PyResult<BTreeMap<String, Vec<String>>> {
-        let groups = self.cluster(py)?.groups().map_err(|error| raise(py, error))?;
-        let owned = |names: Vec<Arc<str>>| names.iter().map(ToString::to_string).collect();
-        Ok(groups.into_iter().map(|(group, names)| (group, owned(names))).collect())
+    fn _groups(&self) -> PyResult<BTreeMap<String, Vec<String>>> {
+        let groups = self.call(Cluster::groups)?.into_iter();
+        Ok(groups.map(|(group, names)| (group, crate::node::texts(&names))).collect())
     }
 
-    fn _group(
-        &self,
-        py: Python<'_>,
-        name: &str,
-        shares_state: bool,
-        reads: bool,
-    ) -> PyResult<NativeGroup> {
-        check_role(py, shares_state, reads)?;
-        let join = |cluster: &Cluster| {
-            if reads {
-                cluster.group_with(name, GroupOptions { shares_state })
-            } else {
-                cluster.group_for_sending(name)
-            }
-        };
-        self.call(py, join).map(NativeGroup::new)
+    fn _group(&self, name: &str, shares_state: bool, reads: bool) -> PyResult<NativeGroup> {
+        check_role(shares_state, reads)?;
+        let group = self.call(|cluster| match reads {
+            true => cluster.group_with(name, GroupOptions { shares_state }),
+            false => cluster.group_for_sending(name),
+        });
+        group.map(NativeGroup::new)
     }
 
-    fn _group_with_all_subjects(&self, py: Python<'_>, name: &str) -> PyResult<NativeGroup> {
-        let join = |cluster: &Cluster| cluster.group_with_all_subjects(name);
-        self.call(py, join).map(NativeGroup::new)
+    fn _group_with_all_subjects(&self, name: &str) -> PyResult<NativeGroup> {
+        self.call(|cluster| cluster.group_with_all_subjects(name)).map(NativeGroup::new)
     }
 
     fn _broadcast_with_receipt(
         &self,
-        py: Python<'_>,
-        bytes: &Bound<'_, PyAny>,
+        bytes: &Payload<'_>,
         timeout: Option<f64>,
     ) -> PyResult<Pending> {
-        let (payload, timeout) = (bytes_of("bytes", bytes)?, seconds(py, timeout)?);
-        let pending = self.cluster(py)?.broadcast_with_receipt(&payload, timeout);
-        Ok(Pending::new(pending, |py, receipt| Ok(Py::new(py, Receipt(receipt))?.into_any())))
+        let (payload, timeout) = (bytes_of("bytes", bytes)?, seconds(timeout)?);
+        Ok(Pending::new(self.cluster()?.broadcast_with_receipt(&payload, timeout), Receipt))
     }
 
     /// Returns the numbers of these event kinds, or None for all kinds.
     #[staticmethod]
-    fn _kinds(kinds: Option<&Bound<'_, PyAny>>) -> PyResult<Option<Vec<u8>>> {
+    fn _kinds(kinds: Option<&Kinds<'_>>) -> PyResult<Option<Vec<u8>>> {
         let wanted = event_kinds(kinds)?;
         let kinds = kinds.map(|_| EventKind::ALL.iter().filter(|kind| wanted.contains(**kind)));
         Ok(kinds.map(|kinds| kinds.map(|kind| kind.number()).collect()))
     }
 
-    #[pyo3(signature = (kinds, capacity, initial))]
     fn _subscribe(
         &self,
         py: Python<'_>,
-        kinds: Option<&Bound<'_, PyAny>>,
+        kinds: Option<&Kinds<'_>>,
         capacity: Option<usize>,
         initial: bool,
     ) -> PyResult<Subscription> {
-        let options = options(kinds, capacity, initial)?;
-        let events = self.subscribe(py, options)?;
-        Ok(Subscription::new(events))
+        Ok(Subscription::new(self.subscribe(py, kinds, capacity, initial)?))
     }
 
-    #[pyo3(signature = (kinds, capacity, initial, timeout))]
     fn _subscribe_blocking(
         &self,
         py: Python<'_>,
-        kinds: Option<&Bound<'_, PyAny>>,
+        kinds: Option<&Kinds<'_>>,
         capacity: Option<usize>,
         initial: bool,
         timeout: Option<f64>,
     ) -> PyResult<BlockingEvents> {
-        let timeout = limit(py, timeout)?;
-        let options = options(kinds, capacity, initial)?;
-        let events = self.subscribe(py, options)?;
-        Ok(BlockingEvents::new(events, timeout))
+        let timeout = limit(timeout)?;
+        Ok(BlockingEvents::new(self.subscribe(py, kinds, capacity, initial)?, timeout))
     }
 
     /// Returns what reads the log lines of this cluster.
@@ -345,7 +314,7 @@ impl ClusterBase {
             Some(cluster) => cluster.log_lines(),
             None => self.setup.prepared(py)?.log_lines(),
         };
-        LogReader::of(lines.map_err(|error| raise(py, error))?)
+        LogReader::of(lines.map_err(raise)?)
     }
 
     /// Returns the cluster's own logger, or None.
@@ -381,13 +350,13 @@ impl ClusterBase {
     ///
     /// A node that has left stays in the table for 60 s. A dead node stays for
     /// `forget_dead_after_seconds`, or forever if that is 0.
-    fn all_nodes(&self, py: Python<'_>) -> PyResult<Vec<Node>> {
-        self.call(py, Cluster::all_nodes).map(nodes)
+    fn all_nodes(&self) -> PyResult<Vec<Node>> {
+        self.call(Cluster::all_nodes).map(nodes)
     }
 
     /// Return the alive and suspected nodes, including this one, sorted by name.
-    fn healthy_nodes(&self, py: Python<'_>) -> PyResult<Vec<Node>> {
-        self.call(py, Cluster::healthy_nodes).map(nodes)
+    fn healthy_nodes(&self) -> PyResult<Vec<Node>> {
+        self.call(Cluster::healthy_nodes).map(nodes)
     }
 
     /// Add a node by its address, and contact it until it responds.
@@ -399,8 +368,8 @@ impl ClusterBase {
     /// its address serves as its name. A NodeEvent reports the response.
     ///
     /// Raises `invalid_address`; `busy` if the table is full.
-    fn add_node(&self, py: Python<'_>, address: &str) -> PyResult<Node> {
-        self.call(py, |cluster| cluster.add_node(address)).map(Node)
+    fn add_node(&self, address: &str) -> PyResult<Node> {
+        self.call(|cluster| cluster.add_node(address)).map(Node)
     }
 
     /// Remove a node from this node's member table only, and return it.
@@ -411,9 +380,9 @@ impl ClusterBase {
     /// The argument `node` is a name, an address or a Node.
     ///
     /// Raises `unknown_node`; `invalid_address` for the local node.
-    fn remove_node(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Node> {
+    fn remove_node(&self, node: &NodeArgument<'_>) -> PyResult<Node> {
         let node = name_of(node)?;
-        self.call(py, |cluster| cluster.remove_node(&node)).map(Node)
+        self.call(|cluster| cluster.remove_node(&node)).map(Node)
     }
 
     /// Remove a member that is dead or has left from all tables, and return it.
@@ -424,14 +393,14 @@ impl ClusterBase {
     /// The argument `node` is a name, an address or a Node.
     ///
     /// Raises `unknown_node`; `invalid_config` if the member is alive or suspected.
-    fn forget(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Node> {
+    fn forget(&self, node: &NodeArgument<'_>) -> PyResult<Node> {
         let node = name_of(node)?;
-        self.call(py, |cluster| cluster.forget(&node)).map(Node)
+        self.call(|cluster| cluster.forget(&node)).map(Node)
     }
 
-    fn _ping_node(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Pending> {
+    fn _ping_node(&self, node: &NodeArgument<'_>) -> PyResult<Pending> {
         let node = name_of(node)?;
-        Ok(Pending::number(self.cluster(py)?.ping_node(&node)))
+        Ok(Pending::of(self.cluster()?.ping_node(&node)))
     }
 
     /// Set the local timestamp of a node to the current time.
@@ -439,18 +408,18 @@ impl ClusterBase {
     /// The argument `node` is a name, an address or a Node.
     ///
     /// Raises `unknown_node`.
-    fn touch_node(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<()> {
+    fn touch_node(&self, node: &NodeArgument<'_>) -> PyResult<()> {
         let node = name_of(node)?;
-        self.call(py, |cluster| cluster.touch_node(&node))
+        self.call(|cluster| cluster.touch_node(&node))
     }
 
-    fn _resign(&self, py: Python<'_>) -> PyResult<Pending> {
-        Ok(Pending::nothing(self.cluster(py)?.resign()))
+    fn _resign(&self) -> PyResult<Pending> {
+        Ok(Pending::nothing(self.cluster()?.resign()))
     }
 
-    fn _transfer_leadership(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Pending> {
+    fn _transfer_leadership(&self, node: &NodeArgument<'_>) -> PyResult<Pending> {
         let node = name_of(node)?;
-        Ok(Pending::nothing(self.cluster(py)?.transfer_leadership(&node)))
+        Ok(Pending::nothing(self.cluster()?.transfer_leadership(&node)))
     }
 
     /// Set one tag of this node and leave the others as they are.
@@ -459,15 +428,15 @@ impl ClusterBase {
     ///
     /// Raises `invalid_config` if the tag is not accepted, or if all tags together are too long
     /// (see `set_tags`). On failure, the tags are unchanged.
-    fn set_tag(&self, py: Python<'_>, name: &str, value: &str) -> PyResult<()> {
-        self.call(py, |cluster| cluster.set_tag(name, value))
+    fn set_tag(&self, name: &str, value: &str) -> PyResult<()> {
+        self.call(|cluster| cluster.set_tag(name, value))
     }
 
     /// Remove one tag of this node, if it has one with this name.
     ///
     /// Raises `invalid_config` if no tag can have this name.
-    fn remove_tag(&self, py: Python<'_>, name: &str) -> PyResult<()> {
-        self.call(py, |cluster| cluster.remove_tag(name))
+    fn remove_tag(&self, name: &str) -> PyResult<()> {
+        self.call(|cluster| cluster.remove_tag(name))
     }
 
     /// Set the metadata of this node: up to 512 bytes, which all members see.
@@ -481,36 +450,30 @@ impl ClusterBase {
     /// leaves 127 bytes for tags.
     ///
     /// Raises `payload_too_large`. On failure, the metadata is unchanged.
-    fn set_meta(&self, py: Python<'_>, bytes: &Bound<'_, PyAny>) -> PyResult<()> {
+    fn set_meta(&self, bytes: &Payload<'_>) -> PyResult<()> {
         let bytes = bytes_of("bytes", bytes)?;
-        self.call(py, |cluster| cluster.set_meta(&bytes))
+        self.call(|cluster| cluster.set_meta(&bytes))
     }
 
-    fn _send(
-        &self,
-        py: Python<'_>,
-        node: &Bound<'_, PyAny>,
-        bytes: &Bound<'_, PyAny>,
-    ) -> PyResult<Pending> {
+    fn _send(&self, node: &NodeArgument<'_>, bytes: &Payload<'_>) -> PyResult<Pending> {
         let node = name_of(node)?;
         let bytes = bytes_of("bytes", bytes)?;
-        Ok(Pending::nothing(self.cluster(py)?.send(&node, &bytes)))
+        Ok(Pending::nothing(self.cluster()?.send(&node, &bytes)))
     }
 
     // End of wrappers.
 
     /// Return this node.
-    fn local_node(&self, py: Python<'_>) -> PyResult<Node> {
-        self.call(py, Cluster::local_node).map(Node)
+    fn local_node(&self) -> PyResult<Node> {
+        self.call(Cluster::local_node).map(Node)
     }
 
     /// Return the node with this name or address.
     ///
     /// Returns None if the table does not contain it.
-    fn node(&self, py: Python<'_>, name: &Bound<'_, PyAny>) -> PyResult<Option<Node>> {
+    fn node(&self, name: &NodeArgument<'_>) -> PyResult<Option<Node>> {
         let name = name_of(name)?;
-        let found = self.call(py, |cluster| cluster.node(&name))?;
-        Ok(found.map(Node))
+        Ok(self.call(|cluster| cluster.node(&name))?.map(Node))
     }
 
     /// Report the status of another member to the cluster.
@@ -525,16 +488,15 @@ impl ClusterBase {
     #[pyo3(signature = (node, status, rank = None, datacenter = None))]
     fn update_node_status(
         &self,
-        py: Python<'_>,
-        node: &Bound<'_, PyAny>,
-        status: &Bound<'_, PyAny>,
-        rank: Option<&Bound<'_, PyAny>>,
+        node: &NodeArgument<'_>,
+        status: &StatusArgument<'_>,
+        rank: Option<&RankArgument<'_>>,
         datacenter: Option<u8>,
     ) -> PyResult<()> {
         let name = name_of(node)?;
         let status = value("status", status)?;
         let rank = rank.map(|rank| value("rank", rank)).transpose()?;
-        self.call(py, |cluster| cluster.update_node_status(&name, status, rank, datacenter))
+        self.call(|cluster| cluster.update_node_status(&name, status, rank, datacenter))
     }
 
     /// Send a short payload to every other healthy member, and return its label.
@@ -551,9 +513,9 @@ impl ClusterBase {
     ///
     /// Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default,
     /// 1024 at most); `busy` if the queue is full. On failure, nothing was sent.
-    fn broadcast(&self, py: Python<'_>, bytes: &Bound<'_, PyAny>) -> PyResult<String> {
+    fn broadcast(&self, py: Python<'_>, bytes: &Payload<'_>) -> PyResult<String> {
         let payload = bytes_of("bytes", bytes)?;
-        self.call(py, |cluster| self.first_send.run(py, || cluster.broadcast(&payload)))
+        self.call(|cluster| self.first_send.run(py, || cluster.broadcast(&payload)))
     }
 
     /// Return the leader that was last announced.
@@ -563,9 +525,8 @@ impl ClusterBase {
     /// reject lower terms.
     ///
     /// Returns None if no leader is known.
-    fn leader(&self, py: Python<'_>) -> PyResult<Option<Node>> {
-        let leader = self.call(py, Cluster::leader)?;
-        Ok(leader.map(Node))
+    fn leader(&self) -> PyResult<Option<Node>> {
+        Ok(self.call(Cluster::leader)?.map(Node))
     }
 
     /// Return whether this node leads at this instant.
@@ -576,13 +537,13 @@ impl ClusterBase {
     ///
     /// Raises `invalid_config` if `job` is not an accepted name.
     #[pyo3(signature = (*, job = None))]
-    fn is_leader(&self, py: Python<'_>, job: Option<&str>) -> PyResult<bool> {
+    fn is_leader(&self, job: Option<&str>) -> PyResult<bool> {
         let Some(cluster) = self.running.get() else { return Ok(false) };
         match job.map(|name| cluster.job(name)) {
             None => Ok(cluster.is_leader()),
             Some(Ok(job)) => Ok(job.is_leader()),
             Some(Err(_)) if cluster.is_closed() => Ok(false),
-            Some(Err(error)) => Err(raise(py, error)),
+            Some(Err(error)) => Err(raise(error)),
         }
     }
 
@@ -594,8 +555,8 @@ impl ClusterBase {
     ///
     /// Raises `invalid_config` if `job` is not an accepted name.
     #[pyo3(signature = (*, job = None))]
-    fn lease(&self, py: Python<'_>, job: Option<&str>) -> PyResult<Option<Lease>> {
-        let lease = self.call(py, |cluster| match job {
+    fn lease(&self, job: Option<&str>) -> PyResult<Option<Lease>> {
+        let lease = self.call(|cluster| match job {
             None => cluster.lease(),
             Some(name) => cluster.job(name)?.lease(),
         })?;
@@ -606,8 +567,8 @@ impl ClusterBase {
     ///
     /// The state is that of this node's side of a network partition. A ValidityEvent reports each
     /// change.
-    fn validity(&self, py: Python<'_>) -> PyResult<Validity> {
-        self.call(py, Cluster::validity).map(Validity)
+    fn validity(&self) -> PyResult<Validity> {
+        self.call(Cluster::validity).map(Validity)
     }
 
     /// Return whether this node's side of a partition has a quorum at this instant.
@@ -624,8 +585,8 @@ impl ClusterBase {
     }
 
     /// Return the maps that this node has opened, sorted by name.
-    fn maps(&self, py: Python<'_>) -> PyResult<Vec<MapInfo>> {
-        Ok(self.call(py, Cluster::maps)?.into_iter().map(MapInfo).collect())
+    fn maps(&self) -> PyResult<Vec<MapInfo>> {
+        Ok(self.call(Cluster::maps)?.into_iter().map(MapInfo).collect())
     }
 
     /// Return the counters and gauges of this node.
@@ -634,13 +595,8 @@ impl ClusterBase {
     /// the admin endpoint describes each one.
     ///
     /// Note: The result is a dict of str to int.
-    fn stats<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
-        let stats = self.call(py, Cluster::all_stats)?;
-        let all = PyDict::new(py);
-        for ((name, ..), value) in AllStats::ROWS.iter().zip(stats.values()) {
-            all.set_item(name, value)?;
-        }
-        Ok(all)
+    fn stats<'py>(&self, py: Python<'py>) -> PyResult<Stats<'py>> {
+        stats(py, &self.call(Cluster::all_stats)?)
     }
 
     /// Replace the tags of this node, which all members see.
@@ -652,8 +608,8 @@ impl ClusterBase {
     ///
     /// Raises `invalid_config` if the tags are not accepted. On failure, the tags are unchanged.
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned map
-    fn set_tags(&self, py: Python<'_>, tags: Tags) -> PyResult<()> {
-        self.call(py, |cluster| cluster.set_tags(&tags))
+    fn set_tags(&self, tags: Tags) -> PyResult<()> {
+        self.call(|cluster| cluster.set_tags(&tags))
     }
 
     /// Explain why this node regards another one as suspected or dead.
@@ -661,9 +617,9 @@ impl ClusterBase {
     /// The argument `node` is a name, an address or a Node.
     ///
     /// Raises `unknown_node`.
-    fn why(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Why> {
+    fn why(&self, node: &NodeArgument<'_>) -> PyResult<Why> {
         let name = name_of(node)?;
-        self.call(py, |cluster| cluster.why(&name)).map(Why)
+        self.call(|cluster| cluster.why(&name)).map(Why)
     }
 
     /// Return the healthy member that owns a key, by rendezvous hashing.
@@ -673,15 +629,9 @@ impl ClusterBase {
     ///
     /// Returns None if there is no such member.
     #[pyo3(signature = (key, tags = None))]
-    fn owner(
-        &self,
-        py: Python<'_>,
-        key: &Bound<'_, PyAny>,
-        tags: Option<Tags>,
-    ) -> PyResult<Option<Node>> {
+    fn owner(&self, key: &Payload<'_>, tags: Option<Tags>) -> PyResult<Option<Node>> {
         let (key, tags) = (bytes_of("key", key)?, tags.unwrap_or_default());
-        let owner = self.call(py, |cluster| cluster.owner(&key, &tags))?;
-        Ok(owner.map(Node))
+        Ok(self.call(|cluster| cluster.owner(&key, &tags))?.map(Node))
     }
 
     /// Return the first `count` owners of a key, in order of preference.
@@ -689,15 +639,9 @@ impl ClusterBase {
     /// The list is shorter if there are not enough members. `owner` returns its first entry, and
     /// considers the tags in the same way.
     #[pyo3(signature = (key, count, tags = None))]
-    fn owners(
-        &self,
-        py: Python<'_>,
-        key: &Bound<'_, PyAny>,
-        count: usize,
-        tags: Option<Tags>,
-    ) -> PyResult<Vec<Node>> {
+    fn owners(&self, key: &Payload<'_>, count: usize, tags: Option<Tags>) -> PyResult<Vec<Node>> {
         let (key, tags) = (bytes_of("key", key)?, tags.unwrap_or_default());
-        self.call(py, |cluster| cluster.owners(&key, count, &tags)).map(nodes)
+        self.call(|cluster| cluster.owners(&key, count, &tags)).map(nodes)
     }
 
     /// Return the current value of a configuration key.
@@ -705,22 +649,22 @@ impl ClusterBase {
     /// The value of `keys` describes the encryption keys without revealing them.
     ///
     /// Raises `invalid_config` if there is no such key.
-    fn get(&self, py: Python<'_>, key: &str) -> PyResult<String> {
-        self.call(py, |cluster| cluster.get(key))
+    fn get(&self, key: &str) -> PyResult<String> {
+        self.call(|cluster| cluster.get(key))
     }
 
     /// Return the current value of every configuration key as text, in a dict.
-    fn settings(&self, py: Python<'_>) -> PyResult<BTreeMap<&'static str, String>> {
-        self.call(py, |cluster| texts(&cluster.all_settings()?))
+    fn settings(&self) -> PyResult<BTreeMap<&'static str, String>> {
+        self.call(|cluster| texts(&cluster.all_settings()?))
     }
 
     /// Change a configuration key that is not fixed at start.
     ///
     /// Raises `invalid_config` if the key is unknown or fixed at start, or if the value is not
     /// accepted. On failure, the configuration is unchanged.
-    fn set(&self, py: Python<'_>, key: &str, value: &Bound<'_, PyAny>) -> PyResult<()> {
+    fn set(&self, key: &str, value: &Bound<'_, PyAny>) -> PyResult<()> {
         let text = text(key, value)?;
-        self.call(py, |cluster| cluster.set(key, &text))
+        self.call(|cluster| cluster.set(key, &text))
     }
 
     fn __repr__(slf: &Bound<'_, Self>) -> PyResult<String> {
@@ -734,16 +678,4 @@ impl ClusterBase {
         };
         Ok(format!("<{} {state}>", class.fully_qualified_name()?))
     }
-}
-
-fn options(
-    kinds: Option<&Bound<'_, PyAny>>,
-    capacity: Option<usize>,
-    initial: bool,
-) -> PyResult<EventOptions> {
-    Ok(EventOptions { kinds: event_kinds(kinds)?, capacity, initial })
-}
-
-fn nodes(nodes: Vec<Arc<seafoam::Node>>) -> Vec<Node> {
-    nodes.into_iter().map(Node).collect()
 }

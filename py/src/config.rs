@@ -13,6 +13,7 @@ use seafoam::api::config::find;
 use seafoam::api::value::{Accepts, Setting};
 use seafoam::{ALL_CONFIG_KEYS, AllSettings, Config, limits};
 
+use crate::arguments::Payload;
 use crate::error::{raise, refused};
 use crate::pending::timedelta_seconds;
 use crate::record::record;
@@ -22,7 +23,7 @@ const META: &str = "meta";
 
 record! {
     /// A configuration key.
-    ConfigKey as "ConfigKey", "seafoam" (&'static seafoam::ConfigKey) |this, py| {
+    ConfigKey(&'static seafoam::ConfigKey) |this| {
         /// Name of the keyword argument, and of the key for `get` and `set`.
         name: &'static str = this.name;
         /// Name of its environment variable.
@@ -79,15 +80,12 @@ pub(crate) fn texts(settings: &AllSettings) -> seafoam::Result<BTreeMap<&'static
 }
 
 /// Creates a configuration from keyword arguments. None means that an argument is not given.
-pub(crate) fn config(py: Python<'_>, given: Option<&Bound<'_, PyDict>>) -> PyResult<Config> {
+pub(crate) fn config(given: Option<&Bound<'_, PyDict>>) -> PyResult<Config> {
     let mut config = Config::new();
-    let Some(given) = given else {
-        return Ok(config);
-    };
-    for (key, value) in given {
+    for (key, value) in given.into_iter().flatten() {
         let key = key.cast_into::<PyString>()?;
         let key = key.to_string_lossy();
-        find(&key).map_err(|error| raise(py, error))?;
+        find(&key).map_err(raise)?;
         if value.is_none() {
             continue;
         }
@@ -96,19 +94,19 @@ pub(crate) fn config(py: Python<'_>, given: Option<&Bound<'_, PyDict>>) -> PyRes
             if bytes.len() > limits::META_BYTES {
                 let (length, most) = (bytes.len(), limits::META_BYTES);
                 let text = format!("{META} of {length} bytes is refused: it takes up to {most}");
-                return Err(refused(py, text));
+                return Err(refused(text));
             }
             config = config.meta(&*bytes);
             continue;
         }
         let text = text(&key, &value)?;
-        config.set(&key, &text).map_err(|error| raise(py, error))?;
+        config.set(&key, &text).map_err(raise)?;
     }
     Ok(config)
 }
 
 fn wrong_meta(value: &Bound<'_, PyAny>) -> PyErr {
-    refused(value.py(), format!("{META} takes bytes or text, not {}", value.get_type()))
+    refused(format!("{META} takes bytes or text, not {}", value.get_type()))
 }
 
 /// Converts a value to text. Accepts text, integers, booleans, paths, IP addresses, mappings, and
@@ -134,7 +132,7 @@ pub(crate) fn text(key: &str, value: &Bound<'_, PyAny>) -> PyResult<String> {
         if item.contains(',') {
             let text =
                 format!("{key}: an item of the list contains a comma, which separates items");
-            return Err(refused(value.py(), text));
+            return Err(refused(text));
         }
         items.push(item);
     }
@@ -150,7 +148,7 @@ fn pairs(key: &str, map: &Bound<'_, PyMapping>) -> PyResult<String> {
         let (name, value) = (word(key, &name)?, word(key, &value)?);
         if name.contains(['=', ',']) || value.contains(',') {
             let text = format!("{key}: {name:?} = {value:?} contains a separator (= or ,)");
-            return Err(refused(map.py(), text));
+            return Err(refused(text));
         }
         pairs.insert(name, value);
     }
@@ -158,18 +156,16 @@ fn pairs(key: &str, map: &Bound<'_, PyMapping>) -> PyResult<String> {
 }
 
 fn word(key: &str, value: &Bound<'_, PyAny>) -> PyResult<String> {
-    match known_word(key, value)? {
-        Some(word) => Ok(word),
-        None => no_word(key, value),
-    }
+    known_word(key, value)?.map_or_else(|| no_word(key, value), Ok)
 }
 
 /// Converts a single value to text. Returns `None` if its type is not supported.
 fn known_word(key: &str, value: &Bound<'_, PyAny>) -> PyResult<Option<String>> {
     if let Ok(text) = value.cast::<PyString>() {
-        return text.extract().map(Some).map_err(|_| {
-            refused(value.py(), format!("{key} takes text that can be encoded as UTF-8"))
-        });
+        return text
+            .extract()
+            .map(Some)
+            .map_err(|_| refused(format!("{key} takes text that can be encoded as UTF-8")));
     }
     if value.is_instance_of::<PyBool>() {
         return Ok(Some(value.is_truthy()?.to_string()));
@@ -209,7 +205,7 @@ fn no_item(key: &str, item: &Bound<'_, PyAny>) -> PyErr {
     let example = if is_host { ", as \"127.0.0.1:9999\"" } else { "" };
     let class = item.get_type();
     let class = class.name().map_or_else(|_| "this".to_owned(), |name| name.to_string());
-    refused(item.py(), format!("an item of {key} is text or a whole number{example}, not {class}"))
+    refused(format!("an item of {key} is text or a whole number{example}, not {class}"))
 }
 
 fn no_word<T>(key: &str, value: &Bound<'_, PyAny>) -> PyResult<T> {
@@ -217,7 +213,7 @@ fn no_word<T>(key: &str, value: &Bound<'_, PyAny>) -> PyResult<T> {
         "{key} takes text, a whole number, a truth value, a path, a list or a map, not {}",
         value.get_type().name()?
     );
-    Err(refused(value.py(), text))
+    Err(refused(text))
 }
 
 /// Tags of a node.
@@ -225,7 +221,7 @@ pub(crate) type Tags = BTreeMap<String, String>;
 
 /// Returns the bytes of a payload or key. Accepts bytes-like objects, and text, which is encoded as
 /// UTF-8. Only mutable objects are copied.
-pub(crate) fn bytes_of<'a>(label: &str, value: &'a Bound<'_, PyAny>) -> PyResult<Cow<'a, [u8]>> {
+pub(crate) fn bytes_of<'a>(label: &str, value: &'a Payload<'_>) -> PyResult<Cow<'a, [u8]>> {
     if let Ok(bytes) = value.cast::<PyBytes>() {
         return Ok(bytes.as_bytes().into());
     }

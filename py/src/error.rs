@@ -5,16 +5,20 @@ use seafoam::{Error, ErrorCode};
 
 use crate::words;
 
-/// Returns the exception for an error of the engine.
+/// Returns the exception for an error of the engine. The thread must be attached to the interpreter.
 #[allow(clippy::needless_pass_by_value)] // so that `map_err` can call it
-pub(crate) fn raise(py: Python<'_>, error: Error) -> PyErr {
-    match words::exception(py, &error) {
-        Ok(exception) => PyErr::from_value(exception),
-        Err(failed) => failed,
-    }
+pub(crate) fn raise(error: Error) -> PyErr {
+    Python::attach(|py| {
+        words::exception(py, &error).map_or_else(|failed| failed, PyErr::from_value)
+    })
+}
+
+/// Returns the exception for an error of this module.
+pub(crate) fn failure(code: ErrorCode, text: impl Into<String>) -> PyErr {
+    raise(Error::new(code, text))
 }
 
 /// Returns the exception for an invalid argument (`invalid_config`).
-pub(crate) fn refused(py: Python<'_>, text: impl Into<String>) -> PyErr {
-    raise(py, Error::new(ErrorCode::InvalidConfig, text))
+pub(crate) fn refused(text: impl Into<String>) -> PyErr {
+    failure(ErrorCode::InvalidConfig, text)
 }

@@ -4,35 +4,42 @@ use std::sync::Arc;
 
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
-use pyo3::types::PyBytes;
-use seafoam::{AnyEvent, AnyEventKind, Event, EventKind, GroupEvent};
+use seafoam::{
+    AnyEvent, AnyEventKind, Event, EventKind, GroupEvent, LinkDirection, NodeStatus, ValidityBasis,
+    ValidityState,
+};
 
 use crate::held::Held;
 use crate::node::{Node, texts};
 use crate::record::record;
-use crate::words::member;
+use crate::words::Word;
 
+/// An object of one of the classes of this module.
+pub(crate) type EventObject = Py<PyAny>;
+
+/// Declares the class of one kind of event, whose fields are read from the parts of that variant.
 macro_rules! event {
     (
         $events:ident ($inner:ty)
         $(#[$meta:meta])*
-        $class:ident as $name:literal, $kind:ident $parts:tt |$py:ident| {
+        $class:ident: $kind:ident $parts:tt => {
             $($(#[$about:meta])* $field:ident: $type:ty = $value:expr;)*
         }
     ) => {
         record! {
             $(#[$meta])*
             #[derive(PartialEq)]
-            $class as $name, "seafoam" ($inner) |this, $py| {
+            $class($inner) |this| {
                 $($(#[$about])* $field: $type = {
+                    #[allow(unused_variables)]
                     let $events::$kind $parts = &**this else { return Err(of_another_kind()) };
                     $value
                 };)*
             } + {
                 /// Kind of the event: an `EventKind`.
                 #[getter]
-                fn kind(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
-                    member(py, AnyEventKind::$kind)
+                fn kind(&self) -> Word<AnyEventKind> {
+                    Word(AnyEventKind::$kind)
                 }
             }
         }
@@ -44,27 +51,26 @@ macro_rules! event {
 macro_rules! events {
     ({$(
         $(#[$meta:meta])*
-        $class:ident as $name:literal, $kind:ident $parts:tt |$py:ident| $fields:tt
+        $class:ident: $kind:ident $parts:tt => $fields:tt
     )*} {$(
         $(#[$group_meta:meta])*
-        $group_class:ident as $group_name:literal, $group_kind:ident $group_parts:tt
-        |$group_py:ident| $group_fields:tt
+        $group_class:ident: $group_kind:ident $group_parts:tt => $group_fields:tt
     )*}) => {
         $(event! {
             Event (Held)
             $(#[$meta])*
-            $class as $name, $kind $parts |$py| $fields
+            $class: $kind $parts => $fields
         })*
 
         $(event! {
             GroupEvent (Arc<GroupEvent>)
             $(#[$group_meta])*
-            $group_class as $group_name, $group_kind $group_parts |$group_py| $group_fields
+            $group_class: $group_kind $group_parts => $group_fields
         })*
 
         /// Creates the Python object of an event of the cluster. The payload is copied only when the
         /// program reads it.
-        pub(crate) fn of_cluster(py: Python<'_>, event: Arc<Event>) -> PyResult<Py<PyAny>> {
+        pub(crate) fn of_cluster(py: Python<'_>, event: Arc<Event>) -> PyResult<EventObject> {
             let kind = event.kind();
             let event = Held::new(event);
             Ok(match kind {
@@ -73,7 +79,7 @@ macro_rules! events {
         }
 
         /// Creates the Python object of an event of a group.
-        pub(crate) fn of_group(py: Python<'_>, event: Arc<GroupEvent>) -> PyResult<Py<PyAny>> {
+        pub(crate) fn of_group(py: Python<'_>, event: Arc<GroupEvent>) -> PyResult<EventObject> {
             match &*event {
                 // These have the same classes as the events of the cluster.
                 GroupEvent::Message { sender, bytes } => {
@@ -102,7 +108,7 @@ macro_rules! events {
 }
 
 /// Creates the Python object of an event.
-pub(crate) fn to_python(py: Python<'_>, event: AnyEvent) -> PyResult<Py<PyAny>> {
+pub(crate) fn to_python(py: Python<'_>, event: AnyEvent) -> PyResult<EventObject> {
     match event {
         AnyEvent::Cluster(event) => of_cluster(py, event),
         AnyEvent::Group(event) => of_group(py, event),
@@ -117,19 +123,19 @@ fn of_another_kind() -> PyErr {
 
 events! {{
     /// A node's status changed.
-    StatusEvent as "StatusEvent", Status { node, status, previous, source } |py| {
+    StatusEvent: Status { node, status, previous, source } => {
         /// The node right after the change.
         node: Node = Node::of(node);
         /// New status: a `NodeStatus`.
-        status: Py<PyAny> = member(py, *status)?;
+        status: Word<NodeStatus> = Word(*status);
         /// Previous status that this subscription reported: a `NodeStatus`.
-        previous: Py<PyAny> = member(py, *previous)?;
+        previous: Word<NodeStatus> = Word(*previous);
         /// Name of the member that first reported the new status.
         source: &str = source;
     }
 
     /// Another member sent a broadcast.
-    BroadcastEvent as "BroadcastEvent", Broadcast { origin, index, label, bytes } |py| {
+    BroadcastEvent: Broadcast { origin, index, label, bytes } => {
         /// The node that sent the broadcast.
         origin: Node = Node::of(origin);
         /// Number of the broadcast, which increases with each broadcast of the sending process.
@@ -137,19 +143,19 @@ events! {{
         /// Label of the broadcast, `ip:port:index`, as `broadcast` returned it to the sender.
         label: &str = label;
         /// The payload. Each access copies it.
-        bytes: Py<PyBytes> = PyBytes::new(py, bytes).unbind();
+        bytes: &[u8] = bytes;
     }
 
     /// Another member sent a message to this node.
-    MessageEvent as "MessageEvent", Message { sender, bytes } |py| {
+    MessageEvent: Message { sender, bytes } => {
         /// The node that sent the message.
         sender: Node = Node::of(sender);
         /// The payload. Each access copies it.
-        bytes: Py<PyBytes> = PyBytes::new(py, bytes).unbind();
+        bytes: &[u8] = bytes;
     }
 
     /// A leader was elected, or the leader was lost.
-    LeaderEvent as "LeaderEvent", Leader { leader, term, scope } |py| {
+    LeaderEvent: Leader { leader, term, scope } => {
         /// The leader, or None if it was lost.
         leader: Option<Node> = leader.as_ref().map(Node::of);
         /// Fencing token. The term of each new period of leadership is higher than all terms before
@@ -160,11 +166,11 @@ events! {{
     }
 
     /// This side of a partition gained or lost its quorum of the voters.
-    ValidityEvent as "ValidityEvent", Validity { validity } |py| {
+    ValidityEvent: Validity { validity } => {
         /// State of the quorum: a `ValidityState`.
-        state: Py<PyAny> = member(py, validity.state)?;
+        state: Word<ValidityState> = Word(validity.state);
         /// Origin of the list of voters: a `ValidityBasis`.
-        basis: Py<PyAny> = member(py, validity.basis)?;
+        basis: Word<ValidityBasis> = Word(validity.basis);
         /// Names of the voters that this side includes.
         seen: Vec<String> = texts(&validity.seen);
         /// Number of voters that form a quorum.
@@ -174,13 +180,13 @@ events! {{
     }
 
     /// The tags, the address or the datacenter of a node changed.
-    NodeEvent as "NodeEvent", Node { node } |py| {
+    NodeEvent: Node { node } => {
         /// The node after the change.
         node: Node = Node::of(node);
     }
 
     /// Another running process uses the name of a node.
-    ConflictEvent as "ConflictEvent", Conflict { node, other_address } |py| {
+    ConflictEvent: Conflict { node, other_address } => {
         /// The node with this name that this process knows.
         node: Node = Node::of(node);
         /// Address of the other process, `ip:port`.
@@ -188,21 +194,21 @@ events! {{
     }
 
     /// A link works in one direction only, or in both directions again.
-    LinkEvent as "LinkEvent", Link { node, direction } |py| {
+    LinkEvent: Link { node, direction } => {
         /// The node at the other end.
         node: Node = Node::of(node);
         /// Direction in which the link works, as seen from this node: a `LinkDirection`.
-        direction: Py<PyAny> = member(py, *direction)?;
+        direction: Word<LinkDirection> = Word(*direction);
     }
 
     /// Members that were dead have returned together, because a partition healed.
-    MergedEvent as "MergedEvent", Merged { members } |py| {
+    MergedEvent: Merged { members } => {
         /// Number of members that returned.
         members: u32 = *members;
     }
 
     /// All members of a datacenter stopped responding, or one of them responds again.
-    DatacenterEvent as "DatacenterEvent", Datacenter { number, lost } |py| {
+    DatacenterEvent: Datacenter { number, lost } => {
         /// Number of the datacenter, 0 to 254.
         number: u8 = *number;
         /// True if the datacenter was lost, False if it returned.
@@ -210,20 +216,20 @@ events! {{
     }
 
     /// Events are missing: the reader was too slow, or this node was cut off.
-    LaggedEvent as "LaggedEvent", Lagged { missed } |py| {
+    LaggedEvent: Lagged { missed } => {
         /// Number of lost events since the last one that was read, or 0 if it is unknown because the
         /// node was cut off and has missed broadcasts.
         missed: u64 = *missed;
     }
 
     /// The cluster was closed. No event follows.
-    ClosedEvent as "ClosedEvent", Closed { error } |py| {
+    ClosedEvent: Closed { error } => {
         /// Reason (`code: message`) if the cluster closed by itself, or None.
         error: Option<String> = error.as_ref().map(ToString::to_string);
     }
 } {
     /// A member joined or left a group.
-    MemberEvent as "MemberEvent", Member { node, joined } |py| {
+    MemberEvent: Member { node, joined } => {
         /// The member of the group.
         node: Node = Node::of(node);
         /// True if the member joined the group, False if it left or died.
@@ -231,27 +237,27 @@ events! {{
     }
 
     /// Another member of a group asks for an answer.
-    RequestEvent as "RequestEvent", Request { sender, id, bytes } |py| {
+    RequestEvent: Request { sender, id, bytes } => {
         /// The node that sent the request.
         sender: Node = Node::of(sender);
         /// Id of the request, for `reply` and `refuse`.
         id: u64 = *id;
         /// The payload. Each access copies it.
-        bytes: Py<PyBytes> = PyBytes::new(py, bytes).unbind();
+        bytes: &[u8] = bytes;
     }
 
     /// A member of a group answered a request, or cannot.
-    AnswerEvent as "AnswerEvent", Answer { node, bytes, error } |py| {
+    AnswerEvent: Answer { node, bytes, error } => {
         /// The member of the group.
         node: Node = Node::of(node);
         /// The answer; empty if there is an error. Each access copies it.
-        bytes: Py<PyBytes> = PyBytes::new(py, bytes).unbind();
+        bytes: &[u8] = bytes;
         /// Reason (`code: message`) if there is no answer, or None.
         error: Option<String> = error.as_ref().map(ToString::to_string);
     }
 
     /// A group exchanges the state of its members.
-    StateEvent as "StateEvent", State { node, id, wanted, bytes } |py| {
+    StateEvent: State { node, id, wanted, bytes } => {
         /// The member whose state this is, or None if there is nothing to merge.
         node: Option<Node> = node.as_ref().map(Node::of);
         /// Id of the exchange, for `reply`.
@@ -259,11 +265,11 @@ events! {{
         /// Whether the reply must contain the state of this program.
         wanted: bool = *wanted;
         /// The state of the member. Each access copies it.
-        bytes: Py<PyBytes> = PyBytes::new(py, bytes).unbind();
+        bytes: &[u8] = bytes;
     }
 
     /// The work of a group was divided again.
-    WorkEvent as "WorkEvent", Work { id, added, removed } |py| {
+    WorkEvent: Work { id, added, removed } => {
         /// Number that rises with each event. `reply` takes it to confirm the end of exclusive work.
         id: u64 = *id;
         /// Keys on which this program works from now on.
@@ -273,17 +279,17 @@ events! {{
     }
 
     /// Another member sent a message to a subject to which this one has subscribed.
-    SubjectMessageEvent as "SubjectMessageEvent", SubjectMessage { sender, subject, bytes } |py| {
+    SubjectMessageEvent: SubjectMessage { sender, subject, bytes } => {
         /// The node that sent the message.
         sender: Node = Node::of(sender);
         /// The subject to which it was sent.
         subject: &str = subject;
         /// The payload. Each access copies it.
-        bytes: Py<PyBytes> = PyBytes::new(py, bytes).unbind();
+        bytes: &[u8] = bytes;
     }
 
     /// Another member sent a request to a subject, and this subscriber was chosen to respond.
-    SubjectRequestEvent as "SubjectRequestEvent", SubjectRequest { sender, id, subject, bytes } |py| {
+    SubjectRequestEvent: SubjectRequest { sender, id, subject, bytes } => {
         /// The node that sent the request.
         sender: Node = Node::of(sender);
         /// Id of the request, for `reply` and `refuse`.
@@ -291,11 +297,11 @@ events! {{
         /// The subject to which it was sent.
         subject: &str = subject;
         /// The payload. Each access copies it.
-        bytes: Py<PyBytes> = PyBytes::new(py, bytes).unbind();
+        bytes: &[u8] = bytes;
     }
 
     /// A watched presence entry has appeared, changed or vanished.
-    PresenceEvent as "PresenceEvent", Presence { node, subject, key, value, joined } |py| {
+    PresenceEvent: Presence { node, subject, key, value, joined } => {
         /// The member that announced the entry.
         node: Node = Node::of(node);
         /// The subject of the entry.
@@ -303,7 +309,7 @@ events! {{
         /// The key of the entry.
         key: &str = key;
         /// The last value of the entry. Each access copies it.
-        value: Py<PyBytes> = PyBytes::new(py, value).unbind();
+        value: &[u8] = value;
         /// True if the entry is new or has a new value, False if it has vanished.
         joined: bool = *joined;
     }

@@ -3,19 +3,20 @@
 use std::sync::Arc;
 
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyList, PyString};
+use pyo3::types::{PyBytes, PyString};
 use seafoam::GroupEvent;
 use seafoam::unstable::Concurrency;
 
+use crate::arguments::{NodeArgument, NodeArguments, Payload};
 use crate::config::bytes_of;
 use crate::error::{raise, refused};
 use crate::event::PresenceEvent;
 use crate::log::FirstSend;
-use crate::node::{Node, Receipt, name_of, names_of};
-use crate::pending::{Pending, seconds};
+use crate::node::{Node, Receipt, name_of, names_of, nodes};
+use crate::pending::{Pending, limit, seconds};
 use crate::process::Home;
 use crate::record::record;
-use crate::subscription::{BlockingEvents, Subscription, limit};
+use crate::subscription::{BlockingEvents, Subscription};
 
 #[derive(PartialEq)]
 pub(crate) struct Entry {
@@ -28,7 +29,7 @@ pub(crate) struct Entry {
 record! {
     /// An entry that a member of a group has announced.
     #[derive(PartialEq)]
-    PresenceEntry as "PresenceEntry", "seafoam" (Entry) |this, py| {
+    PresenceEntry(Entry) |this| {
         /// The member that announced the entry.
         node: Node = Node::of(&this.node);
         /// The subject of the entry.
@@ -36,7 +37,7 @@ record! {
         /// The key, which is unique for the member and the subject.
         key: &str = &this.key;
         /// The value. Each access copies it.
-        value: Py<PyBytes> = PyBytes::new(py, &this.value).unbind();
+        value: &[u8] = &this.value;
     }
 }
 
@@ -57,22 +58,27 @@ pub(crate) enum Receivers<'a> {
 }
 
 impl<'a> Receivers<'a> {
-    pub(crate) fn parse(to: Option<&Bound<'_, PyAny>>, subject: Option<&'a str>) -> PyResult<Self> {
+    pub(crate) fn parse(
+        to: Option<&NodeArguments<'_>>,
+        subject: Option<&'a str>,
+    ) -> PyResult<Self> {
         match (to, subject) {
             (None, None) => Ok(Self::All),
             (Some(to), None) => names_of(to).map(Self::Named),
             (None, Some(subject)) => Ok(Self::Subscribers(subject)),
-            (Some(to), Some(subject)) => {
+            (Some(_), Some(subject)) => {
                 let text =
                     format!("subject = {subject:?} is rejected with `to`: pass only one of them");
-                Err(refused(to.py(), text))
+                Err(refused(text))
             }
         }
     }
 }
 
 fn response(pending: seafoam::Pending<Arc<[u8]>>) -> Pending {
-    Pending::new(pending, |py, bytes| Ok(PyBytes::new(py, &bytes).into_any().unbind()))
+    Pending::of_result(pending, |py, bytes| {
+        Ok(PyBytes::new(py, &bytes.map_err(raise)?).into_any().unbind())
+    })
 }
 
 /// The native part of both group classes.
@@ -90,10 +96,10 @@ impl NativeGroup {
 }
 
 /// Refuses a member that shares state but does not read.
-pub(crate) fn check_role(py: Python<'_>, shares_state: bool, reads: bool) -> PyResult<()> {
+pub(crate) fn check_role(shares_state: bool, reads: bool) -> PyResult<()> {
     if shares_state && !reads {
         let text = "shares_state = True is refused with reads = False: state must be read";
-        return Err(refused(py, text.to_owned()));
+        return Err(refused(text));
     }
     Ok(())
 }
@@ -104,27 +110,27 @@ impl NativeGroup {
         Subscription::new(self.group.any_events())
     }
 
-    fn events_blocking(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<BlockingEvents> {
-        Ok(BlockingEvents::of_group(&self.group, limit(py, timeout)?))
+    fn events_blocking(&self, timeout: Option<f64>) -> PyResult<BlockingEvents> {
+        Ok(BlockingEvents::of_group(&self.group, limit(timeout)?))
     }
 
     fn events_in_background(&self) -> BlockingEvents {
         BlockingEvents::in_background(self.group.any_events())
     }
 
-    fn serve(&self, py: Python<'_>) -> PyResult<Subscription> {
+    fn serve(&self) -> PyResult<Subscription> {
         let overdue = self.group.dispatcher().begin(Concurrency::TASKS);
-        Ok(Subscription::new(overdue.map_err(|error| raise(py, error))?))
+        Ok(Subscription::new(overdue.map_err(raise)?))
     }
 
-    fn serve_blocking(&self, py: Python<'_>) -> PyResult<BlockingEvents> {
+    fn serve_blocking(&self) -> PyResult<BlockingEvents> {
         let overdue = self.group.dispatcher().begin(Concurrency::THREADS);
-        Ok(BlockingEvents::in_background(overdue.map_err(|error| raise(py, error))?))
+        Ok(BlockingEvents::in_background(overdue.map_err(raise)?))
     }
 
-    fn respond(&self, py: Python<'_>, id: u64, bytes: &Bound<'_, PyAny>) -> PyResult<()> {
+    fn respond(&self, id: u64, bytes: &Payload<'_>) -> PyResult<()> {
         let response = bytes_of("bytes", bytes)?;
-        self.group.dispatcher().respond(id, &response).map_err(|error| raise(py, error))
+        self.group.dispatcher().respond(id, &response).map_err(raise)
     }
 
     fn fail(&self, kind: &str, origin: &str, id: u64, reason: &Bound<'_, PyString>) -> String {
@@ -151,34 +157,33 @@ impl NativeGroup {
         self.group.dispatcher().end(has_failed);
     }
 
-    fn members(&self, py: Python<'_>) -> PyResult<Vec<Node>> {
-        let members = self.group.members().map_err(|error| raise(py, error))?;
-        Ok(members.into_iter().map(Node).collect())
+    fn members(&self) -> PyResult<Vec<Node>> {
+        self.group.members().map(nodes).map_err(raise)
     }
 
-    fn ready(&self, py: Python<'_>, members: usize, timeout: Option<f64>) -> PyResult<Pending> {
-        Ok(Pending::nothing(self.group.ready(members, seconds(py, timeout)?)))
+    fn ready(&self, members: usize, timeout: Option<f64>) -> PyResult<Pending> {
+        Ok(Pending::nothing(self.group.ready(members, seconds(timeout)?)))
     }
 
-    fn settled(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Pending> {
-        Ok(Pending::nothing(self.group.settled(seconds(py, timeout)?)))
+    fn settled(&self, timeout: Option<f64>) -> PyResult<Pending> {
+        Ok(Pending::nothing(self.group.settled(seconds(timeout)?)))
     }
 
-    fn owner(&self, py: Python<'_>, key: &Bound<'_, PyAny>) -> PyResult<Option<Node>> {
+    fn owner(&self, key: &Payload<'_>) -> PyResult<Option<Node>> {
         let owner = self.group.owner(&bytes_of("key", key)?);
-        Ok(owner.map_err(|error| raise(py, error))?.map(Node))
+        Ok(owner.map_err(raise)?.map(Node))
     }
 
     fn publish(
         &self,
         py: Python<'_>,
-        bytes: &Bound<'_, PyAny>,
+        bytes: &Payload<'_>,
         timeout: Option<f64>,
-        to: Option<&Bound<'_, PyAny>>,
+        to: Option<&NodeArguments<'_>>,
         subject: Option<&str>,
     ) -> PyResult<Pending> {
         let payload = bytes_of("bytes", bytes)?;
-        let (to, timeout) = (Receivers::parse(to, subject)?, limit(py, timeout)?);
+        let (to, timeout) = (Receivers::parse(to, subject)?, limit(timeout)?);
         let pending = self.first_send.run(py, || match (&to, timeout) {
             (Receivers::Subscribers(subject), timeout) => {
                 self.group.publish_subject(subject, &payload, timeout)
@@ -187,14 +192,14 @@ impl NativeGroup {
             (Receivers::All, Some(timeout)) => self.group.publish_within(&payload, timeout),
             (Receivers::All, None) => self.group.publish(&payload),
         });
-        Ok(Pending::new(pending, |py, receipt| Ok(Py::new(py, Receipt(receipt))?.into_any())))
+        Ok(Pending::new(pending, Receipt))
     }
 
     fn post(
         &self,
         py: Python<'_>,
-        bytes: &Bound<'_, PyAny>,
-        to: Option<&Bound<'_, PyAny>>,
+        bytes: &Payload<'_>,
+        to: Option<&NodeArguments<'_>>,
         subject: Option<&str>,
     ) -> PyResult<()> {
         let payload = bytes_of("bytes", bytes)?;
@@ -204,42 +209,39 @@ impl NativeGroup {
             Receivers::Named(to) => self.group.post_to(to, &payload),
             Receivers::All => self.group.post(&payload),
         });
-        posted.map_err(|error| raise(py, error))
+        posted.map_err(raise)
     }
 
     fn send(
         &self,
-        py: Python<'_>,
-        node: &Bound<'_, PyAny>,
-        bytes: &Bound<'_, PyAny>,
+        node: &NodeArgument<'_>,
+        bytes: &Payload<'_>,
         timeout: Option<f64>,
     ) -> PyResult<Pending> {
         let (node, payload) = (name_of(node)?, bytes_of("bytes", bytes)?);
-        Ok(Pending::nothing(match timeout {
+        Ok(Pending::nothing(match limit(timeout)? {
             None => self.group.send(&node, &payload),
-            given => self.group.send_within(&node, &payload, seconds(py, given)?),
+            Some(timeout) => self.group.send_within(&node, &payload, timeout),
         }))
     }
 
     fn request(
         &self,
-        py: Python<'_>,
-        node: &Bound<'_, PyAny>,
-        bytes: &Bound<'_, PyAny>,
+        node: &NodeArgument<'_>,
+        bytes: &Payload<'_>,
         timeout: Option<f64>,
     ) -> PyResult<Pending> {
         let (node, payload) = (name_of(node)?, bytes_of("bytes", bytes)?);
-        Ok(response(self.group.request(&node, &payload, seconds(py, timeout)?)))
+        Ok(response(self.group.request(&node, &payload, seconds(timeout)?)))
     }
 
     fn request_subject(
         &self,
-        py: Python<'_>,
         subject: &str,
-        bytes: &Bound<'_, PyAny>,
+        bytes: &Payload<'_>,
         timeout: Option<f64>,
     ) -> PyResult<Pending> {
-        let (payload, timeout) = (bytes_of("bytes", bytes)?, seconds(py, timeout)?);
+        let (payload, timeout) = (bytes_of("bytes", bytes)?, seconds(timeout)?);
         Ok(response(self.group.request_subject(subject, &payload, timeout)))
     }
 
@@ -247,17 +249,16 @@ impl NativeGroup {
         Pending::nothing(self.group.subscribe(subject))
     }
 
-    fn announce(&self, subject: &str, key: &str, value: &Bound<'_, PyAny>) -> PyResult<Pending> {
+    fn announce(&self, subject: &str, key: &str, value: &Payload<'_>) -> PyResult<Pending> {
         Ok(Pending::nothing(self.group.announce(subject, key, &bytes_of("value", value)?)))
     }
 
     fn presence(&self, subject: &str) -> Pending {
-        Pending::new(self.group.presence(subject), |py, entries| {
-            let entries = entries.into_iter().map(|entry| {
+        Pending::new(self.group.presence(subject), |entries| {
+            Vec::from_iter(entries.into_iter().map(|entry| {
                 let seafoam::PresenceEntry { node, subject, key, value, .. } = entry;
                 PresenceEntry(Entry { node, subject, key, value })
-            });
-            Ok(PyList::new(py, entries)?.into_any().unbind())
+            }))
         })
     }
 
@@ -266,54 +267,44 @@ impl NativeGroup {
         PresenceEntry::of(&event.0)
     }
 
-    fn unsubscribe(&self, py: Python<'_>, subject: &str) -> PyResult<()> {
-        self.group.unsubscribe(subject).map_err(|error| raise(py, error))
+    fn unsubscribe(&self, subject: &str) -> PyResult<()> {
+        self.group.unsubscribe(subject).map_err(raise)
     }
 
-    fn withdraw(&self, py: Python<'_>, subject: &str, key: &str) -> PyResult<()> {
-        self.group.withdraw(subject, key).map_err(|error| raise(py, error))
+    fn withdraw(&self, subject: &str, key: &str) -> PyResult<()> {
+        self.group.withdraw(subject, key).map_err(raise)
     }
 
-    fn watch_presence(&self, py: Python<'_>, subject: &str) -> PyResult<()> {
-        self.group.watch_presence(subject).map_err(|error| raise(py, error))
+    fn watch_presence(&self, subject: &str) -> PyResult<()> {
+        self.group.watch_presence(subject).map_err(raise)
     }
 
-    fn unwatch_presence(&self, py: Python<'_>, subject: &str) -> PyResult<()> {
-        self.group.unwatch_presence(subject).map_err(|error| raise(py, error))
+    fn unwatch_presence(&self, subject: &str) -> PyResult<()> {
+        self.group.unwatch_presence(subject).map_err(raise)
     }
 
-    fn include_older_members(&self, py: Python<'_>) -> PyResult<()> {
-        self.group.include_older_members().map_err(|error| raise(py, error))
+    fn include_older_members(&self) -> PyResult<()> {
+        self.group.include_older_members().map_err(raise)
     }
 
-    fn ask(
-        &self,
-        py: Python<'_>,
-        bytes: &Bound<'_, PyAny>,
-        timeout: Option<f64>,
-    ) -> PyResult<Subscription> {
-        let (payload, timeout) = (bytes_of("bytes", bytes)?, seconds(py, timeout)?);
-        let answers = self.group.ask(&payload, timeout).map_err(|error| raise(py, error))?;
+    fn ask(&self, bytes: &Payload<'_>, timeout: Option<f64>) -> PyResult<Subscription> {
+        let (payload, timeout) = (bytes_of("bytes", bytes)?, seconds(timeout)?);
+        let answers = self.group.ask(&payload, timeout).map_err(raise)?;
         Ok(Subscription::new(answers))
     }
 
-    fn ask_blocking(
-        &self,
-        py: Python<'_>,
-        bytes: &Bound<'_, PyAny>,
-        timeout: Option<f64>,
-    ) -> PyResult<BlockingEvents> {
-        let (payload, timeout) = (bytes_of("bytes", bytes)?, seconds(py, timeout)?);
-        let answers = self.group.ask(&payload, timeout).map_err(|error| raise(py, error))?;
+    fn ask_blocking(&self, bytes: &Payload<'_>, timeout: Option<f64>) -> PyResult<BlockingEvents> {
+        let (payload, timeout) = (bytes_of("bytes", bytes)?, seconds(timeout)?);
+        let answers = self.group.ask(&payload, timeout).map_err(raise)?;
         Ok(BlockingEvents::new(answers, None))
     }
 
-    fn reply(&self, py: Python<'_>, id: u64, bytes: &Bound<'_, PyAny>) -> PyResult<()> {
-        self.group.reply(id, &bytes_of("bytes", bytes)?).map_err(|error| raise(py, error))
+    fn reply(&self, id: u64, bytes: &Payload<'_>) -> PyResult<()> {
+        self.group.reply(id, &bytes_of("bytes", bytes)?).map_err(raise)
     }
 
-    fn refuse(&self, py: Python<'_>, id: u64, reason: &str) -> PyResult<()> {
-        self.group.refuse(id, reason).map_err(|error| raise(py, error))
+    fn refuse(&self, id: u64, reason: &str) -> PyResult<()> {
+        self.group.refuse(id, reason).map_err(raise)
     }
 
     fn count_failure(&self) {
@@ -321,21 +312,21 @@ impl NativeGroup {
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn share(&self, py: Python<'_>, keys: Vec<String>, weight: u8) -> PyResult<()> {
-        self.group.share(&keys, weight).map_err(|error| raise(py, error))
+    fn share(&self, keys: Vec<String>, weight: u8) -> PyResult<()> {
+        self.group.share(&keys, weight).map_err(raise)
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn share_exclusively(&self, py: Python<'_>, keys: Vec<String>, weight: u8) -> PyResult<()> {
-        self.group.share_exclusively(&keys, weight).map_err(|error| raise(py, error))
+    fn share_exclusively(&self, keys: Vec<String>, weight: u8) -> PyResult<()> {
+        self.group.share_exclusively(&keys, weight).map_err(raise)
     }
 
-    fn token(&self, py: Python<'_>, key: &str) -> PyResult<Option<u64>> {
-        self.group.token(key).map_err(|error| raise(py, error))
+    fn token(&self, key: &str) -> PyResult<Option<u64>> {
+        self.group.token(key).map_err(raise)
     }
 
-    fn fence(&self, py: Python<'_>, key: &str) -> PyResult<Option<u64>> {
-        self.group.fence(key).map_err(|error| raise(py, error))
+    fn fence(&self, key: &str) -> PyResult<Option<u64>> {
+        self.group.fence(key).map_err(raise)
     }
 
     fn leave(&self) {

@@ -23,8 +23,7 @@ impl NativeJob {
 #[pymethods]
 impl NativeJob {
     fn _elected(&self, after_term: u64) -> Pending {
-        let pending = self.job.elected(after_term);
-        Pending::new(pending, |py, lease| Ok(Py::new(py, Lease(lease))?.into_any()))
+        Pending::new(self.job.elected(after_term), Lease)
     }
 
     fn _deposed(&self, term: u64) -> Pending {
@@ -43,7 +42,7 @@ impl NativeJob {
         self.cluster.is_closed()
     }
 
-    fn lease(&self, py: Python<'_>) -> PyResult<Option<Lease>> {
-        Ok(self.job.lease().map_err(|error| raise(py, error))?.map(Lease))
+    fn lease(&self) -> PyResult<Option<Lease>> {
+        Ok(self.job.lease().map_err(raise)?.map(Lease))
     }
 }

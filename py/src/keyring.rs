@@ -1,71 +1,50 @@
 //! The encryption keys of a running cluster.
 
 use pyo3::prelude::*;
-use seafoam::{KeyInfo, MemberKeys};
+use seafoam::MemberKeys;
 
 use crate::error::raise;
 use crate::pending::{Pending, seconds};
 
-/// Id of a key, and whether the node encrypts with it.
-type Key = (String, bool);
-
 /// The native part of both keyring classes. Python converts the tuples to named tuples.
 #[pyclass(frozen, module = "seafoam._native")]
-pub(crate) struct NativeKeyring {
-    keyring: seafoam::Keyring,
-}
-
-impl NativeKeyring {
-    pub(crate) fn new(keyring: seafoam::Keyring) -> Self {
-        Self { keyring }
-    }
-}
+pub(crate) struct NativeKeyring(pub(crate) seafoam::Keyring);
 
 #[pymethods]
 impl NativeKeyring {
-    /// Returns the keys of this node. With `reload`, reads the key file again first.
-    fn list(&self, py: Python<'_>, reload: bool) -> PyResult<Vec<Key>> {
+    /// Returns the id of each key, and whether the node encrypts with it. With `reload`, reads the
+    /// key file again first.
+    fn keys(&self, py: Python<'_>, reload: bool) -> PyResult<Vec<(String, bool)>> {
         let found = py.detach(|| match reload {
-            true => self.keyring.reload(),
-            false => self.keyring.list(),
+            true => self.0.reload(),
+            false => self.0.list(),
         });
-        found.map(keys).map_err(|error| raise(py, error))
+        Ok(found.map_err(raise)?.into_iter().map(|key| (key.id, key.seals)).collect())
     }
 
-    fn install(&self, py: Python<'_>, key: &str) -> PyResult<String> {
-        self.keyring.install(key).map_err(|error| raise(py, error))
+    fn install(&self, key: &str) -> PyResult<String> {
+        self.0.install(key).map_err(raise)
     }
 
-    fn use_key(&self, py: Python<'_>, key_id: &str) -> PyResult<()> {
-        self.keyring.use_key(key_id).map_err(|error| raise(py, error))
+    fn use_key(&self, key_id: &str) -> PyResult<()> {
+        self.0.use_key(key_id).map_err(raise)
     }
 
-    fn retire(&self, py: Python<'_>, key_id: &str) -> PyResult<()> {
-        self.keyring.retire(key_id).map_err(|error| raise(py, error))
+    fn retire(&self, key_id: &str) -> PyResult<()> {
+        self.0.retire(key_id).map_err(raise)
     }
 
     /// Rotates to a key. Without `key_id`, asks every member which keys it has.
-    fn survey(
-        &self,
-        py: Python<'_>,
-        key_id: Option<&str>,
-        timeout: Option<f64>,
-    ) -> PyResult<Pending> {
-        let timeout = seconds(py, timeout)?;
+    fn survey(&self, key_id: Option<&str>, timeout: Option<f64>) -> PyResult<Pending> {
+        let timeout = seconds(timeout)?;
         let pending = match key_id {
-            Some(id) => self.keyring.rotate(id, timeout),
-            None => self.keyring.report(timeout),
+            Some(id) => self.0.rotate(id, timeout),
+            None => self.0.report(timeout),
         };
         Ok(Pending::new(pending, members))
     }
 }
 
-fn keys(keys: Vec<KeyInfo>) -> Vec<Key> {
-    keys.into_iter().map(|key| (key.id, key.seals)).collect()
-}
-
-fn members(py: Python<'_>, members: Vec<MemberKeys>) -> PyResult<Py<PyAny>> {
-    let tuple = |member: MemberKeys| (member.name.to_string(), member.answered, member.keys);
-    let members: Vec<_> = members.into_iter().map(tuple).collect();
-    Ok(members.into_pyobject(py)?.into_any().unbind())
+fn members(members: Vec<MemberKeys>) -> Vec<(String, bool, Vec<String>)> {
+    members.into_iter().map(|it| (it.name.to_string(), it.answered, it.keys)).collect()
 }

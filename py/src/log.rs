@@ -7,10 +7,11 @@ use std::time::{Duration, Instant};
 use pyo3::prelude::*;
 use seafoam::{LogLevel, LogLines, LogRecord, limits};
 
+use crate::arguments::LevelArgument;
 use crate::green::GreenSelect;
 use crate::process::Home;
 use crate::wake::Bell;
-use crate::words::{member, value};
+use crate::words::{Word, value};
 
 /// Receives the log lines instead of the default logger until it is closed.
 #[pyclass(frozen, module = "seafoam._native")]
@@ -40,7 +41,7 @@ impl FirstSend {
 }
 
 /// Level and text of a log line, and the names of its cluster and its node.
-type Line = (Py<PyAny>, String, String, String);
+type Line = (Word<LogLevel>, String, String, String);
 
 impl LogReader {
     pub(crate) fn of(lines: Arc<LogLines>) -> PyResult<Self> {
@@ -59,17 +60,17 @@ impl LogReader {
     /// the cluster has closed or `timeout` seconds have passed. Ctrl-C does not interrupt the wait.
     #[pyo3(signature = (timeout = None))]
     fn drain(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Vec<Line>> {
-        self.home.check(py)?;
-        let timeout = crate::pending::seconds(py, timeout)?;
+        self.home.check()?;
+        let timeout = crate::pending::seconds(timeout)?;
         let lines = match GreenSelect::find(py)? {
             Some(select) => self.drain_green(&select, timeout)?,
             None => py.detach(|| self.lines.next_records(limits::LOG_LINES, timeout)),
         };
         let convert = |line: LogRecord| {
             let (cluster, node) = (line.cluster.to_string(), line.node.to_string());
-            Ok((member(py, line.level)?, line.text, cluster, node))
+            (Word(line.level), line.text, cluster, node)
         };
-        lines.into_iter().map(convert).collect()
+        Ok(lines.into_iter().map(convert).collect())
     }
 
     /// Returns the log to the default logger and ends a wait in `drain`.
@@ -106,15 +107,15 @@ impl LogReader {
 ///
 /// Raises `invalid_config` if the level does not exist or the text is not accepted.
 #[pyfunction]
-pub(crate) fn log(level: &Bound<'_, PyAny>, text: &str) -> PyResult<()> {
+pub(crate) fn log(level: &LevelArgument<'_>, text: &str) -> PyResult<()> {
     seafoam::log(value("level", level)?, text);
     Ok(())
 }
 
 /// Return the threshold of the log.
 #[pyfunction]
-pub(crate) fn log_level(py: Python<'_>) -> PyResult<Py<PyAny>> {
-    member(py, seafoam::log_level())
+pub(crate) fn log_level() -> Word<LogLevel> {
+    Word(seafoam::log_level())
 }
 
 /// Set the threshold of the log for the whole process.
@@ -123,7 +124,7 @@ pub(crate) fn log_level(py: Python<'_>) -> PyResult<Py<PyAny>> {
 ///
 /// Raises `invalid_config` if the level does not exist.
 #[pyfunction]
-pub(crate) fn set_log_level(level: &Bound<'_, PyAny>) -> PyResult<()> {
-    seafoam::set_log_level(value::<LogLevel>("level", level)?);
+pub(crate) fn set_log_level(level: &LevelArgument<'_>) -> PyResult<()> {
+    seafoam::set_log_level(value("level", level)?);
     Ok(())
 }

@@ -2,26 +2,27 @@
 
 use std::time::Duration;
 
-use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyInt, PyString};
-use seafoam::{MapChanges, MapOptions};
+use pyo3::types::{PyInt, PyString};
+use seafoam::{MapEventKind, MapOptions};
 
+use crate::arguments::Payload;
 use crate::cluster::ClusterBase;
 use crate::config::bytes_of;
 use crate::error::{raise, refused};
+use crate::node::texts;
 use crate::pending::{Pending, seconds};
 use crate::record::record;
-use crate::words::member;
+use crate::words::Word;
 
 record! {
     /// An entry of a shared map.
     #[derive(PartialEq)]
-    MapEntry as "MapEntry", "seafoam" (seafoam::MapEntry) |this, py| {
+    MapEntry(seafoam::MapEntry) |this| {
         /// The key, of 1 to 1024 bytes in UTF-8.
         key: &str = &this.key;
         /// The value. Each access copies it.
-        value: Py<PyBytes> = PyBytes::new(py, &this.value).unbind();
+        value: &[u8] = &this.value;
         /// Above 0, and higher than that of each earlier write to the map.
         version: u64 = this.version;
         /// Seconds until the entry expires, or None if it never does.
@@ -32,7 +33,7 @@ record! {
 record! {
     /// A counter after an addition.
     #[derive(PartialEq)]
-    MapCounter as "MapCounter", "seafoam" (seafoam::MapCounter) |this, py| {
+    MapCounter(seafoam::MapCounter) |this| {
         /// The sum, including this addition.
         value: i64 = this.value;
         /// The version of the entry.
@@ -45,9 +46,9 @@ record! {
 record! {
     /// An event of a watch.
     #[derive(PartialEq)]
-    MapEvent as "MapEvent", "seafoam" (seafoam::MapEvent) |this, py| {
+    MapEvent(seafoam::MapEvent) |this| {
         /// What has happened: a `MapEventKind`.
-        kind: Py<PyAny> = member(py, this.kind)?;
+        kind: Word<MapEventKind> = Word(this.kind);
         /// The entry for the kinds SET and REMOVED, and None otherwise.
         entry: Option<MapEntry> = this.entry.clone().map(MapEntry);
     }
@@ -56,7 +57,7 @@ record! {
 record! {
     /// What a node knows about a map that it has opened.
     #[derive(PartialEq)]
-    MapInfo as "MapInfo", "seafoam" (seafoam::MapInfo) |this, py| {
+    MapInfo(seafoam::MapInfo) |this| {
         /// The name of the map.
         name: &str = &this.name;
         /// The number of entries.
@@ -66,7 +67,7 @@ record! {
         /// The capacity that the primary enforces.
         max_bytes: u64 = this.max_bytes;
         /// The members that have every acknowledged write: the primary, and then its backups.
-        copies: Vec<String> = this.copies.iter().map(ToString::to_string).collect();
+        copies: Vec<String> = texts(&this.copies);
         /// Whether this node has a complete copy, listed or not.
         has_copy: bool = this.has_copy;
         /// How often this node has seen the map start empty because all copies were lost.
@@ -84,7 +85,7 @@ pub(crate) struct NativeMap(seafoam::Map);
 impl NativeMap {
     #[new]
     fn new(
-        cluster: &Bound<'_, ClusterBase>,
+        cluster: &ClusterBase,
         name: &str,
         max_bytes: Option<&Bound<'_, PyInt>>,
         evict: bool,
@@ -92,20 +93,19 @@ impl NativeMap {
         lease: Option<f64>,
         timeout: Option<f64>,
     ) -> PyResult<Self> {
-        let py = cluster.py();
         let mut options = MapOptions::default().evict(evict).copy(copy);
         options.max_bytes = unsigned("max_bytes", max_bytes)?.unwrap_or(options.max_bytes);
-        options.lease = duration(py, "lease", lease)?.unwrap_or(options.lease);
-        options.timeout = duration(py, "timeout", timeout)?.unwrap_or(options.timeout);
-        cluster.get().call(py, |cluster| cluster.map_with(name, options)).map(Self)
+        options.lease = duration("lease", lease)?.unwrap_or(options.lease);
+        options.timeout = duration("timeout", timeout)?.unwrap_or(options.timeout);
+        cluster.call(|cluster| cluster.map_with(name, options)).map(Self)
     }
 
     fn name(&self) -> &str {
         self.0.name()
     }
 
-    fn ready(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Pending> {
-        Ok(Pending::nothing(self.0.ready(seconds(py, timeout)?)))
+    fn ready(&self, timeout: Option<f64>) -> PyResult<Pending> {
+        Ok(Pending::nothing(self.0.ready(seconds(timeout)?)))
     }
 
     fn get(&self, key: &str) -> Pending {
@@ -115,19 +115,17 @@ impl NativeMap {
     fn set(
         &self,
         key: &str,
-        value: &Bound<'_, PyAny>,
+        value: &Payload<'_>,
         ttl: Option<f64>,
         if_version: Option<&Bound<'_, PyInt>>,
     ) -> PyResult<Pending> {
-        let ttl = duration(value.py(), "ttl", ttl)?;
+        let ttl = duration("ttl", ttl)?;
         let if_version = unsigned("if_version", if_version)?;
-        let pending = self.0.set(key, &bytes_of("value", value)?, ttl, if_version);
-        Ok(Pending::new(pending, |py, version| version.into_py_any(py)))
+        Ok(Pending::of(self.0.set(key, &bytes_of("value", value)?, ttl, if_version)))
     }
 
-    fn touch(&self, py: Python<'_>, key: &str, ttl: Option<f64>) -> PyResult<Pending> {
-        let pending = self.0.touch(key, duration(py, "ttl", ttl)?);
-        Ok(Pending::new(pending, |py, version| version.into_py_any(py)))
+    fn touch(&self, key: &str, ttl: Option<f64>) -> PyResult<Pending> {
+        Ok(Pending::of(self.0.touch(key, duration("ttl", ttl)?)))
     }
 
     fn delete(&self, key: &str, if_version: Option<&Bound<'_, PyInt>>) -> PyResult<Pending> {
@@ -135,20 +133,17 @@ impl NativeMap {
     }
 
     fn add(&self, key: &str, amount: &Bound<'_, PyInt>, ttl: Option<f64>) -> PyResult<Pending> {
-        let ttl = duration(amount.py(), "ttl", ttl)?;
+        let ttl = duration("ttl", ttl)?;
         let signed = amount.extract().map_err(|_| out_of_range("amount", amount, "a signed"))?;
-        let pending = self.0.add(key, signed, ttl);
-        Ok(Pending::new(pending, |py, counter| MapCounter(counter).into_py_any(py)))
+        Ok(Pending::new(self.0.add(key, signed, ttl), MapCounter))
     }
 
     fn scan(&self, prefix: &str) -> Pending {
-        Pending::new(self.0.scan(prefix), |py, entries: Vec<_>| {
-            Vec::from_iter(entries.into_iter().map(MapEntry)).into_py_any(py)
-        })
+        Pending::new(self.0.scan(prefix), entries)
     }
 
-    fn serve_as_cache(&self, py: Python<'_>) -> PyResult<()> {
-        self.0.serve_as_cache().map_err(|error| raise(py, error))
+    fn serve_as_cache(&self) -> PyResult<()> {
+        self.0.serve_as_cache().map_err(raise)
     }
 
     /// A text with a lone surrogate has no UTF-8.
@@ -157,38 +152,37 @@ impl NativeMap {
         key.to_cow().is_ok_and(|key| seafoam::unstable::is_valid_map_key(&key))
     }
 
-    fn peek(&self, py: Python<'_>, key: &str) -> PyResult<Option<MapEntry>> {
-        Ok(self.0.peek(key).map_err(|error| raise(py, error))?.map(MapEntry))
+    fn peek(&self, key: &str) -> PyResult<Option<MapEntry>> {
+        Ok(self.0.peek(key).map_err(raise)?.map(MapEntry))
     }
 
     fn entries(&self, py: Python<'_>, prefix: &str) -> PyResult<Vec<MapEntry>> {
-        let entries = py.detach(|| self.0.entries(prefix)).map_err(|error| raise(py, error))?;
-        Ok(entries.into_iter().map(MapEntry).collect())
+        py.detach(|| self.0.entries(prefix)).map(entries).map_err(raise)
     }
 
     /// The result is a list of events, and the next cursor.
     fn changes(&self, prefix: &str, cursor: &[u8]) -> Pending {
-        Pending::new(self.0.changes(prefix, cursor), |py, changes: MapChanges| {
-            let events: Vec<_> = changes.events.into_iter().map(MapEvent).collect();
-            (events, PyBytes::new(py, &changes.cursor)).into_py_any(py)
+        Pending::new(self.0.changes(prefix, cursor), |changes| {
+            (Vec::from_iter(changes.events.into_iter().map(MapEvent)), changes.cursor)
         })
     }
 }
 
 fn pending_entry(pending: seafoam::Pending<Option<seafoam::MapEntry>>) -> Pending {
-    Pending::new(pending, |py, entry| entry.map(MapEntry).into_py_any(py))
+    Pending::new(pending, |entry| entry.map(MapEntry))
+}
+
+fn entries(entries: Vec<seafoam::MapEntry>) -> Vec<MapEntry> {
+    entries.into_iter().map(MapEntry).collect()
 }
 
 /// Converts seconds. Unlike a timeout, an infinite time is not shortened to one that is accepted.
-fn duration(py: Python<'_>, name: &str, given: Option<f64>) -> PyResult<Option<Duration>> {
+fn duration(name: &str, given: Option<f64>) -> PyResult<Option<Duration>> {
     let Some(seconds) = given else { return Ok(None) };
     Duration::try_from_secs_f64(seconds).map(Some).map_err(|_| {
-        refused(
-            py,
-            format!(
-                "{name} = {seconds:?} is rejected: it takes a positive, finite number of seconds"
-            ),
-        )
+        refused(format!(
+            "{name} = {seconds:?} is rejected: it takes a positive, finite number of seconds"
+        ))
     })
 }
 
@@ -198,5 +192,5 @@ fn unsigned(name: &str, given: Option<&Bound<'_, PyInt>>) -> PyResult<Option<u64
 }
 
 fn out_of_range(name: &str, number: &Bound<'_, PyInt>, sign: &str) -> PyErr {
-    refused(number.py(), format!("{name} = {number} is rejected: it takes {sign} 64-bit integer"))
+    refused(format!("{name} = {number} is rejected: it takes {sign} 64-bit integer"))
 }

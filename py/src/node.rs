@@ -6,17 +6,21 @@ use std::sync::Arc;
 
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyDict, PyString};
+use pyo3::types::{IntoPyDict, PyDict, PyString};
 use seafoam::api::node::with_meta;
+use seafoam::{
+    AllStats, Hint, JoinReason, NodeRank, NodeStatus, TermQuality, ValidityBasis, ValidityState,
+};
 
+use crate::arguments::{NodeArgument, NodeArguments};
 use crate::config::Tags;
 use crate::record::{fields, record};
-use crate::words::{Vocabulary, member, value};
+use crate::words::{Word, value};
 
 record! {
     /// Snapshot of a node in the table of members. It never changes.
     #[derive(PartialEq)]
-    Node as "Node", "seafoam" (Arc<seafoam::Node>) |this, py| {
+    Node(Arc<seafoam::Node>) |this| {
         /// Name of the node, unique in the cluster: 1 to 253 bytes of `[A-Za-z0-9._:%\[\]-]`.
         name: &str = &this.name;
         /// Address that other members use: `ip:port` or `[v6]:port`. For a node that was added with
@@ -27,9 +31,9 @@ record! {
         /// UDP and TCP port.
         port: u16 = this.port;
         /// Status of the node, as this process sees it: a `NodeStatus`.
-        status: Py<PyAny> = member(py, this.status)?;
+        status: Word<NodeStatus> = Word(this.status);
         /// Role of the node: a `NodeRank`.
-        rank: Py<PyAny> = member(py, this.rank)?;
+        rank: Word<NodeRank> = Word(this.rank);
         /// Whether the node is a voter, also while it leads.
         is_lighthouse: bool = this.is_lighthouse;
         /// Datacenter of the node, or `DATACENTER_NONE` (255).
@@ -53,7 +57,7 @@ record! {
         /// Tags that the node publishes, as a dict of str to str. Each access creates a new dict.
         tags: Tags = this.own_tags().map(|(name, value)| (name.clone(), value.clone())).collect();
         /// Metadata that the node publishes, as bytes. Empty if it has none.
-        meta: Py<PyBytes> = PyBytes::new(py, &this.meta()).unbind();
+        meta: Vec<u8> = this.meta();
     } + {
         /// Whether the node is ALIVE or SUSPECTED.
         #[getter]
@@ -131,11 +135,11 @@ record! {
     /// Whether this side of a partition has a quorum of the voters, and which ones
     /// are missing.
     #[derive(PartialEq)]
-    Validity as "Validity", "seafoam" (Arc<seafoam::Validity>) |this, py| {
+    Validity(Arc<seafoam::Validity>) |this| {
         /// State of the quorum: a `ValidityState`.
-        state: Py<PyAny> = member(py, this.state)?;
+        state: Word<ValidityState> = Word(this.state);
         /// Origin of the list of voters: a `ValidityBasis`.
-        basis: Py<PyAny> = member(py, this.basis)?;
+        basis: Word<ValidityBasis> = Word(this.basis);
         /// Names of the voters that this side includes.
         seen: Vec<String> = texts(&this.seen);
         /// Number of voters that form a quorum.
@@ -148,21 +152,21 @@ record! {
 record! {
     /// Lease of the leader. A node may act as the leader until its lease expires.
     #[derive(PartialEq)]
-    Lease as "Lease", "seafoam" (seafoam::Lease) |this, py| {
+    Lease(seafoam::Lease) |this| {
         /// Fencing token. The term of each new period of leadership is higher than all terms before
         /// it.
         term: u64 = this.term;
         /// Remaining time of the lease in milliseconds, by the clock of this node.
         remaining_millis: u64 = this.remaining_millis;
         /// How reliably the term is higher than all earlier ones: a `TermQuality`.
-        term_quality: Py<PyAny> = member(py, this.term_quality)?;
+        term_quality: Word<TermQuality> = Word(this.term_quality);
     }
 }
 
 record! {
     /// Explains why a node is suspected or dead, from the point of view of this node.
     #[derive(PartialEq)]
-    Why as "Why", "seafoam" (seafoam::Why) |this, py| {
+    Why(seafoam::Why) |this| {
         /// The suspected or dead node.
         node: Node = Node::of(&this.node);
         /// Time since this node changed the status of the node, in milliseconds.
@@ -184,12 +188,12 @@ record! {
         /// Time since the last packet from the node, directly or through a relay, in milliseconds.
         heard_millis: u64 = this.heard_millis;
         /// Results of the TCP probes of `witnesses`, in the same order: `Hint` values.
-        witness_hints: Vec<Py<PyAny>> = members(py, &this.witness_hints)?;
+        witness_hints: Vec<Word<Hint>> = this.witness_hints.iter().copied().map(Word).collect();
         /// Time since the first report of each of `witnesses` arrived, in milliseconds, in the same
         /// order.
         witness_millis: Vec<u64> = this.witness_millis.clone();
         /// Result of this node's own TCP probe: a `Hint`.
-        own_hint: Py<PyAny> = member(py, this.own_hint)?;
+        own_hint: Word<Hint> = Word(this.own_hint);
         /// Names of the relays in this node's last indirect probe that reported that they could not
         /// reach the node.
         helpers_failed: Vec<String> = texts(&this.helpers_failed);
@@ -205,7 +209,7 @@ record! {
     /// Receipt of a broadcast: which members confirmed it in time, of those that were healthy when
     /// it was sent.
     #[derive(PartialEq)]
-    Receipt as "Receipt", "seafoam" (seafoam::Receipt) |this, py| {
+    Receipt(seafoam::Receipt) |this| {
         /// Label of the broadcast: `ip:port:index`.
         label: &str = &this.label;
         /// Members that confirmed the broadcast, sorted by name.
@@ -213,8 +217,7 @@ record! {
         /// Members that did not confirm it, because they have died, have left or were unreachable.
         /// Some of them may have received it.
         missing: Vec<Node> = this.missing.iter().map(Node::of).collect();
-    }
-    + {
+    } + {
         /// Whether every member confirmed the broadcast.
         #[getter]
         fn is_complete(&self) -> bool {
@@ -226,11 +229,11 @@ record! {
 record! {
     /// An address at which no member answered.
     #[derive(PartialEq)]
-    JoinFailure as "JoinFailure", "seafoam" (seafoam::JoinFailure) |this, py| {
+    JoinFailure(seafoam::JoinFailure) |this| {
         /// The address, as it was given.
         address: &str = &this.address;
         /// Reason of the failure, for programs: a `JoinReason`.
-        reason: Py<PyAny> = member(py, this.reason)?;
+        reason: Word<JoinReason> = Word(this.reason);
         /// Reason of the failure, for people.
         message: &str = &this.message;
     }
@@ -239,7 +242,7 @@ record! {
 record! {
     /// Result of `Cluster.join`.
     #[derive(PartialEq)]
-    Joined as "Joined", "seafoam" (seafoam::Joined) |this, py| {
+    Joined(seafoam::Joined) |this| {
         /// Members that answered, sorted by name.
         members: Vec<Node> = this.members.iter().map(Node::of).collect();
         /// Addresses at which no member answered, in the order of the call.
@@ -247,8 +250,15 @@ record! {
     }
 }
 
-fn members<T: Vocabulary>(py: Python<'_>, values: &[T]) -> PyResult<Vec<Py<PyAny>>> {
-    values.iter().map(|value| member(py, *value)).collect()
+/// A dict of str to int.
+pub(crate) type Stats<'py> = Bound<'py, PyDict>;
+
+pub(crate) fn stats<'py>(py: Python<'py>, stats: &AllStats) -> PyResult<Stats<'py>> {
+    AllStats::ROWS.iter().map(|(name, ..)| name).zip(stats.values()).into_py_dict(py)
+}
+
+pub(crate) fn nodes(nodes: Vec<Arc<seafoam::Node>>) -> Vec<Node> {
+    nodes.into_iter().map(Node).collect()
 }
 
 pub(crate) fn texts(texts: &[Arc<str>]) -> Vec<String> {
@@ -256,7 +266,7 @@ pub(crate) fn texts(texts: &[Arc<str>]) -> Vec<String> {
 }
 
 /// Returns the name or address in a node argument, which is a `Node` or text.
-pub(crate) fn name_of(node: &Bound<'_, PyAny>) -> PyResult<String> {
+pub(crate) fn name_of(node: &NodeArgument<'_>) -> PyResult<String> {
     if let Ok(node) = node.cast::<Node>() {
         return Ok(node.get().0.name.to_string());
     }
@@ -269,7 +279,7 @@ pub(crate) fn name_of(node: &Bound<'_, PyAny>) -> PyResult<String> {
 }
 
 /// Returns the names in an argument that is one node, one name, or an iterable of these.
-pub(crate) fn names_of(nodes: &Bound<'_, PyAny>) -> PyResult<Vec<String>> {
+pub(crate) fn names_of(nodes: &NodeArguments<'_>) -> PyResult<Vec<String>> {
     if nodes.is_instance_of::<PyString>() || nodes.is_instance_of::<Node>() {
         return Ok(vec![name_of(nodes)?]);
     }

@@ -1,15 +1,15 @@
 //! Results that arrive later. An event loop is woken for them, and a thread waits for them.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use pyo3::types::PyTuple;
-use seafoam::{Error, ErrorCode, Result, WakeOnce, limits};
+use seafoam::{ErrorCode, Result, WakeOnce, limits};
 
-use crate::error::{raise, refused};
+use crate::error::{failure, raise, refused};
 use crate::green::GreenSelect;
-use crate::process::Home;
+use crate::process::{Home, lock};
 use crate::wake::{Bell, WakeHub};
 
 /// Maximum time between two checks for signals. Ctrl-C ends a wait within twice this time.
@@ -56,14 +56,20 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
-    pub(crate) fn new<T, F>(pending: seafoam::Pending<T>, finish: F) -> Self
+    /// Wraps a result that `convert` prepares for Python.
+    pub(crate) fn new<T, U>(pending: seafoam::Pending<T>, convert: fn(T) -> U) -> Self
     where
         T: Send + 'static,
-        F: Fn(Python<'_>, T) -> PyResult<Py<PyAny>> + Send + Sync + 'static,
+        U: for<'py> IntoPyObject<'py> + 'static,
     {
-        Self::of_result(pending, move |py, result| {
-            finish(py, result.map_err(|error| raise(py, error))?)
-        })
+        Self::of_result(pending, move |py, result| convert(result.map_err(raise)?).into_py_any(py))
+    }
+
+    /// Wraps a result that PyO3 converts by itself.
+    pub(crate) fn of<T: for<'py> IntoPyObject<'py> + Send + 'static>(
+        pending: seafoam::Pending<T>,
+    ) -> Self {
+        Self::new(pending, std::convert::identity)
     }
 
     /// Like [`new`](Self::new), but `finish` receives errors too.
@@ -77,11 +83,7 @@ impl Pending {
     }
 
     pub(crate) fn nothing(pending: seafoam::Pending<()>) -> Self {
-        Self::new(pending, |py, ()| Ok(py.None()))
-    }
-
-    pub(crate) fn number(pending: seafoam::Pending<f64>) -> Self {
-        Self::new(pending, |py, number| Ok(number.into_pyobject(py)?.into_any().unbind()))
+        Self::of_result(pending, |py, result| result.map(|()| py.None()).map_err(raise))
     }
 
     /// Ends the wait if the program received Ctrl-C.
@@ -95,15 +97,14 @@ impl Pending {
         let Some(select) = GreenSelect::find(py)? else { return Ok(()) };
         let bell = Bell::new()?;
         let rung = Arc::clone(&bell);
-        self.outcome(py)?.set_wake(Box::new(move || rung.ring(0)));
+        self.outcome()?.set_wake(Box::new(move || rung.ring(0)));
         select.wait(&bell, timeout).inspect_err(|_| self.give_up())
     }
 
-    fn outcome(&self, py: Python<'_>) -> PyResult<Arc<dyn Outcome>> {
-        self.home.check(py)?;
-        let outcome = self.outcome.lock().unwrap_or_else(PoisonError::into_inner);
-        let given_up = || Error::new(ErrorCode::Closed, "the wait for this was given up");
-        outcome.clone().ok_or_else(|| raise(py, given_up()))
+    fn outcome(&self) -> PyResult<Arc<dyn Outcome>> {
+        self.home.check()?;
+        let outcome = lock(&self.outcome).clone();
+        outcome.ok_or_else(|| failure(ErrorCode::Closed, "the wait for this was given up"))
     }
 }
 
@@ -111,18 +112,15 @@ impl Pending {
 impl Pending {
     /// Returns `(value,)` if the result has arrived, and None otherwise. Raises the error of the
     /// operation.
-    fn take<'py>(&self, py: Python<'py>) -> PyResult<Option<Bound<'py, PyTuple>>> {
-        match self.outcome(py)?.take(py) {
-            Some(result) => PyTuple::new(py, [result?]).map(Some),
-            None => Ok(None),
-        }
+    fn take(&self, py: Python<'_>) -> PyResult<Option<(Py<PyAny>,)>> {
+        Ok(self.outcome()?.take(py).transpose()?.map(|value| (value,)))
     }
 
     /// Waits for the result on this thread. Ctrl-C ends the wait.
     fn wait(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         self.wait_green(py, None)?;
         loop {
-            if let Some(result) = self.outcome(py)?.wait_slice(py, SLICE) {
+            if let Some(result) = self.outcome()?.wait_slice(py, SLICE) {
                 return result;
             }
             self.answer_signals(py)?;
@@ -132,25 +130,25 @@ impl Pending {
     /// Waits for the result on a thread of the package, which need not wake up for signals.
     fn wait_in_background(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
         self.wait_green(py, None)?;
-        self.outcome(py)?.wait_slice(py, limits::WAIT).transpose()
+        self.outcome()?.wait_slice(py, limits::WAIT).transpose()
     }
 
     /// Returns `(value,)` if the result arrives within `timeout` seconds, and None otherwise.
     /// Without a timeout, waits without a limit. Without `gives_up`, the operation outlasts the timeout.
     #[pyo3(signature = (timeout, gives_up = true))]
-    fn wait_for<'py>(
+    fn wait_for(
         &self,
-        py: Python<'py>,
+        py: Python<'_>,
         timeout: Option<f64>,
         gives_up: bool,
-    ) -> PyResult<Option<Bound<'py, PyTuple>>> {
-        let limit = seconds(py, timeout)?;
+    ) -> PyResult<Option<(Py<PyAny>,)>> {
+        let limit = seconds(timeout)?;
         let deadline = Instant::now() + limit;
         self.wait_green(py, timeout.and(Some(limit)))?;
         loop {
             let rest = deadline.saturating_duration_since(Instant::now());
-            if let Some(result) = self.outcome(py)?.wait_slice(py, rest.min(SLICE)) {
-                return PyTuple::new(py, [result?]).map(Some);
+            if let Some(result) = self.outcome()?.wait_slice(py, rest.min(SLICE)) {
+                return Ok(Some((result?,)));
             }
             if rest <= SLICE {
                 if gives_up {
@@ -163,18 +161,16 @@ impl Pending {
     }
 
     /// Marks `token` as ready in the hub when the result arrives, or at once if it already has.
-    fn wake(&self, py: Python<'_>, hub: &WakeHub, token: u64) -> PyResult<()> {
+    fn wake(&self, hub: &WakeHub, token: u64) -> PyResult<()> {
         let bell = hub.bell.clone();
-        self.outcome(py)?.set_wake(Box::new(move || bell.ring(token)));
+        self.outcome()?.set_wake(Box::new(move || bell.ring(token)));
         Ok(())
     }
 
     /// Cancels the operation if that is still possible. The traceback of a cancelled task can keep
     /// this object alive for a long time, so this method drops what the object holds.
     fn give_up(&self) {
-        let mut outcome = self.outcome.lock().unwrap_or_else(PoisonError::into_inner);
-        let given_up = outcome.take();
-        drop(outcome);
+        let given_up = lock(&self.outcome).take();
         drop(given_up); // without the lock, because this can close a cluster
     }
 }
@@ -186,7 +182,7 @@ pub(crate) fn timedelta_seconds(value: &Bound<'_, PyAny>) -> Option<f64> {
 }
 
 /// Converts a timeout in seconds. None means no limit.
-pub(crate) fn seconds(py: Python<'_>, given: Option<f64>) -> PyResult<Duration> {
+pub(crate) fn seconds(given: Option<f64>) -> PyResult<Duration> {
     let Some(seconds) = given else {
         return Ok(limits::WAIT);
     };
@@ -194,16 +190,26 @@ pub(crate) fn seconds(py: Python<'_>, given: Option<f64>) -> PyResult<Duration> 
         let text = format!(
             "timeout = {seconds} is refused: it takes seconds from 0, or None for no limit"
         );
-        return Err(refused(py, text));
+        return Err(refused(text));
     }
     Ok(Duration::try_from_secs_f64(seconds).unwrap_or(limits::WAIT))
 }
 
+/// Like [`seconds`], but keeps None.
+pub(crate) fn limit(given: Option<f64>) -> PyResult<Option<Duration>> {
+    given.map(|_| seconds(given)).transpose()
+}
+
 /// Converts an argument in seconds that is not a timeout. The engine checks its range.
-pub(crate) fn span(py: Python<'_>, name: &str, seconds: f64) -> PyResult<Duration> {
+pub(crate) fn span(name: &str, seconds: f64) -> PyResult<Duration> {
     if seconds.is_nan() || seconds < 0.0 {
         let text = format!("{name} = {seconds} is refused: it takes a positive number of seconds");
-        return Err(refused(py, text));
+        return Err(refused(text));
     }
     Ok(Duration::try_from_secs_f64(seconds).unwrap_or(limits::WAIT))
+}
+
+/// Like [`span`], for an optional argument.
+pub(crate) fn optional_span(name: &str, given: Option<f64>) -> PyResult<Option<Duration>> {
+    given.map(|seconds| span(name, seconds)).transpose()
 }

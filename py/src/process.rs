@@ -1,13 +1,13 @@
 //! Tracks the process that a handle belongs to, and closes all clusters at exit.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use pyo3::prelude::*;
-use seafoam::{Cluster, Error, ErrorCode};
+use seafoam::{Cluster, ErrorCode};
 
-use crate::error::raise;
+use crate::error::failure;
 
 /// The process in which a handle was created. A forked child has no engine threads, and inherited
 /// locks can be locked forever, so every call checks the process before it touches a lock.
@@ -22,14 +22,19 @@ impl Home {
         self.0 == seafoam_os::forks()
     }
 
-    pub(crate) fn check(&self, py: Python<'_>) -> PyResult<()> {
+    pub(crate) fn check(&self) -> PyResult<()> {
         if self.is_here() {
             return Ok(());
         }
         let text =
             "this handle belongs to the parent process: start a new cluster in the forked child";
-        Err(raise(py, Error::new(ErrorCode::Forked, text)))
+        Err(failure(ErrorCode::Forked, text))
     }
+}
+
+/// Locks a mutex, even if a thread has panicked while it held it.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Running clusters, which are closed when the interpreter ends. The list keeps them running even
@@ -42,7 +47,7 @@ static RUNNING: Mutex<Vec<(u64, Cluster)>> = Mutex::new(Vec::new());
 const CLOSE_ALL: Duration = Duration::from_secs(1);
 
 pub(crate) fn register(number: u64, cluster: Cluster) {
-    let mut running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut running = lock(&RUNNING);
     running.push((number, cluster));
     // Also remove clusters that closed themselves, and those of the parent in a forked child.
     let (ended, rest): (Vec<_>, _) = running.drain(..).partition(|(_, one)| one.is_closed());
@@ -53,7 +58,7 @@ pub(crate) fn register(number: u64, cluster: Cluster) {
 
 /// Removes a cluster from the list. The caller drops it without holding the lock.
 pub(crate) fn unregister(number: u64) -> Option<Cluster> {
-    let mut running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut running = lock(&RUNNING);
     let place = running.iter().position(|(other, _)| *other == number)?;
     Some(running.swap_remove(place).1)
 }
@@ -82,10 +87,7 @@ pub(crate) fn leave_at_exit(number: u64) {
 /// Their last wills remain in force.
 #[pyfunction]
 pub(crate) fn close_all(py: Python<'_>) {
-    let running = {
-        let mut running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
-        std::mem::take(&mut *running)
-    };
+    let running = std::mem::take(&mut *lock(&RUNNING));
     py.detach(|| {
         let deadline = Instant::now() + CLOSE_ALL;
         let closing: Vec<_> = running.iter().map(|(_, cluster)| cluster.close_at_exit()).collect();

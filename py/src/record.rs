@@ -38,45 +38,46 @@ fn show(field: &Bound<'_, PyAny>) -> PyResult<String> {
 
 /// Declares an immutable Python class for a value of the engine. Fields are converted when they are
 /// read, so that programs pay only for the fields that they use. `==` compares the whole value.
+///
+/// The caller imports the prelude of PyO3.
 macro_rules! record {
     (
         $(#[$meta:meta])*
-        $class:ident as $name:literal, $module:literal ($inner:ty) |$this:ident, $py:ident| {
+        $class:ident($inner:ty) |$this:ident| {
             $($(#[$about:meta])* $field:ident: $type:ty = $value:expr;)*
         }
         $(+ { $($more:tt)* })?
     ) => {
         $(#[$meta])*
-        #[pyo3::pyclass(frozen, eq, name = $name, module = $module)]
+        #[pyclass(frozen, eq, module = "seafoam")]
         pub(crate) struct $class(pub(crate) $inner);
 
-        #[pyo3::pymethods]
+        #[pymethods]
         impl $class {
             #[classattr]
-            fn __match_args__(py: pyo3::Python<'_>) -> pyo3::PyResult<pyo3::Bound<'_, pyo3::types::PyTuple>> {
+            fn __match_args__(py: Python<'_>) -> PyResult<Bound<'_, pyo3::types::PyTuple>> {
                 pyo3::types::PyTuple::new(py, [$(stringify!($field)),*] as [&str; _])
             }
 
             $(
                 $(#[$about])*
                 #[getter]
-                #[allow(unused_variables)]
-                fn $field(&self, $py: pyo3::Python<'_>) -> pyo3::PyResult<$type> {
+                fn $field(&self) -> PyResult<$type> {
                     let $this = &self.0;
                     Ok($value)
                 }
             )*
 
-            fn __repr__(slf: &pyo3::Bound<'_, Self>) -> pyo3::PyResult<String> {
+            fn __repr__(slf: &Bound<'_, Self>) -> PyResult<String> {
                 $crate::record::describe(slf.as_any(), &[$(stringify!($field)),*])
             }
 
             /// Return the object itself, because it never changes.
-            fn __copy__(slf: pyo3::Py<Self>) -> pyo3::Py<Self> {
+            fn __copy__(slf: Py<Self>) -> Py<Self> {
                 slf
             }
 
-            fn __deepcopy__(slf: pyo3::Py<Self>, _memo: &pyo3::Bound<'_, pyo3::PyAny>) -> pyo3::Py<Self> {
+            fn __deepcopy__(slf: Py<Self>, _memo: &Bound<'_, PyAny>) -> Py<Self> {
                 slf
             }
 

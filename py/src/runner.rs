@@ -1,16 +1,11 @@
 //! Scheduled tasks, locks and the functions of leaders. `_runs.py` has the loops.
 
-use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use seafoam::{Cluster, LockOptions, Overlap, Run, Runner, TaskOptions};
+use seafoam::{LockOptions, Overlap, Run, Runner, TaskOptions};
 
 use crate::cluster::ClusterBase;
 use crate::error::{raise, refused};
-use crate::pending::{Pending, seconds, span};
-
-fn flag(pending: seafoam::Pending<bool>) -> Pending {
-    Pending::new(pending, |py, flag: bool| flag.into_py_any(py))
-}
+use crate::pending::{Pending, limit, optional_span, seconds, span};
 
 /// The class of the same name in `_locks.py`. The times are in seconds.
 #[derive(Clone, Copy, FromPyObject)]
@@ -21,10 +16,10 @@ pub(crate) struct HoldTimes {
 }
 
 impl HoldTimes {
-    pub(crate) fn options(self, py: Python<'_>) -> PyResult<LockOptions> {
-        let mut options = LockOptions::default().at_least(span(py, "at_least", self.at_least)?);
-        options.at_most = self.at_most.map(|given| span(py, "at_most", given)).transpose()?;
-        options.lease = self.lease.map(|given| span(py, "lease", given)).transpose()?;
+    pub(crate) fn options(self) -> PyResult<LockOptions> {
+        let mut options = LockOptions::default().at_least(span("at_least", self.at_least)?);
+        options.at_most = optional_span("at_most", self.at_most)?;
+        options.lease = optional_span("lease", self.lease)?;
         Ok(options)
     }
 }
@@ -32,102 +27,88 @@ impl HoldTimes {
 /// The arguments `grace`, `retries`, `overlap` and `lease`.
 pub(crate) type TaskArguments = (f64, i64, String, Option<f64>);
 
-pub(crate) fn task_options(py: Python<'_>, options: TaskArguments) -> PyResult<TaskOptions> {
+pub(crate) fn task_options(options: TaskArguments) -> PyResult<TaskOptions> {
     let (grace, retries, word, lease) = options;
     let rejected = |name, value: &dyn std::fmt::Debug, accepted| {
-        refused(py, format!("{name} = {value:?}: it takes {accepted}"))
+        refused(format!("{name} = {value:?}: it takes {accepted}"))
     };
     let overlap = Overlap::from_word(&word)
         .ok_or_else(|| rejected("overlap", &word, "wait, skip or allow"))?;
     let retries = u32::try_from(retries).map_err(|_| rejected("retries", &retries, "0 to 100"))?;
     let mut options =
-        TaskOptions::default().grace(span(py, "grace", grace)?).retries(retries).overlap(overlap);
-    options.lease = lease.map(|seconds| span(py, "lease", seconds)).transpose()?;
+        TaskOptions::default().grace(span("grace", grace)?).retries(retries).overlap(overlap);
+    options.lease = optional_span("lease", lease)?;
     Ok(options)
 }
 
 #[pyclass(frozen, module = "seafoam._native")]
 pub(crate) struct NativeRunner(Runner);
 
-impl NativeRunner {
-    fn new(
-        py: Python<'_>,
-        cluster: &ClusterBase,
-        begin: impl FnOnce(&Cluster) -> seafoam::Result<Runner>,
-    ) -> PyResult<Self> {
-        cluster.call(py, begin).map(Self)
-    }
-}
-
 #[pymethods]
 impl NativeRunner {
     #[staticmethod]
     fn task(
-        py: Python<'_>,
         cluster: &ClusterBase,
         name: &str,
         scheduled: Option<f64>,
         options: TaskArguments,
     ) -> PyResult<Self> {
-        let options = task_options(py, options)?;
+        let options = task_options(options)?;
         let millis = scheduled.map(|seconds| (seconds * 1000.0).round() as u64);
-        Self::new(py, cluster, |cluster| cluster.task_runner(name, millis, options))
+        cluster.call(|cluster| cluster.task_runner(name, millis, options)).map(Self)
     }
 
     #[staticmethod]
     fn lock(
-        py: Python<'_>,
         cluster: &ClusterBase,
         name: &str,
         times: HoldTimes,
         timeout: Option<f64>,
     ) -> PyResult<Self> {
-        let options = times.options(py)?.timeout(seconds(py, timeout)?);
-        Self::new(py, cluster, |cluster| cluster.lock_runner(name, options))
+        let options = times.options()?.timeout(seconds(timeout)?);
+        cluster.call(|cluster| cluster.lock_runner(name, options)).map(Self)
     }
 
     #[staticmethod]
     fn waiting_lock(
-        py: Python<'_>,
         cluster: &ClusterBase,
         name: &str,
         times: HoldTimes,
         timeout: Option<f64>,
     ) -> PyResult<Self> {
-        let options = times.options(py)?;
-        let wait = timeout.map(|given| seconds(py, Some(given))).transpose()?;
-        Self::new(py, cluster, |cluster| cluster.waiting_lock_runner(name, wait, options))
+        let options = times.options()?;
+        let wait = limit(timeout)?;
+        cluster.call(|cluster| cluster.waiting_lock_runner(name, wait, options)).map(Self)
     }
 
     #[staticmethod]
     fn leader(
-        py: Python<'_>,
         cluster: &ClusterBase,
         job: Option<&str>,
         progress_timeout: Option<f64>,
     ) -> PyResult<Self> {
-        let timeout = progress_timeout.map(|it| span(py, "progress_timeout", it)).transpose()?;
-        Self::new(py, cluster, |cluster| cluster.leader_runner(job, timeout))
+        let timeout = optional_span("progress_timeout", progress_timeout)?;
+        cluster.call(|cluster| cluster.leader_runner(job, timeout)).map(Self)
     }
 
     fn ready(&self) -> Pending {
-        flag(self.0.ready())
+        Pending::of(self.0.ready())
     }
 
-    fn start(&self, py: Python<'_>) -> PyResult<Option<NativeRun>> {
-        Ok(self.0.start().map_err(|error| raise(py, error))?.map(NativeRun))
+    fn start(&self) -> PyResult<Option<NativeRun>> {
+        Ok(self.0.start().map_err(raise)?.map(NativeRun))
     }
 
     fn end(&self, failure: Option<&str>) -> Pending {
-        flag(self.0.end(failure))
+        Pending::of(self.0.end(failure))
     }
 
     fn unlock(&self) -> Pending {
-        flag(self.0.unlock())
+        Pending::of(self.0.unlock())
     }
 
-    fn extend(&self, py: Python<'_>, at_least: f64, at_most: f64) -> PyResult<Pending> {
-        Ok(flag(self.0.extend(span(py, "at_least", at_least)?, span(py, "at_most", at_most)?)))
+    fn extend(&self, at_least: f64, at_most: f64) -> PyResult<Pending> {
+        Ok(Pending::of(self.0.extend(span("at_least", at_least)?, span("at_most", at_most)?)))
     }
 
     fn holder(&self) -> Option<String> {
@@ -161,7 +142,7 @@ impl NativeRun {
     }
 
     fn lost(&self) -> Pending {
-        flag(self.0.lost())
+        Pending::of(self.0.lost())
     }
 
     fn progress(&self) {

@@ -1,15 +1,15 @@
 //! The configuration of a cluster that has not started, and its early subscriptions.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple};
-use seafoam::{Cluster, Config, Error, ErrorCode, Prepared};
+use seafoam::{Cluster, Config, Prepared};
 
 use crate::config::config;
-use crate::error::raise;
-use crate::process::Home;
+use crate::error::refused;
+use crate::process::{Home, lock};
 
 /// The arguments that are no configuration keys.
 const LOGGER: &str = "logger";
@@ -17,6 +17,7 @@ const ON_CALLBACK_ERROR: &str = "on_callback_error";
 
 /// The setup of one cluster. Its locks are held only briefly, by threads that are attached to the
 /// interpreter.
+#[derive(Default)]
 pub(crate) struct Setup {
     /// Arguments of `__new__`, until `__init__` has run.
     given: Mutex<Option<Py<PyDict>>>,
@@ -42,9 +43,7 @@ impl Setup {
         if !arguments.is_empty() {
             given.set_item(0, arguments)?; // never a configuration key
         }
-        let given = Mutex::new(Some(given.unbind()));
-        let (config, logger, prepared) = (Mutex::default(), Mutex::default(), Mutex::default());
-        Ok(Self { given, config, logger, on_callback_error: Mutex::default(), prepared })
+        Ok(Self { given: Mutex::new(Some(given.unbind())), ..Self::default() })
     }
 
     /// Reads the configuration from the arguments of `__init__`.
@@ -66,7 +65,7 @@ impl Setup {
                 self.set_on_callback_error(&function)?;
             }
         }
-        *lock(&self.config) = config(py, given.as_ref())?;
+        *lock(&self.config) = config(given.as_ref())?;
         Ok(())
     }
 
@@ -116,7 +115,7 @@ impl Setup {
             if !has_keys_only(&given) {
                 let text = "the cluster has no configuration: the __init__ of its class must call \
                             super().__init__(**config)";
-                return Err(raise(py, Error::new(ErrorCode::InvalidConfig, text)));
+                return Err(refused(text));
             }
             self.configure(py, None)?;
         }
@@ -162,8 +161,4 @@ fn has_keys_only(given: &Bound<'_, PyDict>) -> bool {
 fn replace(place: &Mutex<Option<Py<PyAny>>>, object: Option<Bound<'_, PyAny>>) {
     let before = std::mem::replace(&mut *lock(place), object.map(Bound::unbind));
     drop(before);
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -2,20 +2,23 @@
 //! arguments, calls [`seafoam_sim::Cluster`] and converts the result. The rest is in `sim.py`.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use pyo3::exceptions::PyValueError;
+use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::{PyBaseException, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
-use seafoam::{ALL_CONFIG_KEYS, AllStats, Config};
+use seafoam::Config;
 use seafoam_sim::cluster::{Ticket, WorkQuery, describe};
 use seafoam_sim::{Cluster, Options};
 
-use crate::config::{bytes_of, config, text};
+use crate::arguments::{Kinds, Payload, StatusArgument};
+use crate::config::{Tags, bytes_of, config, text, texts};
 use crate::error::raise;
-use crate::event::of_cluster;
-use crate::node::{Lease, Node, Validity, Why, name_of};
+use crate::event::{EventObject, of_cluster};
+use crate::node::{Lease, Node, Stats, Validity, Why, nodes, stats};
+use crate::process::lock;
 use crate::sim_work::rows;
 use crate::words::{event_kinds, value};
 
@@ -32,16 +35,15 @@ pub(crate) struct SimCluster(Mutex<Cluster>);
 
 impl SimCluster {
     fn with<T>(&self, call: impl FnOnce(&mut Cluster) -> T) -> T {
-        call(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        call(&mut lock(&self.0))
     }
 
     /// Calls the simulator and converts its error.
     pub(crate) fn call<T>(
         &self,
-        py: Python<'_>,
         call: impl FnOnce(&mut Cluster) -> seafoam::Result<T>,
     ) -> PyResult<T> {
-        self.with(call).map_err(|error| raise(py, error))
+        self.with(call).map_err(raise)
     }
 }
 
@@ -66,9 +68,7 @@ fn permille(label: &str, share: f64) -> PyResult<u64> {
 #[pymethods]
 impl SimCluster {
     #[new]
-    #[pyo3(signature = (names, lighthouses, seed, config, own, disks))]
     fn new(
-        py: Python<'_>,
         names: Vec<String>,
         lighthouses: Vec<String>,
         seed: u64,
@@ -76,32 +76,27 @@ impl SimCluster {
         own: BTreeMap<String, Bound<'_, PyDict>>,
         disks: bool,
     ) -> PyResult<Self> {
-        let common = self::config(py, config)?;
+        let common = self::config(config)?;
         let mut options =
             Options::named(names).lighthouses_named(lighthouses).seed(seed).config(common);
         for (name, config) in own {
-            options = options.node(name, self::config(py, Some(&config))?);
+            options = options.node(name, self::config(Some(&config))?);
         }
         if disks {
             options = options.disks();
         }
-        let cluster = Cluster::start(options).map_err(|error| raise(py, error))?;
+        let cluster = Cluster::start(options).map_err(raise)?;
         Ok(Self(Mutex::new(cluster)))
     }
 
-    fn add(&self, py: Python<'_>, name: &str, config: Option<&Bound<'_, PyDict>>) -> PyResult<()> {
-        let config = given(py, config)?;
-        self.call(py, |cluster| cluster.add(name, config.as_ref()))
+    fn add(&self, name: &str, config: Option<&Bound<'_, PyDict>>) -> PyResult<()> {
+        let config = given(config)?;
+        self.call(|cluster| cluster.add(name, config.as_ref()))
     }
 
-    fn restart(
-        &self,
-        py: Python<'_>,
-        node: &str,
-        config: Option<&Bound<'_, PyDict>>,
-    ) -> PyResult<()> {
-        let config = given(py, config)?;
-        self.call(py, |cluster| cluster.restart(node, config.as_ref()))
+    fn restart(&self, node: &str, config: Option<&Bound<'_, PyDict>>) -> PyResult<()> {
+        let config = given(config)?;
+        self.call(|cluster| cluster.restart(node, config.as_ref()))
     }
 
     // Time
@@ -135,10 +130,9 @@ impl SimCluster {
     }
 
     /// Returns the exception for a condition that was not met in time.
-    fn timed_out(&self, py: Python<'_>, what: &str, seconds: f64) -> PyResult<Py<PyAny>> {
+    fn timed_out(&self, py: Python<'_>, what: &str, seconds: f64) -> PyResult<Py<PyBaseException>> {
         let timeout = span("timeout", seconds)?;
-        let error = self.with(|cluster| cluster.timed_out(what, timeout));
-        Ok(raise(py, error).into_value(py).into_any())
+        Ok(raise(self.with(|cluster| cluster.timed_out(what, timeout))).into_value(py))
     }
 
     // Nodes and events
@@ -151,8 +145,8 @@ impl SimCluster {
         self.with(|cluster| cluster.running().map(str::to_owned).collect())
     }
 
-    fn is_running(&self, py: Python<'_>, node: &str) -> PyResult<bool> {
-        self.call(py, |cluster| cluster.is_running(node))
+    fn is_running(&self, node: &str) -> PyResult<bool> {
+        self.call(|cluster| cluster.is_running(node))
     }
 
     fn leading(&self) -> Option<String> {
@@ -163,11 +157,11 @@ impl SimCluster {
         &self,
         py: Python<'_>,
         node: &str,
-        kinds: Option<&Bound<'_, PyAny>>,
+        kinds: Option<&Kinds<'_>>,
         since: f64,
-    ) -> PyResult<Vec<Py<PyAny>>> {
+    ) -> PyResult<Vec<EventObject>> {
         let (kinds, since) = (event_kinds(kinds)?, span("since", since)?);
-        let events = self.call(py, |cluster| cluster.events(node, kinds, since))?;
+        let events = self.call(|cluster| cluster.events(node, kinds, since))?;
         events.into_iter().map(|event| of_cluster(py, Arc::new(event))).collect()
     }
 
@@ -176,9 +170,9 @@ impl SimCluster {
     fn timeline(
         &self,
         py: Python<'_>,
-        kinds: Option<&Bound<'_, PyAny>>,
+        kinds: Option<&Kinds<'_>>,
         since: f64,
-    ) -> PyResult<Vec<(f64, String, Py<PyAny>)>> {
+    ) -> PyResult<Vec<(f64, String, EventObject)>> {
         let (kinds, since) = (event_kinds(kinds)?, span("since", since)?);
         let seen = self.with(|cluster| {
             let seen = cluster.timeline().map(|seen| (cluster.moment(seen), seen));
@@ -213,14 +207,12 @@ impl SimCluster {
         self.with(|cluster| cluster.fingerprint())
     }
 
-    fn work<'py>(&self, py: Python<'py>, name: Option<&str>) -> PyResult<Bound<'py, PyAny>> {
-        let report = self.with(|cluster| cluster.work_report(name));
-        Ok(rows(&report).into_pyobject(py)?.into_any())
+    fn work(&self, py: Python<'_>, name: Option<&str>) -> PyResult<Py<PyAny>> {
+        rows(&self.with(|cluster| cluster.work_report(name))).into_py_any(py)
     }
 
     fn survey_work(
         &self,
-        py: Python<'_>,
         node: &str,
         name: Option<&str>,
         limit: usize,
@@ -228,46 +220,41 @@ impl SimCluster {
     ) -> PyResult<SimTicket> {
         let (query, timeout) =
             (WorkQuery { name: name.map(Into::into), limit }, span("timeout", timeout)?);
-        self.call(py, |cluster| cluster.survey_work(node, query, timeout)).map(SimTicket)
+        self.call(|cluster| cluster.survey_work(node, query, timeout)).map(SimTicket)
     }
 
-    fn surveyed_work<'py>(
-        &self,
-        py: Python<'py>,
-        ticket: &SimTicket,
-    ) -> PyResult<Bound<'py, PyAny>> {
+    fn surveyed_work(&self, py: Python<'_>, ticket: &SimTicket) -> PyResult<Py<PyAny>> {
         let report = self.with(|cluster| cluster.surveyed_work(ticket.0).cloned());
-        report.as_ref().map(rows).into_pyobject(py)
+        report.as_ref().map(rows).into_py_any(py)
     }
 
-    fn log(&self, py: Python<'_>, node: &str) -> PyResult<Vec<String>> {
+    fn log(&self, node: &str) -> PyResult<Vec<String>> {
         let line = |(level, text): (seafoam::LogLevel, &str)| format!("{level}: {text}");
-        self.call(py, |cluster| Ok(cluster.log(node)?.into_iter().map(line).collect()))
+        self.call(|cluster| Ok(cluster.log(node)?.into_iter().map(line).collect()))
     }
 
     // Jobs
 
-    fn want_job(&self, py: Python<'_>, node: &str, job: &str, wants: bool) -> PyResult<()> {
-        self.call(py, |cluster| cluster.want_job(node, job, wants))
+    fn want_job(&self, node: &str, job: &str, wants: bool) -> PyResult<()> {
+        self.call(|cluster| cluster.want_job(node, job, wants))
     }
 
-    fn job_term(&self, py: Python<'_>, node: &str, job: &str) -> PyResult<Option<u64>> {
-        self.call(py, |cluster| cluster.job_term(node, job))
+    fn job_term(&self, node: &str, job: &str) -> PyResult<Option<u64>> {
+        self.call(|cluster| cluster.job_term(node, job))
     }
 
     fn job_holder(&self, job: &str) -> Option<String> {
         self.with(|cluster| cluster.job_holder(job).map(str::to_owned))
     }
 
-    fn resign_job(&self, py: Python<'_>, node: &str, job: &str) -> PyResult<()> {
-        self.call(py, |cluster| cluster.resign_job(node, job))
+    fn resign_job(&self, node: &str, job: &str) -> PyResult<()> {
+        self.call(|cluster| cluster.resign_job(node, job))
     }
 
     // Claims
 
     fn claim(
         &self,
-        py: Python<'_>,
         node: &str,
         name: &str,
         remember: Option<f64>,
@@ -280,24 +267,18 @@ impl SimCluster {
             })
         });
         let (remember, timeout) = (remember.transpose()?, Some(span("timeout", timeout)?));
-        self.call(py, |cluster| cluster.claim_with(node, name, remember, timeout)).map(SimTicket)
+        self.call(|cluster| cluster.claim_with(node, name, remember, timeout)).map(SimTicket)
     }
 
-    fn claimed(&self, py: Python<'_>, ticket: &SimTicket) -> PyResult<Option<bool>> {
-        self.call(py, |cluster| cluster.claimed(ticket.0).transpose())
+    fn claimed(&self, ticket: &SimTicket) -> PyResult<Option<bool>> {
+        self.call(|cluster| cluster.claimed(ticket.0).transpose())
     }
 
     // Faults
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates owned lists
-    fn cut(
-        &self,
-        py: Python<'_>,
-        left: Vec<String>,
-        right: Vec<String>,
-        one_way: bool,
-    ) -> PyResult<()> {
-        self.call(py, |cluster| match one_way {
+    fn cut(&self, left: Vec<String>, right: Vec<String>, one_way: bool) -> PyResult<()> {
+        self.call(|cluster| match one_way {
             true => cluster.cut_one_way(&left, &right),
             false => cluster.cut(&left, &right),
         })
@@ -307,168 +288,136 @@ impl SimCluster {
         self.with(Cluster::heal);
     }
 
-    fn crash(&self, py: Python<'_>, node: &str) -> PyResult<()> {
-        self.call(py, |cluster| cluster.crash(node))
+    fn crash(&self, node: &str) -> PyResult<()> {
+        self.call(|cluster| cluster.crash(node))
     }
 
-    fn vanish(&self, py: Python<'_>, node: &str) -> PyResult<()> {
-        self.call(py, |cluster| cluster.vanish(node))
+    fn vanish(&self, node: &str) -> PyResult<()> {
+        self.call(|cluster| cluster.vanish(node))
     }
 
-    fn pause(&self, py: Python<'_>, node: &str, seconds: f64) -> PyResult<()> {
+    fn pause(&self, node: &str, seconds: f64) -> PyResult<()> {
         let span = span("seconds", seconds)?;
-        self.call(py, |cluster| cluster.pause(node, span))
+        self.call(|cluster| cluster.pause(node, span))
     }
 
-    fn set_loss(&self, py: Python<'_>, datagrams: f64, streams: f64) -> PyResult<()> {
+    fn set_loss(&self, datagrams: f64, streams: f64) -> PyResult<()> {
         let (datagrams, streams) = (permille("loss", datagrams)?, permille("tcp_loss", streams)?);
-        self.call(py, |cluster| cluster.set_loss(datagrams, streams))
+        self.call(|cluster| cluster.set_loss(datagrams, streams))
     }
 
-    fn set_delay(&self, py: Python<'_>, least: f64, most: f64) -> PyResult<()> {
+    fn set_delay(&self, least: f64, most: f64) -> PyResult<()> {
         let (least, most) = (span("delay", least)?, span("delay", most)?);
-        self.call(py, |cluster| cluster.set_delay(least, most))
+        self.call(|cluster| cluster.set_delay(least, most))
     }
 
     // Calls of one node
 
-    fn all_nodes(&self, py: Python<'_>, node: &str) -> PyResult<Vec<Node>> {
-        let nodes = self.call(py, |cluster| cluster.all_nodes(node))?;
-        Ok(nodes.into_iter().map(Node).collect())
+    fn all_nodes(&self, node: &str) -> PyResult<Vec<Node>> {
+        self.call(|cluster| cluster.all_nodes(node)).map(nodes)
     }
 
-    fn healthy_nodes(&self, py: Python<'_>, node: &str) -> PyResult<Vec<Node>> {
-        let nodes = self.call(py, |cluster| cluster.healthy_nodes(node))?;
-        Ok(nodes.into_iter().map(Node).collect())
+    fn healthy_nodes(&self, node: &str) -> PyResult<Vec<Node>> {
+        self.call(|cluster| cluster.healthy_nodes(node)).map(nodes)
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned map
     fn owners(
         &self,
-        py: Python<'_>,
         node: &str,
-        key: &Bound<'_, PyAny>,
+        key: &Payload<'_>,
         count: usize,
-        tags: BTreeMap<String, String>,
+        tags: Tags,
     ) -> PyResult<Vec<Node>> {
         let key = bytes_of("key", key)?;
-        let nodes = self.call(py, |cluster| cluster.owners(node, &key, count, &tags))?;
-        Ok(nodes.into_iter().map(Node).collect())
+        self.call(|cluster| cluster.owners(node, &key, count, &tags)).map(nodes)
     }
 
-    fn node(&self, py: Python<'_>, node: &str, other: &Bound<'_, PyAny>) -> PyResult<Option<Node>> {
-        let other = name_of(other)?;
-        Ok(self.call(py, |cluster| cluster.node(node, &other))?.map(Node))
+    fn node(&self, node: &str, other: &str) -> PyResult<Option<Node>> {
+        Ok(self.call(|cluster| cluster.node(node, other))?.map(Node))
     }
 
-    fn leader_of(&self, py: Python<'_>, node: &str) -> PyResult<Option<Node>> {
-        Ok(self.call(py, |cluster| cluster.leader_of(node))?.map(Node))
+    fn leader_of(&self, node: &str) -> PyResult<Option<Node>> {
+        Ok(self.call(|cluster| cluster.leader_of(node))?.map(Node))
     }
 
-    fn is_leader(&self, py: Python<'_>, node: &str) -> PyResult<bool> {
-        self.call(py, |cluster| cluster.is_leader(node))
+    fn is_leader(&self, node: &str) -> PyResult<bool> {
+        self.call(|cluster| cluster.is_leader(node))
     }
 
-    fn lease(&self, py: Python<'_>, node: &str) -> PyResult<Option<Lease>> {
-        Ok(self.call(py, |cluster| cluster.lease(node))?.map(Lease))
+    fn lease(&self, node: &str) -> PyResult<Option<Lease>> {
+        Ok(self.call(|cluster| cluster.lease(node))?.map(Lease))
     }
 
-    fn validity(&self, py: Python<'_>, node: &str) -> PyResult<Validity> {
-        self.call(py, |cluster| cluster.validity(node)).map(Validity)
+    fn validity(&self, node: &str) -> PyResult<Validity> {
+        self.call(|cluster| cluster.validity(node)).map(Validity)
     }
 
-    fn is_valid(&self, py: Python<'_>, node: &str) -> PyResult<bool> {
-        self.call(py, |cluster| cluster.is_valid(node))
+    fn is_valid(&self, node: &str) -> PyResult<bool> {
+        self.call(|cluster| cluster.is_valid(node))
     }
 
-    fn why(&self, py: Python<'_>, node: &str, other: &Bound<'_, PyAny>) -> PyResult<Why> {
-        let other = name_of(other)?;
-        self.call(py, |cluster| cluster.why(node, &other)).map(Why)
+    fn why(&self, node: &str, other: &str) -> PyResult<Why> {
+        self.call(|cluster| cluster.why(node, other)).map(Why)
     }
 
-    fn stats<'py>(&self, py: Python<'py>, node: &str) -> PyResult<Bound<'py, PyDict>> {
-        let stats = self.call(py, |cluster| cluster.all_stats(node))?;
-        let all = PyDict::new(py);
-        for ((name, ..), value) in AllStats::ROWS.iter().zip(stats.values()) {
-            all.set_item(name, value)?;
-        }
-        Ok(all)
+    fn stats<'py>(&self, py: Python<'py>, node: &str) -> PyResult<Stats<'py>> {
+        stats(py, &self.call(|cluster| cluster.all_stats(node))?)
     }
 
-    fn settings(&self, py: Python<'_>, node: &str) -> PyResult<BTreeMap<&'static str, String>> {
-        self.call(py, |cluster| {
-            let settings = cluster.all_settings(node)?;
-            let entry = |name| settings.get(name).map(|value| (name, value));
-            ALL_CONFIG_KEYS.iter().map(|key| entry(key.name)).collect()
-        })
+    fn settings(&self, node: &str) -> PyResult<BTreeMap<&'static str, String>> {
+        self.call(|cluster| texts(cluster.all_settings(node)?))
     }
 
-    fn broadcast(&self, py: Python<'_>, node: &str, bytes: &Bound<'_, PyAny>) -> PyResult<String> {
+    fn broadcast(&self, node: &str, bytes: &Payload<'_>) -> PyResult<String> {
         let payload = bytes_of("bytes", bytes)?;
-        self.call(py, |cluster| cluster.broadcast(node, &payload))
+        self.call(|cluster| cluster.broadcast(node, &payload))
     }
 
-    fn send(
-        &self,
-        py: Python<'_>,
-        node: &str,
-        to: &Bound<'_, PyAny>,
-        bytes: &Bound<'_, PyAny>,
-    ) -> PyResult<SimTicket> {
-        let (to, payload) = (name_of(to)?, bytes_of("bytes", bytes)?);
-        self.call(py, |cluster| cluster.send(node, &to, &payload)).map(SimTicket)
+    fn send(&self, node: &str, to: &str, bytes: &Payload<'_>) -> PyResult<SimTicket> {
+        let payload = bytes_of("bytes", bytes)?;
+        self.call(|cluster| cluster.send(node, to, &payload)).map(SimTicket)
     }
 
-    fn resign(&self, py: Python<'_>, node: &str) -> PyResult<SimTicket> {
-        self.call(py, |cluster| cluster.resign(node)).map(SimTicket)
+    fn resign(&self, node: &str) -> PyResult<SimTicket> {
+        self.call(|cluster| cluster.resign(node)).map(SimTicket)
     }
 
-    fn transfer_leadership(
-        &self,
-        py: Python<'_>,
-        node: &str,
-        to: &Bound<'_, PyAny>,
-    ) -> PyResult<SimTicket> {
-        let to = name_of(to)?;
-        self.call(py, |cluster| cluster.transfer_leadership(node, &to)).map(SimTicket)
+    fn transfer_leadership(&self, node: &str, to: &str) -> PyResult<SimTicket> {
+        self.call(|cluster| cluster.transfer_leadership(node, to)).map(SimTicket)
     }
 
     /// Returns whether the call has completed. Raises its error if it failed.
-    fn outcome(&self, py: Python<'_>, ticket: &SimTicket) -> PyResult<bool> {
-        match self.with(|cluster| cluster.outcome(ticket.0)) {
-            None => Ok(false),
-            Some(Ok(())) => Ok(true),
-            Some(Err(error)) => Err(raise(py, error)),
-        }
+    fn outcome(&self, ticket: &SimTicket) -> PyResult<bool> {
+        Ok(self.call(|cluster| cluster.outcome(ticket.0).transpose())?.is_some())
     }
 
-    fn leave(&self, py: Python<'_>, node: &str) -> PyResult<()> {
-        self.call(py, |cluster| cluster.leave(node))
+    fn leave(&self, node: &str) -> PyResult<()> {
+        self.call(|cluster| cluster.leave(node))
     }
 
     fn update_node_status(
         &self,
-        py: Python<'_>,
         node: &str,
-        other: &Bound<'_, PyAny>,
-        status: &Bound<'_, PyAny>,
+        other: &str,
+        status: &StatusArgument<'_>,
     ) -> PyResult<()> {
-        let (other, status) = (name_of(other)?, value("status", status)?);
-        self.call(py, |cluster| cluster.update_node_status(node, &other, status))
+        let status = value("status", status)?;
+        self.call(|cluster| cluster.update_node_status(node, other, status))
     }
 
-    fn forget(&self, py: Python<'_>, node: &str, other: &str) -> PyResult<Node> {
-        self.call(py, |cluster| cluster.forget(node, other)).map(Node)
+    fn forget(&self, node: &str, other: &str) -> PyResult<Node> {
+        self.call(|cluster| cluster.forget(node, other)).map(Node)
     }
 
-    fn set(&self, py: Python<'_>, node: &str, key: &str, value: &Bound<'_, PyAny>) -> PyResult<()> {
+    fn set(&self, node: &str, key: &str, value: &Bound<'_, PyAny>) -> PyResult<()> {
         let text = text(key, value)?;
-        self.call(py, |cluster| cluster.set(node, key, &text))
+        self.call(|cluster| cluster.set(node, key, &text))
     }
 }
 
-fn given(py: Python<'_>, config: Option<&Bound<'_, PyDict>>) -> PyResult<Option<Config>> {
-    config.map(|config| self::config(py, Some(config))).transpose()
+fn given(config: Option<&Bound<'_, PyDict>>) -> PyResult<Option<Config>> {
+    config.map(|config| self::config(Some(config))).transpose()
 }
 
 /// A call of a simulated node that takes virtual time.

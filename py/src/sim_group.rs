@@ -6,10 +6,11 @@ use std::sync::Arc;
 use pyo3::prelude::*;
 use seafoam_sim::cluster::Group;
 
+use crate::arguments::{NodeArguments, Payload};
 use crate::config::bytes_of;
-use crate::event::of_group;
+use crate::event::{EventObject, of_group};
 use crate::group::{PresenceEntry, Receivers, check_role};
-use crate::node::Node;
+use crate::node::{Node, nodes};
 use crate::sim::{SimCluster, SimTicket, span};
 
 /// The membership of a simulated node in a group.
@@ -23,60 +24,48 @@ pub(crate) struct SimGroup {
 impl SimGroup {
     #[new]
     fn new(
-        py: Python<'_>,
         cluster: Py<SimCluster>,
         node: &str,
         name: &str,
         shares_state: bool,
         reads: bool,
     ) -> PyResult<Self> {
-        check_role(py, shares_state, reads)?;
-        let joined = |own: &mut seafoam_sim::Cluster| {
-            if reads {
-                own.join_group(node, name, shares_state)
-            } else {
-                own.join_group_for_sending(node, name)
-            }
-        };
-        let group = cluster.get().call(py, joined)?;
+        check_role(shares_state, reads)?;
+        let group = cluster.get().call(|own| match reads {
+            true => own.join_group(node, name, shares_state),
+            false => own.join_group_for_sending(node, name),
+        })?;
         Ok(Self { cluster, group })
     }
 
-    fn members(&self, py: Python<'_>) -> PyResult<Vec<Node>> {
-        let members = self.call(py, |cluster, group| cluster.group_members(group))?;
-        Ok(members.into_iter().map(Node).collect())
+    fn members(&self) -> PyResult<Vec<Node>> {
+        self.call(|cluster, group| cluster.group_members(group)).map(nodes)
     }
 
-    fn events(&self, py: Python<'_>, since: f64) -> PyResult<Vec<Py<PyAny>>> {
+    fn events(&self, py: Python<'_>, since: f64) -> PyResult<Vec<EventObject>> {
         let since = span("since", since)?;
-        let events = self.call(py, |cluster, group| Ok(cluster.group_events(group, since)))?;
+        let events = self.call(|cluster, group| Ok(cluster.group_events(group, since)))?;
         events.into_iter().map(|event| of_group(py, Arc::new(event))).collect()
     }
 
-    fn work(&self, py: Python<'_>) -> PyResult<Vec<String>> {
-        let keys = self.call(py, |cluster, group| Ok(cluster.work(group)))?;
+    fn work(&self) -> PyResult<Vec<String>> {
+        let keys = self.call(|cluster, group| Ok(cluster.work(group)))?;
         Ok(keys.iter().map(ToString::to_string).collect())
     }
 
-    fn send(
-        &self,
-        py: Python<'_>,
-        to: Option<&str>,
-        bytes: &Bound<'_, PyAny>,
-    ) -> PyResult<SimTicket> {
+    fn send(&self, to: Option<&str>, bytes: &Payload<'_>) -> PyResult<SimTicket> {
         let payload = bytes_of("bytes", bytes)?;
-        self.call(py, |cluster, group| cluster.send_to_group(group, to, &payload)).map(SimTicket)
+        self.call(|cluster, group| cluster.send_to_group(group, to, &payload)).map(SimTicket)
     }
 
     fn publish(
         &self,
-        py: Python<'_>,
-        bytes: &Bound<'_, PyAny>,
-        to: Option<&Bound<'_, PyAny>>,
+        bytes: &Payload<'_>,
+        to: Option<&NodeArguments<'_>>,
         subject: Option<&str>,
     ) -> PyResult<SimTicket> {
         let (to, payload) = (Receivers::parse(to, subject)?, bytes_of("bytes", bytes)?);
-        let ticket = self.call(py, |cluster, group| match &to {
+        let ticket = self.call(|cluster, group| match &to {
             Receivers::All => cluster.send_to_group(group, None, &payload),
             Receivers::Subscribers(subject) => cluster.publish_subject(group, subject, &payload),
             Receivers::Named(names) => {
@@ -87,120 +76,105 @@ impl SimGroup {
         ticket.map(SimTicket)
     }
 
-    fn entries(&self, py: Python<'_>, ticket: &SimTicket) -> PyResult<Vec<PresenceEntry>> {
-        self.call(py, |cluster, _| {
+    fn entries(&self, ticket: &SimTicket) -> PyResult<Vec<PresenceEntry>> {
+        self.call(|cluster, _| {
             Ok(cluster.answers(ticket.0).iter().filter_map(PresenceEntry::of).collect())
         })
     }
 
-    fn subscribe(&self, py: Python<'_>, subject: &str) -> PyResult<SimTicket> {
-        self.call(py, |cluster, group| cluster.subscribe(group, subject)).map(SimTicket)
+    fn subscribe(&self, subject: &str) -> PyResult<SimTicket> {
+        self.call(|cluster, group| cluster.subscribe(group, subject)).map(SimTicket)
     }
 
-    fn unsubscribe(&self, py: Python<'_>, subject: &str) -> PyResult<()> {
-        self.call(py, |cluster, group| cluster.unsubscribe(group, subject))
+    fn unsubscribe(&self, subject: &str) -> PyResult<()> {
+        self.call(|cluster, group| cluster.unsubscribe(group, subject))
     }
 
-    fn announce(
-        &self,
-        py: Python<'_>,
-        subject: &str,
-        key: &str,
-        value: &Bound<'_, PyAny>,
-    ) -> PyResult<SimTicket> {
+    fn announce(&self, subject: &str, key: &str, value: &Payload<'_>) -> PyResult<SimTicket> {
         let value = bytes_of("value", value)?;
-        self.call(py, |cluster, group| cluster.announce(group, subject, key, &value)).map(SimTicket)
+        self.call(|cluster, group| cluster.announce(group, subject, key, &value)).map(SimTicket)
     }
 
-    fn withdraw(&self, py: Python<'_>, subject: &str, key: &str) -> PyResult<()> {
-        self.call(py, |cluster, group| cluster.withdraw(group, subject, key))
+    fn withdraw(&self, subject: &str, key: &str) -> PyResult<()> {
+        self.call(|cluster, group| cluster.withdraw(group, subject, key))
     }
 
-    fn presence(&self, py: Python<'_>, subject: &str) -> PyResult<SimTicket> {
-        self.call(py, |cluster, group| cluster.presence(group, subject)).map(SimTicket)
+    fn presence(&self, subject: &str) -> PyResult<SimTicket> {
+        self.call(|cluster, group| cluster.presence(group, subject)).map(SimTicket)
     }
 
-    fn watch_presence(&self, py: Python<'_>, subject: &str) -> PyResult<()> {
-        self.call(py, |cluster, group| cluster.watch_presence(group, subject))
+    fn watch_presence(&self, subject: &str) -> PyResult<()> {
+        self.call(|cluster, group| cluster.watch_presence(group, subject))
     }
 
-    fn unwatch_presence(&self, py: Python<'_>, subject: &str) -> PyResult<()> {
-        self.call(py, |cluster, group| cluster.unwatch_presence(group, subject))
+    fn unwatch_presence(&self, subject: &str) -> PyResult<()> {
+        self.call(|cluster, group| cluster.unwatch_presence(group, subject))
     }
 
     fn request_subject(
         &self,
-        py: Python<'_>,
         subject: &str,
-        bytes: &Bound<'_, PyAny>,
+        bytes: &Payload<'_>,
         timeout: f64,
     ) -> PyResult<SimTicket> {
         let bytes = bytes_of("bytes", bytes)?;
         let timeout = span("timeout", timeout)?;
-        self.call(py, |cluster, group| cluster.request_subject(group, subject, &bytes, timeout))
+        self.call(|cluster, group| cluster.request_subject(group, subject, &bytes, timeout))
             .map(SimTicket)
     }
 
-    fn owner(&self, py: Python<'_>, key: &Bound<'_, PyAny>) -> PyResult<Option<Node>> {
+    fn owner(&self, key: &Payload<'_>) -> PyResult<Option<Node>> {
         let key = bytes_of("key", key)?;
-        Ok(self.call(py, |cluster, group| cluster.group_owner(group, &key))?.map(Node))
+        Ok(self.call(|cluster, group| cluster.group_owner(group, &key))?.map(Node))
     }
 
-    fn ask(
-        &self,
-        py: Python<'_>,
-        to: Option<&str>,
-        bytes: &Bound<'_, PyAny>,
-        timeout: f64,
-    ) -> PyResult<SimTicket> {
+    fn ask(&self, to: Option<&str>, bytes: &Payload<'_>, timeout: f64) -> PyResult<SimTicket> {
         let (payload, timeout) = (bytes_of("bytes", bytes)?, span("timeout", timeout)?);
-        self.call(py, |cluster, group| cluster.ask_group(group, to, &payload, timeout))
-            .map(SimTicket)
+        self.call(|cluster, group| cluster.ask_group(group, to, &payload, timeout)).map(SimTicket)
     }
 
     fn answers(&self, py: Python<'_>, ticket: &SimTicket) -> PyResult<Vec<Py<PyAny>>> {
-        let answers = self.call(py, |cluster, _| Ok(cluster.answers(ticket.0).to_vec()))?;
+        let answers = self.call(|cluster, _| Ok(cluster.answers(ticket.0).to_vec()))?;
         answers.into_iter().map(|answer| of_group(py, Arc::new(answer))).collect()
     }
 
-    fn reply(&self, py: Python<'_>, id: u64, bytes: &Bound<'_, PyAny>) -> PyResult<()> {
+    fn reply(&self, id: u64, bytes: &Payload<'_>) -> PyResult<()> {
         let payload = bytes_of("bytes", bytes)?;
-        self.call(py, |cluster, group| cluster.reply(group, id, Ok(&payload)))
+        self.call(|cluster, group| cluster.reply(group, id, Ok(&payload)))
     }
 
-    fn refuse(&self, py: Python<'_>, id: u64, reason: &str) -> PyResult<()> {
-        self.call(py, |cluster, group| cluster.reply(group, id, Err(reason)))
-    }
-
-    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn share(&self, py: Python<'_>, keys: Vec<String>, weight: u8) -> PyResult<()> {
-        self.call(py, |cluster, group| cluster.share(group, &keys, weight))
+    fn refuse(&self, id: u64, reason: &str) -> PyResult<()> {
+        self.call(|cluster, group| cluster.reply(group, id, Err(reason)))
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn share_exclusively(&self, py: Python<'_>, keys: Vec<String>, weight: u8) -> PyResult<()> {
-        self.call(py, |cluster, group| cluster.share_exclusively(group, &keys, weight))
+    fn share(&self, keys: Vec<String>, weight: u8) -> PyResult<()> {
+        self.call(|cluster, group| cluster.share(group, &keys, weight))
     }
 
-    fn fence(&self, py: Python<'_>, key: &str) -> PyResult<Option<u64>> {
-        self.call(py, |cluster, group| cluster.fence(group, key))
+    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
+    fn share_exclusively(&self, keys: Vec<String>, weight: u8) -> PyResult<()> {
+        self.call(|cluster, group| cluster.share_exclusively(group, &keys, weight))
     }
 
-    fn token(&self, py: Python<'_>, key: &str) -> PyResult<Option<u64>> {
-        self.call(py, |cluster, group| cluster.token(group, key))
+    fn fence(&self, key: &str) -> PyResult<Option<u64>> {
+        self.call(|cluster, group| cluster.fence(group, key))
     }
 
-    fn leave(&self, py: Python<'_>) -> PyResult<()> {
-        self.call(py, seafoam_sim::Cluster::leave_group)
+    fn token(&self, key: &str) -> PyResult<Option<u64>> {
+        self.call(|cluster, group| cluster.token(group, key))
+    }
+
+    fn leave(&self) -> PyResult<()> {
+        self.call(seafoam_sim::Cluster::leave_group)
     }
 }
 
 impl SimGroup {
     fn call<T>(
         &self,
-        py: Python<'_>,
         call: impl FnOnce(&mut seafoam_sim::Cluster, Group) -> seafoam::Result<T>,
     ) -> PyResult<T> {
-        self.cluster.get().call(py, |cluster| call(cluster, self.group))
+        self.cluster.get().call(|cluster| call(cluster, self.group))
     }
 }

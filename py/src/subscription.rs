@@ -3,21 +3,21 @@
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use std::vec::Drain;
 
 use pyo3::exceptions::PyStopIteration;
 use pyo3::prelude::*;
-use pyo3::types::PyList;
-use seafoam::{AnyEvent, AnyEvents, Error, ErrorCode};
+use seafoam::{AnyEvent, AnyEvents, ErrorCode};
 
-use crate::error::raise;
-use crate::event::to_python;
+use crate::arguments::DurationArgument;
+use crate::error::failure;
+use crate::event::{EventObject, to_python};
 use crate::green::GreenSelect;
 use crate::held::give_back;
-use crate::pending::SLICE;
-use crate::process::Home;
+use crate::pending::{SLICE, limit, timedelta_seconds};
+use crate::process::{Home, lock};
 use crate::wake::{Bell, WakeHub};
 
 /// Maximum number of events that are handed over at once. A large batch is efficient, but it must
@@ -42,8 +42,8 @@ impl Subscription {
 impl Subscription {
     /// Returns up to `most` waiting events, or None if no event will follow.
     #[pyo3(signature = (most = 512))]
-    fn drain<'py>(&self, py: Python<'py>, most: usize) -> PyResult<Option<Bound<'py, PyList>>> {
-        self.home.check(py)?;
+    fn drain(&self, py: Python<'_>, most: usize) -> PyResult<Option<Vec<EventObject>>> {
+        self.home.check()?;
         let most = most.min(BATCH);
         give_back(&self.events);
         take_batch(&self.events, most, |batch| list(py, batch)).transpose()
@@ -51,8 +51,8 @@ impl Subscription {
 
     /// Marks `token` as ready in the hub each time that events start to wait, or at once if events
     /// are waiting.
-    fn wake(&self, py: Python<'_>, hub: &WakeHub, token: u64) -> PyResult<()> {
-        self.home.check(py)?;
+    fn wake(&self, hub: &WakeHub, token: u64) -> PyResult<()> {
+        self.home.check()?;
         let bell = hub.bell.clone();
         self.events.set_wake(Some(Box::new(move || bell.ring(token))));
         Ok(())
@@ -92,12 +92,12 @@ fn take_batch<T>(
 fn list(
     py: Python<'_>,
     events: impl ExactSizeIterator<Item = AnyEvent>,
-) -> PyResult<Bound<'_, PyList>> {
+) -> PyResult<Vec<EventObject>> {
     let mut objects = Vec::with_capacity(events.len());
     for event in events {
         objects.push(to_python(py, event)?);
     }
-    PyList::new(py, objects)
+    Ok(objects)
 }
 
 /// A subscription to events, for threads. `seafoam.blocking.Cluster.events` opens one.
@@ -121,10 +121,6 @@ pub(crate) struct BlockingEvents {
     slice: Duration,
     /// The group of these events. The node would leave it if the application has no other reference.
     _group: Option<seafoam::Group>,
-}
-
-fn locked(bells: &Mutex<Vec<Arc<Bell>>>) -> MutexGuard<'_, Vec<Arc<Bell>>> {
-    bells.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// What a reader takes from the events that are ready.
@@ -169,12 +165,8 @@ impl BlockingEvents {
         Self { slice: seafoam::limits::WAIT, ..Self::new(events, None) }
     }
 
-    fn ready(&self) -> MutexGuard<'_, VecDeque<AnyEvent>> {
-        self.ready.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn pop(&self) -> Option<AnyEvent> {
-        self.ready().pop_front()
+        lock(&self.ready).pop_front()
     }
 
     /// Waits until events are ready. Checks for signals at regular intervals.
@@ -184,7 +176,7 @@ impl BlockingEvents {
         timeout: Option<Duration>,
         share: &Share<T>,
     ) -> PyResult<Waited<T>> {
-        self.home.check(py)?;
+        self.home.check()?;
         give_back(&self.events);
         self.readers.fetch_add(1, Ordering::AcqRel);
         let waited = self.wait(py, timeout, share);
@@ -216,7 +208,7 @@ impl BlockingEvents {
                 let _ = py.detach(|| self.events.drain(&mut Vec::new(), 0, slice));
                 py.check_signals()?;
             }
-            self.home.check(py)?;
+            self.home.check()?;
         }
     }
 
@@ -224,13 +216,13 @@ impl BlockingEvents {
     /// its own bell, because eventlet lets only one greenlet wait for a file descriptor.
     fn wait_green(&self, select: &GreenSelect<'_>, timeout: Option<Duration>) -> PyResult<()> {
         let bell = Bell::new()?;
-        locked(&self.bells).push(Arc::clone(&bell));
+        lock(&self.bells).push(Arc::clone(&bell));
         let bells = Arc::clone(&self.bells);
         // The subscription calls it at once if events wait already.
-        let ring_all = move || locked(&bells).iter().for_each(|bell| bell.ring(0));
+        let ring_all = move || lock(&bells).iter().for_each(|bell| bell.ring(0));
         self.events.set_wake(Some(Box::new(ring_all)));
         let waited = select.wait(&bell, timeout);
-        locked(&self.bells).retain(|other| !Arc::ptr_eq(other, &bell));
+        lock(&self.bells).retain(|other| !Arc::ptr_eq(other, &bell));
         waited
     }
 
@@ -238,7 +230,7 @@ impl BlockingEvents {
     /// queue is empty, too.
     fn take<T>(&self, share: &Share<T>) -> Option<Waited<T>> {
         // The lock is held until this reader has its event: another one could take it in between.
-        let mut ready = self.ready();
+        let mut ready = lock(&self.ready);
         // Check this first: the queue can have ended while events of another reader are still left
         // here.
         if let Some(taken) = (share.take)(&mut ready) {
@@ -253,10 +245,10 @@ impl BlockingEvents {
         (share.take)(&mut ready).map(Waited::Ready)
     }
 
-    fn timed_out(py: Python<'_>, timeout: Option<Duration>) -> PyErr {
+    fn timed_out(timeout: Option<Duration>) -> PyErr {
         let seconds = timeout.unwrap_or_default().as_secs_f64();
         let text = format!("no event came within {seconds} s; the subscription goes on");
-        raise(py, Error::new(ErrorCode::Timeout, text))
+        failure(ErrorCode::Timeout, text)
     }
 }
 
@@ -267,14 +259,14 @@ impl BlockingEvents {
     }
 
     /// Return the next event. The iteration ends after CLOSED.
-    fn __next__(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
+    fn __next__(&self, py: Python<'_>) -> PyResult<EventObject> {
         if let Some(event) = self.pop() {
             return to_python(py, event);
         }
         match self.fill(py, self.timeout, &ONE)? {
             Waited::Ready(event) => to_python(py, event),
             Waited::Ended => Err(PyStopIteration::new_err(())),
-            Waited::TimedOut => Err(Self::timed_out(py, self.timeout)),
+            Waited::TimedOut => Err(Self::timed_out(self.timeout)),
         }
     }
 
@@ -284,9 +276,9 @@ impl BlockingEvents {
     fn next(
         &self,
         py: Python<'_>,
-        timeout: Option<&Bound<'_, PyAny>>,
-    ) -> PyResult<Option<Py<PyAny>>> {
-        let timeout = limit(py, timeout.map(timeout_seconds).transpose()?)?;
+        timeout: Option<&DurationArgument<'_>>,
+    ) -> PyResult<Option<EventObject>> {
+        let timeout = limit(timeout.map(timeout_seconds).transpose()?)?;
         if let Some(event) = self.pop() {
             return to_python(py, event).map(Some);
         }
@@ -301,15 +293,15 @@ impl BlockingEvents {
     /// Returns an empty list if no event arrives within `timeout` seconds or the subscription has
     /// ended.
     #[pyo3(signature = (timeout = None))]
-    fn next_batch<'py>(
+    fn next_batch(
         &self,
-        py: Python<'py>,
-        timeout: Option<&Bound<'_, PyAny>>,
-    ) -> PyResult<Bound<'py, PyList>> {
-        let timeout = limit(py, timeout.map(timeout_seconds).transpose()?)?;
+        py: Python<'_>,
+        timeout: Option<&DurationArgument<'_>>,
+    ) -> PyResult<Vec<EventObject>> {
+        let timeout = limit(timeout.map(timeout_seconds).transpose()?)?;
         match self.fill(py, timeout, &ALL)? {
             Waited::Ready(events) => list(py, events.into_iter()),
-            Waited::Ended | Waited::TimedOut => Ok(PyList::empty(py)),
+            Waited::Ended | Waited::TimedOut => Ok(Vec::new()),
         }
     }
 
@@ -330,17 +322,8 @@ impl BlockingEvents {
     }
 }
 
-/// Converts a timeout in seconds. None means no limit.
-pub(crate) fn limit(py: Python<'_>, seconds: Option<f64>) -> PyResult<Option<Duration>> {
-    match seconds {
-        Some(_) => crate::pending::seconds(py, seconds).map(Some),
-        None => Ok(None),
-    }
-}
-
-fn timeout_seconds(timeout: &Bound<'_, PyAny>) -> PyResult<f64> {
-    let seconds =
-        timeout.extract::<f64>().ok().or_else(|| crate::pending::timedelta_seconds(timeout));
+fn timeout_seconds(timeout: &DurationArgument<'_>) -> PyResult<f64> {
+    let seconds = timeout.extract::<f64>().ok().or_else(|| timedelta_seconds(timeout));
     seconds.ok_or_else(|| {
         let text = format!("timeout takes seconds or a timedelta, not {}", timeout.get_type());
         pyo3::exceptions::PyTypeError::new_err(text)

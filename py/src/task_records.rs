@@ -1,6 +1,5 @@
 //! The records of scheduled tasks, as dictionaries from which `_task_records.py` makes its classes.
 
-use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use seafoam::{RunRecord, TaskRecord};
 
@@ -52,9 +51,7 @@ fn run_fields(run: &RunRecord) -> RunFields {
 }
 
 #[pyfunction]
-pub(crate) fn list_tasks(py: Python<'_>, cluster: &ClusterBase) -> PyResult<Pending> {
-    let pending = cluster.call(py, |cluster| Ok(cluster.tasks()))?;
-    Ok(Pending::new(pending, |py, tasks: Vec<TaskRecord>| {
-        tasks.iter().map(task_fields).collect::<Vec<_>>().into_py_any(py)
-    }))
+pub(crate) fn list_tasks(cluster: &ClusterBase) -> PyResult<Pending> {
+    let pending = cluster.cluster()?.tasks();
+    Ok(Pending::new(pending, |tasks| Vec::from_iter(tasks.iter().map(task_fields))))
 }

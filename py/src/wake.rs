@@ -6,7 +6,7 @@
 //! watches the descriptor or in a blocking call.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::task::Wake;
 
 use pyo3::prelude::*;
@@ -14,6 +14,7 @@ use seafoam::unstable::wake_soon;
 use seafoam_os::Signal;
 
 use crate::green::GreenSelect;
+use crate::process::lock;
 
 /// The part that threads of the engine hold. It keeps the file descriptor open as long as a thread
 /// could write to it.
@@ -46,7 +47,7 @@ impl Bell {
     /// Marks a token as ready. Can be called on any thread. It neither waits nor enters the
     /// interpreter.
     pub(crate) fn ring(self: &Arc<Self>, token: u64) {
-        let mut ready = self.ready();
+        let mut ready = lock(&self.ready);
         let (was_silent, has_waiters) = (ready.tokens.is_empty(), ready.waiters > 0);
         ready.tokens.insert(token);
         drop(ready); // the woken thread needs the lock first
@@ -61,21 +62,17 @@ impl Bell {
     /// Returns the tokens that became ready since the last call.
     pub(crate) fn take(&self) -> Vec<u64> {
         self.signal.clear(); // first, so that the signal of a later token is not lost
-        let tokens = std::mem::take(&mut self.ready().tokens);
+        let tokens = std::mem::take(&mut lock(&self.ready).tokens);
         tokens.into_iter().collect()
     }
 
     /// Like `take`, but waits for the first token.
     fn wait(&self) -> Vec<u64> {
-        let mut ready = self.ready();
+        let mut ready = lock(&self.ready);
         ready.waiters += 1;
         let woken = self.rung.wait_while(ready, |ready| ready.tokens.is_empty());
         woken.unwrap_or_else(PoisonError::into_inner).waiters -= 1;
         self.take()
-    }
-
-    fn ready(&self) -> MutexGuard<'_, Ready> {
-        self.ready.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

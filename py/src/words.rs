@@ -1,22 +1,22 @@
 //! Converts the enumerations of the engine to Python enumerations and back.
 //!
-//! The Python package creates an `IntEnum` from each table and passes it to [`install`]. Getters
-//! then return the members directly, without looking them up by name.
+//! The Python package passes the members of each `IntEnum` to [`install`]. Getters then return them
+//! directly, without looking them up by name.
+
+use std::collections::BTreeMap;
 
 use pyo3::exceptions::{PyRuntimeError, PyTypeError};
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
-use pyo3::types::{PyDict, PyList, PyString};
+use pyo3::types::PyString;
 use seafoam::{
     AnyEventKind, Error, ErrorCode, EventKind, EventKinds, Hint, JoinReason, LeaderScope,
     LinkDirection, LogLevel, MapEventKind, NodeRank, NodeStatus, Profile, TermQuality,
     ValidityBasis, ValidityState,
 };
 
-use crate::error::raise;
-
-/// One value of an enumeration: name of the Python member, number, word, and description.
-type Row = (String, u8, &'static str, &'static str);
+use crate::arguments::Kinds;
+use crate::error::refused;
 
 /// An enumeration of the engine.
 pub(crate) trait Vocabulary: Copy + 'static {
@@ -53,10 +53,10 @@ macro_rules! vocabularies {
             }
         })*
 
-        fn tables() -> Vec<(&'static str, Vec<Row>)> {
-            vec![$((stringify!($name), $type::ALL.iter().map(|value| (
-                value.word().to_ascii_uppercase(), value.number(), value.word(), value.doc(),
-            )).collect()),)*]
+        /// Returns the names of all enumerations, in the order that `install` expects.
+        #[pyfunction]
+        pub(crate) fn vocabularies() -> Vec<&'static str> {
+            vec![$(stringify!($name)),*]
         }
     };
 }
@@ -78,54 +78,23 @@ vocabularies! {
     13 MapEventKind: MapEventKind,
 }
 
+/// Python objects by the number of a value.
+type ByNumber = BTreeMap<u8, Py<PyAny>>;
+
 /// Python objects that [`install`] received.
 struct Installed {
-    /// Members of the enumerations, by the index of the enumeration and the number of the value.
-    members: Vec<Vec<Option<Py<PyAny>>>>,
-    /// Exception classes, by the number of the error code.
-    exceptions: Vec<Option<Py<PyAny>>>,
+    /// Members of each enumeration.
+    members: Vec<ByNumber>,
+    /// Exception classes of the error codes.
+    exceptions: ByNumber,
 }
 
 static INSTALLED: PyOnceLock<Installed> = PyOnceLock::new();
 
-/// Returns a dict of all enumerations: name to list of (member, number, word, description).
+/// Stores the members of the enumerations, and the exceptions. Only the first call has an effect.
 #[pyfunction]
-pub(crate) fn vocabularies(py: Python<'_>) -> PyResult<Bound<'_, PyDict>> {
-    let all = PyDict::new(py);
-    for (name, rows) in tables() {
-        all.set_item(name, PyList::new(py, rows)?)?;
-    }
-    Ok(all)
-}
-
-/// Stores the enumerations (name to class) and the exceptions (code to class). Only the first call
-/// has an effect.
-#[pyfunction]
-pub(crate) fn install(
-    py: Python<'_>,
-    enumerations: &Bound<'_, PyDict>,
-    exceptions: &Bound<'_, PyDict>,
-) -> PyResult<()> {
-    let mut members = Vec::new();
-    for (name, rows) in tables() {
-        let class = enumerations
-            .get_item(name)?
-            .ok_or_else(|| PyRuntimeError::new_err(format!("no enumeration {name}")))?;
-        let mut numbered = Vec::new();
-        for (_, number, ..) in rows {
-            numbered.resize_with(usize::from(number) + 1, || None);
-            numbered[usize::from(number)] = Some(class.call1((number,))?.unbind());
-        }
-        members.push(numbered);
-    }
-    let mut classes = Vec::new();
-    for code in ErrorCode::ALL {
-        let number = usize::from(code.number());
-        classes.resize_with(number + 1, || None);
-        classes[number] = exceptions.get_item(number)?.map(Bound::unbind);
-    }
-    INSTALLED.get_or_init(py, || Installed { members, exceptions: classes });
-    Ok(())
+pub(crate) fn install(py: Python<'_>, members: Vec<ByNumber>, exceptions: ByNumber) {
+    INSTALLED.get_or_init(py, || Installed { members, exceptions });
 }
 
 fn installed(py: Python<'_>) -> PyResult<&Installed> {
@@ -134,13 +103,21 @@ fn installed(py: Python<'_>) -> PyResult<&Installed> {
         .ok_or_else(|| PyRuntimeError::new_err("import seafoam, not seafoam._native alone"))
 }
 
-/// Returns the member of the Python enumeration for a value.
-pub(crate) fn member<T: Vocabulary>(py: Python<'_>, value: T) -> PyResult<Py<PyAny>> {
-    let vocabulary = installed(py)?.members.get(T::PLACE);
-    vocabulary
-        .and_then(|numbers| numbers.get(usize::from(value.number()))?.as_ref())
-        .map(|member| member.clone_ref(py))
-        .ok_or_else(|| PyRuntimeError::new_err(format!("{} has no such member", T::NAME)))
+/// A value that becomes the member of its Python enumeration.
+pub(crate) struct Word<T>(pub(crate) T);
+
+impl<'py, T: Vocabulary> IntoPyObject<'py> for Word<T> {
+    type Target = PyAny;
+    type Output = Bound<'py, PyAny>;
+    type Error = PyErr;
+
+    fn into_pyobject(self, py: Python<'py>) -> PyResult<Self::Output> {
+        let members = installed(py)?.members.get(T::PLACE);
+        members
+            .and_then(|members| members.get(&self.0.number()))
+            .map(|member| member.bind(py).clone())
+            .ok_or_else(|| PyRuntimeError::new_err(format!("{} has no such member", T::NAME)))
+    }
 }
 
 /// Creates the exception for an error.
@@ -151,17 +128,15 @@ pub(crate) fn member<T: Vocabulary>(py: Python<'_>, value: T) -> PyResult<Py<PyA
 pub(crate) fn exception<'py>(py: Python<'py>, error: &Error) -> PyResult<Bound<'py, PyAny>> {
     let classes = &installed(py)?.exceptions;
     let class = classes
-        .get(usize::from(error.code().number()))
-        .and_then(Option::as_ref)
+        .get(&error.code().number())
         .ok_or_else(|| PyRuntimeError::new_err("an error code without an exception"))?;
     let exception = class.bind(py).call1((error.message(),))?;
-    exception.setattr("code", member(py, error.code())?)?;
+    exception.setattr("code", Word(error.code()))?;
     Ok(exception)
 }
 
 /// Converts a member, a number or a word to a value.
 pub(crate) fn value<T: Vocabulary>(label: &str, given: &Bound<'_, PyAny>) -> PyResult<T> {
-    let py = given.py();
     let found = if let Ok(word) = given.cast::<PyString>() {
         T::from_word(&word.to_string_lossy())
     } else if let Ok(number) = given.extract::<i64>() {
@@ -175,12 +150,12 @@ pub(crate) fn value<T: Vocabulary>(label: &str, given: &Bound<'_, PyAny>) -> PyR
         let shown: String = given.to_string().chars().take(80).collect();
         let words = T::words().join(", ");
         let text = format!("{label} = {shown:?} is refused: it takes one of {words}");
-        raise(py, Error::new(ErrorCode::InvalidConfig, text))
+        refused(text)
     })
 }
 
 /// Converts an argument to a set of event kinds: None for all kinds, a single kind, or several.
-pub(crate) fn event_kinds(given: Option<&Bound<'_, PyAny>>) -> PyResult<EventKinds> {
+pub(crate) fn event_kinds(given: Option<&Kinds<'_>>) -> PyResult<EventKinds> {
     let Some(given) = given else {
         return Ok(EventKinds::ALL);
     };
@@ -199,6 +174,6 @@ fn event_kind(given: &Bound<'_, PyAny>) -> PyResult<EventKind> {
     let kind: AnyEventKind = value("kinds", given)?;
     EventKind::from_number(kind.number()).ok_or_else(|| {
         let text = format!("kinds = {kind} is refused: only the events of a group have this kind");
-        raise(given.py(), Error::new(ErrorCode::InvalidConfig, text))
+        refused(text)
     })
 }

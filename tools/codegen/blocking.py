@@ -12,19 +12,40 @@ from codegen.text import WIDTH, with_region
 from codegen.tree import Sources
 
 _TITLE = "Methods as for asyncio"
-# Each class with its modules for asyncio and for threads.
-_CLASSES = (
-    ("Cluster", "_cluster", "blocking"),
-    ("Group", "_group_asyncio", "_group_blocking"),
-    ("Keyring", "_keyring_asyncio", "_keyring_blocking"),
-)
-_METHOD = re.compile(r"^    def (\w+).*\n(?:\n*    [ )].*\n)+", re.MULTILINE)
+# Each class for asyncio and its form for threads, with their modules.
+_CLASSES = {
+    "_cluster._Start": "blocking._Start",
+    "_cluster.Cluster": "blocking.Cluster",
+    "_leadership.Tenure": "blocking.Tenure",
+    "_group_asyncio.Group": "_group_blocking.Group",
+    "_keyring_asyncio.Keyring": "_keyring_blocking.Keyring",
+    "_locks_asyncio.Lock": "_locks_blocking.Lock",
+    "_map_asyncio.Map": "_map_blocking.Map",
+    "limits.AsyncStorage": "limits.Storage",
+    "socketio.AsyncManager": "socketio.Manager",
+}
+_ONLY_FOR_ASYNCIO = ("blocking", "to_thread", "_threads")
+# What turns the source for asyncio into that for threads, in this order.
+_REPLACEMENTS = {
+    r"await result\(\s*(.*[\w)])\s*\)": r"\1.wait()",
+    r"\(await (self\._ready\(\))\)": r"\1",
+    r"(await .*)\.asyncio\b": r"\1",
+    r"await (.*\b(?:relay\.ready|relay\.post|rooms\.confirm|box\.get))\(": r"\1_blocking(",
+    r"\brun_async\b": "run_blocking",
+    r"\bAsyncIterator\b": "Iterator",
+    r"Coroutine\[Any, Any, (\w+)\]": r"\1",
+    r"\b(async|await) ": "",
+    r"__a(enter|exit|iter)__": r"__\1__",
+}
+_METHOD = re.compile(r"^(?:    @.*\n)*    (?:async )?def (\w+).*\n(?:\n*    [ )].*\n)*", re.M)
 
 
-def _methods(module: str, name: str) -> dict[str, str]:
-    """Return the sources of the methods of a class, by their names."""
-    body = module.partition(f"\nclass {name}(")[2].partition("\n\n\n")[0]
-    return {found[1]: found[0] for found in _METHOD.finditer(body + "\n")}
+def _class(sources: Sources, name: str) -> tuple[str, str]:
+    """Return the path and the source of a class."""
+    module, own = name.split(".")
+    path = f"{PACKAGE}/{module}.py"
+    (source,) = re.findall(rf"\nclass {own}\b.*\n(?:\n*[ )].*\n)+", sources.read(path))
+    return path, source
 
 
 def _joined(call: re.Match[str]) -> str:
@@ -34,18 +55,17 @@ def _joined(call: re.Match[str]) -> str:
 
 
 def _blocking(source: str) -> str:
-    source = re.sub(r"await result\(\s*(.*\))\s*\)", r"\1.wait()", source)
-    source = re.sub(r"\b(async|await) ", "", source)
-    source = re.sub(r"__a(enter|exit|iter)__", r"__\1__", source)
+    for pattern, replacement in _REPLACEMENTS.items():
+        source = re.sub(pattern, replacement, source)
     return re.sub(r"(?m)^.*\(\n.*\n *\).*", _joined, source)
 
 
 def write(sources: Sources) -> None:
     """Write the generated part of each class."""
-    for name, origin, target in _CLASSES:
-        path = f"{PACKAGE}/{target}.py"
-        by_hand = with_region(sources.read(path), _TITLE, "")
-        skipped = {"blocking", *_methods(by_hand, name)}
-        methods = _methods(_blocking(sources.read(f"{PACKAGE}/{origin}.py")), name)
-        made = "".join(f"{text}\n" for method, text in methods.items() if method not in skipped)
-        sources.write(path, with_region(by_hand, _TITLE, made))
+    for origin, target in _CLASSES.items():
+        path, source = _class(sources, target)
+        skipped = {*_ONLY_FOR_ASYNCIO, *_METHOD.findall(with_region(source, _TITLE, ""))}
+        methods = _METHOD.finditer(_blocking(_class(sources, origin)[1]))
+        made = "".join(f"{method[0]}\n" for method in methods if method[1] not in skipped)
+        made = made.replace(" ...\n\n", " ...\n")  # no empty line follows an overload
+        sources.write(path, sources.read(path).replace(source, with_region(source, _TITLE, made)))

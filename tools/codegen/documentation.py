@@ -29,8 +29,6 @@ class Place:
     function: str
     """A pattern for the beginning of a declaration, up to its name."""
     style: Style
-    is_copy: bool = False
-    """Whether the comments take their notes from an earlier place."""
 
 
 @dataclass(frozen=True)
@@ -141,7 +139,6 @@ PYTHON = Language(
     spellings.Python,
     (
         Place("Cluster", "py/src/cluster.rs", "impl ClusterBase ", "    fn ", _PYO3),
-        Place("Cluster", f"{_PYTHON}/_native.pyi", "class ClusterBase", _DEF, _DOCSTRING, True),
         Place("Cluster", f"{_PYTHON}/_cluster.py", "class (?:Cluster|_Start)\\b", _DEF, _DOCSTRING),
         Place("Cluster", f"{_PYTHON}/blocking.py", "class (?:Cluster|_Start)\\b", _DEF, _DOCSTRING),
         Place("Cluster", f"{_PYTHON}/_log.py", "class OwnLogger", _DEF, _DOCSTRING),
@@ -149,7 +146,6 @@ PYTHON = Language(
         Place("Keyring", f"{_PYTHON}/_keyring*.py", "class ", _DEF, _DOCSTRING),
         Place("Map", f"{_PYTHON}/_map*.py", "class Map(?:Calls)?\\b", _DEF, _DOCSTRING),
         Place("Process", "py/src/*.rs", "", r"(?:pub\(crate\) )?fn ", _PYO3),
-        Place("Process", f"{_PYTHON}/_native.pyi", "", "def ", _DOCSTRING, True),
         Place("Process", f"{_PYTHON}/_log.py", "", "def ", _DOCSTRING),
     ),
     own=("Cluster.leadership",),
@@ -197,7 +193,7 @@ def _write_file(
         start, end = style.span(text, found)
         if start == end and "@Override" in text[end : found.start]:
             continue  # Javadoc inherits the comment
-        notes.append(notes[0] if place.is_copy else style.notes(text[start:end], found.indent))
+        notes.append(style.notes(text[start:end], found.indent))
         function = Function(call, found.parameters, found.result)
         parts = spelling.paragraphs(function), notes[-1], spelling.errors(function)
         text = text[:start] + style.comment(*parts, found.indent) + text[end:]

@@ -34,20 +34,6 @@ KEY_TYPES = {
     "validity_rule": "int | str",
     "meta": "bytes | bytearray | memoryview | str",
 }
-# What the fields of events are in Python, by their shape in the manifest. Other shapes are
-# enumerations, or the classes of the package.
-SHAPES = {
-    "u8": "int",
-    "u32": "int",
-    "u64": "int",
-    "u8 or none": "int | None",
-    "bool": "bool",
-    "text": "str",
-    "text or none": "str | None",
-    "list of text": "list[str]",
-    "bytes": "builtins.bytes",
-    "Node or none": "Node | None",
-}
 
 
 def _type_of(key: Row) -> str:
@@ -141,53 +127,17 @@ def options(api: Row) -> str:
     return "\n".join(lines) + "\n"
 
 
-def events(api: Row) -> dict[str, dict[str, str]]:
-    """Return the classes of events, each with the types of its fields."""
-    kinds = api["event_kinds"]
-    types = [
-        {field["name"]: SHAPES.get(field["shape"], field["shape"]) for field in kind["fields"]}
-        for kind in kinds
-    ]
-    return {f"{pascal(kind['name'])}Event": each for kind, each in zip(kinds, types, strict=True)}
-
-
-def stub(api: Row) -> str:
-    """Return the part of the module's stub that declares the classes of events."""
-    made = events(api)
-    used = {name for types in made.values() for name in types.values()} - set(SHAPES.values())
-    lines = [
-        f"# {NOTICE}",
-        "# A part of `seafoam._native`. There is no module of this name.",
-        "import builtins",
-        "from typing import ClassVar, final",
-        "",
-        "from seafoam._native import Node",
-        "from seafoam._native_parts import Record",
-        f"from seafoam._words import {', '.join(sorted({*used, 'EventKind'} - {'Node'}))}",
-    ]
-    for name, types in made.items():
-        match = ", ".join(f'"{field}"' for field in types) + ("," if len(types) == 1 else "")
-        lines += ["", "@final", f"class {name}(Record):"]
-        lines += [f"    __match_args__ = ({match})"]
-        lines += ["    __hash__: ClassVar[None]  # type: ignore[assignment]"]
-        for field, kind in {**types, "kind": "EventKind"}.items():
-            lines += ["    @property", f"    def {field}(self) -> {kind}: ..."]
-        lines += ["    def __eq__(self, other: object, /) -> bool: ..."]
-    return "\n".join(lines) + "\n"
-
-
-def offered(api: Row, source: str, more: str = "") -> str:
-    """Return the lines with which a file of the package exports the classes of events."""
-    names = sorted(events(api))
-    imports = "".join(f"    {each},\n" for each in names)
-    exports = "".join(f'    "{each}",\n' for each in names)
-    return f"from {source} import (  # noqa: E402\n{imports})\n{more}\n__all__ += [\n{exports}]\n"
-
-
-def union(api: Row) -> str:
-    """Return the source of the type of all events."""
-    parts = "\n    | ".join(events(api))
-    return f'\nEvent: TypeAlias = (\n    {parts}\n)\n"""Any event that a subscription yields."""\n'
+def events(api: Row) -> str:
+    """Return the lines with which the package exports the classes of events, and their union."""
+    names = [f"{pascal(kind['name'])}Event" for kind in api["event_kinds"]]
+    imports = "".join(f"    {each},\n" for each in sorted(names))
+    exports = "".join(f'    "{each}",\n' for each in sorted(names))
+    union = "\n    | ".join(names)
+    return (
+        f"from seafoam._native import (  # noqa: E402\n{imports})\n\n"
+        f'Event: TypeAlias = (\n    {union}\n)\n"""Any event that a subscription yields."""\n\n'
+        f"__all__ += [\n{exports}]\n"
+    )
 
 
 def write(sources: Sources) -> None:
@@ -195,9 +145,5 @@ def write(sources: Sources) -> None:
     api = sources.api
     sources.write(f"{PACKAGE}/_words.py", words(api))
     sources.write(f"{PACKAGE}/_options.py", options(api))
-    sources.write(f"{PACKAGE}/_native_events.pyi", stub(api))
-    for path, exports in (
-        (f"{PACKAGE}/_native.pyi", offered(api, "seafoam._native_events")),
-        (f"{PACKAGE}/__init__.py", offered(api, "seafoam._native", union(api))),
-    ):
-        sources.write(path, with_region(sources.read(path), "Events", exports))
+    path = f"{PACKAGE}/__init__.py"
+    sources.write(path, with_region(sources.read(path), "Events", events(api)))

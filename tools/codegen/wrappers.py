@@ -34,7 +34,7 @@ _ARGUMENTS = {
         "js": _Form("{0}", "args.text('{0}', {0})"),
         "ts": _Form("{0}: string"),
         "pyo3": _Form("{0}: &str"),
-        "pyi": _Form("{0}: str"),
+        "python": _Form("{0}: str"),
     },
     "bytes or text": {
         "cpp": _Form("std::string_view {0}", "payload({0}.data()), {0}.size()"),
@@ -46,8 +46,8 @@ _ARGUMENTS = {
         "napi": _Form("{0}: &[u8]"),
         "js": _Form("payload", "args.bytes('payload', payload)"),
         "ts": _Form("payload: Uint8Array | string"),
-        "pyo3": _Form("{0}: &Bound<'_, PyAny>", "&{0}", 'let {0} = bytes_of("{0}", {0})?;'),
-        "pyi": _Form("{0}: Payload"),
+        "pyo3": _Form("{0}: &Payload<'_>", "&{0}", 'let {0} = bytes_of("{0}", {0})?;'),
+        "python": _Form("{0}: Payload"),
     },
 }
 _ARGUMENTS["node argument"] = {
@@ -55,8 +55,8 @@ _ARGUMENTS["node argument"] = {
     "cpp": _Form("const NodeArgument& {0}", "{0}.c_str()"),
     "js": _Form("{0}", "args.nodeName({0})"),
     "ts": _Form("{0}: NodeArgument"),
-    "pyo3": _Form("{0}: &Bound<'_, PyAny>", "&{0}", "let {0} = name_of({0})?;"),
-    "pyi": _Form("{0}: Node | str"),
+    "pyo3": _Form("{0}: &NodeArgument<'_>", "&{0}", "let {0} = name_of({0})?;"),
+    "python": _Form("{0}: Node | str"),
 }
 # For each shape of a result: its type, and how the result of the function below becomes one.
 _RESULTS = {
@@ -68,7 +68,7 @@ _RESULTS = {
         "js": _Form("", "{0}"),
         "ts": _Form("void"),
         "pyo3": _Form("()"),
-        "pyi": _Form("None"),
+        "python": _Form("None"),
     },
     "bool": {
         "cpp": _Form("bool", "detail::must({0}, &result);\nreturn result;", "bool result = false;"),
@@ -78,7 +78,7 @@ _RESULTS = {
         "js": _Form("", "return {0}"),
         "ts": _Form("boolean"),
         "pyo3": _Form("bool"),
-        "pyi": _Form("bool"),
+        "python": _Form("bool"),
     },
     "Node": {
         "cpp": _Form("Node", "return Node(detail::obtain<detail::OwnedNode>(\n    {0}));"),
@@ -88,7 +88,7 @@ _RESULTS = {
         "js": _Form("", "return decodeNode({0})"),
         "ts": _Form("Node"),
         "pyo3": _Form("Node", "{0}.map(Node)"),
-        "pyi": _Form("Node"),
+        "python": _Form("Node"),
     },
     "list of Node": {
         "cpp": _Form(
@@ -101,7 +101,7 @@ _RESULTS = {
         "js": _Form("", "return decodeNodes({0})"),
         "ts": _Form("Node[]"),
         "pyo3": _Form("Vec<Node>", "{0}.map(nodes)"),
-        "pyi": _Form("list[Node]"),
+        "python": _Form("list[Node]"),
     },
 }
 # The same for calls that wait. Go and Java name the function that takes the result.
@@ -121,8 +121,8 @@ _AWAITED = {
         "napi": _Form("NativePending", "Ok(NativePending::millis({0}, &self.bell))"),
         "js": _Form("", "return {0}"),
         "ts": _Form("number"),
-        "pyo3": _Form("Pending", "Ok(Pending::number({0}))"),
-        "pyi": _Form("float"),
+        "pyo3": _Form("Pending", "Ok(Pending::of({0}))"),
+        "python": _Form("float"),
     },
 }
 
@@ -254,27 +254,19 @@ def _ts(call: Call) -> str:
 def _pyo3(call: Call) -> str:
     parameters, arguments, statements, result = _parts(call, "pyo3")
     closure = f"|cluster| cluster.{call.name}({', '.join(arguments)})"
-    made = f"self.call(py, {closure if arguments else f'Cluster::{call.name}'})"
+    made = f"self.call({closure if arguments else f'Cluster::{call.name}'})"
     if call.waits:
-        made = f"self.cluster(py)?.{call.name}({', '.join(arguments)})"
+        made = f"self.cluster()?.{call.name}({', '.join(arguments)})"
     name, tail = "_" * call.waits + call.name, f" -> PyResult<{result.declared}> {{"
-    head = _signature(f"fn {name}", ["&self", "py: Python<'_>", *parameters], tail)
+    head = _signature(f"fn {name}", ["&self", *parameters], tail)
     return f"{head}{prefixed(' ' * 8, [*statements, result.converted.format(made)])}    }}\n"
-
-
-def _pyi(call: Call) -> str:
-    parameters, _, _, result = _parts(call, "pyi")
-    signature = f"{call.name}({', '.join(['self', *parameters])})"
-    if call.waits:
-        return f'    def _{signature} -> Pending:\n        """Start `{call.name}`."""\n'
-    return f"    def {signature} -> {result.declared}: ...\n"
 
 
 def _python(call: Call) -> str:
     """Return the method that waits for a native one. Other calls are inherited."""
     if not call.waits:
         return ""
-    parameters, arguments, _, result = _parts(call, "pyi")
+    parameters, arguments, _, result = _parts(call, "python")
     body = [f"await result(self._{call.name}({', '.join(arguments)}))"]
     if call.returns != "nothing":
         body = [f"value: {result.declared} = {body[0]}", "return value"]
@@ -288,7 +280,6 @@ _REGIONS: dict[str, Callable[[Call], str]] = {
     "node/lib/cluster.js": _js,
     "node/types/cluster.d.ts": _ts,
     "py/src/cluster.rs": _pyo3,
-    "py/python/seafoam/_native.pyi": _pyi,
     "py/python/seafoam/_cluster.py": _python,
 }
 

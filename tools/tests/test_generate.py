@@ -151,5 +151,7 @@ def test_a_new_call_that_waits_takes_three_files() -> None:
         "java/src/generated/java/seafoam/ClusterCalls.java": "<Void> drainAsync(String node)",
         "node/lib/cluster.js": "async drain(node, options)",
         "py/python/seafoam/_cluster.py": "async def drain(",
+        "py/python/seafoam/_native.pyi": "def _drain(self, node: Node | str) -> Pending:",
+        "py/python/seafoam/blocking.py": "self._drain(node).wait()",
     }.items():
         assert text in sources.read(path), path

@@ -84,7 +84,7 @@ if TYPE_CHECKING:
     from seafoam._task_records import RunRecord, TaskRecord
 
 _native.install(
-    {name: getattr(_words, name) for name in _native.vocabularies()},
+    [{int(word): word for word in getattr(_words, name)} for name in _native.vocabularies()],
     _errors.EXCEPTIONS,
 )
 

@@ -147,13 +147,13 @@ class EarlyCallbacks:
     start the cluster. If the start fails, the next start installs them again.
     """
 
-    def __init__(self, install: Callable[[CallbackHandle, list[int] | None], None]) -> None:
+    def __init__(self, install: Callable[[CallbackHandle, bytes | None], None]) -> None:
         """Store the function that subscribes a callback to events."""
         self._install = install
-        self._waiting: list[tuple[CallbackHandle, list[int] | None]] = []
+        self._waiting: list[tuple[CallbackHandle, bytes | None]] = []
         self._starts = 0
 
-    def add(self, handle: CallbackHandle, kinds: list[int] | None) -> None:
+    def add(self, handle: CallbackHandle, kinds: bytes | None) -> None:
         """Store a callback until the cluster starts."""
         self._waiting.append((handle, kinds))
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from time import monotonic
 from typing import NamedTuple
 
-from seafoam._errors import SeafoamError
+from seafoam._errors import failure
 from seafoam._rooms import Rooms
 from seafoam._words import ErrorCode
 
@@ -53,9 +53,9 @@ class Memberships:
             return
         if channel not in self._groups.get(group, ()):
             if self._count >= MAX_MEMBERSHIPS:
-                error = SeafoamError(f"this process has {self._count} group memberships, the limit")
-                error.code = ErrorCode.BUSY
-                raise error
+                raise failure(
+                    ErrorCode.BUSY, f"this process has {self._count} group memberships, the limit"
+                )
             self._count += 1
         if self._rooms is not None and group not in self._groups:
             self._rooms.add(group)

@@ -13,6 +13,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeVar, overload
 
 from seafoam import _callbacks, _exit, _runs_asyncio
+from seafoam._arguments import Kinds, Payload
 from seafoam._callbacks import CallbackHandle, EarlyCallbacks
 from seafoam._duration import Duration, to_seconds
 from seafoam._errors import SeafoamError
@@ -30,7 +31,7 @@ from seafoam._native import Joined, NativeMap, NativeRunner, Node, Receipt, Subs
 from seafoam._options import LiveSetters
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_asyncio import Worker
-from seafoam._words import EventKind, NodeStatus
+from seafoam._words import NodeStatus
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -45,8 +46,6 @@ _LOOK_AGAIN_SECONDS = 0.001
 
 C = TypeVar("C", bound="Cluster")
 C_co = TypeVar("C_co", bound="Cluster", covariant=True)
-Payload = bytes | bytearray | memoryview | str
-Kinds = Iterable[EventKind | int | str] | EventKind | int | str
 
 
 class _StartNew(Protocol[C_co]):

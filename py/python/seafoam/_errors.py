@@ -77,3 +77,10 @@ EXCEPTIONS: dict[int, type[SeafoamError]] = {
     int(code): _CLASSES.get(code, SeafoamError) for code in ErrorCode
 }
 """Exception class of each error code."""
+
+
+def failure(code: ErrorCode, message: str) -> SeafoamError:
+    """Return the exception for an error, as the native module creates it."""
+    error = EXCEPTIONS[code](message)
+    error.code = code
+    return error

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
+from seafoam._arguments import Payload
 from seafoam._native import Node
 
 if TYPE_CHECKING:
     from seafoam._native import NativeGroup, Pending
     from seafoam._work import RunningWork
 
-Payload = bytes | bytearray | memoryview | str
 Receivers = Iterable[Node | str] | Node | str
 
 

@@ -8,9 +8,10 @@ from functools import cached_property
 from types import TracebackType
 from typing import TYPE_CHECKING
 
+from seafoam._arguments import Payload
 from seafoam._duration import Duration, to_seconds
 from seafoam._events import Events
-from seafoam._group import GroupCalls, Payload, Receivers
+from seafoam._group import GroupCalls, Receivers
 from seafoam._group_blocking import Group as BlockingGroup
 from seafoam._handlers import Handlers
 from seafoam._loop import current_task, result

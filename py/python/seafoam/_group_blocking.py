@@ -9,8 +9,9 @@ from functools import cached_property
 from types import TracebackType
 from typing import TYPE_CHECKING
 
+from seafoam._arguments import Payload
 from seafoam._duration import Duration, to_seconds
-from seafoam._group import GroupCalls, Payload, Receivers
+from seafoam._group import GroupCalls, Receivers
 from seafoam._handlers import Handlers
 from seafoam._native import AnswerEvent, Node, PresenceEntry, Receipt
 from seafoam._serve_threads import Server

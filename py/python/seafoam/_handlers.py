@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from seafoam._errors import SeafoamError
+from seafoam._errors import failure
 from seafoam._log import records
 from seafoam._native import (
     ClosedEvent,
@@ -77,9 +77,7 @@ def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any
     elif isinstance(event, LaggedEvent):
         yield (handlers.lagged or group.warn_of_lag)(event.missed)
     elif isinstance(event, ClosedEvent) and event.error is not None:
-        error = SeafoamError(f"the cluster closed itself: {event.error}")
-        error.code = ErrorCode.CLOSED
-        raise error
+        raise failure(ErrorCode.CLOSED, f"the cluster closed itself: {event.error}")
 
 
 def fail(group: NativeGroup, handlers: Handlers, event: Event, error: BaseException) -> None:

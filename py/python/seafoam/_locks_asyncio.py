@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import closing
+from functools import cached_property
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
@@ -19,7 +20,7 @@ from seafoam._threads_asyncio import call_in_thread, join
 if TYPE_CHECKING:
     from typing_extensions import Self
 
-    from seafoam._native import NativeRun, NativeRunner
+    from seafoam._native import NativeRunner
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -32,10 +33,10 @@ class Lock(BaseLock):
     is entered in either case. Garbage collection does not release it.
     """
 
-    def __init__(self, runner: NativeRunner, run: NativeRun | None) -> None:
-        """Create a result. Applications get it from `lock` and `try_lock`."""
-        super().__init__(runner, run)
-        self._threads = set[asyncio.Future[Any]]()
+    @cached_property
+    def _threads(self) -> set[asyncio.Future[Any]]:
+        """The running functions of `to_thread`."""
+        return set()
 
     async def to_thread(
         self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
@@ -67,7 +68,8 @@ class Lock(BaseLock):
         Raises `invalid_config` if the lock has a lease.
         """
         least, most = to_seconds("at_least", at_least), to_seconds("at_most", at_most)
-        return bool(await result(self._runner.extend(least, most)))
+        is_extended: bool = await result(self._runner.extend(least, most))
+        return is_extended
 
     async def release(self) -> None:
         """Release the lock if it was acquired. Wait until that is recorded, for 2 s at most."""

@@ -9,7 +9,7 @@ from collections import deque
 from contextlib import suppress
 from time import monotonic
 
-from seafoam._errors import SeafoamError
+from seafoam._errors import failure
 from seafoam._words import ErrorCode
 
 MAX_BYTES = 64 << 20
@@ -128,9 +128,7 @@ class Mailbox:
             if expires > now:
                 return message
         if self.is_closed:
-            error = SeafoamError("the shared cluster of this process was closed")
-            error.code = ErrorCode.CLOSED
-            raise error
+            raise failure(ErrorCode.CLOSED, "the shared cluster of this process was closed")
         return None
 
 

@@ -6,8 +6,6 @@ from collections import deque
 
 from seafoam._native import MapEntry, MapEvent, NativeMap, Pending
 
-Payload = bytes | bytearray | memoryview | str
-
 
 class MapCalls:
     """The calls of a map that do not wait."""

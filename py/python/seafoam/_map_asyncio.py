@@ -6,10 +6,11 @@ import asyncio
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from seafoam._arguments import Payload
 from seafoam._duration import Duration, to_seconds
 from seafoam._errors import SeafoamError
 from seafoam._loop import arrival_within, result
-from seafoam._map import MapCalls, Payload, WatchPosition
+from seafoam._map import MapCalls, WatchPosition
 from seafoam._native import MapCounter, MapEntry, MapEvent, NativeMap
 from seafoam._words import ErrorCode
 

@@ -8,7 +8,7 @@ from time import monotonic
 from typing import TYPE_CHECKING
 from zlib import crc32
 
-from seafoam._errors import SeafoamError, SeafoamValueError
+from seafoam._errors import SeafoamError, failure
 from seafoam._loop import arrival_within
 from seafoam._words import ErrorCode
 
@@ -37,9 +37,10 @@ def subject_of(room: str) -> str:
 def checked_route_by_room(value: object) -> bool:
     """Return the value of the option `route_by_room`. Raises `invalid_config`."""
     if not isinstance(value, bool):
-        error = SeafoamValueError(f"route_by_room = {value!r} is refused: it takes True or False")
-        error.code = ErrorCode.INVALID_CONFIG
-        raise error
+        raise failure(
+            ErrorCode.INVALID_CONFIG,
+            f"route_by_room = {value!r} is refused: it takes True or False",
+        )
     return value
 
 

@@ -7,7 +7,7 @@ from datetime import datetime
 from types import CoroutineType
 from typing import TYPE_CHECKING, Literal
 
-from seafoam._errors import SeafoamValueError
+from seafoam._errors import failure
 from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
@@ -21,12 +21,11 @@ def timestamp(scheduled: datetime | float | None) -> float | None:
     if not isinstance(scheduled, datetime):
         return scheduled
     if scheduled.utcoffset() is None:
-        error = SeafoamValueError(
+        raise failure(
+            ErrorCode.INVALID_CONFIG,
             f"scheduled = {scheduled} has no time zone, so it can mean another time on other hosts "
-            "or after a change of daylight saving time: pass an aware datetime or a timestamp"
+            "or after a change of daylight saving time: pass an aware datetime or a timestamp",
         )
-        error.code = ErrorCode.INVALID_CONFIG
-        raise error
     return scheduled.timestamp()
 
 

@@ -23,7 +23,7 @@ from msgpack import packb, unpackb
 from seafoam import _shared
 from seafoam._channel_router import Router, token_in
 from seafoam._duration import Duration
-from seafoam._errors import SeafoamValueError
+from seafoam._errors import failure
 from seafoam._lifespan import run_lifespan
 from seafoam._log import records
 from seafoam._rooms import checked_route_by_room
@@ -88,9 +88,9 @@ class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no t
         )
         for key, advice in _REDIS_KEYS.items():
             if key in config:
-                error = SeafoamValueError(f"{key} is a setting of channels_redis: {advice}")
-                error.code = ErrorCode.INVALID_CONFIG
-                raise error
+                raise failure(
+                    ErrorCode.INVALID_CONFIG, f"{key} is a setting of channels_redis: {advice}"
+                )
         Cluster(**config)
         self._group = group
         self._all_rooms = not checked_route_by_room(route_by_room)

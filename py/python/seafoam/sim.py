@@ -24,6 +24,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from seafoam import _native
+from seafoam._arguments import Kinds, Payload
 from seafoam._duration import Duration, to_seconds
 from seafoam._locks import HoldTimes
 from seafoam._native import AnswerEvent, Lease, Node, PresenceEntry, SimTicket, Validity, Why
@@ -38,7 +39,7 @@ from seafoam._sim_work import (
     WorkReport,
     report_of,
 )
-from seafoam._words import EventKind, NodeStatus
+from seafoam._words import NodeStatus
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -70,8 +71,6 @@ __all__ = [
 ]
 
 T = TypeVar("T")
-Payload = bytes | bytearray | memoryview | str
-Kinds = Iterable[EventKind | int | str] | EventKind | int | str
 
 
 class Seen(NamedTuple):
