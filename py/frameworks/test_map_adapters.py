@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 import seafoam
+from django.core.cache.backends.base import BaseCache
 from django.utils.crypto import salted_hmac
 from limits import RateLimitItemPerYear, aio, strategies
 from limits.errors import StorageError
@@ -137,7 +138,8 @@ async def test_calls_for_many_keys_use_the_methods_of_a_subclass(cache: Cache) -
     negating.set_many({"a": 1})
     await negating.aset_many({"b": 2})
     assert cache.get_many("ab") == {"a": -1, "b": -2}
-    assert await negating.aget_many("ab") == {"a": 1, "b": 2}
+    # Django 5 calls `get` for each key, and later versions call `get_many`.
+    assert await negating.aget_many("ab") == await BaseCache.aget_many(negating, "ab")
 
 
 @pytest.mark.parametrize(("size", "concurrent"), [(100, 64), (300_000, 2), (2**20, 1)])

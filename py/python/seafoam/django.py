@@ -192,7 +192,7 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
 
     async def aget_many(self, keys: Iterable[object], version: int | None = None) -> dict[Any, Any]:
         """Call `get_many`. The base class makes a round trip for each key."""
-        if self._overrides("get", "aget"):
+        if self._overrides("get", "aget", "get_many"):
             return dict(await super().aget_many(keys, version))
         return await sync_to_async(Cache.get_many)(self, keys, version)
 
@@ -203,19 +203,19 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         version: int | None = None,
     ) -> list[Any]:
         """Call `set_many`."""
-        if self._overrides("set", "aset"):
+        if self._overrides("set", "aset", "set_many"):
             return list(await super().aset_many(data, timeout, version))
         return await sync_to_async(Cache.set_many)(self, data, timeout, version)
 
     async def adelete_many(self, keys: Iterable[object], version: int | None = None) -> None:
         """Call `delete_many`."""
-        if self._overrides("delete", "adelete"):
+        if self._overrides("delete", "adelete", "delete_many"):
             await super().adelete_many(keys, version)
         else:
             await sync_to_async(Cache.delete_many)(self, keys, version)
 
     def _overrides(self, *names: str) -> bool:
-        """Return whether a subclass replaces a call for one key, which many keys must then use."""
+        """Return whether a subclass replaces one of these calls, which Django may then use."""
         return any(getattr(type(self), name) is not getattr(Cache, name) for name in names)
 
     def _store(
