@@ -7,30 +7,13 @@ use hyper::body::Bytes;
 use hyper::header::{self, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
 
-use super::value::{Value, object};
+use super::value::{ToJson, fields, object};
 use crate::api::error::{Error, ErrorCode};
 
 pub(super) type Body = UnsyncBoxBody<Bytes, Infallible>;
 
-/// The answer to a request that succeeded.
-pub(super) enum Answer {
-    Json(Value),
-    /// A text with its media type.
-    Text(&'static str, String),
-    /// A file, with its media type.
-    File(&'static str, &'static str),
-    /// A body of unknown length, with its media type.
-    Stream(&'static str, Body),
-}
-
-impl Answer {
-    pub(super) fn stream(
-        kind: &'static str,
-        body: impl hyper::body::Body<Data = Bytes, Error = Infallible> + Send + 'static,
-    ) -> Self {
-        Self::Stream(kind, body.boxed_unsync())
-    }
-}
+/// The response to a request, or why it failed.
+pub(super) type Outcome = Result<Response<Body>, Failure>;
 
 /// Why a request failed. The client receives it as JSON.
 #[derive(Debug)]
@@ -65,6 +48,14 @@ impl Failure {
     pub(super) fn bad_request(message: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, "bad_request", message)
     }
+
+    pub(super) fn into_response(self) -> Response<Body> {
+        let error = object!({"error": fields!(self; code, message)});
+        let mut response = whole(JSON, error.to_json() + "\n");
+        *response.status_mut() = self.status;
+        response.headers_mut().extend(self.header.map(|header| *header));
+        response
+    }
 }
 
 impl From<Error> for Failure {
@@ -98,29 +89,26 @@ pub(super) const JSON: &str = "application/json";
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
                       connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// Turns the outcome of a request into a response.
-pub(super) fn response(outcome: Result<Answer, Failure>) -> Response<Body> {
-    let mut status = StatusCode::OK;
-    let mut more = None;
-    let (kind, body) = match outcome {
-        Ok(Answer::Json(value)) => (JSON, whole(value.text() + "\n")),
-        Ok(Answer::Text(kind, text)) => (kind, whole(text)),
-        Ok(Answer::File(kind, text)) => (kind, whole(text)),
-        Ok(Answer::Stream(kind, body)) => {
-            // Without this header, nginx holds events back until its buffer is full.
-            let name = HeaderName::from_static("x-accel-buffering");
-            more = Some((name, HeaderValue::from_static("no")));
-            (kind, body)
-        }
-        Err(Failure { status: failed, code, message, header }) => {
-            status = failed;
-            more = header.map(|header| *header);
-            let error = object!({"error": object!({"code": code, "message": message})});
-            (JSON, whole(error.text() + "\n"))
-        }
-    };
+/// Responds with JSON.
+pub(super) fn respond(value: impl ToJson) -> Outcome {
+    Ok(whole(JSON, value.to_json() + "\n"))
+}
+
+/// Returns a response with a text of the media type `kind`.
+pub(super) fn whole(kind: &'static str, text: impl Into<Bytes>) -> Response<Body> {
+    response(kind, Full::new(text.into()).boxed_unsync())
+}
+
+/// Returns a response whose body has an unknown length.
+pub(super) fn stream(kind: &'static str, body: Body) -> Response<Body> {
+    let mut response = response(kind, body);
+    // Without this header, nginx holds events back until its buffer is full.
+    response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
+    response
+}
+
+fn response(kind: &'static str, body: Body) -> Response<Body> {
     let mut response = Response::new(body);
-    *response.status_mut() = status;
     let headers = response.headers_mut();
     let fixed = [
         (header::CONTENT_TYPE, kind),
@@ -132,10 +120,5 @@ pub(super) fn response(outcome: Result<Answer, Failure>) -> Response<Body> {
     for (name, value) in fixed {
         headers.insert(name, HeaderValue::from_static(value));
     }
-    headers.extend(more);
     response
-}
-
-fn whole(text: impl Into<Bytes>) -> Body {
-    Full::new(text.into()).boxed_unsync()
 }

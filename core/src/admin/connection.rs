@@ -19,11 +19,13 @@ use tokio::task::{JoinSet, yield_now};
 use tokio::time::{sleep, timeout};
 use tokio_io_timeout::TimeoutStream;
 
-use super::answer::{Answer, Body, Failure, JSON, response};
+use super::answer::{Body, Failure, JSON, Outcome, whole};
+use super::asked::Asked;
 use super::guard::{Guard, check_one_host};
 use super::listener::{Listener, Stream};
 use super::places::{Activity, Busy, Place, Places};
-use super::routes::{self, Asked};
+use super::query::Query;
+use super::routes;
 use super::source::{Reopen, Simulation, Source};
 use crate::limits;
 
@@ -41,10 +43,16 @@ const LINGER_BYTES: u64 = 64 << 20;
 
 /// State that all connections share.
 pub(super) struct State {
-    pub(super) source: Arc<dyn Source>,
-    pub(super) guard: Guard,
+    source: Arc<dyn Source>,
+    guard: Guard,
     /// Places for event streams.
-    pub(super) streams: Arc<Semaphore>,
+    streams: Arc<Semaphore>,
+}
+
+impl State {
+    pub(super) fn new(source: Arc<dyn Source>, guard: Guard) -> Arc<Self> {
+        Arc::new(Self { source, guard, streams: Arc::new(Semaphore::new(limits::ADMIN_STREAMS)) })
+    }
 }
 
 /// Serves clients until `stopped` ends.
@@ -81,7 +89,10 @@ async fn serve(stream: Box<dyn Stream>, state: Arc<State>, place: Place, activit
     let mut stream = Box::pin(stream);
     let answer = service_fn(|request| {
         let (state, busy) = (Arc::clone(&state), activity.begin());
-        async move { Ok::<_, Infallible>(holding(response(run(&state, place, request).await), busy)) }
+        async move {
+            let response = run(&state, place, request).await.unwrap_or_else(Failure::into_response);
+            Ok::<_, Infallible>(holding(response, busy))
+        }
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -110,7 +121,7 @@ fn holding(response: Response<Body>, busy: Busy) -> Response<Body> {
     response.map(|body| body.map_err(hold).boxed_unsync())
 }
 
-async fn run(state: &State, place: Place, request: Request<Incoming>) -> Result<Answer, Failure> {
+async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome {
     let (mut name, mut method, mut path) = ("", request.method(), request.uri().path());
     check_one_host(&request)?;
     if let Some(probe) = routes::probe(method, path) {
@@ -136,7 +147,7 @@ async fn run(state: &State, place: Place, request: Request<Incoming>) -> Result<
     let member = reopen.member()?;
     // The page keeps its filter in its own address.
     let parameters = request.uri().query().filter(|_| route.returns != "page");
-    let query = route.query(parameters.unwrap_or_default())?;
+    let query = Query::parse(parameters.unwrap_or_default(), route.parameters)?;
     state.guard.check_key(&request, route, &query, &*member)?;
     // Also a body that is not used must be well-formed before anything changes.
     let body = match *method {
@@ -155,13 +166,13 @@ fn chosen(path: &str) -> (&str, &str) {
 }
 
 /// Reads or changes a simulated cluster.
-async fn play(simulation: &dyn Simulation, request: Request<Incoming>) -> Result<Answer, Failure> {
+async fn play(simulation: &dyn Simulation, request: Request<Incoming>) -> Outcome {
     let body = match *request.method() {
         Method::GET => None,
         Method::POST => Some(read(request.into_body()).await?),
         _ => return Err(Failure::wrong_method(&["GET", "POST"], "/play accepts GET and POST")),
     };
-    Ok(Answer::Text(JSON, simulation.play(body.as_deref())?))
+    Ok(whole(JSON, simulation.play(body.as_deref())?))
 }
 
 /// Reads the body of a request.

@@ -11,7 +11,7 @@ use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::json;
 use super::source::Feed;
-use super::value::with;
+use super::value::ToJson;
 use crate::api::event::Event;
 
 /// Interval of the comments that keep a connection open and show whether the client still reads.
@@ -63,8 +63,8 @@ impl Body for EventBody {
 fn put(text: &mut String, event: &Event, at: Option<u64>) {
     let mut data = json::event(event);
     if let Some(at) = at {
-        data = with(data, "at", at);
+        data = data.with("at", at);
     }
-    let data = data.text();
+    let data = data.to_json();
     text.push_str(&format!("event: {}\ndata: {data}\n\n", event.kind()));
 }

@@ -8,13 +8,16 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
+use http_body_util::BodyExt;
 use hyper::body::{Body, Bytes, Frame};
+use seafoam_proto::Engine;
 use tokio::time::sleep;
 
-use super::answer::{Answer, Failure, JSON};
+use super::answer::{Failure, JSON, Outcome, respond, stream};
+use super::asked::Asked;
 use super::query::Query;
 use super::source::{Member, Reopen};
-use super::value::{Value, list, object, with};
+use super::value::{Object, ToJson, object};
 use super::{json, problems, status};
 use crate::api::error::Result;
 use crate::api::node::{Node, NodeStatus};
@@ -32,16 +35,20 @@ const ABOUT_CHECK: Duration = Duration::from_millis(10);
 pub(super) async fn collect_descriptions(member: &dyn Member) -> Result<()> {
     let Ok(cluster) = member.cluster() else { return Ok(()) }; // simulated nodes have no process
     let began = Instant::now();
-    while cluster.request_descriptions()? && began.elapsed() < ABOUT_TIME {
+    let request = |engine: &mut Engine, now| {
+        engine.collect_abouts(now);
+        Ok(engine.awaits_abouts())
+    };
+    while cluster.shared.with_engine(request)? && began.elapsed() < ABOUT_TIME {
         sleep(ABOUT_CHECK).await;
     }
     Ok(())
 }
 
 /// Returns a node with the description of its process.
-pub(super) fn described(member: &dyn Member, node: &Node) -> Value {
+pub(super) fn described(member: &dyn Member, node: &Node) -> Object {
     let about = member.cluster().and_then(|cluster| cluster.about(&node.name)).ok().flatten();
-    with(json::node(node), "about", about.as_ref().map(json::about))
+    json::node(node).with("about", about)
 }
 
 /// The members that a client has asked for.
@@ -72,12 +79,8 @@ impl Selection {
     }
 }
 
-pub(super) fn answer(
-    member: &dyn Member,
-    reopen: Reopen,
-    query: &Query,
-) -> std::result::Result<Answer, Failure> {
-    let selection = Selection::read(query)?;
+pub(super) fn answer(Asked { member, reopen, query, .. }: Asked) -> Outcome {
+    let (member, selection) = (&*member, Selection::read(&query)?);
     let mut nodes = member.all_nodes()?;
     nodes.retain(|node| selection.has(node));
     if let Some(group) = query.get("group") {
@@ -85,8 +88,8 @@ pub(super) fn answer(
         nodes.retain(|node| names.contains(&node.name));
     }
     if nodes.len() <= WHOLE {
-        let members = list(nodes.iter().map(|node| described(member, node)));
-        return Ok(Answer::Json(with(rest(member)?, "members", members)));
+        let members = Vec::from_iter(nodes.iter().map(|node| described(member, node)));
+        return respond(rest(member)?.with("members", members));
     }
     let names: Vec<_> = nodes.iter().map(|node| Arc::clone(&node.name)).collect();
     let pieces = Pieces {
@@ -96,19 +99,19 @@ pub(super) fn answer(
         written: 0,
         has_yielded: false,
     };
-    Ok(Answer::stream(JSON, pieces))
+    Ok(stream(JSON, pieces.boxed_unsync()))
 }
 
 /// Returns all fields of the answer except `members`.
-fn rest(member: &dyn Member) -> Result<Value> {
+fn rest(member: &dyn Member) -> Result<Object> {
     let problems = member.cluster().ok().map(problems::find).transpose()?;
     Ok(object!({
         "problems": problems.unwrap_or_default(),
         "health": status::health(member)?,
         "local": &member.local_node()?.name,
         "links": json::links(&member.links()?),
-        "groups": json::names(&member.groups()?),
-        "stuck_groups": json::names(&member.stuck_groups()?),
+        "groups": Object::from_iter(member.groups()?),
+        "stuck_groups": Object::from_iter(member.stuck_groups()?),
     }))
 }
 
@@ -137,7 +140,7 @@ impl Pieces {
             let node = node.filter(|node| node.name == name && self.selection.has(node));
             let Some(node) = node else { continue };
             text.push_str(if self.written == 0 { Self::START } else { "," });
-            text.push_str(&described(&*member, &node).text());
+            text.push_str(&described(&*member, &node).to_json());
             self.written += 1;
         }
         if names.len() > 0 {
@@ -145,7 +148,7 @@ impl Pieces {
             return Ok(Some(text));
         }
         let start = if self.written == 0 { Self::START } else { "" };
-        let rest = rest(&*member)?.text();
+        let rest = rest(&*member)?.to_json();
         Ok(Some(format!("{start}{text}],{}\n", rest.trim_start_matches('{'))))
     }
 }

@@ -6,6 +6,7 @@ use seafoam_proto::unstable::VoterReport;
 use seafoam_proto::unstable::{CompactSort, EngineExt};
 
 use super::tasks::Records;
+use super::voters;
 use crate::api::error::Result;
 use crate::api::map::MapInfo;
 use crate::api::stats::AllStats;
@@ -55,7 +56,7 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
     if let Some(locks) = &records.locks {
         put_locks(&mut text, locks, now_millis());
     }
-    if let Some(report) = cluster.voter_report()? {
+    if let Some(report) = voters::report(cluster)? {
         put_voters(&mut text, &report);
     }
     Ok(text)
@@ -78,7 +79,7 @@ fn put_voters(text: &mut String, report: &VoterReport) {
 
 /// Renders the gauges about work. Prometheus reserves the label `job`, so that of a job is `name`.
 fn put_work(text: &mut String, cluster: &Cluster) -> Result<()> {
-    let work = cluster.work_gauges()?;
+    let work = cluster.shared.with_engine(|engine, now| Ok(engine.work_gauges(now)))?;
     let gauges = [
         ("keys_listed", "group", "Keys of a group that this node lists.", work.keys_listed),
         ("keys_held", "group", "Keys of a group on which this node works.", work.keys_held),

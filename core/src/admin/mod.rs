@@ -1,13 +1,14 @@
 //! The admin endpoint: the state of a running node as JSON over HTTP, and actions on it, for people
 //! and for programs in any language. `docs/reference/operations.md` describes it.
 //!
-//! The endpoint has a thread and a runtime of its own, so that no client can delay the engine. It uses
-//! the methods of [`Cluster`](crate::Cluster): the public ones, and those in `operator.rs`.
-//! Without `admin_address`, nothing of it runs.
+//! The endpoint has a thread and a runtime of its own, so that no client can delay the engine. Without
+//! `admin_address`, nothing of it runs.
 
 mod answer;
+mod asked;
 mod connection;
 mod events;
+mod groups;
 mod guard;
 pub(crate) mod health;
 mod json;
@@ -24,25 +25,23 @@ mod query;
 mod routes;
 mod source;
 mod status;
-mod subjects;
+
 pub(crate) mod tasks;
 mod value;
 mod voters;
 pub(crate) mod wording;
-mod work;
 
 use std::io;
 use std::sync::{Arc, Weak};
 use std::thread;
 
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::oneshot;
 
 use crate::api::config::AllSettings;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::Event;
 use crate::cluster::handle::Handle;
-use crate::limits;
 use crate::log::logged;
 use connection::State;
 use guard::Guard;
@@ -50,11 +49,12 @@ use key_access::Realm;
 use listener::Listener;
 use seafoam_os::leave_signals;
 use source::Running;
+use value::ToJson;
 
 /// Returns an event as one line of JSON, in the form that the endpoint's stream has.
 #[must_use]
 pub fn event_json(event: &Event) -> String {
-    json::event(event).text()
+    json::event(event).to_json()
 }
 
 /// An endpoint that has its address, but does not answer yet.
@@ -80,15 +80,12 @@ impl Prepared {
             let text = "admin_requires_key = true needs a key: set keys or keys_file";
             return Err(Error::new(ErrorCode::InvalidConfig, text));
         }
-        let runtime = Builder::new_current_thread()
-            .enable_all()
-            .build()
-            .map_err(|error| no_thread(&error))?;
-        let runtime = OwnRuntime(Some(runtime));
-        let listener = runtime.run(|runtime| {
-            let _inside = runtime.enter();
-            Listener::bind(address)
-        })?;
+        let runtime = Builder::new_current_thread().enable_all().build();
+        let runtime = OwnRuntime(Some(runtime.map_err(|error| no_thread(&error))?));
+        let listener = {
+            let _inside = runtime.get().enter();
+            Listener::bind(address)?
+        };
         if let (true, Listener::Tcp { address, .. }) = (requires_key, &listener) {
             guard.require_key(Realm::new(*address)?);
         }
@@ -107,8 +104,7 @@ impl Prepared {
     pub(crate) fn start(self, cluster: Weak<Handle>) -> Result<Endpoint> {
         let Self { runtime, listener, guard, has_keys } = self;
         let is_open_despite_keys = has_keys && guard.is_open();
-        let streams = Arc::new(Semaphore::new(limits::ADMIN_STREAMS));
-        let state = Arc::new(State { source: Arc::new(Running(cluster)), guard, streams });
+        let state = State::new(Arc::new(Running(cluster)), guard);
         let (stop, stopped) = oneshot::channel::<()>();
         let (end, ended) = oneshot::channel::<()>();
         let address = listener.address();
@@ -116,7 +112,7 @@ impl Prepared {
             listener.url().map(|url| format!("; the live page is {url}")).unwrap_or_default();
         let run = move || {
             leave_signals();
-            runtime.run(|runtime| runtime.block_on(connection::accept(listener, state, stopped)));
+            runtime.get().block_on(connection::accept(listener, state, stopped));
             drop(runtime); // closes all connections
             drop(end);
         };
@@ -140,11 +136,8 @@ impl Prepared {
 struct OwnRuntime(Option<Runtime>);
 
 impl OwnRuntime {
-    fn run<T>(&self, work: impl FnOnce(&Runtime) -> T) -> T {
-        match &self.0 {
-            Some(runtime) => work(runtime),
-            None => unreachable!("the runtime is there until it is dropped"),
-        }
+    fn get(&self) -> &Runtime {
+        self.0.as_ref().unwrap_or_else(|| unreachable!("the runtime is there until it is dropped"))
     }
 }
 

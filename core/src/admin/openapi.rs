@@ -4,7 +4,7 @@
 use std::fmt::Display;
 
 use super::routes::{ROUTES, Route};
-use super::value::{Object, ToJson, Value, list, members, object, with};
+use super::value::{Object, object};
 use crate::api::event::{AnyEventKind, EVENT_FIELDS, EventKind, LinkDirection};
 use crate::api::keys::{KEY_INFO_FIELDS, MEMBER_KEYS_FIELDS};
 use crate::api::node::{NODE_FIELDS, NodeRank, NodeStatus};
@@ -145,13 +145,12 @@ const OWN: &[(&str, Fields)] = &[
 ];
 
 /// Returns the whole description.
-pub(super) fn document() -> Value {
-    let mut paths = Object::new();
-    for route in ROUTES {
-        let path = paths.remove(route.path).unwrap_or_else(|| object!({}));
-        let method = route.method.as_str().to_lowercase();
-        paths.insert(route.path.to_owned(), with(path, &method, operation(route)));
-    }
+pub(super) fn document() -> Object {
+    let paths = ROUTES.iter().map(|Route { path, .. }| {
+        let routes = ROUTES.iter().filter(|route| route.path == *path);
+        let operations = routes.map(|it| (it.method.as_str().to_lowercase(), operation(it)));
+        (path, Object::from_iter(operations))
+    });
     let token = object!({"type": "http", "scheme": "bearer"});
     object!({
         "openapi": "3.1.0",
@@ -160,14 +159,14 @@ pub(super) fn document() -> Value {
             "version": crate::VERSION,
             "description": "State of a running node of a seafoam cluster, and actions on it.",
         }),
-        "paths": Value::Object(paths),
+        "paths": Object::from_iter(paths),
         "components": object!({"schemas": schemas(), "securitySchemes": object!({"token": token})}),
         // A node without a token accepts requests of its own machine.
-        "security": vec![object!({"token": Vec::<Value>::new()}), object!({})],
+        "security": vec![object!({"token": Vec::<String>::new()}), object!({})],
     })
 }
 
-fn operation(route: &Route) -> Value {
+fn operation(route: &Route) -> Object {
     let text = || object!({"type": "string"});
     let chosen = route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
     let chosen = chosen
@@ -184,7 +183,7 @@ fn operation(route: &Route) -> Value {
     let failure = content("application/json", schema("Failure"));
     let operation = object!({
         "summary": route.about,
-        "parameters": list(chosen.chain(named)),
+        "parameters": Vec::from_iter(chosen.chain(named)),
         "responses": object!({
             "200": object!({"description": "Success", "content": answer}),
             "default": object!({"description": "The request failed. Nothing has changed.", "content": failure}),
@@ -195,48 +194,43 @@ fn operation(route: &Route) -> Value {
         content("application/json", schema("map"))
     } else {
         // Generators of clients need the format, although OpenAPI 3.1 does not.
-        content("application/octet-stream", with(text(), "format", "binary"))
+        content("application/octet-stream", text().with("format", "binary"))
     };
-    with(
-        operation,
-        "requestBody",
-        object!({"description": about, "required": true, "content": body}),
-    )
+    operation
+        .with("requestBody", object!({"description": about, "required": true, "content": body}))
 }
 
-fn content(kind: &str, schema: Value) -> Value {
-    with(object!({}), kind, object!({"schema": schema}))
+fn content(kind: &str, schema: Object) -> Object {
+    object!({}).with(kind, object!({"schema": schema}))
 }
 
-fn schemas() -> Value {
+fn schemas() -> Object {
     let tables: [(&str, Fields); 4] = [
         ("Why", WHY_FIELDS),
         ("Validity", VALIDITY_FIELDS),
         ("KeyInfo", KEY_INFO_FIELDS),
         ("MemberKeys", MEMBER_KEYS_FIELDS),
     ];
-    let extended = |fields: Fields, more: &[(&'static str, &'static str)]| {
-        record(fields.iter().chain(more).copied())
-    };
-    let stats = AllStats::ROWS.iter().map(|(name, _, about)| {
-        ((*name).to_owned(), object!({"type": "integer", "description": *about}))
-    });
+    let extended = |fields: Fields, more: Fields| record(&[fields, more].concat());
+    let stats = AllStats::ROWS
+        .iter()
+        .map(|(name, _, about)| (name, object!({"type": "integer", "description": about})));
     let of_cluster = |kind: AnyEventKind| EventKind::from_number(kind.number()).is_some();
     let kinds = EVENT_FIELDS.iter().filter(|(kind, _)| of_cluster(*kind)).map(|(kind, fields)| {
         object!({"allOf": vec![
             object!({"properties": object!({"kind": object!({"const": kind.word()})})}),
-            record(fields.iter().copied()),
+            record(fields),
         ]})
     });
-    let about = ("about", "About or none");
+    const ABOUT: (&str, &str) = ("about", "About or none");
     let single = [
-        ("Node", extended(NODE_FIELDS, &[about])),
+        ("Node", extended(NODE_FIELDS, &[ABOUT])),
         (
             "Member",
             extended(
                 NODE_FIELDS,
                 &[
-                    about,
+                    ABOUT,
                     ("why", "Why or none"),
                     ("stuck_groups", "list of text"),
                     ("key_mismatch", "text or none"),
@@ -244,8 +238,8 @@ fn schemas() -> Value {
             ),
         ),
         ("Quorum", extended(VALIDITY_FIELDS, &[("is_valid", "bool")])),
-        ("Stats", object!({"type": "object", "properties": members(stats)})),
-        ("Event", object!({"oneOf": list(kinds)})),
+        ("Stats", object!({"type": "object", "properties": Object::from_iter(stats)})),
+        ("Event", object!({"oneOf": Vec::from_iter(kinds)})),
         ("NodeStatus", words(NodeStatus::ALL)),
         ("NodeRank", words(NodeRank::ALL)),
         ("ValidityState", words(ValidityState::ALL)),
@@ -258,21 +252,20 @@ fn schemas() -> Value {
         ("RunOutcome", words(RunOutcome::ALL)),
     ];
     let records = tables.iter().chain(OWN).chain(WORK_RECORDS);
-    let records = records.map(|(name, fields)| (*name, record(fields.iter().copied())));
-    members(records.chain(single).map(|(name, schema)| (name.to_owned(), schema)))
+    records.map(|(name, fields)| (*name, record(fields))).chain(single).collect()
 }
 
-fn words<T: Display>(words: &[T]) -> Value {
-    object!({"type": "string", "enum": list(words.iter().map(T::to_string))})
+fn words<T: Display>(words: &[T]) -> Object {
+    object!({"type": "string", "enum": Vec::from_iter(words.iter().map(T::to_string))})
 }
 
-fn record(fields: impl Iterator<Item = (&'static str, &'static str)>) -> Value {
-    let properties = members(fields.map(|(name, shape)| (name.to_owned(), schema(shape))));
+fn record(fields: &[(&str, &str)]) -> Object {
+    let properties = Object::from_iter(fields.iter().map(|(name, shape)| (name, schema(shape))));
     object!({"type": "object", "properties": properties})
 }
 
 /// Translates a type in the notation of the tables.
-fn schema(shape: &str) -> Value {
+fn schema(shape: &str) -> Object {
     if let Some(shape) = shape.strip_suffix(" or none") {
         return object!({"anyOf": vec![schema(shape), object!({"type": "null"})]});
     }
@@ -291,5 +284,5 @@ fn schema(shape: &str) -> Value {
         "bytes" => return object!({"type": "string", "contentEncoding": "base64"}),
         name => return object!({"$ref": format!("#/components/schemas/{name}")}),
     };
-    object!({"type": kind.to_json()})
+    object!({"type": kind})
 }

@@ -2,8 +2,10 @@
 
 use hyper::StatusCode;
 
-use super::answer::{Answer, Failure};
+use super::answer::{Failure, Outcome, whole};
 use super::source::File;
+
+const HTML: &str = "text/html; charset=utf-8";
 
 macro_rules! files {
     ($($name:literal)*) => {
@@ -19,31 +21,31 @@ files! {
 }
 
 /// Returns the page itself. With `more` files, it is the page of a simulated cluster.
-pub(super) fn index(more: &[File]) -> Result<Answer, Failure> {
+pub(super) fn index(more: &[File]) -> Outcome {
     let load = "<link rel=\"stylesheet\" href=\"page/play.css\" />\n    \
                 <script type=\"module\" src=\"page/play.js\"></script>\n  </head>";
-    let index = file("index.html", &[])?;
-    match index {
-        Answer::File(kind, text) if !more.is_empty() => {
-            Ok(Answer::Text(kind, text.replace("</head>", load)))
-        }
-        Answer::File(..) | Answer::Json(_) | Answer::Text(..) | Answer::Stream(..) => Ok(index),
+    if more.is_empty() {
+        return file("index.html", more);
     }
+    Ok(whole(HTML, content("index.html", more)?.replace("</head>", load)))
 }
 
 /// Returns a file that the page loads.
-pub(super) fn file(name: &str, more: &'static [File]) -> Result<Answer, Failure> {
-    let found = FILES.iter().chain(more).find(|(known, _)| *known == name);
-    let (_, text) = found.ok_or_else(|| {
-        Failure::new(StatusCode::NOT_FOUND, "not_found", format!("the page has no file {name:?}"))
-    })?;
+pub(super) fn file(name: &str, more: &[File]) -> Outcome {
     let kind = match name.rsplit_once('.') {
         Some((_, "js")) => "text/javascript; charset=utf-8",
         Some((_, "css")) => "text/css; charset=utf-8",
         Some((_, "svg")) => "image/svg+xml",
-        _ => "text/html; charset=utf-8",
+        _ => HTML,
     };
-    Ok(Answer::File(kind, text))
+    Ok(whole(kind, content(name, more)?))
+}
+
+fn content(name: &str, more: &[File]) -> Result<&'static str, Failure> {
+    let found = FILES.iter().chain(more).find(|(known, _)| *known == name);
+    found.map(|(_, text)| *text).ok_or_else(|| {
+        Failure::new(StatusCode::NOT_FOUND, "not_found", format!("the page has no file {name:?}"))
+    })
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::oneshot;
 
 pub use super::source::{Feed, File, Leader, Member, Simulation, Source};
 pub use crate::membership::links::Links;
@@ -16,7 +16,6 @@ use super::guard::Guard;
 use super::listener::{Listener, refused};
 use crate::api::endpoint::Address;
 use crate::api::error::Result;
-use crate::limits;
 
 /// An endpoint that has its address.
 pub struct Endpoint(Listener);
@@ -40,12 +39,8 @@ impl Endpoint {
 
     /// Answers until the future is dropped.
     pub async fn serve(self, source: impl Source) {
-        let state = State {
-            source: Arc::new(source),
-            guard: Guard::of_this_machine(),
-            streams: Arc::new(Semaphore::new(limits::ADMIN_STREAMS)),
-        };
+        let state = State::new(Arc::new(source), Guard::of_this_machine());
         let (_open, stopped) = oneshot::channel();
-        accept(self.0, Arc::new(state), stopped).await;
+        accept(self.0, state, stopped).await;
     }
 }

@@ -9,7 +9,8 @@ use seafoam_proto::unstable::{
 };
 
 use super::health::Headline;
-use super::value::{ToJson, Value, object};
+use super::value::{ToJson, fields};
+use super::voters;
 use super::wording::list;
 use crate::api::error::Result;
 use crate::api::map::MapInfo;
@@ -26,47 +27,50 @@ pub(super) struct Problem {
     /// False for a warning.
     is_severe: bool,
     title: String,
+    /// A whole sentence.
     detail: String,
-    /// `None` if it passes by itself.
+    /// A whole sentence, or `None` if it passes by itself.
     fix: Option<String>,
     /// Whether it explains why nobody leads.
     pub(super) blocks_election: bool,
 }
 
 impl Problem {
+    /// Returns a warning that does not block the election. The texts have no full stop yet.
+    fn warning(check: &'static str, title: &str, detail: &str, fix: Option<&str>) -> Self {
+        let (title, detail, fix) = (title.to_owned(), format!("{detail}."), fix.map(sentence));
+        Self { check, is_severe: false, title, detail, fix, blocks_election: false }
+    }
+
     pub(super) fn headline(&self) -> Headline {
-        let (detail, fix) = (format!("{}.", self.detail), self.fix.clone().map(sentence));
-        Headline::of_problem(self.check, self.is_severe, &self.title, &detail, fix.as_deref())
+        let Self { check, is_severe, title, detail, fix, .. } = self;
+        Headline::of_problem(check, *is_severe, title, detail, fix.as_deref())
     }
 }
 
 impl ToJson for Problem {
-    fn to_json(self) -> Value {
-        object!({
-            "check": self.check,
-            "state": if self.is_severe { "problem" } else { "warning" },
-            "title": self.title,
-            "detail": format!("{}.", self.detail),
-            "fix": self.fix.map(sentence),
-            "blocks_election": self.blocks_election,
-        })
+    fn to_json(&self) -> String {
+        let state = if self.is_severe { "problem" } else { "warning" };
+        fields!(self; check, title, detail, fix, blocks_election).with("state", state).to_json()
     }
 }
 
-fn sentence(mut text: String) -> String {
+fn sentence(text: &str) -> String {
+    let mut text = format!("{text}.");
     if let Some(first) = text.get_mut(..1) {
         first.make_ascii_uppercase();
     }
-    text + "."
+    text
 }
 
 pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let quorum = cluster.validity()?;
-    let voters = cluster.voter_report()?.map(|report| of_voters(&report, &quorum));
+    let voters = voters::report(cluster)?.map(|report| of_voters(&report, &quorum));
     let fills = cluster.shared.read_engine(|engine, _| Ok(engine.fills()))?;
     let tables = fills.iter().filter(|fill| fill.is_nearly_full()).map(of_fill);
     let is_led = cluster.leader()?.is_some();
-    let arbiter = cluster.arbiter_trouble()?.map(|trouble| of_arbiter(trouble, is_led));
+    let arbiter = cluster.shared.read_engine(|engine, _| Ok(engine.arbiter_trouble()))?;
+    let arbiter = arbiter.map(|trouble| of_arbiter(trouble, is_led));
     let (faults, is_overloaded) = cluster
         .shared
         .with_engine(|engine, now| Ok((engine.link_faults(), engine.is_overloaded(now))))?;
@@ -80,30 +84,15 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
 }
 
 fn of_overload() -> Problem {
-    Problem {
-        check: "links",
-        is_severe: false,
-        title: "This node is overloaded".to_owned(),
-        detail: "Its timers run late, so other members may wrongly seem dead or unreachable"
-            .to_owned(),
-        fix: Some("give the process more processor time".to_owned()),
-        blocks_election: false,
-    }
+    let detail = "Its timers run late, so other members may wrongly seem dead or unreachable";
+    let fix = "give the process more processor time";
+    Problem::warning("links", "This node is overloaded", detail, Some(fix))
 }
 
 fn of_map(map: MapInfo) -> Option<Problem> {
-    let (title, detail) = (
-        format!("The map {} is not available", map.name),
-        format!("Calls wait or fail, because {}", map.problem?),
-    );
-    Some(Problem {
-        check: "maps",
-        is_severe: true,
-        title,
-        detail,
-        fix: None,
-        blocks_election: false,
-    })
+    let title = format!("The map {} is not available", map.name);
+    let detail = format!("Calls wait or fail, because {}", map.problem?);
+    Some(Problem { is_severe: true, ..Problem::warning("maps", &title, &detail, None) })
 }
 
 fn of_links(faults: &[(Arc<str>, LinkFault)], kind: LinkFault) -> Option<Problem> {
@@ -131,19 +120,14 @@ fn of_links(faults: &[(Arc<str>, LinkFault)], kind: LinkFault) -> Option<Problem
             "open listen_port for UDP in both directions, or set udp = false on all nodes",
         ),
     };
-    (!names.is_empty()).then(|| Problem {
-        check: "links",
-        is_severe: kind.is_severe(),
-        title: format!("{title} {}", list(&names, NAMED)),
-        detail: detail.to_owned(),
-        fix: Some(fix.to_owned()),
-        blocks_election: false,
-    })
+    let title = format!("{title} {}", list(&names, NAMED));
+    let warning = Problem::warning("links", &title, detail, Some(fix));
+    (!names.is_empty()).then(|| Problem { is_severe: kind.is_severe(), ..warning })
 }
 
 fn of_arbiter(ArbiterTrouble { title, detail, fix }: ArbiterTrouble, is_led: bool) -> Problem {
-    let (title, fix) = (title.to_owned(), Some(fix.to_owned()));
-    Problem { check: "arbiter", is_severe: true, title, detail, fix, blocks_election: !is_led }
+    let warning = Problem::warning("arbiter", title, &detail, Some(fix));
+    Problem { is_severe: true, blocks_election: !is_led, ..warning }
 }
 
 /// Leaves out what the quorum already shows: missing voters, new ones that wait for them, and its own loss.
@@ -158,15 +142,10 @@ fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
     if let Some(obstacle) =
         report.obstacle.as_ref().filter(|_| quorum.state == ValidityState::Valid)
     {
-        let is_lasting = obstacle.fix.is_some();
-        found.push(Problem {
-            check: "election",
-            is_severe: true,
-            title: format!("Nobody can be elected{}", if is_lasting { "" } else { " yet" }),
-            detail: obstacle.cause.clone(),
-            fix: obstacle.fix.clone(),
-            blocks_election: true,
-        });
+        let fix = obstacle.fix.as_deref();
+        let title = format!("Nobody can be elected{}", if fix.is_some() { "" } else { " yet" });
+        let warning = Problem::warning("election", &title, &obstacle.cause, fix);
+        found.push(Problem { is_severe: true, blocks_election: true, ..warning });
         return found;
     }
     let is_shown = |voter: &VoterStatus| {
@@ -175,13 +154,9 @@ fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
             || (voter.state == VoteState::OtherList && !lists.is_empty())
     };
     let unable = report.voters.iter().filter(|voter| !voter.state.can_vote() && !is_shown(voter));
-    found.extend(unable.map(|VoterStatus { name, state, .. }| Problem {
-        check: "voters",
-        is_severe: false,
-        title: format!("{name} cannot vote{}", if state.is_temporary() { " yet" } else { "" }),
-        detail: format!("{name} {}", state.reason()),
-        fix: state.fix().map(str::to_owned),
-        blocks_election: false,
+    found.extend(unable.map(|VoterStatus { name, state, .. }| {
+        let title = format!("{name} cannot vote{}", if state.is_temporary() { " yet" } else { "" });
+        Problem::warning("voters", &title, &format!("{name} {}", state.reason()), state.fix())
     }));
     found
 }
@@ -198,26 +173,14 @@ fn of_list(own: &[Arc<str>], other: &OtherList) -> Problem {
         (false, false) => "Only nodes with equal lists elect each other",
     };
     let (own, names) = (own.join(","), other.names.join(","));
-    Problem {
-        check: "voter lists",
-        is_severe: other.is_unsafe,
-        title: format!("Voter lists differ: {own} here, but {names} on {members}"),
-        detail: detail.to_owned(),
-        fix: Some(
-            "give all nodes the same lighthouses, and change them with `seafoam voters`".into(),
-        ),
-        blocks_election: other.blocks,
-    }
+    let title = format!("Voter lists differ: {own} here, but {names} on {members}");
+    let fix = "give all nodes the same lighthouses, and change them with `seafoam voters`";
+    let warning = Problem::warning("voter lists", &title, detail, Some(fix));
+    Problem { is_severe: other.is_unsafe, blocks_election: other.blocks, ..warning }
 }
 
 fn of_fill(fill: &Fill) -> Problem {
     let ((check, detail, fix), percent) = (fill.explain(), fill.percent());
-    Problem {
-        check,
-        is_severe: percent == 100,
-        title: format!("The {fill} is {percent} % full"),
-        detail,
-        fix: Some(fix.to_owned()),
-        blocks_election: false,
-    }
+    let title = format!("The {fill} is {percent} % full");
+    Problem { is_severe: percent == 100, ..Problem::warning(check, &title, &detail, Some(fix)) }
 }

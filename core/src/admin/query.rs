@@ -34,6 +34,18 @@ impl Query {
         self.all(name).next()
     }
 
+    /// Returns a parameter that the request must have.
+    pub(super) fn required(&self, name: &str, meaning: &str) -> Result<&str, Failure> {
+        let missing = || format!("the parameter `{name}` is missing: {meaning}");
+        self.get(name).ok_or_else(|| Failure::bad_request(missing()))
+    }
+
+    /// Returns the parameter `limit`, which can be 0 to `most`.
+    pub(super) fn limit(&self, most: usize) -> Result<Option<usize>, Failure> {
+        let parse = |text: &str| text.parse().ok().filter(|limit| *limit <= most);
+        self.value("limit", &format!("a number from 0 to {most}"), parse)
+    }
+
     /// Returns every value of a parameter that may be repeated.
     pub(super) fn all(&self, name: &str) -> impl Iterator<Item = &str> {
         self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.as_str())

@@ -2,53 +2,37 @@
 //! well.
 
 use std::collections::BTreeMap;
-use std::future::{Future, poll_fn};
+use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_core::Stream;
-use hyper::body::Bytes;
+use http_body_util::BodyExt;
 use hyper::{Method, StatusCode};
-use tokio::sync::Semaphore;
 
-use super::answer::{Answer, Failure};
+use super::answer::{Failure, JSON, Outcome, respond, stream, whole};
+use super::asked::{Asked, USUAL_TIMEOUT};
 use super::events::EventBody;
-use super::query::{Parameter, Query};
-use super::source::{File, Leader, Member, Reopen};
-use super::value::{ToJson, list, members, object, read_texts, with};
-use super::{json, listing, metrics, openapi, page, status, subjects, tasks, voters, work};
-use crate::api::config::{ALL_CONFIG_KEYS, ConfigKey};
-use crate::api::event::{EventKind, EventKinds, GroupEvent};
-use crate::api::node::{Node, NodeStatus};
+use super::query::Parameter;
+use super::source::Leader;
+use super::tasks::RecordRequest;
+use super::value::{Object, object, read_texts};
+use super::{groups, json, listing, metrics, openapi, page, status, tasks, voters};
+use crate::api::config::ALL_CONFIG_KEYS;
+use crate::api::event::{EventKind, EventKinds};
+use crate::api::node::NodeStatus;
 use crate::api::stats::AllStats;
 use crate::cluster::now_millis;
 use crate::coordination::leadership::Resigner;
 use crate::events::EventOptions;
 use crate::limits;
 use crate::runtime::preview_defaults;
+use crate::shared::calls::Call;
 use seafoam_proto::WorkQuery;
-
-/// Timeout of calls that ask other members, if the client gives none.
-const USUAL: Duration = Duration::from_secs(5);
+use seafoam_proto::unstable::EngineExt;
+const PLAIN: &str = "text/plain; charset=utf-8";
 /// Start of 2020. A lower term was not derived from a clock.
 const EARLIEST_MILLIS: u64 = 1_577_836_800_000;
-
-/// A request that has passed all checks.
-pub(super) struct Asked {
-    pub(super) member: Box<dyn Member>,
-    pub(super) reopen: Reopen,
-    /// The part of the path that the client chose, decoded.
-    pub(super) segment: String,
-    pub(super) query: Query,
-    pub(super) body: Bytes,
-    /// Places for event streams.
-    pub(super) streams: Arc<Semaphore>,
-    /// Files of the page that only a simulated cluster has.
-    pub(super) files: &'static [File],
-}
-
-type Outcome = Result<Answer, Failure>;
 
 /// One kind of request.
 pub(super) struct Route {
@@ -67,10 +51,6 @@ pub(super) struct Route {
 }
 
 impl Route {
-    pub(super) fn query(&self, text: &str) -> Result<Query, Failure> {
-        Query::parse(text, self.parameters)
-    }
-
     /// Returns the part of `path` that stands for the one in braces, or an empty text if there is
     /// none. Returns `None` if the path is another one.
     fn segment(&self, path: &str) -> Option<String> {
@@ -121,7 +101,7 @@ pub(super) fn find(method: &Method, path: &str) -> Result<(&'static Route, Strin
 macro_rules! routes {
     ($(
         $method:ident $path:literal $($access:ident)?, $about:literal
-        { $($parameter:literal: $meaning:literal),* $(,)? } $(body $body:literal)? -> $returns:literal = $run:ident;
+        { $($parameter:literal: $meaning:literal),* $(,)? } $(body $body:literal)? -> $returns:literal = $run:path;
     )*) => {
         /// Lists every request, in the order of the documentation.
         pub(super) static ROUTES: &[Route] = &[$(Route {
@@ -156,21 +136,21 @@ routes! {
     POST "/members/{name}/forget", "Removes a dead member, or one that has left, from the tables of all members." {} -> "Node" = forget;
     POST "/members/{name}/send", "Sends a message to one node. Responds when the node has acknowledged it." {}
         body "The payload, at most 64 KiB." -> "nothing" = send;
-    GET "/groups", "Returns all groups, with the names of their healthy members." {} -> "map of text to list of text" = groups;
+    GET "/groups", "Returns all groups, with the names of their healthy members." {} -> "map of text to list of text" = list_groups;
     POST "/groups/{name}/publish", "Sends a message to the other members of a group to which this node belongs. Responds when they have it." {
         "subject": "Only to the subscribers of this subject.",
-    } body "The payload, at most 64 KiB." -> "Receipt" = publish;
+    } body "The payload, at most 64 KiB." -> "Receipt" = groups::publish;
     POST "/groups/{name}/request", "Sends a request to one other subscriber of a subject, in a group to which this node belongs." {
         "subject": "The subject.",
         "timeout": "Time to wait for the response, in seconds. Default: 5.",
-    } body "The request, at most 64 KiB." -> "Reply" = request;
+    } body "The request, at most 64 KiB." -> "Reply" = groups::request;
     GET "/groups/{name}/presence", "Counts and lists the presence entries of a group to which this node belongs." {
         "subject": "Only entries under this subject, which can have wildcards.",
         "limit": "Maximum number of entries to list, up to 100000. Default: 1000.",
-    } -> "Presence" = presence;
+    } -> "Presence" = groups::presence;
     POST "/groups/{name}/ask", "Asks the other members of a group to which this node belongs." {
         "timeout": "Time to wait for responses, in seconds. Default: 5.",
-    } body "The request, at most 64 KiB." -> "list of Reply" = ask;
+    } body "The request, at most 64 KiB." -> "list of Reply" = groups::ask;
     GET "/work", "Asks the members who works on which keys and jobs, and why some have no worker." {
         "name": "Only the group or the job with this name.",
         "limit": "Maximum number of keys to list for each group, up to 100000. Default: 1000.",
@@ -201,10 +181,10 @@ routes! {
         "to": "Name or address of that node.",
     } -> "nothing" = transfer;
     GET "/quorum", "Returns whether this side of a partition has a quorum of the lighthouses (voters)." {} -> "Quorum" = quorum;
-    GET "/voters", "Asks the voters of this node's list whether they can vote." {} -> "list of Voter" = list_voters;
+    GET "/voters", "Asks the voters of this node's list whether they can vote." {} -> "list of Voter" = voters::states;
     POST "/voters", "Asks the leader to add a voter. Retry until `complete` is true." {}
-        body "The entry for `lighthouses`: name=host:port or ip:port." -> "VoterProgress" = add_voter;
-    DELETE "/voters/{name}", "Asks the leader to remove a voter. Retry until `complete` is true." {} -> "VoterProgress" = remove_voter;
+        body "The entry for `lighthouses`: name=host:port or ip:port." -> "VoterProgress" = voters::add;
+    DELETE "/voters/{name}", "Asks the leader to remove a voter. Retry until `complete` is true." {} -> "VoterProgress" = voters::remove;
     GET "/stats", "Returns all counters and gauges." {} -> "Stats" = stats;
     GET "/keys", "Lists the ids of this node's keys. The list is empty if the cluster is not encrypted." {} -> "list of KeyInfo" = keys;
     GET "/keys/report", "Asks every member which keys it has." {
@@ -249,120 +229,67 @@ routes! {
 
 async fn judge_health(asked: Asked) -> Outcome {
     if !asked.query.flag("cached")?
-        && let Ok(cluster) = asked.member.cluster()
+        && let Ok(cluster) = asked.cluster()
     {
         voters::survey(cluster).await?;
     }
-    Ok(Answer::Json(status::health(&*asked.member)?))
+    respond(status::health(&*asked.member)?)
 }
 
 async fn list_members(asked: Asked) -> Outcome {
     listing::collect_descriptions(&*asked.member).await?;
     // A client that selects members, such as a load balancer's script, should not wait for voters.
-    if let (Ok(cluster), true) = (asked.member.cluster(), asked.query.is_empty()) {
+    if let (Ok(cluster), true) = (asked.cluster(), asked.query.is_empty()) {
         voters::survey(cluster).await?;
     }
-    listing::answer(&*asked.member, asked.reopen, &asked.query)
+    listing::answer(asked)
 }
 
 async fn member(asked: Asked) -> Outcome {
     listing::collect_descriptions(&*asked.member).await?;
-    let node = find_node(&asked)?;
+    let node = asked.node()?;
     let why = asked.member.why(&node.name)?;
     let is_explained = matches!(node.status, NodeStatus::Suspected | NodeStatus::Dead);
-    let value =
-        with(listing::described(&*asked.member, &node), "stuck_groups", list(&why.stuck_groups));
-    let keys = asked.member.cluster().ok().map(|cluster| cluster.keyring().mismatch(&node.name));
-    let value = with(value, "key_mismatch", keys.transpose()?.flatten());
-    Ok(Answer::Json(with(value, "why", is_explained.then(|| json::why(&why)))))
-}
-
-fn find_node(asked: &Asked) -> Result<Arc<Node>, Failure> {
-    let name = &asked.segment;
-    asked.member.node(name)?.ok_or_else(|| {
-        Failure::new(
-            StatusCode::NOT_FOUND,
-            "unknown_node",
-            format!("no node in the table has the name or address {name:?}"),
-        )
-    })
+    let keys = asked.cluster().ok().map(|cluster| cluster.keyring().mismatch(&node.name));
+    respond(
+        listing::described(&*asked.member, &node)
+            .with("stuck_groups", &why.stuck_groups)
+            .with("key_mismatch", keys.transpose()?.flatten())
+            .with("why", is_explained.then_some(&why)),
+    )
 }
 
 async fn ping(asked: Asked) -> Outcome {
     // Only members: a client must not make this node send packets to any address it likes.
-    let node = find_node(&asked)?;
-    Ok(Answer::Json(object!({"millis": asked.member.cluster()?.ping_node(&node.name).await?})))
+    let node = asked.node()?;
+    respond(object!({"millis": asked.cluster()?.ping_node(&node.name).await?}))
 }
 
 async fn forget(asked: Asked) -> Outcome {
-    Ok(Answer::Json(json::node(&*asked.member.cluster()?.forget(&asked.segment)?)))
+    respond(asked.cluster()?.forget(&asked.segment)?)
 }
 
 async fn send(asked: Asked) -> Outcome {
-    let node = find_node(&asked)?;
-    asked.member.cluster()?.send(&node.name, &asked.body).await?;
+    let node = asked.node()?;
+    asked.cluster()?.send(&node.name, &asked.body).await?;
     nothing()
 }
 
-async fn groups(asked: Asked) -> Outcome {
-    Ok(Answer::Json(json::names(&asked.member.groups()?)))
-}
-
-/// Returns the id of the group that the client has named.
-fn joined_group(asked: &Asked) -> Result<u64, Failure> {
-    let (name, cluster) = (&asked.segment, asked.member.cluster()?);
-    let id = cluster.joined_group(name)?;
-    id.ok_or_else(|| {
-        let text = format!("this node is not in the group {name:?}: ask one of its members");
-        Failure::new(StatusCode::NOT_FOUND, "unknown_node", text)
-    })
-}
-
-async fn publish(asked: Asked) -> Outcome {
-    let group = joined_group(&asked)?;
-    let cluster = asked.member.cluster()?;
-    let receipt = match asked.query.get("subject") {
-        Some(subject) => subjects::publish(cluster, group, subject, &asked.body).await?,
-        None => cluster.publish_in(group, &asked.body).await?,
-    };
-    Ok(Answer::Json(json::receipt(&receipt)))
-}
-
-async fn request(asked: Asked) -> Outcome {
-    let missing =
-        || Failure::bad_request("the parameter `subject` is missing: a subject such as price.tea");
-    let (group, subject) = (joined_group(&asked)?, asked.query.get("subject").ok_or_else(missing)?);
-    let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
-    subjects::request(asked.member.cluster()?, group, subject, &asked.body, timeout).await
-}
-
-async fn presence(asked: Asked) -> Outcome {
-    subjects::presence(asked.member.cluster()?, joined_group(&asked)?, &asked.query).await
-}
-
-async fn ask(asked: Asked) -> Outcome {
-    let group = joined_group(&asked)?;
-    let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
-    let mut answers = asked.member.cluster()?.ask_in(group, &asked.body, timeout)?;
-    let mut replies = Vec::new();
-    while let Some(event) = poll_fn(|context| Pin::new(&mut answers).poll_next(context)).await {
-        if let GroupEvent::Answer { node, bytes, error } = &*event {
-            replies.push(json::reply(&node.name, bytes, error.as_deref()));
-        }
-    }
-    Ok(Answer::Json(list(replies)))
+async fn list_groups(asked: Asked) -> Outcome {
+    respond(Object::from_iter(asked.member.groups()?))
 }
 
 async fn work_report(asked: Asked) -> Outcome {
-    let accepted = format!("a number from 0 to {}", limits::GROUP_KEYS);
-    let parse = |text: &str| text.parse().ok().filter(|limit| *limit <= limits::GROUP_KEYS);
     let query = WorkQuery {
         name: asked.query.get("name").map(Into::into),
-        limit: asked.query.value("limit", &accepted, parse)?.unwrap_or(WorkQuery::DEFAULT_LIMIT),
+        limit: asked.query.limit(limits::GROUP_KEYS)?.unwrap_or(WorkQuery::DEFAULT_LIMIT),
     };
-    let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
-    let report = asked.member.cluster()?.survey_work(query, timeout).await?;
-    Ok(Answer::Json(work::report(&report)))
+    let timeout = asked.timeout()?;
+    let report = asked
+        .cluster()?
+        .shared
+        .call(Call::Work, |engine, now, ticket| engine.survey_work(now, ticket, query, timeout));
+    respond(json::work_report(&report.await?))
 }
 
 async fn claim(asked: Asked) -> Outcome {
@@ -370,8 +297,8 @@ async fn claim(asked: Asked) -> Outcome {
         Duration::try_from_secs_f64(text.parse().ok()?).ok()
     })?;
     let timeout = asked.query.seconds("timeout")?;
-    let claimed = asked.member.cluster()?.claim_with(text(&asked.body)?, remember, timeout).await?;
-    Ok(Answer::Json(object!({"claimed": claimed})))
+    let claimed = asked.cluster()?.claim_with(asked.text()?, remember, timeout).await?;
+    respond(object!({"claimed": claimed}))
 }
 
 async fn look_up_claim(asked: Asked) -> Outcome {
@@ -383,38 +310,38 @@ async fn release_claim(asked: Asked) -> Outcome {
 }
 
 async fn inspect_claim(asked: Asked, releases: bool) -> Outcome {
-    let name = name_parameter(&asked.query, "claim")?;
-    Ok(Answer::Json(tasks::claim(asked.member.cluster()?.inspect_claim(name, releases).await?)))
+    let name = asked.query.required("name", "the name of a claim")?;
+    let remaining = asked.cluster()?.shared.call(Call::Lookup, |engine, now, ticket| {
+        engine.inspect_claim(now, name, releases, ticket)
+    });
+    let millis = remaining.await?.map(|time| time.as_millis() as u64);
+    respond(object!({"is_claimed": millis.is_some(), "remaining_millis": millis}))
 }
 
 async fn list_maps(asked: Asked) -> Outcome {
-    Ok(Answer::Json(list(asked.member.cluster()?.maps()?.iter().map(json::map_info))))
+    respond(asked.cluster()?.maps()?)
 }
 
 async fn list_tasks(asked: Asked) -> Outcome {
-    Ok(Answer::Json(tasks::RecordRequest::Tasks.perform(asked.member.cluster()?).await?))
+    perform(&asked, RecordRequest::Tasks).await
 }
 
 async fn remove_task(asked: Asked) -> Outcome {
-    let name = name_parameter(&asked.query, "task")?;
-    Ok(Answer::Json(tasks::RecordRequest::RemoveTask(name).perform(asked.member.cluster()?).await?))
+    let name = asked.query.required("name", "the name of a task")?;
+    perform(&asked, RecordRequest::RemoveTask(name)).await
 }
 
 async fn list_locks(asked: Asked) -> Outcome {
-    Ok(Answer::Json(tasks::RecordRequest::Locks.perform(asked.member.cluster()?).await?))
+    perform(&asked, RecordRequest::Locks).await
 }
 
 async fn release_lock(asked: Asked) -> Outcome {
-    let name = name_parameter(&asked.query, "lock")?;
-    Ok(Answer::Json(
-        tasks::RecordRequest::ReleaseLock(name).perform(asked.member.cluster()?).await?,
-    ))
+    let name = asked.query.required("name", "the name of a lock")?;
+    perform(&asked, RecordRequest::ReleaseLock(name)).await
 }
 
-fn name_parameter<'a>(query: &'a Query, kind: &str) -> Result<&'a str, Failure> {
-    query.get("name").ok_or_else(|| {
-        Failure::bad_request(format!("the parameter `name` is missing: the name of a {kind}"))
-    })
+async fn perform(asked: &Asked, request: RecordRequest<'_>) -> Outcome {
+    Ok(whole(JSON, request.json(asked.cluster()?).await? + "\n"))
 }
 
 async fn leader(asked: Asked) -> Outcome {
@@ -423,76 +350,58 @@ async fn leader(asked: Asked) -> Outcome {
     // After quick changes of the leader, a term is a little ahead of the clock.
     let (start, now) = (term / crate::limits::TERMS_PER_MILLI, now_millis());
     let is_time = node.is_some() && (EARLIEST_MILLIS..=now + 1000).contains(&start);
-    Ok(Answer::Json(object!({
-        "leader": node.as_deref().map(json::node),
+    respond(object!({
+        "leader": node,
         "since": is_time.then_some(start.min(now)),
         "is_leader": lease.is_some(),
-        "lease": lease.as_ref().map(json::lease),
-    })))
+        "lease": lease,
+    }))
 }
 
 async fn resign(asked: Asked) -> Outcome {
-    asked.member.cluster()?.shared.resign(None, Resigner::Operator).await?;
+    asked.cluster()?.shared.resign(None, Resigner::Operator).await?;
     nothing()
 }
 
 async fn transfer(asked: Asked) -> Outcome {
-    let missing =
-        || Failure::bad_request("the parameter `to` is missing: the name or address of a member");
-    let to = asked.query.get("to").ok_or_else(missing)?.to_owned();
-    asked.member.cluster()?.shared.resign(Some(&to), Resigner::Operator).await?;
+    let to = asked.query.required("to", "the name or address of a member")?;
+    asked.cluster()?.shared.resign(Some(to), Resigner::Operator).await?;
     nothing()
 }
 
 async fn quorum(asked: Asked) -> Outcome {
     let (validity, is_valid) = asked.member.quorum()?;
-    Ok(Answer::Json(with(json::validity(&validity), "is_valid", is_valid)))
-}
-
-async fn list_voters(asked: Asked) -> Outcome {
-    voters::states(asked.member.cluster()?).await
-}
-
-async fn add_voter(asked: Asked) -> Outcome {
-    voters::add(asked.member.cluster()?, text(&asked.body)?).await
-}
-
-async fn remove_voter(asked: Asked) -> Outcome {
-    voters::remove(asked.member.cluster()?, &asked.segment).await
+    respond(json::validity(&validity).with("is_valid", is_valid))
 }
 
 async fn stats(asked: Asked) -> Outcome {
-    let values = asked.member.cluster()?.all_stats()?.values();
-    let rows =
-        AllStats::ROWS.iter().zip(values).map(|((name, ..), value)| ((*name).to_owned(), value));
-    Ok(Answer::Json(members(rows)))
+    let names = AllStats::ROWS.iter().map(|(name, ..)| name);
+    respond(Object::from_iter(names.zip(asked.cluster()?.all_stats()?.values())))
 }
 
 async fn keys(asked: Asked) -> Outcome {
-    Ok(Answer::Json(list(asked.member.cluster()?.keyring().list()?.iter().map(json::key))))
+    respond(asked.cluster()?.keyring().list()?)
 }
 
 async fn report(asked: Asked) -> Outcome {
-    let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
-    let answers = asked.member.cluster()?.keyring().report(timeout).await?;
-    Ok(Answer::Json(list(answers.iter().map(json::member_keys))))
+    let timeout = asked.timeout()?;
+    respond(asked.cluster()?.keyring().report(timeout).await?)
 }
 
 async fn install(asked: Asked) -> Outcome {
-    let id = asked.member.cluster()?.keyring().install(text(&asked.body)?.trim())?;
-    Ok(Answer::Json(object!({"id": id})))
+    let id = asked.cluster()?.keyring().install(asked.text()?.trim())?;
+    respond(object!({"id": id}))
 }
 
 async fn rotate(asked: Asked) -> Outcome {
-    let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
-    let answers = asked.member.cluster()?.keyring().rotate(&asked.segment, timeout).await?;
-    Ok(Answer::Json(list(answers.iter().map(json::member_keys))))
+    let timeout = asked.timeout()?;
+    respond(asked.cluster()?.keyring().rotate(&asked.segment, timeout).await?)
 }
 
 async fn retire(asked: Asked) -> Outcome {
-    let keyring = asked.member.cluster()?.keyring();
+    let keyring = asked.cluster()?.keyring();
     if !asked.query.flag("force")? {
-        keyring.check_unused(&asked.segment, USUAL).await?;
+        keyring.check_unused(&asked.segment, USUAL_TIMEOUT).await?;
     }
     keyring.retire(&asked.segment)?;
     nothing()
@@ -500,17 +409,16 @@ async fn retire(asked: Asked) -> Outcome {
 
 async fn config(asked: Asked) -> Outcome {
     let settings = asked.member.settings()?;
-    let value = |key: &ConfigKey| Ok((key.name.to_owned(), settings.get(key.name)?));
-    let values = ALL_CONFIG_KEYS.iter().map(value).collect::<crate::Result<Vec<_>>>()?;
-    Ok(Answer::Json(members(values)))
+    let values = ALL_CONFIG_KEYS.iter().map(|key| Ok((key.name, settings.get(key.name)?)));
+    respond(values.collect::<crate::Result<Object>>()?)
 }
 
 async fn pending_defaults(asked: Asked) -> Outcome {
-    Ok(Answer::Json(list(preview_defaults(&asked.member.settings()?))))
+    respond(preview_defaults(&asked.member.settings()?))
 }
 
 async fn tags(asked: Asked) -> Outcome {
-    Ok(Answer::Json(json::tags(&*asked.member.local_node()?)))
+    respond(json::tags(&*asked.member.local_node()?))
 }
 
 async fn put_tags(asked: Asked) -> Outcome {
@@ -518,30 +426,27 @@ async fn put_tags(asked: Asked) -> Outcome {
     let given = read_texts(&asked.body).ok_or_else(refused)?.into_iter();
     let given = given.map(|(key, value)| value.map(|value| (key, value)));
     let tags = given.collect::<Option<BTreeMap<_, _>>>().ok_or_else(refused)?;
-    asked.member.cluster()?.set_tags(&tags)?;
-    Ok(Answer::Json((&tags).to_json()))
+    asked.cluster()?.set_tags(&tags)?;
+    respond(Object::from_iter(tags))
 }
 
 async fn patch_tags(asked: Asked) -> Outcome {
     let refused = || Failure::bad_request("the body must be an object of texts and nulls, in JSON");
     let changes = read_texts(&asked.body).ok_or_else(refused)?;
     let changes = changes.iter().map(|(key, value)| (&**key, value.as_deref()));
-    let tags = asked.member.cluster()?.change_tags(changes)?;
-    Ok(Answer::Json((&tags).to_json()))
+    respond(Object::from_iter(asked.cluster()?.shared.change_tags(changes)?))
 }
 
 async fn broadcast(asked: Asked) -> Outcome {
     let Some(timeout) = asked.query.seconds("receipt")? else {
-        return Ok(Answer::Json(
-            object!({"label": asked.member.cluster()?.broadcast(&asked.body)?}),
-        ));
+        return respond(object!({"label": asked.cluster()?.broadcast(&asked.body)?}));
     };
-    let receipt = asked.member.cluster()?.broadcast_with_receipt(&asked.body, timeout).await?;
-    Ok(Answer::Json(json::receipt(&receipt)))
+    let receipt = asked.cluster()?.broadcast_with_receipt(&asked.body, timeout).await?;
+    respond(json::receipt(&receipt))
 }
 
 async fn leave(asked: Asked) -> Outcome {
-    asked.member.cluster()?.leave(asked.query.seconds("timeout")?.unwrap_or(USUAL)).await?;
+    asked.cluster()?.leave(asked.timeout()?).await?;
     nothing()
 }
 
@@ -553,34 +458,34 @@ async fn events(asked: Asked) -> Outcome {
         return Err(Failure::busy("too many event streams are open"));
     };
     let events = asked.member.events(EventOptions { kinds, initial, ..EventOptions::default() })?;
-    Ok(Answer::stream("text/event-stream", EventBody::new(events, place)))
+    Ok(stream("text/event-stream", EventBody::new(events, place).boxed_unsync()))
 }
 
 async fn health(asked: Asked) -> Outcome {
     asked.member.local_node()?;
-    Ok(plain("ok\n"))
+    Ok(whole(PLAIN, "ok\n"))
 }
 
 async fn readiness(asked: Asked) -> Outcome {
-    let wanted = asked
-        .query
-        .value("members", "a whole number", |text| text.parse::<usize>().ok())?
-        .unwrap_or(1);
-    let (quorum, voting) = (asked.query.flag("quorum")?, asked.query.flag("voting")?);
-    let readiness = status::Readiness { members: wanted, quorum, voting };
-    match readiness.obstacle(asked.member.cluster()?)? {
+    let members = asked.query.value("members", "a whole number", |text| text.parse().ok())?;
+    let readiness = status::Readiness {
+        members: members.unwrap_or(1),
+        quorum: asked.query.flag("quorum")?,
+        voting: asked.query.flag("voting")?,
+    };
+    match readiness.obstacle(asked.cluster()?)? {
         Some(cause) => Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, "not_ready", cause)),
-        None => Ok(plain("ready\n")),
+        None => Ok(whole(PLAIN, "ready\n")),
     }
 }
 
 async fn prometheus(asked: Asked) -> Outcome {
-    let records = tasks::for_metrics(asked.member.cluster()?).await?;
-    Ok(Answer::Text(metrics::KIND, metrics::render(asked.member.cluster()?, &records)?))
+    let records = tasks::for_metrics(asked.cluster()?).await?;
+    Ok(whole(metrics::KIND, metrics::render(asked.cluster()?, &records)?))
 }
 
 async fn description(_: Asked) -> Outcome {
-    Ok(Answer::Json(openapi::document()))
+    respond(openapi::document())
 }
 
 async fn index(asked: Asked) -> Outcome {
@@ -593,13 +498,5 @@ async fn file(asked: Asked) -> Outcome {
 
 /// The answer of an action that returns nothing.
 fn nothing() -> Outcome {
-    Ok(Answer::Json(object!({})))
-}
-
-fn plain(text: &str) -> Answer {
-    Answer::Text("text/plain; charset=utf-8", text.to_owned())
-}
-
-fn text(body: &[u8]) -> Result<&str, Failure> {
-    std::str::from_utf8(body).map_err(|_| Failure::bad_request("the body is not a text in UTF-8"))
+    respond(object!({}))
 }

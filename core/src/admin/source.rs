@@ -79,7 +79,7 @@ impl Member for Cluster {
     }
 
     fn links(&self) -> Result<Links> {
-        self.links()
+        self.shared.check().map(|()| self.shared.view.read().links.clone())
     }
 
     fn groups(&self) -> Result<BTreeMap<String, Vec<Arc<str>>>> {
@@ -87,12 +87,12 @@ impl Member for Cluster {
     }
 
     fn stuck_groups(&self) -> Result<BTreeMap<Arc<str>, Vec<Arc<str>>>> {
-        self.stuck_groups()
+        self.shared.with_engine(|engine, _| Ok(engine.stuck_groups()))
     }
 
     fn leader(&self) -> Result<Leader> {
         let (node, lease) = (self.leader()?, self.lease()?);
-        Ok(Leader { node, term: self.leader_term(), lease })
+        Ok(Leader { node, term: self.shared.view.read().term(), lease })
     }
 
     fn quorum(&self) -> Result<(Arc<Validity>, bool)> {

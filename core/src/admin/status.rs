@@ -7,13 +7,14 @@ use seafoam_proto::unstable::VoteState;
 use super::health::{Headline, HealthState, Observation, ObservedMember};
 use super::problems::{self, Problem};
 use super::source::Member;
-use super::value::{Value, list, object};
+use super::value::{Object, fields, object};
+use super::voters;
 use crate::api::error::Result;
 use crate::cluster::Cluster;
 use crate::coordination::container::CONTAINER_ADVICE;
 
 /// Returns the response to `GET /status`.
-pub(super) fn health(member: &dyn Member) -> Result<Value> {
+pub(super) fn health(member: &dyn Member) -> Result<Object> {
     let cluster = member.cluster().ok(); // a simulated node has none
     let problems = cluster.map(problems::find).transpose()?.unwrap_or_default();
     let fallback = cluster.map(of_fallback).transpose()?.flatten();
@@ -36,11 +37,11 @@ pub(super) fn health(member: &dyn Member) -> Result<Value> {
         is_election_blocked: problems.iter().any(|problem| problem.blocks_election),
     };
     let headlines = observation.judge();
-    let describe = |Headline { check, state, title, detail }: &Headline| object!({"check": check, "state": state.word(), "title": title, "detail": detail});
+    let describe = |it: &Headline| fields!(it; check, title, detail).with("state", it.state.word());
     Ok(object!({
         "state": headlines.first().map_or(HealthState::Ok, |worst| worst.state).word(),
         "leader": leader.as_ref().map(|node| &node.name),
-        "headlines": list(headlines.iter().map(describe)),
+        "headlines": Vec::from_iter(headlines.iter().map(describe)),
     }))
 }
 
@@ -91,7 +92,7 @@ impl Readiness {
 /// Returns why the voters form no usable quorum, although enough of them can be reached. States
 /// that pass by themselves do not count.
 fn lasting_obstacle(cluster: &Cluster) -> Result<Option<String>> {
-    let Some(report) = cluster.voter_report()? else { return Ok(None) };
+    let Some(report) = voters::report(cluster)? else { return Ok(None) };
     let will_vote = |state: VoteState| state.can_vote() || state.is_temporary();
     let able = report.voters.iter().filter(|voter| will_vote(voter.state)).count();
     let is_blocked = able < report.needed || report.conflict.is_some();
@@ -100,7 +101,7 @@ fn lasting_obstacle(cluster: &Cluster) -> Result<Option<String>> {
 
 /// Returns why this node cannot vote, if it is a voter.
 fn own_obstacle(cluster: &Cluster) -> Result<Option<String>> {
-    let (node, report) = (cluster.local_node()?, cluster.voter_report()?);
+    let (node, report) = (cluster.local_node()?, voters::report(cluster)?);
     let own = report.into_iter().flat_map(|report| report.voters).find(|it| it.name == node.name);
     Ok(own.filter(|it| !it.state.can_vote()).map(|it| format!("this node {}", it.state.reason())))
 }

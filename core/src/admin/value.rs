@@ -1,57 +1,11 @@
 //! JSON values.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use json_event_parser::{JsonEvent, SliceJsonParser, WriterJsonSerializer};
 use seafoam_proto::SortedMap;
-
-/// The members of an object, sorted by name.
-pub(super) type Object = SortedMap<String, Value>;
-
-/// A JSON value that is written to a client.
-pub(super) enum Value {
-    Null,
-    Bool(bool),
-    /// The text of a number.
-    Number(String),
-    Text(String),
-    List(Vec<Self>),
-    Object(Object),
-}
-
-impl Value {
-    /// Returns the JSON text, on one line.
-    pub(super) fn text(&self) -> String {
-        let mut writer = WriterJsonSerializer::new(Vec::new());
-        let written = self.write(&mut writer).and_then(|()| writer.finish());
-        debug_assert!(written.is_ok(), "values are well-formed, and memory takes everything");
-        String::from_utf8(written.unwrap_or_default()).unwrap_or_default()
-    }
-
-    fn write(&self, writer: &mut WriterJsonSerializer<Vec<u8>>) -> io::Result<()> {
-        match self {
-            Self::Null => writer.serialize_event(JsonEvent::Null),
-            Self::Bool(value) => writer.serialize_event(JsonEvent::Boolean(*value)),
-            Self::Number(text) => writer.serialize_event(JsonEvent::Number(text.into())),
-            Self::Text(text) => writer.serialize_event(JsonEvent::String(text.into())),
-            Self::List(values) => {
-                writer.serialize_event(JsonEvent::StartArray)?;
-                values.iter().try_for_each(|value| value.write(writer))?;
-                writer.serialize_event(JsonEvent::EndArray)
-            }
-            Self::Object(members) => {
-                writer.serialize_event(JsonEvent::StartObject)?;
-                for (name, value) in members.iter() {
-                    writer.serialize_event(JsonEvent::ObjectKey(name.into()))?;
-                    value.write(writer)?;
-                }
-                writer.serialize_event(JsonEvent::EndObject)
-            }
-        }
-    }
-}
 
 /// Reads an object whose members are texts or null. Returns `None` for any other JSON.
 #[allow(clippy::wildcard_enum_match_arm)] // all other parts of JSON are refused alike
@@ -78,99 +32,130 @@ pub(super) fn read_texts(bytes: &[u8]) -> Option<BTreeMap<String, Option<String>
 
 /// A type with a representation in JSON.
 pub(super) trait ToJson {
-    fn to_json(self) -> Value;
+    /// Returns the JSON text, on one line.
+    fn to_json(&self) -> String;
+}
+
+/// The members of an object as JSON texts, sorted by name.
+#[derive(Default)]
+pub(super) struct Object(SortedMap<String, String>);
+
+impl Object {
+    pub(super) fn with(mut self, name: &str, value: impl ToJson) -> Self {
+        self.0.insert(name.to_owned(), value.to_json());
+        self
+    }
+}
+
+impl<Name: AsRef<str>, T: ToJson> FromIterator<(Name, T)> for Object {
+    fn from_iter<I: IntoIterator<Item = (Name, T)>>(members: I) -> Self {
+        members.into_iter().fold(Self::default(), |all, (name, it)| all.with(name.as_ref(), it))
+    }
 }
 
 /// Creates an object: `object!({"name": value, ...})`.
 macro_rules! object {
     ({$($name:literal: $value:expr),* $(,)?}) => {
-        $crate::admin::value::Value::Object($crate::admin::value::Object::from_iter(vec![
-            $(($name.to_owned(), $crate::admin::value::ToJson::to_json($value))),*
-        ]))
+        $crate::admin::value::Object::default()$(.with($name, $value))*
     };
 }
-pub(super) use object;
 
-/// Adds a member to an object.
-pub(super) fn with(mut value: Value, name: &str, member: impl ToJson) -> Value {
-    if let Value::Object(object) = &mut value {
-        object.insert(name.to_owned(), member.to_json());
-    }
-    value
+/// Creates an object from fields of a struct: `fields!(node; name, address)`.
+macro_rules! fields {
+    ($record:expr; $($field:ident),*) => {
+        $crate::admin::value::Object::default()$(.with(stringify!($field), &$record.$field))*
+    };
 }
 
-/// Creates a list.
-pub(super) fn list<T: ToJson>(values: impl IntoIterator<Item = T>) -> Value {
-    Value::List(values.into_iter().map(ToJson::to_json).collect())
+/// Represents structs as objects with these fields.
+macro_rules! records {
+    ($($type:ty: $($field:ident),*;)*) => {$(
+        impl ToJson for $type {
+            fn to_json(&self) -> String {
+                fields!(self; $($field),*).to_json()
+            }
+        }
+    )*};
 }
 
-/// Creates an object from names and values.
-pub(super) fn members<T: ToJson>(members: impl IntoIterator<Item = (String, T)>) -> Value {
-    Value::Object(members.into_iter().map(|(name, value)| (name, value.to_json())).collect())
-}
-
-impl ToJson for Value {
-    fn to_json(self) -> Value {
-        self
-    }
-}
-
-impl ToJson for bool {
-    fn to_json(self) -> Value {
-        Value::Bool(self)
-    }
-}
-
+/// Represents types as the text that they display.
 macro_rules! texts {
     ($($type:ty),*) => {$(
         impl ToJson for $type {
-            fn to_json(self) -> Value {
-                Value::Text(self.to_string())
+            fn to_json(&self) -> String {
+                self.to_string().as_str().to_json()
             }
         }
     )*};
 }
-texts!(&str, String, &String, &Arc<str>);
+
+pub(super) use {fields, object, records, texts};
+
+texts!(String, IpAddr);
 
 /// No number of the API is infinite or NaN, for which JSON has no text.
-macro_rules! numbers {
+macro_rules! literals {
     ($($type:ty),*) => {$(
         impl ToJson for $type {
-            fn to_json(self) -> Value {
-                Value::Number(self.to_string())
+            fn to_json(&self) -> String {
+                self.to_string()
             }
         }
     )*};
 }
-numbers!(u8, u16, u32, u64, f64);
 
-impl<T: ToJson> ToJson for Option<T> {
-    fn to_json(self) -> Value {
-        self.map_or(Value::Null, ToJson::to_json)
+literals!(bool, u8, u16, u32, u64, usize, f64);
+
+impl ToJson for str {
+    fn to_json(&self) -> String {
+        let mut writer = WriterJsonSerializer::new(Vec::new());
+        let written = writer.serialize_event(JsonEvent::String(self.into()));
+        // Writing to memory cannot fail.
+        let bytes = written.and_then(|()| writer.finish()).unwrap_or_default();
+        String::from_utf8(bytes).unwrap_or_default()
+    }
+}
+
+impl ToJson for Object {
+    fn to_json(&self) -> String {
+        let members = self.0.iter().map(|(name, json)| format!("{}:{json}", name.to_json()));
+        format!("{{{}}}", Vec::from_iter(members).join(","))
     }
 }
 
 impl<T: ToJson> ToJson for Vec<T> {
-    fn to_json(self) -> Value {
-        list(self)
+    fn to_json(&self) -> String {
+        format!("[{}]", Vec::from_iter(self.iter().map(T::to_json)).join(","))
     }
 }
 
-impl ToJson for &BTreeMap<String, String> {
-    fn to_json(self) -> Value {
-        members(self.iter().map(|(name, value)| (name.clone(), value)))
+impl<T: ToJson> ToJson for Option<T> {
+    fn to_json(&self) -> String {
+        self.as_ref().map_or_else(|| "null".to_owned(), T::to_json)
+    }
+}
+
+impl<T: ToJson + ?Sized> ToJson for &T {
+    fn to_json(&self) -> String {
+        T::to_json(self)
+    }
+}
+
+impl<T: ToJson + ?Sized> ToJson for Arc<T> {
+    fn to_json(&self) -> String {
+        T::to_json(self)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Value, read_texts};
+    use super::{ToJson, read_texts};
 
     #[test]
     fn special_characters_are_escaped() {
         let value =
-            object!({"a\"\n": "\u{1}\\ é", "list": vec![Value::Null, object!({})], "number": 0.25});
-        assert_eq!(value.text(), r#"{"a\"\n":"\u0001\\ é","list":[null,{}],"number":0.25}"#);
+            object!({"a\"\n": "\u{1}\\ é", "list": vec![None, Some(object!({}))], "number": 0.25});
+        assert_eq!(value.to_json(), r#"{"a\"\n":"\u0001\\ é","list":[null,{}],"number":0.25}"#);
     }
 
     #[test]

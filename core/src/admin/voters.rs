@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use seafoam_proto::unstable::{VoterChange, VoterStatus};
+use seafoam_proto::unstable::{EngineExt, VoterChange, VoterReport, VoterStatus};
 use tokio::time::sleep;
 
-use super::answer::{Answer, Failure};
-use super::value::{list, object};
+use super::answer::{Failure, Outcome, respond};
+use super::asked::Asked;
+use super::value::object;
 use crate::api::error::Result;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::cluster::Cluster;
@@ -17,27 +18,38 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// Maximum delay of a response while voters report their state.
 const SURVEY_TIME: Duration = Duration::from_secs(1);
 
+/// Returns the voters as this node sees them, or `None` if it has no voter list.
+pub(super) fn report(cluster: &Cluster) -> Result<Option<VoterReport>> {
+    cluster.shared.with_engine(|engine, now| Ok(engine.voter_report(now)))
+}
+
 /// Asks the voters for their state, and waits briefly for them.
 pub(super) async fn survey(cluster: &Cluster) -> Result<()> {
     let began = Instant::now();
-    cluster.survey_voters()?;
-    while cluster.awaits_voters()? && began.elapsed() < SURVEY_TIME {
+    cluster.shared.with_engine(|engine, now| {
+        engine.survey_voters(now);
+        Ok(())
+    })?;
+    while cluster.shared.with_engine(|engine, _| Ok(engine.awaits_voters()))?
+        && began.elapsed() < SURVEY_TIME
+    {
         sleep(CHECK_INTERVAL).await;
     }
     Ok(())
 }
 
-pub(super) async fn states(cluster: &Cluster) -> Result<Answer, Failure> {
+pub(super) async fn states(asked: Asked) -> Outcome {
+    let cluster = asked.cluster()?;
     survey(cluster).await?;
-    let voters = cluster.voter_report()?.map(|report| report.voters).unwrap_or_default();
-    Ok(Answer::Json(list(voters.iter().map(|VoterStatus { name, state, .. }| {
+    let voters = report(cluster)?.map(|report| report.voters).unwrap_or_default();
+    respond(Vec::from_iter(voters.iter().map(|VoterStatus { name, state, .. }| {
         object!({
-            "name": name, "state": state.word(), "can_vote": state.can_vote(), "reason": state.reason(),
-        })
-    }))))
+            "name": name, "state": state.word(), "can_vote": state.can_vote(), "reason": state.reason()})
+    })))
 }
 
-pub(super) async fn add(cluster: &Cluster, entry: &str) -> Result<Answer, Failure> {
+pub(super) async fn add(asked: Asked) -> Outcome {
+    let (cluster, entry) = (asked.cluster()?, asked.text()?);
     let Some(entry) = LighthouseEntry::parse(entry) else {
         let shown: String = entry.chars().take(80).collect();
         let text = format!("{shown:?} is not a voter: accepted are name=host:port and ip:port");
@@ -46,17 +58,19 @@ pub(super) async fn add(cluster: &Cluster, entry: &str) -> Result<Answer, Failur
     change(cluster, &VoterChange::Add(entry)).await
 }
 
-pub(super) async fn remove(cluster: &Cluster, name: &str) -> Result<Answer, Failure> {
-    change(cluster, &VoterChange::Remove(name.to_owned())).await
+pub(super) async fn remove(asked: Asked) -> Outcome {
+    change(asked.cluster()?, &VoterChange::Remove(asked.segment.clone())).await
 }
 
 /// Makes one attempt. The engine limits the time for which the leader's response is due.
-async fn change(cluster: &Cluster, change: &VoterChange) -> Result<Answer, Failure> {
-    let token = cluster.request_voter_change(change)?;
+async fn change(cluster: &Cluster, change: &VoterChange) -> Outcome {
+    let shared = &cluster.shared;
+    let token = shared.with_engine(|engine, now| engine.request_voter_change(now, change))?;
     loop {
-        if let Some(progress) = cluster.take_voter_progress(token)? {
-            let value = object!({"complete": progress.is_complete, "message": progress.message});
-            return Ok(Answer::Json(value));
+        if let Some(progress) = shared.with_engine(|engine, _| engine.take_voter_progress(token))? {
+            return respond(
+                object!({"complete": progress.is_complete, "message": progress.message}),
+            );
         }
         sleep(CHECK_INTERVAL).await;
     }

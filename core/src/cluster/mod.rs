@@ -2,7 +2,7 @@
 
 pub(crate) mod bench;
 pub(crate) mod handle;
-pub(crate) mod operator;
+
 pub(crate) mod prepared;
 pub(crate) mod process_cluster;
 pub(crate) mod start;
