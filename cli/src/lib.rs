@@ -97,7 +97,7 @@ enum Action {
 
     /// Show the groups of the cluster
     #[command(display_order = 10)]
-    Groups(query::Groups),
+    Groups(query::Query),
 
     /// Show who works on which keys and jobs, and why some have no worker
     #[command(after_help = manual::WORK, display_order = 10)]
@@ -113,7 +113,7 @@ enum Action {
 
     /// Show the size and the copies of each shared map, and fail if one is not available
     #[command(display_order = 10)]
-    Maps(query::Maps),
+    Maps(query::Query),
 
     /// Read or change the entries of a shared map
     #[command(after_help = map::HELP, display_order = 10)]
@@ -212,11 +212,11 @@ impl Action {
             Self::Ping(command) => command.run().await,
             Self::Broadcast(command) => command.run().await,
             Self::Send(command) => command.run().await,
-            Self::Groups(command) => command.run().await,
+            Self::Groups(query) => query::list_groups(&query).await,
             Self::Work(command) => command.run().await,
             Self::Tasks(command) => command.run().await,
             Self::Locks(command) => command.run().await,
-            Self::Maps(command) => command.run().await,
+            Self::Maps(query) => query::list_maps(&query).await,
             Self::Map(command) => command.run().await,
             Self::Claims(command) => command.run().await,
             Self::Publish(command) => command.run().await,

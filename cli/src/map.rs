@@ -13,7 +13,7 @@ use crate::config::Source;
 use crate::guest;
 use crate::outcome::{Failure, NO, Outcome, REFUSED};
 use crate::query::{Payload, seconds};
-use crate::show::{print, print_json, printable, printable_payload, reader_gone, write};
+use crate::show::{print, print_as_json, printable, printable_payload, while_read, write};
 
 pub const HELP: &str = "\
 This command starts a member, so it needs the configuration of the cluster, including its key. The \
@@ -168,10 +168,7 @@ impl Call {
                         }
                     }
                 });
-                return tokio::select! {
-                    outcome = printing => outcome,
-                    () = reader_gone() => Ok(0),
-                };
+                return while_read(printing).await;
             }
         };
         printed.map_or(Ok(NO), |result| result.map(|()| 0))
@@ -211,5 +208,5 @@ fn print_line(kind: Option<MapEventKind>, entry: Option<&MapEntry>, as_json: boo
     });
     let line =
         kind.map_or_else(|| json!(entry), |kind| json!({"kind": kind.word(), "entry": entry}));
-    print_json(line.to_string().as_bytes())
+    print_as_json(&line)
 }

@@ -1,5 +1,6 @@
 //! How a command ends: the exit codes, and errors that carry one.
 
+use std::ffi::OsStr;
 use std::fmt;
 use std::io;
 
@@ -13,6 +14,12 @@ pub const USAGE: u8 = 2;
 pub const UNREACHABLE: u8 = 3;
 /// The node refuses or fails to do it.
 pub const REFUSED: u8 = 4;
+
+/// `lead` and `once` end with the exit code of their command, and otherwise with the codes of `timeout` and of shells.
+pub const TIMED_OUT: u8 = 124;
+pub const FAILED: u8 = 125;
+const NOT_RUNNABLE: u8 = 126;
+const NOT_FOUND: u8 = 127;
 
 /// Result of a command: its exit code, unless it fails.
 pub type Outcome<T = u8> = Result<T, Failure>;
@@ -33,6 +40,11 @@ impl Failure {
 
     pub fn usage(message: impl Into<String>) -> Self {
         Self::new(USAGE, message)
+    }
+
+    pub fn cannot_run(program: &OsStr, error: &io::Error) -> Self {
+        let exit = if error.kind() == io::ErrorKind::NotFound { NOT_FOUND } else { NOT_RUNNABLE };
+        Self::new(exit, format!("cannot run {}: {error}", program.display()))
     }
 }
 
@@ -88,4 +100,14 @@ pub fn exit_of(code: &str) -> u8 {
         None if code == "bad_request" => USAGE,
         None => REFUSED,
     }
+}
+
+/// Returns the exit code of a command that responds to a question.
+pub const fn yes_or_no(is_yes: bool) -> Outcome {
+    Ok(if is_yes { 0 } else { NO })
+}
+
+/// Returns the exit code that shells report for a program that this signal has ended.
+pub fn by_signal(number: i32) -> u8 {
+    u8::try_from(128 + number).unwrap_or(FAILED)
 }

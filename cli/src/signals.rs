@@ -9,8 +9,50 @@ pub use windows::Signals;
 pub const HUP: i32 = 1;
 /// End, from a terminal.
 pub const INT: i32 = 2;
+/// End with a core dump, from a terminal.
+pub const QUIT: i32 = 3;
 /// End, from a service manager.
 pub const TERM: i32 = 15;
+
+/// Signals that ask a program to end.
+const ENDING: [i32; 4] = [HUP, INT, QUIT, TERM];
+#[cfg(unix)]
+const OTHERS: [i32; 2] = [libc::SIGUSR1, libc::SIGUSR2];
+#[cfg(not(unix))]
+const OTHERS: [i32; 0] = [];
+
+/// The signals that `lead` and `once` pass on to their command.
+pub struct PassedOn {
+    received: Signals,
+    has_ended: bool,
+}
+
+impl PassedOn {
+    pub fn open() -> crate::outcome::Outcome<Self> {
+        Ok(Self { received: Signals::open(&[&ENDING[..], &OTHERS].concat())?, has_ended: false })
+    }
+
+    /// Returns whether a signal has asked this process to end.
+    pub const fn has_ended(&self) -> bool {
+        self.has_ended
+    }
+
+    pub async fn next(&mut self) -> i32 {
+        let number = self.received.next().await;
+        self.has_ended |= ENDING.contains(&number);
+        number
+    }
+
+    /// Waits for a signal that asks this process to end, while no command runs.
+    pub async fn ending(&mut self) -> i32 {
+        loop {
+            let number = self.next().await;
+            if ENDING.contains(&number) {
+                return number;
+            }
+        }
+    }
+}
 
 #[cfg(unix)]
 mod unix {

@@ -76,25 +76,16 @@ pub fn bind_to_this_thread(
     let parent = getpid();
     let in_child = move || {
         restore(&restored);
-        die_with(parent)?;
+        // Other systems have no such signal.
+        #[cfg(any(target_os = "linux", target_os = "android"))]
+        rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
+        // The parent may have ended before that.
+        if getppid() != Some(parent) {
+            return Err(io::Error::from_raw_os_error(libc::ESRCH));
+        }
         if is_late() { Err(io::Error::from_raw_os_error(libc::ETIMEDOUT)) } else { Ok(()) }
     };
     // SAFETY: between fork and exec, the function only makes system calls that are allowed there. It
     // allocates nothing and takes no lock.
     unsafe { command.pre_exec(in_child) };
-}
-
-#[cfg(any(target_os = "linux", target_os = "android"))]
-fn die_with(parent: Pid) -> io::Result<()> {
-    use rustix::process::{Signal, set_parent_process_death_signal};
-
-    set_parent_process_death_signal(Some(Signal::KILL))?;
-    // The parent may have ended before the call.
-    if getppid() == Some(parent) { Ok(()) } else { Err(io::Error::from_raw_os_error(libc::ESRCH)) }
-}
-
-/// Other systems have no such signal.
-#[cfg(not(any(target_os = "linux", target_os = "android")))]
-fn die_with(parent: Pid) -> io::Result<()> {
-    if getppid() == Some(parent) { Ok(()) } else { Err(io::Error::from_raw_os_error(libc::ESRCH)) }
 }

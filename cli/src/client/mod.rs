@@ -13,6 +13,7 @@ pub use model::*;
 pub use stream::EventStream;
 pub use target::{ADDRESS_VARIABLE, TOKEN_VARIABLE, Target, variable};
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -24,6 +25,7 @@ use seafoam::unstable::KeySource;
 use serde::de::DeserializeOwned;
 
 use crate::outcome::{Failure, Outcome, REFUSED, UNREACHABLE, exit_of};
+use crate::show::print_json;
 
 /// Time for an answer, besides the time that the node itself may take for the request.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -65,6 +67,10 @@ impl Request {
         Self::new(Method::POST, path)
     }
 
+    pub fn delete(path: impl Into<String>) -> Self {
+        Self::new(Method::DELETE, path)
+    }
+
     pub fn new(method: Method, path: impl Into<String>) -> Self {
         Self { method, path: path.into(), body: Bytes::new(), patience: PATIENCE }
     }
@@ -72,6 +78,20 @@ impl Request {
     pub fn body(mut self, body: impl Into<Vec<u8>>) -> Self {
         self.body = body.into().into();
         self
+    }
+
+    /// Adds a parameter once for each of the values.
+    pub fn query(mut self, name: &str, values: impl IntoIterator<Item = impl Display>) -> Self {
+        for value in values {
+            let separator = if self.path.contains('?') { '&' } else { '?' };
+            self.path += &format!("{separator}{name}={}", encoded(&value.to_string()));
+        }
+        self
+    }
+
+    /// Gives the node this time for the request.
+    pub fn timeout(self, time: Duration) -> Self {
+        self.query("timeout", [time.as_secs_f64()]).takes(time)
     }
 
     /// Waits longer for the answer, because the node itself may take this time.
@@ -102,6 +122,32 @@ impl Client {
         self.parse(&self.ask(request).await?)
     }
 
+    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Outcome<T> {
+        self.read(Request::get(path)).await
+    }
+
+    /// Returns the value of each configuration key of the node.
+    pub async fn config(&self) -> Outcome<BTreeMap<String, String>> {
+        self.get("/config").await
+    }
+
+    /// Returns the whole member table of the node.
+    pub async fn members(&self) -> Outcome<Members> {
+        self.get("/members").await
+    }
+
+    /// Sends a request, and prints the response as it is or with `for_people`. Returns the response.
+    pub async fn show<T: DeserializeOwned>(
+        &self,
+        request: Request,
+        as_json: bool,
+        for_people: impl FnOnce(&T) -> Outcome<()>,
+    ) -> Outcome<T> {
+        let json = self.ask(request).await?;
+        let response = self.parse(&json)?;
+        if as_json { print_json(&json) } else { for_people(&response) }.map(|()| response)
+    }
+
     /// Reads an answer as JSON.
     pub fn parse<T: DeserializeOwned>(&self, answer: &[u8]) -> Outcome<T> {
         serde_json::from_slice(answer).map_err(|error| {
@@ -111,8 +157,8 @@ impl Client {
     }
 
     /// Opens a stream of events.
-    pub async fn events(&self, path: String) -> Outcome<EventStream> {
-        match tokio::time::timeout(PATIENCE, self.respond(Request::get(path))).await {
+    pub async fn events(&self, request: Request) -> Outcome<EventStream> {
+        match tokio::time::timeout(PATIENCE, self.respond(request)).await {
             Ok(response) => Ok(EventStream::new(response?.into_body())),
             Err(_) => Err(self.silent(PATIENCE)),
         }

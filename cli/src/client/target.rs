@@ -1,6 +1,5 @@
 //! The options that name a running node, and the search for it.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -54,8 +53,7 @@ impl Target {
         match self.client().await {
             Ok(client) => {
                 if let Some(wanted) = cluster_name
-                    && let Ok(config) =
-                        client.read::<BTreeMap<String, String>>(Request::get("/config")).await
+                    && let Ok(config) = client.config().await
                 {
                     return config.get("cluster_name").is_some_and(|name| name != wanted);
                 }

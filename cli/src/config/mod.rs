@@ -1,13 +1,11 @@
 //! The configuration of a node that this command runs. An option takes precedence over the
 //! environment, the environment over the file, and the file over the default.
 
-mod endpoint;
 mod file;
 mod flags;
 mod reaction;
 mod syntax;
 
-pub use endpoint::KEY as ENDPOINT_KEY;
 pub use reaction::Reaction;
 
 use std::path::PathBuf;
@@ -16,10 +14,13 @@ use clap::Args;
 use seafoam::Config;
 use seafoam::api::error::Cause;
 
-use crate::client::{ADDRESS_VARIABLE, variable};
+use crate::client::{ADDRESS_VARIABLE, Address, Endpoints, variable};
 use crate::input;
 use crate::outcome::{Failure, Outcome};
 use flags::Flags;
+
+/// The configuration key of `SEAFOAM_ADMIN_ADDRESS`.
+pub const ENDPOINT_KEY: &str = "admin_address";
 
 /// Where the configuration comes from. It can be read again while the node runs.
 #[derive(Args, Debug)]
@@ -60,7 +61,7 @@ impl Source {
             own_endpoint = file.string(ENDPOINT_KEY).unwrap_or_default().to_owned();
         }
         let shared = variable(ADDRESS_VARIABLE);
-        let is_foreign = shared.as_deref().is_some_and(endpoint::is_for_clients);
+        let is_foreign = shared.as_deref().is_some_and(is_for_clients);
         if is_foreign && !has_option {
             config.set(ENDPOINT_KEY, &own_endpoint)?;
         }
@@ -72,6 +73,17 @@ impl Source {
         let spare_endpoint = (shared.is_some() && !has_option).then_some(own_endpoint);
         Ok(Loaded { config, reactions, spare_endpoint })
     }
+}
+
+/// Returns whether the command can ask a node at this address, but no node here can listen on it.
+///
+/// `SEAFOAM_ADMIN_ADDRESS` has two meanings: where a node opens its endpoint, and where this command
+/// finds a node. A shell that has the variable for the second purpose must still be able to start nodes.
+fn is_for_clients(text: &str) -> bool {
+    text.parse::<Endpoints>().is_ok_and(|endpoints| {
+        Config::new().set(ENDPOINT_KEY, text).is_err()
+            || !endpoints.all().iter().all(Address::is_here)
+    })
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use seafoam::unstable::preview_defaults;
 
 use super::finding::Finding;
 use super::subject::Running;
-use crate::client::{Headline, Request};
+use crate::client::Headline;
 
 /// The subject of findings about a node that was probably meant to have an arbiter.
 const FALLBACK: &str = "fallback";
@@ -21,7 +21,7 @@ pub async fn of_running(node: &Running) -> Vec<Finding> {
     if node.subject.get("defaults").is_empty() {
         return findings; // the node is older than this key
     }
-    match node.client.read::<Vec<String>>(Request::get("/config/defaults")).await {
+    match node.client.get::<Vec<String>>("/config/defaults").await {
         Ok(changes) => findings.extend(changes.into_iter().map(would_change)),
         Err(error) => {
             findings.push(Finding::problem("running node", error.message, "read its log"));

@@ -20,9 +20,9 @@ use seafoam::{ALL_CONFIG_KEYS, AllSettings, Config};
 
 use crate::client::{ADDRESS_VARIABLE, DEFAULT, Endpoints, Node, Target, variable};
 use crate::config::{Loaded, Source};
-use crate::outcome::{NO, Outcome, UNREACHABLE};
+use crate::outcome::{NO, Outcome, UNREACHABLE, yes_or_no};
 use crate::query::seconds;
-use crate::show::{Screen, print, print_json};
+use crate::show::{Screen, print, print_as_json};
 use finding::{Finding, Verdict};
 use subject::{Running, Subject};
 use targets::Targets;
@@ -88,7 +88,7 @@ impl Doctor {
                 report.add(running::check(node).await)?;
             }
         }
-        Ok(if report.problems == 0 { 0 } else { NO })
+        yes_or_no(report.problems == 0)
     }
 
     /// Returns the nodes at the endpoints that the options and the configuration name.
@@ -241,7 +241,7 @@ impl Report {
         for finding in findings {
             self.problems += usize::from(finding.result == Verdict::Problem);
             if self.json {
-                print_json(&serde_json::to_vec(&finding).unwrap_or_default())?;
+                print_as_json(&finding)?;
             } else {
                 print(&finding.render(self.screen))?;
             }

@@ -7,7 +7,7 @@ use seafoam::Config;
 
 use super::finding::Finding;
 use super::subject::{Running, Subject};
-use crate::client::{Problem, Request};
+use crate::client::Problem;
 use crate::outcome::Outcome;
 use crate::show::{count as counted, list};
 
@@ -93,7 +93,7 @@ fn reported(Problem { check, title, detail, fix, .. }: &Problem) -> Finding {
 /// Returns the statistics at the start and at the end of a watch. The watch ends early when every
 /// counter of [`TELLING`] is either 0 or has risen.
 async fn watch(node: &Running) -> Outcome<(Stats, Stats)> {
-    let before: Stats = node.client.read(Request::get("/stats")).await?;
+    let before: Stats = node.client.get("/stats").await?;
     let (began, mut now) = (Instant::now(), before.clone());
     let is_undecided = |now: &Stats, name: &str| {
         before.get(name).is_some_and(|count| *count > 0 && now.get(name) == Some(count))
@@ -101,7 +101,7 @@ async fn watch(node: &Running) -> Outcome<(Stats, Stats)> {
     while TELLING.iter().any(|(name, ..)| is_undecided(&now, name)) && began.elapsed() < WATCH_TIME
     {
         tokio::time::sleep(WATCH_INTERVAL).await;
-        now = node.client.read(Request::get("/stats")).await?;
+        now = node.client.get("/stats").await?;
     }
     Ok((before, now))
 }

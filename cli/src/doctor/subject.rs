@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use seafoam::api::lighthouses::LighthouseEntry;
 use seafoam::{ALL_CONFIG_KEYS, AllSettings, Config};
 
-use crate::client::{Client, Members, Request};
+use crate::client::{Client, Members};
 use crate::outcome::Outcome;
 
 /// Port of a member whose address has none, unless this node has another one.
@@ -72,8 +72,8 @@ pub struct Running {
 
 impl Running {
     pub async fn ask(client: Client) -> Outcome<Self> {
-        let subject = client.read(Request::get("/config")).await?;
-        let mut table: Members = client.read(Request::get("/members")).await?;
+        let subject = client.get("/config").await?;
+        let mut table = client.members().await?;
         table.sort_by_urgency();
         Ok(Self { client, subject, table })
     }

@@ -3,7 +3,7 @@
 use clap::Args;
 
 use super::lookup::{matching, near, unknown};
-use crate::client::{Members, Node, Request, Target, encoded};
+use crate::client::{Node, Request, Target, encoded};
 use crate::outcome::{Failure, NO, Outcome, USAGE};
 use crate::show::{complain, list, print, print_json, printable};
 
@@ -29,7 +29,7 @@ pub struct Forget {
 impl Forget {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
-        let all: Members = client.read(Request::get("/members")).await?;
+        let all = client.members().await?;
         let chosen = self.choose(&all.members)?;
         if chosen.is_empty() {
             complain("no member is dead");

@@ -1,15 +1,16 @@
-//! Shows the health of the cluster, as the node judges it.
+//! The health of the cluster as the node judges it, and `seafoam status`, which shows it in one line.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use clap::Args;
 use seafoam::unstable::{self, Observation, ObservedMember};
 use seafoam::{NodeStatus, Validity, ValidityBasis, ValidityState};
 use serde::Serialize;
 
-use crate::client::{Client, Headline, Judgement, Leader, Members, Problem, Quorum, Request};
-use crate::outcome::Outcome;
-use crate::show::{Screen, Style, printable};
+use crate::client::{Client, Headline, Judgement, Leader, Members, Problem, Quorum, Target};
+use crate::outcome::{Outcome, yes_or_no};
+use crate::show::{Screen, Style, print, print_as_json, printable};
 
 /// The judgement of one node. This is also the output of `seafoam status --json`.
 #[derive(Debug, Serialize)]
@@ -35,10 +36,6 @@ impl Health {
             *members.entry(node.status.clone()).or_default() += 1;
         }
         Ok(Self { state, local: all.local.clone(), leader, members, headlines })
-    }
-
-    pub fn is_ok(&self) -> bool {
-        self.state == "ok"
     }
 
     /// Returns the state as a word, with the colour for it.
@@ -70,8 +67,8 @@ impl Health {
 
 /// Applies the rules of the endpoint to a node before version 0.3.0, which reports only the facts.
 async fn judge_older_node(client: &Client, all: &Members) -> Outcome<Judgement> {
-    let Leader { leader, .. } = client.read(Request::get("/leader")).await?;
-    let quorum = validity(client.read(Request::get("/quorum")).await?);
+    let Leader { leader, .. } = client.get("/leader").await?;
+    let quorum = validity(client.get("/quorum").await?);
     let members = all.members.iter().map(|node| ObservedMember {
         name: &node.name,
         status: NodeStatus::from_word(&node.status).unwrap_or(NodeStatus::Unknown),
@@ -108,5 +105,29 @@ fn validity(quorum: Quorum) -> Validity {
         seen: quorum.seen.into_iter().map(Arc::from).collect(),
         needed: quorum.needed,
         missing: quorum.missing.into_iter().map(Arc::from).collect(),
+    }
+}
+
+/// Options of `seafoam status`.
+#[derive(Args, Debug)]
+pub struct Status {
+    /// Print one line of JSON
+    #[arg(long)]
+    json: bool,
+
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Status {
+    pub async fn run(self) -> Outcome {
+        let client = self.target.client().await?;
+        let health = Health::ask(&client, &client.members().await?).await?;
+        if self.json {
+            print_as_json(&health)?;
+        } else {
+            print(&health.line(Screen::of_stdout()))?;
+        }
+        yes_or_no(health.state == "ok")
     }
 }

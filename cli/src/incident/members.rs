@@ -3,9 +3,9 @@
 use clap::{Args, ValueEnum};
 
 use super::overview::Overview;
-use crate::client::{self, Node, Request, Target, encoded};
-use crate::outcome::{NO, Outcome};
-use crate::show::{Screen, Table, print, print_json, printable, span};
+use crate::client::{self, Node, Request, Target};
+use crate::outcome::{Outcome, yes_or_no};
+use crate::show::{Screen, Table, print, printable, span};
 
 /// Options of `seafoam members`.
 #[derive(Args, Debug)]
@@ -68,16 +68,11 @@ impl Filter {
 
     /// Returns the request for the selected members.
     pub fn request(&self) -> Request {
-        let status = self.status.iter().map(|status| format!("status={}", encoded(status)));
-        let datacenter = self.datacenter.iter().map(|number| format!("datacenter={number}"));
-        let tags = self.tag.iter().map(|tag| format!("tag={}", encoded(tag)));
-        let group = self.group.iter().map(|name| format!("group={}", encoded(name)));
-        let query: Vec<_> = status.chain(datacenter).chain(tags).chain(group).collect();
-        Request::get(if query.is_empty() {
-            "/members".to_owned()
-        } else {
-            format!("/members?{}", query.join("&"))
-        })
+        Request::get("/members")
+            .query("status", &self.status)
+            .query("datacenter", self.datacenter)
+            .query("tag", &self.tag)
+            .query("group", &self.group)
     }
 }
 
@@ -91,18 +86,14 @@ impl Members {
         if self.all || (screen.is_terminal && !self.json && self.only.is_none()) {
             let overview = Overview::ask(&client, &self.filter).await?;
             print(&overview.render(screen))?;
-            return Ok(if overview.is_empty() { NO } else { 0 });
+            return yes_or_no(!overview.is_empty());
         }
-        let answer = client.ask(self.filter.request()).await?;
-        let all: client::Members = client.parse(&answer)?;
-        if self.json {
-            print_json(&answer)?;
-        } else if let Some(field) = self.only {
-            print_field(&all.members, field)?;
-        } else {
-            print(&plain_table(&all).render(screen))?;
-        }
-        Ok(if all.members.is_empty() { NO } else { 0 })
+        let for_people = |all: &client::Members| match self.only {
+            Some(field) => print_field(&all.members, field),
+            None => plain_table(all).print(),
+        };
+        let all = client.show(self.filter.request(), self.json, for_people).await?;
+        yes_or_no(!all.members.is_empty())
     }
 }
 
@@ -121,32 +112,32 @@ fn print_field(members: &[Node], field: Field) -> Outcome<()> {
 
 /// Returns the table for files and pipes. Scripts read it, so its columns and its order are fixed.
 pub fn plain_table(all: &client::Members) -> Table {
-    let mut table =
-        Table::new(&["NAME", "STATUS", "ROLE", "ADDRESS", "DC", "PING", "HEARD", "TAGS"]);
     // A node without a configured name is named after its address.
     let are_named = all.members.iter().any(|node| node.name != node.address);
-    for node in &all.members {
+    let rows = all.members.iter().map(|node| {
         let is_local = node.name == all.local;
-        table.row([
-            node.name.as_str().into(),
-            node.status.as_str().into(),
-            role(node).into(),
-            if are_named { &node.address } else { "" }.into(),
-            datacenter(node).into(),
-            ping(node, is_local).into(),
-            if is_local { "".into() } else { span(node.age_millis).into() },
-            tags(node).into(),
-        ]);
-    }
-    table
+        [
+            node.name.clone(),
+            node.status.clone(),
+            role(node, "lighthouse"),
+            if are_named { node.address.clone() } else { String::new() },
+            datacenter(node),
+            ping(node, is_local),
+            if is_local { String::new() } else { span(node.age_millis) },
+            tags(node),
+        ]
+    });
+    Table::of(&["NAME", "STATUS", "ROLE", "ADDRESS", "DC", "PING", "HEARD", "TAGS"], rows)
 }
 
-fn role(node: &Node) -> &'static str {
+/// `voter` is the word for a voter that does not lead.
+pub fn role(node: &Node, voter: &str) -> String {
     match (&*node.rank, node.is_lighthouse) {
         ("leader", _) => "leader",
-        (_, true) => "lighthouse",
+        (_, true) => voter,
         (_, false) => "",
     }
+    .to_owned()
 }
 
 pub fn datacenter(node: &Node) -> String {

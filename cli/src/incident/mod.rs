@@ -5,13 +5,13 @@ mod health;
 mod lookup;
 mod members;
 mod overview;
-mod status;
+
 mod watch;
 mod why;
 
 pub use forget::Forget;
+pub use health::Status;
 pub use lookup::{matching, near};
 pub use members::Members;
-pub use status::Status;
 pub use watch::Watch;
 pub use why::{KEY_FIX, Why};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use super::health::Health;
-use super::members::{Filter, datacenter, ping, tags};
+use super::members::{Filter, datacenter, ping, role, tags};
 use crate::client::{About, Client, Member, Members, Node, Request, Why};
 use crate::outcome::{NO, Outcome};
 use crate::show::{Cell, Screen, Style, Table, count, cut, span};
@@ -38,7 +38,7 @@ impl Overview {
         let health = if filter.is_empty() {
             Health::ask(client, &selected).await?
         } else {
-            Health::ask(client, &client.read(Request::get("/members")).await?).await?
+            Health::ask(client, &client.members().await?).await?
         };
         selected.sort_by_urgency();
         let mut reasons = BTreeMap::new();
@@ -65,10 +65,7 @@ impl Overview {
         let members = &self.selected.members;
         let room = screen.height.map_or(usize::MAX, |lines| lines.saturating_sub(FRAME_LINES));
         let (shown, hidden) = members.split_at(room.max(1).min(members.len()));
-        let mut table = Table::new(&HEADINGS);
-        for node in shown {
-            table.row(self.row(node));
-        }
+        let mut table = Table::of(&HEADINGS, shown.iter().map(|node| self.row(node)));
         let omitted = table.omit_to_fit(&self.optional(), screen);
         let width = screen.width.unwrap_or(usize::MAX);
         let (word, style) = self.health.word();
@@ -117,18 +114,14 @@ impl Overview {
             }
             None => node.status.clone(),
         };
-        let role = match (&*node.rank, node.is_lighthouse) {
-            ("leader", _) => "leader",
-            (_, true) => "voter",
-            (_, false) => "",
-        };
+
         let about = |text: fn(&About) -> String| node.about.as_ref().map(text).unwrap_or_default();
         let is_local = node.name == self.selected.local;
         [
             node.name.as_str().into(),
             Cell(status, Style::of_status(&node.status)),
             Cell(self.note(node, why), Style::Warning),
-            role.into(),
+            role(node, "voter").into(),
             if node.address == node.name { "" } else { &node.address }.into(),
             datacenter(node).into(),
             if node.is_healthy() { ping(node, is_local) } else { String::new() }.into(),

@@ -7,9 +7,9 @@ use tokio::time::{Instant, timeout_at};
 
 use super::members::{Filter, plain_table};
 use super::overview::Overview;
-use crate::client::{Client, EventStream, Members, Target};
+use crate::client::{Client, EventStream, Members, Request, Target};
 use crate::outcome::Outcome;
-use crate::show::{Screen, cut, print, print_json, printable, reader_gone, time_of_day, write};
+use crate::show::{Screen, cut, print, printable, time_of_day, while_read, write};
 
 /// Interval at which a terminal is drawn, so that durations move.
 const TICK: Duration = Duration::from_secs(1);
@@ -35,16 +35,13 @@ pub struct Watch {
 impl Watch {
     /// Runs until its output is closed, or something fails.
     pub async fn run(self) -> Outcome {
-        tokio::select! {
-            outcome = self.follow() => outcome,
-            () = reader_gone() => Ok(0),
-        }
+        while_read(self.follow()).await
     }
 
     async fn follow(self) -> Outcome {
         let client = self.target.client().await?;
-        let kinds = "/events?kinds=status,leader,node,validity";
-        let mut events = client.events(kinds.to_owned()).await?;
+        let request = Request::get("/events?kinds=status,leader,node,validity");
+        let mut events = client.events(request).await?;
         let is_drawn = Screen::of_stdout().is_terminal && !self.json;
         loop {
             if is_drawn {
@@ -58,16 +55,11 @@ impl Watch {
     }
 
     async fn print(&self, client: &Client) -> Outcome<()> {
-        let answer = client.ask(self.filter.request()).await?;
-        if self.json {
-            return print_json(&answer);
-        }
-        let all: Members = client.parse(&answer)?;
-        print(&format!(
-            "{}\n\n{}",
-            title(&all.local),
-            plain_table(&all).render(Screen::of_stdout())
-        ))
+        let for_people = |all: &Members| {
+            let table = plain_table(all).render(Screen::of_stdout());
+            print(&format!("{}\n\n{table}", title(&all.local)))
+        };
+        client.show(self.filter.request(), self.json, for_people).await.map(drop)
     }
 
     async fn draw_until_stale(&self, client: &Client, events: &mut EventStream) -> Outcome<()> {

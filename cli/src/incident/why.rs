@@ -5,7 +5,7 @@ use clap::Args;
 use super::health::Health;
 use super::lookup::{matching, near, unknown};
 use crate::client::{self, Client, Member, Members, Node, Request, Target};
-use crate::outcome::{NO, Outcome};
+use crate::outcome::{NO, Outcome, yes_or_no};
 use crate::show::{Screen, Style, complain, print, print_json, printable, span, verb_of};
 
 /// Silence of a healthy member that needs a word of explanation.
@@ -31,7 +31,7 @@ pub struct Why {
 impl Why {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
-        let mut all: Members = client.read(Request::get("/members")).await?;
+        let mut all = client.members().await?;
         let Some(text) = &self.member else {
             if !self.json {
                 print(&Health::ask(&client, &all).await?.line(Screen::of_stdout()))?;
@@ -50,7 +50,7 @@ impl Why {
             found.retain(|node| node.name == latest.name);
         }
         if !found.is_empty() {
-            return Ok(if self.show(&client, &all, &found).await? > 0 { 0 } else { NO });
+            return yes_or_no(self.show(&client, &all, &found).await? > 0);
         }
         // A guess helps people, and the exit code keeps scripts from relying on it.
         let near = near(&all.members, text);

@@ -19,10 +19,9 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, kill_process_group};
 
-use super::clock::{Moment, now};
 use super::family;
 use super::link::{BYTES, Order, Report};
-use super::times::Times;
+use super::times::{Moment, Times, now};
 use crate::outcome::{Failure, Outcome, REFUSED};
 use crate::system;
 use crate::tripwire::Tripwire;

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::clock::Moment;
+use super::times::Moment;
 
 /// Size of each message: its kind and a number.
 pub const BYTES: usize = 9;

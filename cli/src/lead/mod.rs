@@ -5,11 +5,10 @@
 //! lasts, and ends the command in time if it hears nothing new. If the guard fails, the member kills
 //! the command; if both are killed at once, Linux kills its process group.
 
-mod clock;
 mod family;
 mod guard;
 mod link;
-mod machine;
+
 mod role;
 mod run;
 mod terminal;
@@ -27,30 +26,17 @@ use seafoam::{Cluster, Error, ErrorCode, Lease, LogLevel, log};
 
 use crate::config::{Loaded, Source};
 use crate::member;
-use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
+use crate::outcome::{FAILED, Failure, NO, Outcome, REFUSED, TIMED_OUT, UNREACHABLE, by_signal};
 use crate::query::seconds;
 use crate::secrets::Secrets;
-use crate::signals::{HUP, INT, Signals, TERM};
+use crate::signals::{HUP, INT, PassedOn, TERM};
 use role::{Role, Tenure};
 
 /// First argument of this program if it runs as the guard.
 pub const GUARD: &str = "lead-guard";
 
-/// Exit code if this host does not lead in time, as of `timeout`.
-const NOT_LED: u8 = 124;
-/// Exit code for an error of this command itself, as of `timeout` and `env`.
-const FAILED: u8 = 125;
-/// Exit codes of shells for a program that cannot run or does not exist.
-const NOT_RUNNABLE: u8 = 126;
-const NOT_FOUND: u8 = 127;
-/// Shells add the number of the signal that ended a program.
-const BY_SIGNAL: i32 = 128;
-
 /// Twice the lowest `leader_lease_millis`. Less remains only of a permit that arrived late.
 const MIN_PERMIT: Duration = Duration::from_secs(1);
-
-/// Signals that reach the command.
-const PASSED_ON: [i32; 6] = [HUP, INT, libc::SIGQUIT, TERM, libc::SIGUSR1, libc::SIGUSR2];
 
 /// Options of `seafoam lead`.
 #[derive(Args, Debug)]
@@ -103,7 +89,7 @@ impl Lead {
                     // Ends this process; shells and service managers look at the signal.
                     let _ = signal_hook::low_level::emulate_default_handler(number);
                 }
-                u8::try_from(BY_SIGNAL + number).unwrap_or(FAILED)
+                by_signal(number)
             }
         })
     }
@@ -121,12 +107,12 @@ impl Lead {
         if has_job_lease && self.job.is_some() && self.grace.is_none() {
             times = times.within(lease * 3 / 5); // the shortest permit while all is well
         }
-        let mut signals = Signals::open(&PASSED_ON)?;
-        adopt_orphans().map_err(|error| Failure::new(FAILED, format!("prctl: {error}")))?;
+        let mut signals = PassedOn::open()?;
+        adopt_orphans()?;
         let starting = member::start_beside(config, spare_endpoint, |_| Ok(()));
-        let cluster = match member::unless(starting, ending(&mut signals)).await? {
+        let cluster = match member::unless(starting, signals.ending()).await? {
             Ok((cluster, ())) => cluster,
-            Err(end) => return Ok(end),
+            Err(number) => return Ok(End::Signal(number)),
         };
         cluster.use_whole_lease(); // `times` has the margins
         let end = match Role::of(&cluster, self.job.as_deref()) {
@@ -143,18 +129,18 @@ impl Lead {
         role: &Role,
         lease: Duration,
         times: Times,
-        signals: &mut Signals,
+        signals: &mut PassedOn,
     ) -> Outcome<End> {
         let is_job = self.job.is_some();
         // The lock of one machine does not hold back a job whose node has left the cluster.
-        let pause = || if is_job { times.pause() } else { machine::pause(cluster, times) };
+        let pause = || if is_job { times.pause() } else { role::pause(cluster, times) };
         let mut after = 0;
         loop {
             let deadline = self.timeout.map(|time| tokio::time::Instant::now() + time);
             let Lease { term, remaining_millis, .. } = tokio::select! {
                 granted = next_tenure(role, after, pause()) => granted?,
-                end = ending(signals) => return Ok(end),
-                () = until(deadline) => return Ok(End::Code(NOT_LED)),
+                number = signals.ending() => return Ok(End::Signal(number)),
+                () = until(deadline) => return Ok(End::Code(TIMED_OUT)),
             };
             after = term;
             let (lease, times) = match role {
@@ -162,35 +148,25 @@ impl Lead {
                 Role::Job(_) => fit(lease, times, Duration::from_millis(remaining_millis)),
             };
             let job = self.job.as_ref().map(|job| format!(" the job {job}")).unwrap_or_default();
-            log(LogLevel::Info, &format!("leads{job} in term {term}: starts {}", self.program()));
+            let program = self.command.first().cloned().unwrap_or_default();
+            log(
+                LogLevel::Info,
+                &format!("leads{job} in term {term}: starts {}", program.display()),
+            );
             let tenure = Tenure(role, term);
             let start = || Run::start(&tenure, times, &self.command, self.secrets);
-            let run = machine::sharing(cluster, !is_job, start)?;
-            let ended = run.supervise(lease, async || signals.next().await).await;
+            let run = role::sharing(cluster, !is_job, start)?;
+            let ended = run.supervise(lease, signals).await;
             // Another node can lead at once: nothing of the command runs here.
             role.step_down(term).await?;
-            match ended {
-                Ended::Exited(code) => return Ok(End::Code(u8::try_from(code).unwrap_or(FAILED))),
+            match ended? {
+                Ended::Exited(code) => return Ok(End::Code(code)),
                 Ended::Killed(signal) => return Ok(End::Signal(signal)),
-                Ended::Failed(error) => return Err(self.not_started(error)),
-                Ended::Lost if self.once => return Ok(End::Code(NOT_LED)),
+
+                Ended::Lost if self.once => return Ok(End::Code(TIMED_OUT)),
                 Ended::Lost => log(LogLevel::Warn, "the lead was lost: waits for it again"),
             }
         }
-    }
-
-    fn program(&self) -> String {
-        self.command
-            .first()
-            .map(|program| program.to_string_lossy().into_owned())
-            .unwrap_or_default()
-    }
-
-    fn not_started(&self, error: i32) -> Failure {
-        let missing = error == libc::ENOENT;
-        let error = std::io::Error::from_raw_os_error(error);
-        let exit = if missing { NOT_FOUND } else { NOT_RUNNABLE };
-        Failure::new(exit, format!("cannot run {}: {error}", self.program()))
     }
 }
 
@@ -226,16 +202,6 @@ fn fit(lease: Duration, times: Times, permit: Duration) -> (Duration, Times) {
 /// An error of the configuration if this node can never lead.
 fn never(error: Error) -> Failure {
     if error.code() == ErrorCode::NotValid { Failure::usage(error.message()) } else { error.into() }
-}
-
-/// Waits for a signal that ends this command while its own command does not run.
-async fn ending(signals: &mut Signals) -> End {
-    loop {
-        let number = signals.next().await;
-        if [HUP, INT, libc::SIGQUIT, TERM].contains(&number) {
-            return End::Signal(number);
-        }
-    }
 }
 
 async fn until(deadline: Option<tokio::time::Instant>) {

@@ -2,9 +2,8 @@
 //! lease lasts.
 
 use std::ffi::OsString;
-use std::io::Write;
-use std::os::fd::AsFd;
-use std::os::fd::AsRawFd;
+use std::io::{self, Write};
+use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::net::UnixStream as StdStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command};
@@ -17,15 +16,14 @@ use tokio::net::UnixStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::MissedTickBehavior;
 
-use super::clock::{Moment, now};
 use super::guard::Guard;
 use super::link::{BYTES, Order, Report};
 use super::terminal::Lent;
-use super::times::Times;
+use super::times::{Moment, Times, now};
 use super::{GUARD, family};
-use crate::outcome::{Failure, Outcome, REFUSED};
+use crate::outcome::{FAILED, Failure, Outcome, REFUSED};
 use crate::secrets::Secrets;
-use crate::signals::{INT, TERM};
+use crate::signals::{INT, PassedOn, TERM};
 
 /// Number of times in a lease that the guard learns its end.
 const REPORTS_PER_LEASE: u32 = 20;
@@ -34,11 +32,10 @@ const REPORTS_PER_LEASE: u32 = 20;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ended {
     /// By itself, with this exit code.
-    Exited(i32),
+    Exited(u8),
     /// By this signal, which did not come from the guard.
     Killed(i32),
-    /// It could not be started, with the number of the error.
-    Failed(i32),
+
     /// It was ended, or not started, because the lead was lost.
     Lost,
 }
@@ -67,7 +64,9 @@ pub struct Run<'lead, P> {
     until: Moment,
     /// When this process kills the command itself, because the guard has not.
     overdue: Moment,
-    ended: Option<Ended>,
+    program: OsString,
+    /// An error if the command could not be started.
+    ended: Option<Outcome<Ended>>,
     /// The last signal that asked the command to end.
     stopping: Option<i32>,
 }
@@ -94,17 +93,14 @@ impl<'lead, P: Permit> Run<'lead, P> {
             terminal: None,
             until: Moment::ZERO,
             overdue: Moment::MAX,
+            program: command.first().cloned().unwrap_or_default(),
             ended: None,
             stopping: None,
         })
     }
 
     /// Runs the command while it is permitted. Passes the signals on that arrive meanwhile.
-    pub async fn supervise(
-        mut self,
-        lease: Duration,
-        mut next_signal: impl AsyncFnMut() -> i32,
-    ) -> Ended {
+    pub async fn supervise(mut self, lease: Duration, signals: &mut PassedOn) -> Outcome<Ended> {
         let mut ticks = tokio::time::interval(lease / REPORTS_PER_LEASE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         self.renew(); // before any other order
@@ -124,7 +120,7 @@ impl<'lead, P: Permit> Run<'lead, P> {
                     None => break self.take_over("it has ended").await,
                 },
                 () = until(self.overdue) => break self.take_over("it does not answer").await,
-                number = next_signal() => {
+                number = signals.next() => {
                     if [INT, TERM].contains(&number) {
                         self.stopping = Some(number);
                     }
@@ -156,23 +152,28 @@ impl<'lead, P: Permit> Run<'lead, P> {
     fn note(&mut self, report: Report) {
         match report {
             Report::Started(pid) => self.terminal = Pid::from_raw(pid).and_then(Lent::to),
-            Report::Failed(error) => self.ended = Some(Ended::Failed(error)),
-            Report::Exited(code) => self.ended = Some(Ended::Exited(code)),
-            Report::Killed(signal) => self.ended = Some(Ended::Killed(signal)),
+            Report::Failed(error) => {
+                let error = io::Error::from_raw_os_error(error);
+                self.ended = Some(Err(Failure::cannot_run(&self.program, &error)));
+            }
+            Report::Exited(code) => {
+                self.ended = Some(Ok(Ended::Exited(u8::try_from(code).unwrap_or(FAILED))));
+            }
+            Report::Killed(signal) => self.ended = Some(Ok(Ended::Killed(signal))),
             Report::Over { .. } => {}
         }
     }
 
-    fn end(&mut self, by_guard: bool) -> Ended {
+    fn end(&mut self, by_guard: bool) -> Outcome<Ended> {
         let _ = self.guard.kill(); // it has nothing left to do, and may be stopped
         let _ = self.guard.wait();
-        let ended = if by_guard { None } else { self.ended };
-        ended.or(self.stopping.map(Ended::Killed)).unwrap_or(Ended::Lost)
+        let otherwise = self.stopping.map_or(Ended::Lost, Ended::Killed);
+        self.ended.take().filter(|_| !by_guard).unwrap_or(Ok(otherwise))
     }
 
     /// Kills the guard and everything of the command, because the guard does not do it. As a
     /// subreaper, this process finds what the guard has left behind.
-    async fn take_over(&mut self, why: &str) -> Ended {
+    async fn take_over(&mut self, why: &str) -> Outcome<Ended> {
         log(
             LogLevel::Error,
             &format!("the guard of the command is missing: {why}; ends the command"),
@@ -187,9 +188,10 @@ impl<'lead, P: Permit> Run<'lead, P> {
 }
 
 /// Makes this process the parent of what a guard leaves behind. Call it before the first run.
-pub fn adopt_orphans() -> std::io::Result<()> {
+pub fn adopt_orphans() -> Outcome<()> {
     #[cfg(any(target_os = "linux", target_os = "android"))]
-    rustix::process::set_child_subreaper(Some(rustix::process::getpid()))?;
+    rustix::process::set_child_subreaper(Some(rustix::process::getpid()))
+        .map_err(|error| Failure::new(FAILED, format!("prctl: {}", io::Error::from(error))))?;
     Ok(())
 }
 
@@ -216,7 +218,7 @@ fn spawn(
     permit: &impl Permit,
     command: &[OsString],
     secrets: Secrets,
-) -> std::io::Result<(Child, UnixStream, StdStream)> {
+) -> io::Result<(Child, UnixStream, StdStream)> {
     let (own, its) = StdStream::pair()?;
     own.set_nonblocking(true)?;
     // Only this program starts processes here, so no other one inherits the descriptor.

@@ -2,8 +2,13 @@
 
 use std::time::Duration;
 
-use super::clock::Moment;
 use crate::outcome::{Failure, Outcome};
+
+/// Time since the start of the machine, including suspension. Two processes of one machine read it alike, and the
+/// engine measures leases by it.
+pub type Moment = Duration;
+
+pub use seafoam_os::boot_time as now;
 
 const MIN_PAUSE: Duration = Duration::from_millis(250);
 

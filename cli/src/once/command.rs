@@ -7,69 +7,14 @@ use std::process::{Command, ExitStatus};
 use seafoam::Run;
 
 use crate::child::{Child, spawn};
-use crate::outcome::{Failure, Outcome};
+use crate::outcome::{FAILED, Failure, Outcome};
 use crate::secrets::Secrets;
-use crate::signals::{self, HUP, INT, TERM};
-
-/// Exit code for an error of this command itself, as of `timeout` and `env`.
-pub const FAILED: u8 = 125;
-/// Exit codes of shells for a program that cannot run or does not exist.
-const NOT_RUNNABLE: u8 = 126;
-const NOT_FOUND: u8 = 127;
-/// Shells add the number of the signal that ended a program.
-const BY_SIGNAL: i32 = 128;
-
-const QUIT: i32 = 3;
-/// Signals that ask a program to end.
-const ENDING: [i32; 4] = [HUP, INT, QUIT, TERM];
-#[cfg(unix)]
-const OTHERS: [i32; 2] = [libc::SIGUSR1, libc::SIGUSR2];
-#[cfg(not(unix))]
-const OTHERS: [i32; 0] = [];
-
-/// The signals of this process.
-pub struct Signals {
-    received: signals::Signals,
-    has_ended: bool,
-}
-
-impl Signals {
-    pub fn open() -> Outcome<Self> {
-        let received = signals::Signals::open(&[&ENDING[..], &OTHERS].concat())?;
-        Ok(Self { received, has_ended: false })
-    }
-
-    /// Returns whether a signal has asked this process to end.
-    pub const fn has_ended(&self) -> bool {
-        self.has_ended
-    }
-
-    pub async fn next(&mut self) -> i32 {
-        let number = self.received.next().await;
-        self.has_ended |= ENDING.contains(&number);
-        number
-    }
-
-    /// Waits for a signal that asks this process to end, and returns the exit code for it.
-    pub async fn ending(&mut self) -> u8 {
-        loop {
-            let number = self.next().await;
-            if ENDING.contains(&number) {
-                return by_signal(number);
-            }
-        }
-    }
-}
-
-pub fn cannot_run(program: &OsStr, error: &io::Error) -> Failure {
-    let exit = if error.kind() == io::ErrorKind::NotFound { NOT_FOUND } else { NOT_RUNNABLE };
-    Failure::new(exit, format!("cannot run {}: {error}", program.to_string_lossy()))
-}
+use crate::signals::PassedOn;
 
 /// Fails if the command does not exist or is not executable, so that it does not use up the name.
 pub fn check(words: &[OsString]) -> Outcome<()> {
     let Some(program) = words.first() else { return Ok(()) };
-    find(program).map_err(|error| cannot_run(program, &error))
+    find(program).map_err(|error| Failure::cannot_run(program, &error))
 }
 
 /// Searches for a program as `execvp` does.
@@ -109,7 +54,7 @@ fn find(_: &OsStr) -> io::Result<()> {
 pub async fn run(
     words: &[OsString],
     secrets: Secrets,
-    signals: &mut Signals,
+    signals: &mut PassedOn,
     run: Option<&Run>,
 ) -> Outcome {
     let Some((program, arguments)) = words.split_first() else {
@@ -119,8 +64,8 @@ pub async fn run(
     secrets.apply(&mut command).args(arguments);
     command.envs(run.into_iter().flat_map(variables).map(|(name, it)| (name, it.to_string())));
     let spawned = spawn(command);
-    let mut child = spawned.map_err(|error| cannot_run(program, &error))?;
-    let failed = |error| Failure { exit: FAILED, ..cannot_run(program, &error) };
+    let mut child = spawned.map_err(|error| Failure::cannot_run(program, &error))?;
+    let failed = |error| Failure { exit: FAILED, ..Failure::cannot_run(program, &error) };
     let mut lost = std::pin::pin!(async {
         match run {
             Some(run) => drop(run.lost().await),
@@ -147,14 +92,10 @@ pub fn lease_lost() -> Failure {
     Failure::new(FAILED, "the run has lost its lease, and the command was stopped")
 }
 
-pub fn by_signal(number: i32) -> u8 {
-    u8::try_from(BY_SIGNAL + number).unwrap_or(FAILED)
-}
-
 fn code(status: ExitStatus) -> u8 {
     #[cfg(unix)]
     if let Some(number) = std::os::unix::process::ExitStatusExt::signal(&status) {
-        return by_signal(number);
+        return crate::outcome::by_signal(number);
     }
     status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED)
 }
@@ -162,6 +103,8 @@ fn code(status: ExitStatus) -> u8 {
 #[cfg(unix)]
 fn pass_on(child: &Child, number: i32) {
     use rustix::process::{Pid, Signal, getpgrp, kill_process};
+
+    use crate::signals::{INT, QUIT};
 
     // The terminal sends these two to its whole foreground group, which includes the command.
     let has_terminal = rustix::termios::tcgetpgrp(io::stdin()).ok() == Some(getpgrp());

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use seafoam::api::lighthouses::LighthouseEntry;
 use seafoam::{Config, Settings};
 use serde::Deserialize;
 
-use super::{Claim, folder};
-use crate::client::{Client, DEFAULT, Endpoints, Request, Target};
+use super::Claim;
+use crate::client::{Client, DEFAULT, Endpoints, Request, Target, encoded};
 use crate::outcome::{Failure, NO, Outcome, UNREACHABLE};
 
 /// The longest timeout that the endpoint accepts.
@@ -47,7 +47,7 @@ pub async fn of_cluster(settings: &Settings, token_file: Option<&Path>) -> Outco
     };
     for mut client in clients {
         client.use_keys(settings);
-        if config_of(&client).await.is_ok_and(|node| is_same_cluster(settings, &node)) {
+        if client.config().await.is_ok_and(|node| is_same_cluster(settings, &node)) {
             return Ok(Some(client));
         }
     }
@@ -67,11 +67,11 @@ pub async fn across_hosts(
     let found = async {
         let mut client = target.clients().await?.swap_remove(0);
         client.use_keys(settings);
-        let node = config_of(&client).await?;
+        let node = client.config().await?;
         let ip = node.get("listen_ip").and_then(|ip| ip.parse::<IpAddr>().ok());
         Ok::<_, Failure>(ip.is_some_and(|ip| !ip.is_loopback()).then_some(client))
     };
-    let mark = folder::of(&settings.cluster_name).map(|folder| folder.join(MARK));
+    let mark = folder_of(&settings.cluster_name).map(|folder| folder.join(MARK));
     let has_token = token_file.is_some() || settings.admin_token_file.is_some();
     match (found.await, mark) {
         (Ok(Some(client)), mark) => {
@@ -97,10 +97,6 @@ pub async fn across_hosts(
     }
 }
 
-async fn config_of(client: &Client) -> Outcome<BTreeMap<String, String>> {
-    client.read(Request::get("/config")).await
-}
-
 /// Compares the names of the clusters, and looks for a common lighthouse: the list of the running
 /// node may have been changed.
 fn is_same_cluster(settings: &Settings, node: &BTreeMap<String, String>) -> bool {
@@ -113,12 +109,23 @@ fn is_same_cluster(settings: &Settings, node: &BTreeMap<String, String>) -> bool
 pub async fn claim(client: &Client, claim: &Claim<'_>) -> Outcome<bool> {
     loop {
         let left = claim.time_left();
-        let timeout = left.min(LONGEST);
-        let mut path = format!("/claims?timeout={}", timeout.as_secs_f64());
-        path.extend(claim.remember.map(|time| format!("&remember={}", time.as_secs_f64())));
-        match client.read::<Answer>(Request::post(path).body(claim.name).takes(timeout)).await {
+        let request = Request::post("/claims")
+            .timeout(left.min(LONGEST))
+            .query("remember", claim.remember.map(|time| time.as_secs_f64()));
+        match client.read::<Answer>(request.body(claim.name)).await {
             Err(failure) if failure.exit == NO && left > LONGEST => {}
             answer => return answer.map(|answer| answer.claimed),
         }
     }
+}
+
+/// Returns the directory in which this user remembers the claims of a cluster, or `None` without a home.
+pub fn folder_of(cluster_name: &str) -> Option<PathBuf> {
+    let variable = |name| std::env::var_os(name).map(PathBuf::from).filter(|it| it.is_absolute());
+    let state = match cfg!(windows) {
+        true => variable("LOCALAPPDATA"),
+        false => variable("XDG_STATE_HOME")
+            .or_else(|| Some(std::env::home_dir()?.join(".local").join("state"))),
+    };
+    Some(state?.join("seafoam").join(format!("once-{}", encoded(cluster_name))))
 }

@@ -1,15 +1,15 @@
 //! Runs the command of a task under the guard of `seafoam lead`, which ends it and its descendants before
 //! the lease does, even if this process is killed or paused.
 
-use std::io;
 use std::time::Duration;
 
 use seafoam::{Run, Runner};
 
-use super::command::{self, FAILED, Signals};
+use super::command;
 use super::task::Attempts;
 use crate::lead::{self, Ended, Permit, Times};
-use crate::outcome::{Failure, Outcome};
+use crate::outcome::{FAILED, Failure, Outcome, by_signal};
+use crate::signals::PassedOn;
 
 struct TaskPermit<'task> {
     runner: &'task Runner,
@@ -35,19 +35,15 @@ impl Permit for TaskPermit<'_> {
 }
 
 /// Runs the command to its end, and returns its exit code.
-pub async fn run(attempts: &Attempts<'_>, run: &Run, signals: &mut Signals) -> Outcome {
+pub async fn run(attempts: &Attempts<'_>, run: &Run, signals: &mut PassedOn) -> Outcome {
     let &Attempts { runner, lease, words, secrets } = attempts;
-    lead::adopt_orphans().map_err(|error| Failure::new(FAILED, format!("prctl: {error}")))?;
+    lead::adopt_orphans()?;
     let permit = TaskPermit { runner, run, lease, times: Times::of(lease, None)? };
     let guarded = lead::Run::start(&permit, permit.times, words, secrets)
         .map_err(|failure| Failure { exit: FAILED, ..failure })?;
-    match guarded.supervise(lease, async || signals.next().await).await {
-        Ended::Exited(code) => Ok(u8::try_from(code).unwrap_or(FAILED)),
-        Ended::Killed(signal) => Ok(command::by_signal(signal)),
-        Ended::Failed(error) => {
-            let program = words.first().cloned().unwrap_or_default();
-            Err(command::cannot_run(&program, &io::Error::from_raw_os_error(error)))
-        }
+    match guarded.supervise(lease, signals).await? {
+        Ended::Exited(code) => Ok(code),
+        Ended::Killed(signal) => Ok(by_signal(signal)),
         Ended::Lost => Err(command::lease_lost()),
     }
 }

@@ -2,7 +2,7 @@
 
 mod command;
 mod endpoint;
-mod folder;
+
 #[cfg(unix)]
 mod guarded;
 mod own_member;
@@ -18,16 +18,13 @@ use tokio::time::Instant;
 
 use crate::client::{ADDRESS_VARIABLE, Endpoints, Target, variable};
 use crate::config::Source;
-use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
+use crate::outcome::{FAILED, Failure, NO, Outcome, REFUSED, TIMED_OUT, UNREACHABLE, by_signal};
 use crate::query::seconds;
 use crate::secrets::Secrets;
 use crate::show::complain;
-use command::{FAILED, Signals};
+use crate::signals::PassedOn;
 use own_member::OwnMember;
 use task::{Attempts, Task, TaskFlags};
-
-/// Exit code if the claim is not decided in time, as of `timeout`.
-const UNDECIDED: u8 = 124;
 
 /// Shown below the help.
 pub const HELP: &str = "\
@@ -123,11 +120,11 @@ impl Claim<'_> {
 impl Once {
     pub async fn run(mut self) -> Outcome {
         command::check(&self.command)?;
-        let mut signals = Signals::open()?;
+        let mut signals = PassedOn::open()?;
         let mut member = None;
         let won = tokio::select! {
             won = self.claim(&mut member) => won.map_err(not_run),
-            code = signals.ending() => Err(Failure::new(code, "")),
+            number = signals.ending() => Err(Failure::new(by_signal(number), "")),
         };
         let Some(member) = member else { return self.act(won?, &mut signals).await };
         if won.is_err() || (!member.is_voter() && member.runner.is_none()) {
@@ -183,7 +180,7 @@ impl Once {
         if !config.is_given("log_level") {
             // The member logs only errors then.
             for warning in seafoam::unstable::setup_warnings(&settings) {
-                crate::show::complain(&format!("seafoam: {warning}"));
+                complain(&format!("seafoam: {warning}"));
             }
         }
         // A running node does not reveal its arbiter, so it could have another one.
@@ -226,7 +223,7 @@ impl Once {
         }
     }
 
-    async fn act(&self, has_won: bool, signals: &mut Signals) -> Outcome {
+    async fn act(&self, has_won: bool, signals: &mut PassedOn) -> Outcome {
         if has_won {
             return command::run(&self.command, self.secrets, signals, None).await;
         }
@@ -244,7 +241,7 @@ impl Once {
 /// Gives a failure an exit code that commands rarely use themselves.
 fn not_run(failure: Failure) -> Failure {
     let exit = match failure.exit {
-        NO => UNDECIDED,
+        NO => TIMED_OUT,
         UNREACHABLE | REFUSED => FAILED,
         _ => return failure,
     };

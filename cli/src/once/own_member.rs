@@ -13,7 +13,7 @@ use seafoam::api::error::Cause;
 use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Runner, Settings};
 use tokio::time::{Instant, sleep};
 
-use super::{Claim, endpoint, folder};
+use super::{Claim, endpoint};
 use crate::client::encoded;
 use crate::member::{self, with_any_port};
 use crate::outcome::{Failure, NO, Outcome};
@@ -138,7 +138,7 @@ fn prepare(mut config: Config, claim: &Claim<'_>) -> Outcome<(Config, Settings)>
             (false, _) if claim.task.is_some() => format!("task-{}", encoded(claim.name)),
             (false, _) => "local".to_owned(),
         };
-        let folder = folder::of(&settings.cluster_name).map(|folder| folder.join(node));
+        let folder = endpoint::folder_of(&settings.cluster_name).map(|folder| folder.join(node));
         let missing =
             || Failure::usage("this user has no home in which to remember claims: set --state-dir");
         config

@@ -6,12 +6,12 @@ use std::time::Duration;
 use clap::Args;
 use seafoam::{Cluster, Overlap, Runner, TaskOptions, limits};
 
-use super::command::Signals;
 #[cfg(unix)]
 use super::guarded::run as run_command;
 use super::span;
-use crate::outcome::Outcome;
+use crate::outcome::{Outcome, by_signal};
 use crate::secrets::Secrets;
+use crate::signals::PassedOn;
 
 const MINUTE_MILLIS: u64 = 60_000;
 
@@ -86,17 +86,17 @@ pub struct Attempts<'task> {
 }
 
 #[cfg(not(unix))]
-async fn run_command(it: &Attempts<'_>, run: &seafoam::Run, signals: &mut Signals) -> Outcome {
+async fn run_command(it: &Attempts<'_>, run: &seafoam::Run, signals: &mut PassedOn) -> Outcome {
     super::command::run(it.words, it.secrets, signals, Some(run)).await
 }
 
 /// Runs the command for each attempt, and returns the last exit code.
-pub async fn run(attempts: &Attempts<'_>, signals: &mut Signals) -> Outcome {
+pub async fn run(attempts: &Attempts<'_>, signals: &mut PassedOn) -> Outcome {
     let (runner, mut outcome) = (attempts.runner, Ok(0));
     while !signals.has_ended() {
         let is_offered = tokio::select! {
             is_offered = runner.ready() => is_offered?,
-            code = signals.ending() => return Ok(code),
+            number = signals.ending() => return Ok(by_signal(number)),
         };
         if !is_offered {
             break;

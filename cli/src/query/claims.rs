@@ -6,9 +6,9 @@ use clap::Args;
 use hyper::Method;
 use serde::Deserialize;
 
-use crate::client::{Request, Target, encoded};
-use crate::outcome::{NO, Outcome};
-use crate::show::{print, print_json, span};
+use crate::client::{Request, Target};
+use crate::outcome::{Outcome, yes_or_no};
+use crate::show::{print, span};
 
 /// Time for the voters or the arbiter to respond.
 const TIME: Duration = Duration::from_secs(10);
@@ -47,19 +47,16 @@ impl Claims {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
         let Some(name) = &self.name else {
-            let Counts { claims, claims_limit } = client.read(Request::get("/stats")).await?;
+            let Counts { claims, claims_limit } = client.get("/stats").await?;
             return print(&format!("{claims} of {claims_limit}\n")).map(|()| 0);
         };
         let method = if self.release { Method::DELETE } else { Method::GET };
-        let request = Request::new(method, format!("/claims?name={}", encoded(name)));
-        let response = client.ask(request.takes(TIME)).await?;
-        let State { remaining_millis } = client.parse(&response)?;
-        match remaining_millis {
-            _ if self.json => print_json(&response)?,
-            Some(_) if self.release => print("released\n")?,
-            Some(millis) => print(&format!("claimed for another {}\n", span(millis)))?,
-            None => print("not claimed\n")?,
-        }
-        Ok(if remaining_millis.is_some() { 0 } else { NO })
+        let request = Request::new(method, "/claims").query("name", [name]).takes(TIME);
+        let for_people = |state: &State| match state.remaining_millis {
+            Some(_) if self.release => print("released"),
+            Some(millis) => print(&format!("claimed for another {}", span(millis))),
+            None => print("not claimed"),
+        };
+        yes_or_no(client.show(request, self.json, for_people).await?.remaining_millis.is_some())
     }
 }

@@ -2,11 +2,11 @@
 
 use clap::Args;
 
-use crate::client::{Event, Node, Target, encoded};
+use crate::client::{Event, Node, Request, Target};
 use crate::outcome::Outcome;
 use crate::show::{
-    Screen, Style, print, print_json, printable, printable_payload, reader_gone, time_of_day,
-    verb_of,
+    Screen, Style, print, print_json, printable, printable_payload, time_of_day, verb_of,
+    while_read,
 };
 
 /// Options of `seafoam events`.
@@ -35,17 +35,13 @@ pub struct Events {
 impl Events {
     /// Runs until it is done, or until nobody reads its output.
     pub async fn run(self) -> Outcome {
-        tokio::select! {
-            outcome = self.follow() => outcome,
-            () = reader_gone() => Ok(0),
-        }
+        while_read(self.follow()).await
     }
 
     async fn follow(self) -> Outcome {
         let client = self.target.client().await?;
-        let kinds = self.kinds.as_ref().map(|kinds| format!("&kinds={}", encoded(kinds)));
-        let path = format!("/events?initial={}{}", self.initial, kinds.unwrap_or_default());
-        let mut events = client.events(path).await?;
+        let request = Request::get("/events").query("initial", [self.initial]);
+        let mut events = client.events(request.query("kinds", self.kinds)).await?;
         let screen = Screen::of_stdout();
         let mut printed = 0;
         while self.count.is_none_or(|count| printed < count) {

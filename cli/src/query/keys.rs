@@ -4,13 +4,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hyper::Method;
 
-use super::seconds;
+use super::{Query, seconds};
 use crate::client::{Key, MemberKeys, Request, Target, encoded};
 use crate::input;
-use crate::outcome::{Failure, NO, Outcome};
-use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, printable};
+use crate::outcome::{Failure, Outcome, yes_or_no};
+use crate::show::{Cell, Style, Table, print, printable};
 use crate::stdio::Blocking;
 
 /// Options of `seafoam keys`.
@@ -21,17 +20,7 @@ pub struct Keys {
     action: Option<Action>,
 
     #[command(flatten)]
-    list: Plain,
-}
-
-#[derive(Args, Debug)]
-struct Plain {
-    /// Print the node's response as one line of JSON
-    #[arg(long)]
-    json: bool,
-
-    #[command(flatten)]
-    target: Target,
+    list: Query,
 }
 
 #[derive(Args, Debug)]
@@ -41,7 +30,7 @@ struct Survey {
     timeout: Duration,
 
     #[command(flatten)]
-    plain: Plain,
+    query: Query,
 }
 
 #[derive(Subcommand, Debug)]
@@ -58,7 +47,7 @@ enum Action {
         /// File with one key, which does not appear in the list of processes as an argument would
         file: PathBuf,
         #[command(flatten)]
-        plain: Plain,
+        query: Query,
     },
     /// Make the whole cluster encrypt with a key that all members have
     Rotate {
@@ -87,62 +76,41 @@ impl Keys {
             Some(Action::Token(target)) => {
                 print(&target.only_client().await?.key_token().await?).map(|()| 0)
             }
-            Some(Action::Report(survey)) => report(&survey, Method::GET, "/keys/report").await,
-            Some(Action::Install { file, plain }) => install(&file, &plain).await,
+            Some(Action::Report(survey)) => report(&survey, Request::get("/keys/report")).await,
+            Some(Action::Install { file, query }) => install(&file, &query).await,
             Some(Action::Rotate { id, survey }) => {
-                report(&survey, Method::POST, &format!("/keys/{}/rotate", encoded(&id))).await
+                report(&survey, Request::post(format!("/keys/{}/rotate", encoded(&id)))).await
             }
             Some(Action::Retire { id, force, target }) => {
                 let path = format!("/keys/{}{}", encoded(&id), if force { "?force" } else { "" });
-                target.only_client().await?.ask(Request::new(Method::DELETE, path)).await?;
+                target.only_client().await?.ask(Request::delete(path)).await?;
                 Ok(0)
             }
         }
     }
 }
 
-async fn list(plain: &Plain) -> Outcome {
-    let client = plain.target.client().await?;
-    let answer = client.ask(Request::get("/keys")).await?;
-    let keys: Vec<Key> = client.parse(&answer)?;
-    if plain.json {
-        print_json(&answer)?;
-    } else if keys.is_empty() {
-        complain("the traffic of this cluster is not encrypted");
-    } else {
-        let mut table = Table::new(&["KEY", "USE"]);
-        for key in &keys {
-            let usage = if key.seals { "encrypts and decrypts" } else { "decrypts" };
-            table.row([printable(&key.id).into(), usage.into()]);
-        }
-        print(&table.render(Screen::of_stdout()))?;
-    }
-    Ok(if keys.is_empty() { NO } else { 0 })
+async fn list(query: &Query) -> Outcome {
+    let for_people = |keys: &Vec<Key>| {
+        let usage = |key: &Key| if key.seals { "encrypts and decrypts" } else { "decrypts" };
+        Table::of(&["KEY", "USE"], keys.iter().map(|key| [&key.id, usage(key)]))
+            .print_or("the traffic of this cluster is not encrypted")
+    };
+    yes_or_no(!query.show(Request::get("/keys"), for_people).await?.is_empty())
 }
 
-async fn report(survey: &Survey, method: Method, path: &str) -> Outcome {
-    let client = survey.plain.target.client().await?;
-    let path = format!("{path}?timeout={}", survey.timeout.as_secs_f64());
-    let answer = client.ask(Request::new(method, path).takes(survey.timeout)).await?;
-    let members: Vec<MemberKeys> = client.parse(&answer)?;
-    if survey.plain.json {
-        print_json(&answer)?;
-    } else {
-        let mut table = Table::new(&["MEMBER", "KEYS"]);
-        for member in &members {
-            let keys = if member.answered {
-                printable(&member.keys.join(", ")).into()
-            } else {
-                Cell("no answer".to_owned(), Style::Bad)
-            };
-            table.row([printable(&member.name).into(), keys]);
-        }
-        print(&table.render(Screen::of_stdout()))?;
-    }
-    Ok(if members.iter().all(|member| member.answered) { 0 } else { NO })
+async fn report(Survey { timeout, query }: &Survey, request: Request) -> Outcome {
+    let row = |MemberKeys { name, answered, keys }: &MemberKeys| match answered {
+        true => [name.into(), keys.join(", ").into()],
+        false => [name.into(), Cell("no answer".to_owned(), Style::Bad)],
+    };
+    let for_people =
+        |members: &Vec<MemberKeys>| Table::of(&["MEMBER", "KEYS"], members.iter().map(row)).print();
+    let members = query.show(request.timeout(*timeout), for_people).await?;
+    yes_or_no(members.iter().all(|member| member.answered))
 }
 
-async fn install(file: &std::path::Path, plain: &Plain) -> Outcome {
+async fn install(file: &std::path::Path, query: &Query) -> Outcome {
     let read = if file.as_os_str() == "-" {
         input::text(Blocking(std::io::stdin()))
     } else {
@@ -154,19 +122,8 @@ async fn install(file: &std::path::Path, plain: &Plain) -> Outcome {
         [key] => key,
         ref lines => return Err(refused(format!("expected one key, found {} lines", lines.len()))),
     };
-    let client = plain.target.only_client().await?;
-    let answer = client.ask(Request::post("/keys").body(key)).await?;
-    if plain.json {
-        print_json(&answer)?;
-    } else {
-        let installed: Installed = client.parse(&answer)?;
-        print(&printable(&installed.id))?;
-    }
+    let client = query.target.only_client().await?;
+    let for_people = |installed: &Key| print(&printable(&installed.id));
+    client.show(Request::post("/keys").body(key), query.json, for_people).await?;
     Ok(0)
-}
-
-/// Answer to `POST /keys`.
-#[derive(serde::Deserialize)]
-struct Installed {
-    id: String,
 }

@@ -5,8 +5,8 @@ use seafoam::unstable::RecordRequest;
 use serde::Deserialize;
 
 use super::records::Records;
-use crate::outcome::{NO, Outcome};
-use crate::show::{Cell, Screen, Table, complain, print, print_json, printable, span};
+use crate::outcome::{Outcome, yes_or_no};
+use crate::show::{Table, print, printable, span};
 
 /// A stored name of this length may have been cut, so it cannot be used to release the lock.
 const CUT_NAME_BYTES: usize = 97;
@@ -46,7 +46,7 @@ struct Release {
 }
 
 impl HeldLock {
-    fn row(&self, now_millis: u64) -> [Cell; 6] {
+    fn row(&self, now_millis: u64) -> [String; 6] {
         // Version 0.2.0 stores neither the name nor the time of the acquisition.
         let name = match self.name.len() {
             0 => format!("id:{}", self.id),
@@ -57,12 +57,12 @@ impl HeldLock {
         let state = if self.is_revoked { " (told to stop)" } else { "" };
         let renewal = if self.has_lease && !self.is_revoked { " unless renewed" } else { "" };
         [
-            printable(&name).into(),
-            format!("{}{state}", printable(&self.holder)).into(),
-            age.unwrap_or_else(|| "-".to_owned()).into(),
-            format!("in {}{renewal}", span(self.remaining_millis)).into(),
-            self.waiters.to_string().into(),
-            self.token.to_string().into(),
+            name,
+            format!("{}{state}", self.holder),
+            age.unwrap_or_else(|| "-".to_owned()),
+            format!("in {}{renewal}", span(self.remaining_millis)),
+            self.waiters.to_string(),
+            self.token.to_string(),
         ]
     }
 }
@@ -72,19 +72,13 @@ impl Locks {
         if let Some(name) = &self.release {
             return self.release(name).await;
         }
-        let (locks, response) = self.records.ask::<Vec<HeldLock>>(RecordRequest::Locks).await?;
-        if self.json {
-            print_json(&response)?;
-        } else if locks.is_empty() {
-            complain("no lock is held");
-        } else {
-            let mut table = Table::new(&["LOCK", "HOLDER", "AGE", "EXPIRES", "WAITERS", "TOKEN"]);
+        let for_people = |locks: &Vec<HeldLock>| {
             let now_millis = seafoam::now_millis();
-            for lock in &locks {
-                table.row(lock.row(now_millis));
-            }
-            print(&table.render(Screen::of_stdout()))?;
-        }
+            let rows = locks.iter().map(|lock| lock.row(now_millis));
+            Table::of(&["LOCK", "HOLDER", "AGE", "EXPIRES", "WAITERS", "TOKEN"], rows)
+                .print_or("no lock is held")
+        };
+        self.records.show(RecordRequest::Locks, self.json, for_people).await?;
         Ok(0)
     }
 
@@ -97,17 +91,15 @@ impl Locks {
                 name = format!("id:{}", only.id);
             }
         }
-        let (Release { lock }, response) =
-            self.records.ask(RecordRequest::ReleaseLock(&name)).await?;
-        match &lock {
-            _ if self.json => print_json(&response)?,
+        let for_people = |Release { lock }: &Release| match lock {
             Some(lock) => print(&format!(
-                "taken from {}; others can acquire it within {}\n",
+                "taken from {}; others can acquire it within {}",
                 printable(&lock.holder),
                 span(lock.remaining_millis)
-            ))?,
-            None => print("not held\n")?,
-        }
-        Ok(if lock.is_some() { 0 } else { NO })
+            )),
+            None => print("not held"),
+        };
+        let request = RecordRequest::ReleaseLock(&name);
+        yes_or_no(self.records.show(request, self.json, for_people).await?.lock.is_some())
     }
 }

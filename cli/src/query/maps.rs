@@ -1,22 +1,11 @@
 //! `seafoam maps`: the size and the copies of each map that a node has opened.
 
-use clap::Args;
 use serde::Deserialize;
 
-use crate::client::{Request, Target};
-use crate::outcome::{NO, Outcome};
-use crate::show::{Screen, Table, complain, print, print_json, printable};
-
-/// Options of `seafoam maps`.
-#[derive(Args, Debug)]
-pub struct Maps {
-    /// Print the node's response as one line of JSON
-    #[arg(long)]
-    json: bool,
-
-    #[command(flatten)]
-    target: Target,
-}
+use super::Query;
+use crate::client::Request;
+use crate::outcome::{Outcome, yes_or_no};
+use crate::show::{Table, complain};
 
 #[derive(Deserialize)]
 struct MapInfo {
@@ -29,38 +18,20 @@ struct MapInfo {
     problem: Option<String>,
 }
 
-impl Maps {
-    pub async fn run(self) -> Outcome {
-        let client = self.target.client().await?;
-        let response = client.ask(Request::get("/maps")).await?;
-        let maps: Vec<MapInfo> = client.parse(&response)?;
-        if self.json {
-            print_json(&response)?;
-        } else if maps.is_empty() {
-            complain("this node has opened no map");
-        } else {
-            let mut table = Table::new(&["MAP", "ENTRIES", "BYTES", "LIMIT", "RESETS", "COPIES"]);
-            for map in &maps {
-                let [entries, bytes, limit, resets] =
-                    [map.entries, map.bytes, map.max_bytes, map.resets]
-                        .map(|number| number.to_string());
-                table.row(
-                    [
-                        printable(&map.name),
-                        entries,
-                        bytes,
-                        limit,
-                        resets,
-                        printable(&map.copies.join(", ")),
-                    ]
-                    .map(Into::into),
-                );
-                map.problem
-                    .iter()
-                    .for_each(|problem| complain(&format!("{}: {problem}", map.name)));
-            }
-            print(&table.render(Screen::of_stdout()))?;
+pub async fn list_maps(query: &Query) -> Outcome {
+    let for_people = |maps: &Vec<MapInfo>| {
+        for map in maps {
+            map.problem.iter().for_each(|problem| complain(&format!("{}: {problem}", map.name)));
         }
-        Ok(if maps.is_empty() || maps.iter().any(|map| map.problem.is_some()) { NO } else { 0 })
-    }
+        Table::of(&["MAP", "ENTRIES", "BYTES", "LIMIT", "RESETS", "COPIES"], maps.iter().map(row))
+            .print_or("this node has opened no map")
+    };
+    let maps = query.show(Request::get("/maps"), for_people).await?;
+    yes_or_no(!maps.is_empty() && maps.iter().all(|map| map.problem.is_none()))
+}
+
+fn row(map: &MapInfo) -> [String; 6] {
+    let [entries, bytes, limit, resets] =
+        [map.entries, map.bytes, map.max_bytes, map.resets].map(|number| number.to_string());
+    [map.name.clone(), entries, bytes, limit, resets, map.copies.join(", ")]
 }

@@ -3,16 +3,15 @@
 use std::time::Duration;
 
 use clap::Args;
-use hyper::Method;
 use hyper::body::Bytes;
 use seafoam::unstable::{Readiness, RecordRequest, check_arbiter, convert_store};
 use seafoam::{Config, LogLevel};
 use serde::de::DeserializeOwned;
 
-use crate::client::{Request, Target, encoded};
+use crate::client::{Request, Target};
 use crate::member;
 use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
-use crate::show::complain;
+use crate::show::{complain, print_json};
 
 /// Time for the voters or the arbiter to respond.
 const TIME: Duration = Duration::from_secs(10);
@@ -34,6 +33,17 @@ pub struct Records {
 }
 
 impl Records {
+    /// Prints the response as it is or with `for_people`, and returns it.
+    pub async fn show<T: DeserializeOwned>(
+        &self,
+        request: RecordRequest<'_>,
+        as_json: bool,
+        for_people: impl FnOnce(&T) -> Outcome<()>,
+    ) -> Outcome<T> {
+        let (response, json) = self.ask(request).await?;
+        if as_json { print_json(&json) } else { for_people(&response) }.map(|()| response)
+    }
+
     /// Returns the response, and the same as JSON.
     pub async fn ask<T: DeserializeOwned>(
         &self,
@@ -51,13 +61,12 @@ impl Records {
             }
         }
         let client = self.target.client().await?;
-        let delete =
-            |path, name| Request::new(Method::DELETE, format!("{path}?name={}", encoded(name)));
+
         let request = match request {
             RecordRequest::Tasks => Request::get("/tasks"),
-            RecordRequest::RemoveTask(name) => delete("/tasks", name),
+            RecordRequest::RemoveTask(name) => Request::delete("/tasks").query("name", [name]),
             RecordRequest::Locks => Request::get("/locks"),
-            RecordRequest::ReleaseLock(name) => delete("/locks", name),
+            RecordRequest::ReleaseLock(name) => Request::delete("/locks").query("name", [name]),
         };
         let json = client.ask(request.takes(TIME)).await?;
         Ok((client.parse(&json)?, json))
@@ -104,7 +113,7 @@ impl Records {
             let json = request.json(&cluster).await;
             member::stop(&cluster).await;
             let json = json?;
-            if json.trim_end() == "[]"
+            if json == "[]"
                 && convert_store(&settings, None, false, drop)
                     .await
                     .is_ok_and(|store| !store.is_used)
@@ -125,6 +134,6 @@ impl Records {
         let json = tokio::time::timeout(DIRECT_TIME, asking).await.map_err(silent)??;
         let response = serde_json::from_str(&json)
             .map_err(|error| Failure::new(REFUSED, error.to_string()))?;
-        Ok((response, format!("{}\n", json.trim_end()).into()))
+        Ok((response, json.into()))
     }
 }

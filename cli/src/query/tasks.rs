@@ -5,8 +5,8 @@ use seafoam::unstable::RecordRequest;
 use serde::Deserialize;
 
 use super::records::Records;
-use crate::outcome::{NO, Outcome};
-use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, printable, span};
+use crate::outcome::{Outcome, yes_or_no};
+use crate::show::{Cell, Style, Table, print, span};
 
 /// Options of `seafoam tasks`.
 #[derive(Args, Debug)]
@@ -59,17 +59,17 @@ impl Task {
             self.last_run.as_ref().and_then(text).unwrap_or_else(|| "-".to_owned())
         };
         let outcome = of_run(&|run| match run.attempt {
-            1 => Some(printable(&run.outcome)),
-            attempt => Some(format!("{} (attempt {attempt})", printable(&run.outcome))),
+            1 => Some(run.outcome.clone()),
+            attempt => Some(format!("{} (attempt {attempt})", run.outcome)),
         });
         let missed = self.last_missed_millis.map(|at| format!("{}, last {}", self.missed, ago(at)));
         [
-            printable(&self.name).into(),
+            (&self.name).into(),
             Cell(outcome, if self.is_failing() { Style::Bad } else { Style::Good }),
             of_run(&|run| Some(ago(run.started_millis))).into(),
             of_run(&|run| run.duration_millis.map(span)).into(),
-            of_run(&|run| Some(printable(&run.member))).into(),
-            of_run(&|run| Some(printable(&run.host)).filter(|host| !host.is_empty())).into(),
+            of_run(&|run| Some(run.member.clone())).into(),
+            of_run(&|run| Some(run.host.clone()).filter(|host| !host.is_empty())).into(),
             self.last_success_millis.map_or_else(|| "never".to_owned(), ago).into(),
             missed.unwrap_or_else(|| "0".to_owned()).into(),
         ]
@@ -81,29 +81,20 @@ impl Tasks {
         if let Some(name) = &self.remove {
             return self.remove(name).await;
         }
-        let (tasks, response) = self.records.ask::<Vec<Task>>(RecordRequest::Tasks).await?;
-        if self.json {
-            print_json(&response)?;
-        } else if tasks.is_empty() {
-            complain("the cluster has no record of a scheduled task");
-        } else {
+        let for_people = |tasks: &Vec<Task>| {
             let headings =
                 ["TASK", "OUTCOME", "STARTED", "TOOK", "MEMBER", "HOST", "SUCCEEDED", "MISSED"];
-            let (mut table, now) = (Table::new(&headings), seafoam::now_millis());
-            tasks.iter().for_each(|task| table.row(task.row(now)));
-            print(&table.render(Screen::of_stdout()))?;
-        }
-        Ok(if tasks.is_empty() || tasks.iter().any(Task::is_failing) { NO } else { 0 })
+            let now = seafoam::now_millis();
+            Table::of(&headings, tasks.iter().map(|task| task.row(now)))
+                .print_or("the cluster has no record of a scheduled task")
+        };
+        let tasks = self.records.show(RecordRequest::Tasks, self.json, for_people).await?;
+        yes_or_no(!tasks.is_empty() && !tasks.iter().any(Task::is_failing))
     }
 
     async fn remove(&self, name: &str) -> Outcome {
-        let (Removal { removed }, response) =
-            self.records.ask(RecordRequest::RemoveTask(name)).await?;
-        if self.json {
-            print_json(&response)?;
-        } else {
-            print(if removed { "removed\n" } else { "no record\n" })?;
-        }
-        Ok(if removed { 0 } else { NO })
+        let for_people = |it: &Removal| print(if it.removed { "removed" } else { "no record" });
+        let request = RecordRequest::RemoveTask(name);
+        yes_or_no(self.records.show(request, self.json, for_people).await?.removed)
     }
 }

@@ -1,17 +1,15 @@
 //! `seafoam voters`: lists the voters, and changes them through the leader.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
-use hyper::Method;
 use seafoam::api::lighthouses::LighthouseEntry;
 use serde::{Deserialize, Serialize};
 
 use super::seconds;
-use crate::client::{Client, Members, Node, Request, Target, encoded};
+use crate::client::{Client, Node, Request, Target, encoded};
 use crate::outcome::{Failure, NO, Outcome};
-use crate::show::{Cell, Screen, Style, Table, complain, list, print, print_json, printable};
+use crate::show::{Cell, Style, Table, complain, list, print, print_as_json, printable};
 
 /// Interval between two attempts of a change that is not complete.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -119,7 +117,7 @@ impl Voters {
         let Some(action) = &self.action else {
             let client = self.target.client().await?;
             // Version 0.1.0 does not have this request.
-            let votes = client.read::<Vec<Vote>>(Request::get("/voters")).await.unwrap_or_default();
+            let votes = client.get::<Vec<Vote>>("/voters").await.unwrap_or_default();
             return Known::ask(&client).await?.show(&votes, self.json);
         };
         let (Action::Add { options, .. }
@@ -137,7 +135,7 @@ impl Voters {
 
 impl Known {
     async fn ask(client: &Client) -> Outcome<Self> {
-        let config: BTreeMap<String, String> = client.read(Request::get("/config")).await?;
+        let config = client.config().await?;
         let entries = config.get("lighthouses").map_or("", String::as_str).split(',');
         let mut voters: Vec<_> = entries.filter_map(LighthouseEntry::parse).collect();
         if voters.is_empty() {
@@ -145,8 +143,7 @@ impl Known {
             return Err(Failure::new(NO, text));
         }
         voters.sort();
-        let Members { members, .. } = client.read(Request::get("/members")).await?;
-        Ok(Self { voters, members })
+        Ok(Self { voters, members: client.members().await?.members })
     }
 
     fn member(&self, name: &str) -> Option<&Node> {
@@ -172,20 +169,20 @@ impl Known {
         });
         let rows: Vec<_> = rows.collect();
         if json {
-            return print_json(&serde_json::to_vec(&rows).unwrap_or_default()).map(|()| 0);
+            return print_as_json(&rows).map(|()| 0);
         }
-        let mut table = Table::new(&["VOTER", "STATUS", "ENTRY", "ROLE", "NOTE"]);
-        for row in &rows {
+        let cells = |row: Row<'_>| {
             let style = if row.can_vote == Some(false) { Style::Warning } else { Style::Plain };
-            table.row([
-                printable(row.name).into(),
-                Cell(printable(row.status), Style::of_status(row.status)),
-                printable(&row.entry).into(),
+            [
+                row.name.into(),
+                Cell(row.status.into(), Style::of_status(row.status)),
+                row.entry.into(),
                 if row.is_leader { "leader" } else { "" }.into(),
-                Cell(printable(row.reason.unwrap_or_default()), style),
-            ]);
-        }
-        print(&table.render(Screen::of_stdout())).map(|()| 0)
+                Cell(row.reason.unwrap_or_default().into(), style),
+            ]
+        };
+        let headings = ["VOTER", "STATUS", "ENTRY", "ROLE", "NOTE"];
+        Table::of(&headings, rows.into_iter().map(cells)).print().map(|()| 0)
     }
 
     /// Returns the steps of an action in their order. Checks both names of a replacement first, so
@@ -256,9 +253,7 @@ impl Step<'_> {
     fn request(&self) -> Request {
         match self {
             Self::Add(entry) => Request::post("/voters").body(entry.render()),
-            Self::Remove(name) => {
-                Request::new(Method::DELETE, format!("/voters/{}", encoded(name)))
-            }
+            Self::Remove(name) => Request::delete(format!("/voters/{}", encoded(name))),
         }
     }
 }

@@ -7,8 +7,8 @@ use clap::Args;
 use serde::Deserialize;
 
 use super::seconds;
-use crate::client::{Members, Node, Request, Target, encoded};
-use crate::outcome::{NO, Outcome};
+use crate::client::{Node, Request, Target};
+use crate::outcome::{Outcome, yes_or_no};
 use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, printable, span};
 
 /// Number of keys of each group in the tables of all groups.
@@ -121,22 +121,18 @@ impl Report {
 impl Work {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
-        let mut path = format!("/work?timeout={}", self.timeout.as_secs_f64());
-        if let Some(name) = &self.name {
-            path.push_str(&format!("&name={}", encoded(name)));
-        }
         let is_overview = self.name.is_none() && !self.json;
-        if let Some(limit) = self.limit.or(is_overview.then_some(FEW_KEYS)) {
-            path.push_str(&format!("&limit={limit}"));
-        }
-        let answer = client.ask(Request::get(path).takes(self.timeout)).await?;
+        let request = Request::get("/work")
+            .timeout(self.timeout)
+            .query("name", &self.name)
+            .query("limit", self.limit.or(is_overview.then_some(FEW_KEYS)));
+        let answer = client.ask(request).await?;
         let mut report: Report = client.parse(&answer)?;
         let is_empty = report.groups.is_empty() && report.jobs.is_empty();
         if self.json {
             print_json(&answer)?;
         } else if !is_empty {
-            let members: Members = client.parse(&client.ask(Request::get("/members")).await?)?;
-            report.add_hosts(&members.members);
+            report.add_hosts(&client.members().await?.members);
             print(&render(&report, Screen::of_stdout()))?;
         } else if let Some(name) = &self.name {
             complain(&format!("no member reports keys of a group or a job with the name {name:?}"));
@@ -149,7 +145,7 @@ impl Work {
                 "no answer from {names}: unreachable, paused, or of an earlier version"
             ));
         }
-        Ok(if is_empty || report.idle_count > 0 { NO } else { 0 })
+        yes_or_no(!is_empty && report.idle_count == 0)
     }
 }
 
@@ -172,9 +168,9 @@ fn render_jobs(jobs: &[Job], screen: Screen) -> String {
     for job in jobs {
         let waits = |name: &&str| job.holders.iter().all(|holder| holder.name != *name);
         let waiting: Vec<_> = job.candidates.iter().map(String::as_str).filter(waits).collect();
-        let waiting = printable(&waiting.join(", "));
+        let waiting = waiting.join(", ");
         for [worker, token, since, note] in cells(&job.holders, job.idle.as_ref()) {
-            table.row([printable(&job.name).into(), worker, token, since, (&waiting).into(), note]);
+            table.row([(&job.name).into(), worker, token, since, (&waiting).into(), note]);
         }
     }
     table.render(screen)
@@ -203,7 +199,7 @@ fn render_group(group: &Group, screen: Screen) -> String {
     let mut table = Table::new(&["KEY", "WORKER", "TOKEN", "SINCE", "NOTE"]);
     for key in &group.keys {
         for [worker, token, since, note] in cells(&key.holders, key.idle.as_ref()) {
-            table.row([printable(&key.key).into(), worker, token, since, note]);
+            table.row([(&key.key).into(), worker, token, since, note]);
         }
     }
     if !group.keys.is_empty() {
@@ -222,14 +218,13 @@ fn cells(holders: &[Holder], idle: Option<&Idle>) -> Vec<[Cell; 4]> {
         let (word, style) =
             if idle.is_unknown() { ("unknown", Style::Warning) } else { ("none", Style::Bad) };
         let none = Cell(word.to_owned(), style);
-        return vec![[none, "".into(), "".into(), printable(&idle.message).into()]];
+        return vec![[none, "".into(), "".into(), (&idle.message).into()]];
     }
     let note = if holders.len() > 1 { "several workers" } else { "" };
     let row = |holder: &Holder| {
         let token = holder.token.map(|token| token.to_string()).unwrap_or_default();
-        let note =
-            Cell(note.to_owned(), if note.is_empty() { Style::Plain } else { Style::Warning });
-        let worker = printable(&format!("{}{}", holder.name, holder.host_suffix));
+        let note = Cell(note.to_owned(), Style::Warning);
+        let worker = format!("{}{}", holder.name, holder.host_suffix);
         [worker.into(), token.into(), span(holder.since_millis).into(), note]
     };
     holders.iter().map(row).collect()

@@ -1,5 +1,7 @@
 //! Standard output: whether it is a terminal, how large, and whether it shows colours.
 
+use serde::Serialize;
+
 use std::io::{IsTerminal, Write, stderr, stdout};
 
 use super::text::{printable, printable_json};
@@ -103,19 +105,27 @@ pub fn print_json(json: &[u8]) -> Outcome<()> {
     print(&printable_json(&String::from_utf8_lossy(json)))
 }
 
+/// Writes a value to standard output as one line of JSON.
+pub fn print_as_json(value: &impl Serialize) -> Outcome<()> {
+    print_json(&serde_json::to_vec(value).unwrap_or_default())
+}
+
 /// Writes a message to standard error. It can quote other members, so it is escaped.
 pub fn complain(text: &str) {
     let lines: String = text.lines().map(|line| printable(line) + "\n").collect();
     let _ = Blocking(stderr().lock()).write_all(lines.as_bytes()); // no other stream could report it
 }
 
-/// Completes when nobody reads standard output any more, as after `| head -1`. Writing would show it
-/// too, but only at the next event.
-pub async fn reader_gone() {
+/// Runs `work` until it completes, or until nobody reads standard output any more, as after `| head -1`.
+/// Writing would show that too, but only at the next event.
+pub async fn while_read(work: impl Future<Output = Outcome>) -> Outcome {
     let (gone, learned) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {
         seafoam_os::wait_until_unread();
         gone.send(())
     });
-    let _ = learned.await;
+    tokio::select! {
+        outcome = work => outcome,
+        _ = learned => Ok(0),
+    }
 }

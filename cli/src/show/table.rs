@@ -2,8 +2,9 @@
 
 use unicode_width::UnicodeWidthStr;
 
-use super::screen::{Screen, Style};
+use super::screen::{Screen, Style, complain, print};
 use super::text::printable;
+use crate::outcome::Outcome;
 
 /// Narrowest width to which a column is cut.
 const MIN_WIDTH: usize = 8;
@@ -33,10 +34,32 @@ impl Table {
         Self { headings: headings.to_vec(), rows: Vec::new() }
     }
 
+    pub fn of<const N: usize>(
+        headings: &[&'static str; N],
+        rows: impl IntoIterator<Item = [impl Into<Cell>; N]>,
+    ) -> Self {
+        let mut table = Self::new(headings);
+        rows.into_iter().for_each(|cells| table.row(cells.map(Into::into)));
+        table
+    }
+
     /// Adds a row, and escapes its texts.
     pub fn row<const N: usize>(&mut self, cells: [Cell; N]) {
         debug_assert_eq!(N, self.headings.len(), "a cell for each heading");
         self.rows.push(cells.map(|Cell(text, style)| Cell(printable(&text), style)).into());
+    }
+
+    pub fn print(&self) -> Outcome<()> {
+        print(&self.render(Screen::of_stdout()))
+    }
+
+    /// Prints the table if it has rows, and otherwise a message to standard error.
+    pub fn print_or(&self, message: &str) -> Outcome<()> {
+        if !self.rows.is_empty() {
+            return self.print();
+        }
+        complain(message);
+        Ok(())
     }
 
     /// Empties optional columns until the rest fits the screen, and returns their headings. Later

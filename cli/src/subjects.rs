@@ -1,4 +1,5 @@
-//! `seafoam subscribe`: one line for each message to a subject.
+//! `seafoam subscribe` and `seafoam announce`, whose subscriptions and presence entries last as long as they run.
+//! Each starts a member of its own, so it needs the configuration of the cluster instead of an endpoint.
 
 use std::num::NonZeroU64;
 
@@ -10,8 +11,9 @@ use serde_json::json;
 use crate::config::Source;
 use crate::guest;
 use crate::outcome::Outcome;
+use crate::query::Payload;
 use crate::show::{
-    complain, print, print_json, printable, printable_payload, reader_gone, time_of_day,
+    complain, print, print_as_json, printable, printable_payload, time_of_day, while_read,
 };
 
 /// Options of `seafoam subscribe`.
@@ -40,10 +42,7 @@ impl Subscribe {
     /// Runs until it is done, or until nobody reads its output.
     pub async fn run(self) -> Outcome {
         guest::run("subscribe", &self.source, async |cluster| {
-            tokio::select! {
-                outcome = self.follow(cluster) => outcome,
-                () = reader_gone() => Ok(0),
-            }
+            while_read(self.follow(cluster)).await
         })
         .await
     }
@@ -75,8 +74,42 @@ fn print_message(sender: &str, subject: &str, bytes: &[u8], as_json: bool) -> Ou
     let (text, base64) = (std::str::from_utf8(bytes).ok(), Base64::encode_string(bytes));
     if as_json {
         let line = json!({"name": sender, "subject": subject, "bytes": base64, "text": text});
-        return print_json(line.to_string().as_bytes());
+        return print_as_json(&line);
     }
     let payload = printable_payload(text, &base64);
     print(&format!("{}  {}  {}: {payload}", time_of_day(), printable(subject), printable(sender)))
+}
+
+/// Options of `seafoam announce`.
+#[derive(Args, Debug)]
+pub struct Announce {
+    /// Name of the group
+    group: String,
+
+    /// Subject of the entry, such as room.42
+    subject: String,
+
+    /// Key of the entry, such as the id of a user
+    key: String,
+
+    #[command(flatten)]
+    value: Payload,
+
+    #[command(flatten)]
+    source: Source,
+}
+
+impl Announce {
+    pub async fn run(self) -> Outcome {
+        let Self { group, subject, key, value, source } = self;
+        let value = value.read()?;
+        guest::run("announce", &source, async |cluster| {
+            let group = cluster.group_for_sending(&group)?;
+            guest::find_members(&group).await?;
+            group.announce(&subject, &key, &value).await?;
+            complain(&format!("announced {key} under {subject}"));
+            guest::read(group, |_| Ok(true)).await
+        })
+        .await
+    }
 }
