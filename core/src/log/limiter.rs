@@ -1,7 +1,9 @@
 //! A rate limit for repeated log lines.
 
+use std::fmt;
 use std::time::{Duration, Instant};
 
+use crate::LogLevel;
 use crate::sync::Mutex;
 
 /// Limits repeated log lines to one per minute, and counts the lines that were left out.
@@ -12,6 +14,20 @@ pub(crate) struct LogLimiter {
 
 impl LogLimiter {
     const SPAN: Duration = Duration::from_secs(60);
+
+    /// Logs a line, unless it must be left out, and adds how many were.
+    pub(crate) fn log(&self, level: LogLevel, text: fmt::Arguments<'_>) {
+        if let Some(others) = self.passes()
+            && super::is_logged(level)
+        {
+            super::write(level, format!("{text} ({others} more since the last such line)"));
+        }
+    }
+
+    /// Logs a warning in the same way.
+    pub(crate) fn warn(&self, text: fmt::Arguments<'_>) {
+        self.log(LogLevel::Warn, text);
+    }
 
     /// Returns the number of lines that were left out since the last one, or `None` if this line
     /// must be left out.

@@ -5,8 +5,10 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::time::Duration;
 
-use socket2::SockRef;
+use socket2::{SockRef, TcpKeepalive};
+
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -209,4 +211,9 @@ pub(super) async fn await_response(stream: &TcpStream, written: io::Result<()>) 
         Ok(1) if first[0] == 0 => Err(io::ErrorKind::ResourceBusy.into()),
         peeked => written.and(peeked.map(drop)),
     }
+}
+
+/// Lets the kernel check a connection that has been idle for this time. It also works without.
+pub(super) fn keep_alive(stream: &TcpStream, idle: Duration) {
+    let _ = SockRef::from(stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(idle));
 }

@@ -20,6 +20,7 @@ use std::time::Duration;
 use base64ct::{Base64Unpadded, Encoding};
 
 use super::state::StateDir;
+use crate::LogLevel;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
@@ -100,14 +101,13 @@ pub(super) async fn remember(shared: Arc<Shared>, dir: Arc<StateDir>) {
     loop {
         shared.claims_changed.notified().await;
         let Err(error) = save(&shared, &dir).await else { continue };
-        if let Some(others) = failing.passes() {
-            logged!(
-                Error,
-                "{}: claims are not on disk, so this node does not vote on them: {error} ({others} \
-                 more since the last such line)",
-                dir.path().display()
-            );
-        }
+        let path = dir.path().display();
+        failing.log(
+            LogLevel::Error,
+            format_args!(
+                "{path}: claims are not on disk, so this node does not vote on them: {error}"
+            ),
+        );
         tokio::time::sleep(RETRY).await;
     }
 }

@@ -17,7 +17,7 @@ use super::channel::{CHECK, Channel, Seal, await_response, greeting_of};
 use super::idle::IdleConnections;
 use super::pair::handshake::{Handshaker, Purpose};
 use crate::limits;
-use crate::log::{LogLimiter, logged};
+use crate::log::LogLimiter;
 use crate::shared::Shared;
 use crate::system::address::{Scope, scoped};
 use seafoam_proto::{StreamFailure, StreamKind, TcpProbeResult};
@@ -84,13 +84,17 @@ impl Dialer {
         self.handshaker.get_or_init(|| Arc::new(Handshaker::new(shared)))
     }
 
-    /// Begins a new connection of an encrypted cluster. Without UDP, all members are recent enough for TLS.
-    async fn encrypt(
+    /// Begins a new connection, with encryption if it is `sealed`. Without UDP, all members are recent enough for TLS.
+    async fn begin(
         &self,
         shared: &Shared,
         stream: TcpStream,
         to: SocketAddr,
+        sealed: bool,
     ) -> io::Result<Channel> {
+        if !sealed {
+            return Ok(Channel::new(stream, to, None));
+        }
         if shared.settings.read().udp {
             return greet(shared, stream, to).await;
         }
@@ -158,11 +162,10 @@ impl Dialer {
         let sealed = is_sealed(shared);
         // The first response of the peer: its greeting, or the beginning of its answer.
         let sign = async {
-            if sealed {
-                return self.encrypt(shared, stream, to).await;
+            let mut channel = self.begin(shared, stream, to, sealed).await?;
+            if !sealed {
+                send_request(&mut channel, request).await?;
             }
-            let mut channel = Channel::new(stream, to, None);
-            send_request(&mut channel, request).await?;
             Ok(channel)
         };
         let (mut channel, _turn) = in_turn(&self.exchanging, sign).await?;
@@ -198,10 +201,7 @@ impl Dialer {
         let stream = self.connect(shared, to, Attempts::Several).await?;
         let round_trip = began.elapsed();
         let answer = async {
-            let mut channel = match is_sealed(shared) {
-                true => self.encrypt(shared, stream, to).await?,
-                false => Channel::new(stream, to, None),
-            };
+            let mut channel = self.begin(shared, stream, to, is_sealed(shared)).await?;
             channel.write(request).await?;
             if !self.idle.is_single(to) {
                 if let Ok(answer) =
@@ -229,13 +229,7 @@ impl Dialer {
         shared: &Shared,
         to: SocketAddr,
     ) -> Result<Channel, StreamFailure> {
-        let handshake = |stream| async move {
-            if is_sealed(shared) {
-                return self.encrypt(shared, stream, to).await;
-            }
-            Ok(Channel::new(stream, to, None))
-        };
-        self.open_with(shared, to, handshake).await
+        self.open_with(shared, to, |stream| self.begin(shared, stream, to, is_sealed(shared))).await
     }
 
     /// Opens a lasting connection, and makes a handshake on it.
@@ -367,13 +361,8 @@ impl Dialer {
             | io::ErrorKind::NetworkUnreachable
             | io::ErrorKind::InvalidInput => StreamFailure::TimedOut, // the last one: from loopback to another host
             _ => {
-                if let Some(others) = self.failing.passes() {
-                    logged!(
-                        Warn,
-                        "a TCP connection to {to} could not be opened: {error} ({others} more since the last \
-                         such line)"
-                    );
-                }
+                self.failing
+                    .warn(format_args!("a TCP connection to {to} could not be opened: {error}"));
                 StreamFailure::TimedOut
             }
         })

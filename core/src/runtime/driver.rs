@@ -24,7 +24,7 @@ use super::watch::WatchConnections;
 use super::will::OwnWill;
 use super::writes::Writer;
 use crate::limits;
-use crate::log::{LogLimiter, logged};
+use crate::log::LogLimiter;
 use crate::shared::Shared;
 use crate::system::address::{Scope, plain, scoped};
 use seafoam_proto::election::{ListFile, TermFile};
@@ -198,10 +198,15 @@ impl Driver {
     /// new interfaces.
     fn follow_host(&mut self, now: Time) {
         let Some(change) = self.follower.look(now, &self.shared) else { return };
-        if let Some(address) = change.address() {
+        if let Some(address) = change.address {
             *self.shared.address.lock() = address;
         }
-        self.turn(|engine, now| change.apply(engine, now));
+        self.turn(|engine, now| {
+            if let Some(address) = change.address {
+                engine.move_to(now, address);
+            }
+            engine.announce_again(now);
+        });
     }
 
     /// Sleeps until a datagram arrives, a deadline passes or the program gives a command.
@@ -270,18 +275,9 @@ impl Driver {
 
     fn handle(&mut self, bytes: &[u8], from: SocketAddr) {
         self.count(bytes.len());
-        if bytes.len() > limits::DATAGRAM_BYTES {
-            return;
+        if bytes.len() <= limits::DATAGRAM_BYTES {
+            self.feed(|engine, now| engine.handle_datagram(now, from, bytes));
         }
-        let Self { shared, out, will_out, watch_out, tunneled, free_buffers, .. } = self;
-        shared.feed(|engine, now| {
-            free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
-            engine.handle_datagram(now, from, bytes);
-            will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
-            watch_out.extend(std::iter::from_fn(|| engine.poll_watch()));
-            out.extend(std::iter::from_fn(|| engine.poll_transmit()));
-            tunneled.extend(std::iter::from_fn(|| engine.poll_tunneled()));
-        });
     }
 
     /// Counts a received datagram. If it is too long, `length` is [`LONGEST`].
@@ -296,6 +292,12 @@ impl Driver {
 
     /// Passes an input without a datagram to the engine, and sends the resulting packets.
     fn turn(&mut self, input: impl FnOnce(&mut Engine, Time)) {
+        self.feed(input);
+        self.send();
+    }
+
+    /// Passes an input to the engine, and collects its outputs.
+    fn feed(&mut self, input: impl FnOnce(&mut Engine, Time)) {
         let Self { shared, out, will_out, watch_out, tunneled, free_buffers, .. } = self;
         shared.feed(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
@@ -305,7 +307,6 @@ impl Driver {
             out.extend(std::iter::from_fn(|| engine.poll_transmit()));
             tunneled.extend(std::iter::from_fn(|| engine.poll_tunneled()));
         });
-        self.send();
     }
 
     /// Brings the will up to date. It must cover every permit before that leaves the process.
@@ -378,13 +379,8 @@ impl Driver {
     }
 
     fn note(&self, error: &io::Error, what: &str) {
-        if let Some(others) = self.failing.passes() {
-            let name = self.shared.local_name();
-            logged!(
-                Warn,
-                "{name}: a datagram was not {what}: {error} ({others} more since the last such line)"
-            );
-        }
+        let name = self.shared.local_name();
+        self.failing.warn(format_args!("{name}: a datagram was not {what}: {error}"));
     }
 
     fn exchange(&self, to: SocketAddr, kind: StreamKind, token: u64, request: Vec<u8>) {

@@ -10,7 +10,7 @@ use crate::log::logged;
 use crate::shared::Shared;
 use crate::system::address::{AddressState, Choice, Scope, successor};
 use crate::system::host;
-use seafoam_proto::{Engine, Time};
+use seafoam_proto::Time;
 
 /// Interval between two checks of the host's addresses.
 const LOOK_PAUSE: Duration = Duration::from_secs(3);
@@ -104,20 +104,5 @@ impl Follower {
 /// A change of the host's addresses or interfaces.
 pub(super) struct Change {
     /// The new address to advertise, if it changes.
-    address: Option<SocketAddr>,
-}
-
-impl Change {
-    /// Passes the change to the engine.
-    pub(super) fn apply(&self, engine: &mut Engine, now: Time) {
-        if let Some(address) = self.address {
-            engine.move_to(now, address);
-        }
-        engine.announce_again(now);
-    }
-
-    /// Returns the new address to advertise, if it changes.
-    pub(super) fn address(&self) -> Option<SocketAddr> {
-        self.address
-    }
+    pub(super) address: Option<SocketAddr>,
 }

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::unstable::CompactSort;
-use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::hosts::{Host, Seed};
+use super::ports::exchange_with;
 use super::ports::is_own;
 use super::resolve::short;
 use crate::api::error::{Error, ErrorCode, Result};
@@ -246,9 +246,7 @@ async fn reach_address(
 ) -> Result<Option<Arc<Node>>, Failure> {
     let mut last = Failure::Silent;
     while Instant::now() < deadline {
-        let (sender, outcome) = oneshot::channel();
-        shared.seeds.watch(address, sender);
-        if shared.feed(|engine, now| engine.exchange_with(now, address)) == Some(true) {
+        if let Some(outcome) = exchange_with(shared, address) {
             match timeout_at(deadline, outcome).await {
                 Ok(Ok(None)) => match shared.answers_at(address) {
                     Some(node) if node.name == shared.local_name() => return Ok(None),

@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::state::{StateDir, Stored};
+use super::state::{self, StateDir, Stored};
 use crate::limits;
-use crate::log::logged;
 use crate::shared::Shared;
 use seafoam_proto::wire::is_valid_name;
 
@@ -30,24 +29,7 @@ pub(super) fn load(dir: &StateDir) -> Vec<Arc<str>> {
 
 /// Saves the lighthouses whenever they have changed, while the node runs.
 pub(super) async fn remember(shared: Arc<Shared>, dir: Arc<StateDir>, loaded: Vec<Arc<str>>) {
-    let mut written = loaded;
-    let mut failed = false;
-    loop {
-        tokio::time::sleep(SAVE_PAUSE).await;
-        let names = shared.engine.lock().learned();
-        if names == written {
-            continue;
-        }
-        let saved = names.clone();
-        match Arc::clone(&dir).write(move |dir| dir.save(FILE, &saved)).await {
-            Ok(()) => written = names,
-            Err(error) if !failed => {
-                failed = true;
-                logged!(Warn, "{}: lighthouses are not saved: {error}", dir.path().display());
-            }
-            Err(_) => {}
-        }
-    }
+    state::remember(dir, FILE, SAVE_PAUSE, loaded, || Some(shared.engine.lock().learned())).await;
 }
 
 /// Saves the lighthouses when the node ends.
@@ -63,6 +45,6 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
         false => dir.save(FILE, &names),
     };
     if let Err(error) = Arc::clone(dir).write(save).await {
-        logged!(Warn, "{}: lighthouses are not saved: {error}", dir.path().display());
+        state::note_unsaved(dir, FILE, &error);
     }
 }

@@ -4,10 +4,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::state::{StateDir, Stored};
+use super::state::{self, StateDir, Stored};
 use crate::api::node::NodeStatus;
 use crate::limits;
-use crate::log::logged;
 use crate::shared::Shared;
 
 pub(super) const PEERS: Stored = Stored { name: "peers", title: "seafoam peers 1" };
@@ -40,24 +39,8 @@ pub(super) fn load(shared: &Shared, dir: &StateDir) {
 
 /// Saves the addresses whenever they have changed, while the node runs.
 pub(super) async fn remember(shared: Arc<Shared>, dir: Arc<StateDir>) {
-    let mut written = Vec::new();
-    let mut failed = false;
-    loop {
-        tokio::time::sleep(SAVE_PAUSE).await;
-        let peers = shared.peers.update(present(&shared));
-        if peers.is_empty() || peers == written {
-            continue;
-        }
-        let saved = peers.clone();
-        match Arc::clone(&dir).write(move |dir| dir.save(PEERS, &saved)).await {
-            Ok(()) => written = peers,
-            Err(error) if !failed => {
-                failed = true;
-                logged!(Warn, "{}: peers are not saved: {error}", dir.path().display());
-            }
-            Err(_) => {}
-        }
-    }
+    let current = || Some(shared.peers.update(present(&shared))).filter(|peers| !peers.is_empty());
+    state::remember(dir, PEERS, SAVE_PAUSE, Vec::new(), current).await;
 }
 
 /// Saves the addresses when the node ends.
@@ -66,7 +49,7 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
     if !peers.is_empty()
         && let Err(error) = Arc::clone(dir).write(move |dir| dir.save(PEERS, &peers)).await
     {
-        logged!(Warn, "{}: peers are not saved: {error}", dir.path().display());
+        state::note_unsaved(dir, PEERS, &error);
     }
 }
 

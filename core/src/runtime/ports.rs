@@ -171,14 +171,20 @@ fn combine(one: Finding, other: Finding) -> Finding {
     std::cmp::min_by_key(one, other, rank)
 }
 
+/// Begins to exchange tables, and returns the outcome, or `None` if too many exchanges are in progress.
+pub(super) fn exchange_with(
+    shared: &Shared,
+    address: SocketAddr,
+) -> Option<oneshot::Receiver<Option<Failure>>> {
+    let (sender, outcome) = oneshot::channel();
+    shared.seeds.watch(address, sender);
+    shared.feed(|engine, now| engine.exchange_with(now, address))?.then_some(outcome)
+}
+
 /// Exchanges tables with an address, and returns what is there.
 pub(super) async fn visit(shared: &Shared, address: SocketAddr) -> Finding {
     for _ in 0..OWN_ROUNDS {
-        let (sender, outcome) = oneshot::channel();
-        shared.seeds.watch(address, sender);
-        if shared.feed(|engine, now| engine.exchange_with(now, address)) != Some(true) {
-            return Finding::Pending; // too many exchanges are in progress
-        }
+        let Some(outcome) = exchange_with(shared, address) else { return Finding::Pending };
         match timeout(2 * limits::STREAM_TIME, outcome).await {
             Ok(Ok(None)) => {}
             Ok(Ok(Some(failure))) => return Finding::Failed(failure),

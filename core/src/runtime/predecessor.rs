@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::unstable::EngineExt;
-use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
+use super::ports::exchange_with;
 use super::ports::is_own;
 use super::resolve::Target;
 use super::seeds::{FIRST_PAUSE, LONGEST_PAUSE};
@@ -120,11 +120,9 @@ async fn look(shared: &Shared, target: &Target, listen: SocketAddr) -> Finding {
     };
     let mut outcomes = Vec::new();
     for at in addresses {
-        let (sender, outcome) = oneshot::channel();
-        shared.seeds.watch(at, sender);
-        if shared.feed(|engine, now| engine.exchange_with(now, at)) != Some(true) {
+        let Some(outcome) = exchange_with(shared, at) else {
             return Finding::Taken(format!("too many connections are open to ask {at}"));
-        }
+        };
         outcomes.push((at, outcome));
     }
     let mut finding = Finding::Free;

@@ -24,7 +24,7 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// Waits for a free port of the range, and then listens on it while the cluster runs.
 pub(super) async fn listen(
     shared: Arc<Shared>,
-    acceptor: Acceptor,
+    acceptor: Arc<Acceptor>,
     listen: SocketAddr,
     scope: Scope,
     range: RangeInclusive<u16>,

@@ -6,6 +6,7 @@ use std::hash::Hasher;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use seafoam_os::{Inherited, create_private_folder, inherited, replace_file, sync_folder};
 use siphasher::sip::SipHasher24;
@@ -237,6 +238,35 @@ fn checksum(body: &str) -> u64 {
     let mut hasher = SipHasher24::new();
     hasher.write(body.as_bytes());
     hasher.finish()
+}
+
+/// Logs that a file was not saved.
+pub(super) fn note_unsaved(dir: &StateDir, file: Stored, error: &io::Error) {
+    logged!(Warn, "{}: {} are not saved: {error}", dir.path().display(), file.name);
+}
+
+/// Saves the lines that `current` returns whenever they have changed, while the node runs.
+pub(super) async fn remember<T: Clone + PartialEq + Display + Send + 'static>(
+    dir: Arc<StateDir>,
+    file: Stored,
+    pause: Duration,
+    mut written: Vec<T>,
+    current: impl Fn() -> Option<Vec<T>>,
+) {
+    let mut has_failed = false;
+    loop {
+        tokio::time::sleep(pause).await;
+        let Some(lines) = current().filter(|lines| *lines != written) else { continue };
+        let saved = lines.clone();
+        match Arc::clone(&dir).write(move |dir| dir.save(file, &saved)).await {
+            Ok(()) => written = lines,
+            Err(_) if has_failed => {}
+            Err(error) => {
+                has_failed = true;
+                note_unsaved(&dir, file, &error);
+            }
+        }
+    }
 }
 
 #[cfg(test)]

@@ -21,15 +21,16 @@ use super::watch::WatchConnections;
 use crate::limits::{
     GREETING_TIME, KEPT_IDLE, KEPT_SLOTS, STREAM_SLOTS, STREAM_SLOTS_PER_ADDRESS, STREAM_TIME,
 };
-use crate::log::{LogLimiter, logged};
+use crate::log::LogLimiter;
 use crate::shared::Shared;
 use crate::system::address::plain;
 
 /// Maximum length of the first read from an unencrypted connection.
 const FIRST_READ_BYTES: usize = 2 << 10;
 
-/// Limits for the accepted connections of one cluster.
-struct ConnectionLimits {
+/// Serves the connections that one cluster accepts, within its acceptor.
+pub(super) struct Acceptor {
+    shared: Arc<Shared>,
     /// Connections that are being served. In an encrypted cluster, only authenticated ones count.
     slots: Arc<Slots>,
     /// Connections that are authenticating.
@@ -42,36 +43,33 @@ struct ConnectionLimits {
     pairs: Arc<Pairs>,
 }
 
-/// Serves the connections that one cluster accepts.
-#[derive(Clone)]
-pub(super) struct Acceptor {
-    shared: Arc<Shared>,
-    limits: Arc<ConnectionLimits>,
-}
-
 impl Acceptor {
     pub(super) fn new(
         shared: &Arc<Shared>,
         watches: Arc<WatchConnections>,
         pairs: Arc<Pairs>,
-    ) -> Self {
-        let limits = Arc::new(ConnectionLimits {
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            shared: Arc::clone(shared),
             slots: Slots::new(STREAM_SLOTS, STREAM_SLOTS_PER_ADDRESS),
             greetings: Greetings::new(),
             kept: Slots::new(KEPT_SLOTS, KEPT_SLOTS),
             watches,
             pairs,
-        });
-        Self { shared: Arc::clone(shared), limits }
+        })
     }
 
     /// Accepts connections on the node's own port while the cluster runs.
-    pub(super) async fn listen(self, listener: CloseOnFork<TcpListener>, _held: HeldPort) {
+    pub(super) async fn listen(
+        self: Arc<Self>,
+        listener: CloseOnFork<TcpListener>,
+        _held: HeldPort,
+    ) {
         accept_all(self, &listener, false).await;
     }
 
     /// Accepts connections on a port that the node does not advertise.
-    pub(super) async fn listen_on_second_port(self, listener: CloseOnFork<TcpListener>) {
+    pub(super) async fn listen_on_second_port(self: Arc<Self>, listener: CloseOnFork<TcpListener>) {
         accept_all(self, &listener, true).await;
     }
 }
@@ -83,10 +81,10 @@ async fn is_probe(stream: &TcpStream) -> bool {
     !matches!(peeked, Ok(Ok(length)) if first.get(..length) != Some(&CHECK))
 }
 
-async fn accept_all(acceptor: Acceptor, listener: &TcpListener, is_second_port: bool) {
-    let Acceptor { shared, limits } = acceptor;
+async fn accept_all(acceptor: Arc<Acceptor>, listener: &TcpListener, is_second_port: bool) {
+    let shared = &acceptor.shared;
     let sealed = shared.feed(|engine, _| engine.is_sealed()) == Some(true);
-    let first = if sealed { &limits.greetings.waiting } else { &limits.slots };
+    let first = if sealed { &acceptor.greetings.waiting } else { &acceptor.slots };
     let (full, failing) = (LogLimiter::default(), LogLimiter::default());
     loop {
         match listener.accept().await {
@@ -94,38 +92,28 @@ async fn accept_all(acceptor: Acceptor, listener: &TcpListener, is_second_port: 
                 let from = plain(from);
                 let Some(slot) = first.take(from.ip()) else {
                     shared.counters.streams_refused.one();
-                    if let Some(others) = full.passes() {
-                        logged!(
-                            Warn,
-                            "a TCP connection of {from} was closed: all slots are taken ({others} \
-                             more since the last such line)"
-                        );
-                    }
+                    full.warn(format_args!(
+                        "a TCP connection of {from} was closed: all slots are taken"
+                    ));
                     reject_as_busy(&stream);
                     continue;
                 };
                 shared.counters.streams_accepted.one();
-                let (served, limits) = (Arc::clone(&shared), Arc::clone(&limits));
-                super::spawn(&shared, async move {
+                let acceptor = Arc::clone(&acceptor);
+                super::spawn(shared, async move {
                     // A probe asks about the process that had this port before. If the connection
                     // stayed open, that process would count as paused and not as dead.
                     if is_second_port && is_probe(&stream).await {
                         return;
                     }
-                    serve(&served, &limits, stream, slot, from, sealed).await;
+                    serve(&acceptor, stream, slot, from, sealed).await;
                 });
             }
             Err(error) if is_exhausted(&error) => {
                 shared.groups.after_exhaustion(&shared.engine, shared.now(), &error).await;
             }
             Err(error) => {
-                if let Some(others) = failing.passes() {
-                    logged!(
-                        Warn,
-                        "a TCP connection could not be accepted: {error} ({others} more since the \
-                         last such line)"
-                    );
-                }
+                failing.warn(format_args!("a TCP connection could not be accepted: {error}"));
             }
         }
     }
@@ -133,16 +121,16 @@ async fn accept_all(acceptor: Acceptor, listener: &TcpListener, is_second_port: 
 
 /// Serves one connection: a request and its answer, and further ones while the peer keeps it open.
 async fn serve(
-    shared: &Arc<Shared>,
-    limits: &ConnectionLimits,
+    acceptor: &Acceptor,
     mut stream: TcpStream,
     slot: Slot,
     from: SocketAddr,
     sealed: bool,
 ) {
+    let shared = &acceptor.shared;
     let first = async {
         let (mut channel, request, slot) = if sealed {
-            let Some(accepted) = accept_sealed(shared, limits, stream, slot, from).await? else {
+            let Some(accepted) = accept_sealed(acceptor, stream, slot, from).await? else {
                 return Ok(None); // a TCP probe, or a shared connection
             };
             accepted
@@ -150,8 +138,8 @@ async fn serve(
             let mut read = Vec::with_capacity(FIRST_READ_BYTES);
             while read.len() < MAGIC.len() && stream.read_buf(&mut read).await? > 0 {}
             if is_preface(&read) {
-                if let Some(offer) = limits.pairs.authenticate(stream, from, read).await? {
-                    limits.pairs.accept(offer, slot)?; // exchanges begin in this way only with keys
+                if let Some(offer) = acceptor.pairs.authenticate(stream, from, read).await? {
+                    acceptor.pairs.accept(offer, slot)?; // exchanges begin in this way only with keys
                 }
                 return Ok(None);
             }
@@ -161,7 +149,7 @@ async fn serve(
             (channel, request, slot)
         };
         if shared.feed(|engine, _| engine.is_watch_request(&request)) == Some(true) {
-            limits.watches.accept(shared, &request, channel);
+            acceptor.watches.accept(shared, &request, channel);
             return Ok(None);
         }
         // `per_group` cannot continue with TLS.
@@ -180,7 +168,7 @@ async fn serve(
         drop(slot); // the engine accepts one connection for each member of a group
         return per_group::accepted(shared, token, channel).await;
     }
-    let Some(_kept) = limits.kept.take(from.ip()) else { return };
+    let Some(_kept) = acceptor.kept.take(from.ip()) else { return };
     drop(slot);
     while let Ok(Ok(Some(request))) = timeout(KEPT_IDLE, channel.read(shared)).await {
         if !channel.is_current(shared) {
@@ -238,20 +226,20 @@ async fn in_time<T>(
 /// Returns the connection with its first request and its slot, or `None` if the peer closed it
 /// without a request or if it is a shared connection.
 async fn accept_sealed(
-    shared: &Shared,
-    limits: &ConnectionLimits,
+    acceptor: &Acceptor,
     mut stream: TcpStream,
     waiting: Slot,
     from: SocketAddr,
 ) -> io::Result<Option<(Channel, Vec<u8>, Slot)>> {
-    let place = limits.greetings.place(from.ip()).await.ok_or(io::ErrorKind::Other)?;
+    let shared = &acceptor.shared;
+    let place = acceptor.greetings.place(from.ip()).await.ok_or(io::ErrorKind::Other)?;
     // The place is released when the peer is authenticated or its time has passed.
     let (authentic, is_authentic) = oneshot::channel();
     let (mut greeted, mut offer) = (None, None);
     let request = async {
         let Some(theirs) = greeting_of(&mut stream).await? else { return Ok(None) };
         if is_preface(&theirs.bytes) {
-            offer = limits.pairs.authenticate(stream, from, theirs.bytes.to_vec()).await?;
+            offer = acceptor.pairs.authenticate(stream, from, theirs.bytes.to_vec()).await?;
             return Ok(None);
         }
         let called = shared.feed(|engine, now| engine.called(now, from, &theirs));
@@ -270,7 +258,7 @@ async fn accept_sealed(
         drop((place, waiting));
         match in_time {
             Ok(Ok(())) => {
-                slot = limits.slots.take(from.ip());
+                slot = acceptor.slots.take(from.ip());
                 if slot.is_some() {
                     std::future::pending::<()>().await;
                 }
@@ -282,11 +270,13 @@ async fn accept_sealed(
     };
     let request = first_of(request, watch).await;
     if let Some(offer) = offer {
-        let Some(slot) = limits.slots.take(from.ip()) else {
+        let Some(slot) = acceptor.slots.take(from.ip()) else {
             shared.counters.streams_refused.one();
             return Ok(None);
         };
-        let Some((mut channel, slot)) = limits.pairs.accept(offer, slot)? else { return Ok(None) };
+        let Some((mut channel, slot)) = acceptor.pairs.accept(offer, slot)? else {
+            return Ok(None);
+        };
         return Ok(channel.read(shared).await?.map(|request| (channel, request, slot)));
     }
     let Some(channel) = greeted else { return request.map(|_| None) };
@@ -294,7 +284,7 @@ async fn accept_sealed(
         let Some(request) = request else { return Ok(None) };
         // The request may have arrived before `watch` was polled again.
         let slot =
-            slot.or_else(|| limits.slots.take(from.ip())).ok_or(io::ErrorKind::ResourceBusy)?;
+            slot.or_else(|| acceptor.slots.take(from.ip())).ok_or(io::ErrorKind::ResourceBusy)?;
         Ok(Some((request, slot)))
     });
     // A peer whose time has passed is usually on an overloaded host, and may retry as well.

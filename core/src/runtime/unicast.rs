@@ -10,7 +10,7 @@ use crate::api::value::split_host;
 use crate::limits;
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
-use crate::shared::pending::{Pending, pending};
+use crate::shared::pending::{Pending, Promise, pending};
 use seafoam_proto::{Engine, Time};
 
 /// The node that a name or an address refers to.
@@ -24,49 +24,49 @@ enum Recipient {
 impl Shared {
     /// Pings a member by its name, or the process at an address.
     pub(crate) fn ping_node(self: &Arc<Self>, node: &str) -> Pending<f64> {
-        let recipient = match self.check().and_then(|()| self.recipient(node)) {
-            Ok(recipient) => recipient,
-            Err(error) => return Pending::ready(Err(error)),
-        };
-        let (promise, pending) = pending();
-        let ticket = self.calls.add(Call::Ping(promise, node.into()));
-        match recipient {
-            Recipient::Member => self.with_member(ticket, |engine, now| {
-                engine.ping_member(now, node, ticket, limits::PING_TIME)
-            }),
-            Recipient::Address(target) => {
-                self.with_address(ticket, target, move |engine, now, to| {
-                    engine.ping(now, to, ticket, limits::PING_TIME)
-                });
-            }
-        }
-        pending
+        self.call_node(
+            node,
+            Call::Ping,
+            |engine, now, ticket| engine.ping_member(now, node, ticket, limits::PING_TIME),
+            |engine, now, to, ticket| engine.ping(now, to, ticket, limits::PING_TIME),
+        )
     }
 
     pub(crate) fn send(self: &Arc<Self>, node: &str, bytes: &[u8]) -> Pending<()> {
+        let bytes: Arc<[u8]> = bytes.into();
+        let copy = Arc::clone(&bytes);
+        self.call_node(
+            node,
+            Call::Send,
+            |engine, now, ticket| engine.send_to(now, node, &bytes, ticket),
+            move |engine, now, to, ticket| engine.send(now, to, &copy, ticket),
+        )
+    }
+
+    /// Begins a call with one of two commands, depending on what `node` refers to.
+    fn call_node<T>(
+        self: &Arc<Self>,
+        node: &str,
+        kind: fn(Promise<T>, Arc<str>) -> Call,
+        to_member: impl FnOnce(&mut Engine, Time, u64) -> Result<()>,
+        to_address: impl FnOnce(&mut Engine, Time, SocketAddr, u64) -> Result<()> + Send + 'static,
+    ) -> Pending<T> {
         let recipient = match self.check().and_then(|()| self.recipient(node)) {
             Ok(recipient) => recipient,
             Err(error) => return Pending::ready(Err(error)),
         };
         let (promise, pending) = pending();
-        let bytes: Arc<[u8]> = bytes.into();
-        let ticket = self.calls.add(Call::Send(promise, node.into()));
+        let ticket = self.calls.add(kind(promise, node.into()));
         match recipient {
-            Recipient::Member => {
-                self.with_member(ticket, |engine, now| engine.send_to(now, node, &bytes, ticket));
-            }
-            Recipient::Address(target) => {
-                self.with_address(ticket, target, move |engine, now, to| {
-                    engine.send(now, to, &bytes, ticket)
-                });
-            }
+            Recipient::Member => self.command(ticket, |engine, now| to_member(engine, now, ticket)),
+            Recipient::Address(target) => self.with_address(ticket, target, to_address),
         }
         pending
     }
 
-    /// Passes a command for a member to the engine. If the engine refuses it, the call that waits
+    /// Passes a command to the engine. If the engine refuses it, the call that waits
     /// with `ticket` fails.
-    fn with_member(&self, ticket: u64, command: impl FnOnce(&mut Engine, Time) -> Result<()>) {
+    fn command(&self, ticket: u64, command: impl FnOnce(&mut Engine, Time) -> Result<()>) {
         if let Err(error) = self.with_engine(command) {
             self.calls.complete(ticket, Reply::Failed(error));
         }
@@ -78,12 +78,10 @@ impl Shared {
         self: &Arc<Self>,
         ticket: u64,
         target: Target,
-        command: impl FnOnce(&mut Engine, Time, SocketAddr) -> Result<()> + Send + 'static,
+        command: impl FnOnce(&mut Engine, Time, SocketAddr, u64) -> Result<()> + Send + 'static,
     ) {
         let begin = move |shared: &Self, to| {
-            if let Err(error) = shared.with_engine(|engine, now| command(engine, now, to)) {
-                shared.calls.complete(ticket, Reply::Failed(error));
-            }
+            shared.command(ticket, |engine, now| command(engine, now, to, ticket));
         };
         if let Some(address) = target.literal() {
             begin(self, address);

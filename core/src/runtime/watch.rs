@@ -10,13 +10,12 @@ use std::task::Poll;
 
 use seafoam_os::descriptor_limit;
 use seafoam_proto::{SortedMap, WatchAction, WatchEnd};
-use socket2::{SockRef, TcpKeepalive};
 use tokio::io::ReadBuf;
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::channel::Channel;
+use super::channel::{Channel, keep_alive};
 use super::dial::Dialer;
 use super::udp::CloseOnFork;
 use crate::limits;
@@ -128,8 +127,7 @@ async fn open(
 
 /// Waits until the connection ends, or until the engine closes it.
 async fn hold(stream: TcpStream, mut closed: oneshot::Receiver<()>) -> WatchEnd {
-    let keepalive = TcpKeepalive::new().with_time(limits::WATCH_KEEPALIVE);
-    let _ = SockRef::from(&stream).set_tcp_keepalive(&keepalive); // it also works without
+    keep_alive(&stream, limits::WATCH_KEEPALIVE);
     let stream = CloseOnFork::new(stream);
     poll_fn(|context| {
         if Pin::new(&mut closed).poll(context).is_ready() {

@@ -5,7 +5,8 @@ use std::io;
 use std::sync::Arc;
 
 use super::state::StateDir;
-use crate::log::{LogLimiter, logged};
+use crate::LogLevel;
+use crate::log::LogLimiter;
 use crate::shared::Shared;
 use crate::sync::Mutex;
 use seafoam_proto::{Engine, Time};
@@ -47,14 +48,9 @@ impl<F: Clone + Send + 'static> Writer<F> {
             let kept = file.clone();
             let saved = dir.write_in(turn, move |dir| save(dir, &kept)).await;
             // The engine repeats its request, so limit the log lines.
-            if let Err(error) = &saved
-                && let Some(others) = failing.passes()
-            {
+            if let Err(error) = &saved {
                 let name = of.local_name();
-                logged!(
-                    Error,
-                    "{name}: {consequence}: {error} ({others} more since the last such line)"
-                );
+                failing.log(LogLevel::Error, format_args!("{name}: {consequence}: {error}"));
             }
             of.feed(|engine, now| report(engine, now, &file, saved.is_ok()));
         };

@@ -172,12 +172,7 @@ impl GroupConnections {
             self.advise();
             return tokio::time::sleep(SOON).await;
         }
-        if let Some(others) = self.exhausted.passes() {
-            logged!(
-                Warn,
-                "a TCP connection has to wait: {error} ({others} more since the last such line)"
-            );
-        }
+        self.exhausted.warn(format_args!("a TCP connection has to wait: {error}"));
         tokio::time::sleep(LATER).await;
     }
 

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::events::wakeups;
-use crate::log::{LogLimiter, carried, logged};
+use crate::log::{LogLimiter, carried};
 use crate::sync::Mutex;
 use crate::system::fork::{ForkLocal, Home};
 
@@ -88,9 +88,7 @@ fn start_thread(work: Box<dyn FnOnce() + Send>) -> io::Result<()> {
     let thread = std::thread::Builder::new().name("seafoam-waits".to_owned());
     if let Err(error) = thread.spawn(carried(work)) {
         let text = format!("the system refuses a thread: {error}");
-        if let Some(others) = REFUSED.get().passes() {
-            logged!(Warn, "{text}; seafoam tries again ({others} more since the last such line)");
-        }
+        REFUSED.get().warn(format_args!("{text}; seafoam tries again"));
         return Err(io::Error::new(error.kind(), text));
     }
     Ok(())

@@ -22,50 +22,8 @@ impl<'a> Packet<'a> {
     ) -> Result<Self, DecodeError> {
         let now::Packet { header, message, records } =
             now::Packet::decode(bytes, cluster_tag, carrier)?;
-        if let (now::Message::Claim { .. }, Some(kind)) = (message, bytes.get(now::HEADER_BYTES)) {
+        if let (true, Some(kind)) = (is_later(&message), bytes.get(now::HEADER_BYTES)) {
             return Err(DecodeError::UnknownKind(*kind));
-        }
-        if matches!(message, now::Message::GroupOpen { .. }) {
-            return Err(DecodeError::UnknownKind(36));
-        }
-        if matches!(message, now::Message::GroupOpened { .. }) {
-            return Err(DecodeError::UnknownKind(37));
-        }
-        if matches!(message, now::Message::ReportAsk { .. }) {
-            return Err(DecodeError::UnknownKind(58));
-        }
-        if matches!(message, now::Message::ReportTell { .. }) {
-            return Err(DecodeError::UnknownKind(59));
-        }
-        if matches!(message, now::Message::ClaimRows { .. }) {
-            return Err(DecodeError::UnknownKind(60));
-        }
-        if matches!(message, now::Message::WatchOpen { .. }) {
-            return Err(DecodeError::UnknownKind(61));
-        }
-        if matches!(message, now::Message::Register { .. }) {
-            return Err(DecodeError::UnknownKind(62));
-        }
-        if matches!(message, now::Message::JobLease { .. }) {
-            return Err(DecodeError::UnknownKind(63));
-        }
-        if matches!(message, now::Message::WorkAsk { .. }) {
-            return Err(DecodeError::UnknownKind(38));
-        }
-        if matches!(message, now::Message::WorkTell { .. }) {
-            return Err(DecodeError::UnknownKind(39));
-        }
-        if matches!(message, now::Message::Ended { .. }) {
-            return Err(DecodeError::UnknownKind(50));
-        }
-        if matches!(message, now::Message::EndedAck { .. }) {
-            return Err(DecodeError::UnknownKind(51));
-        }
-        if matches!(message, now::Message::GroupCopy { .. }) {
-            return Err(DecodeError::UnknownKind(48));
-        }
-        if matches!(message, now::Message::GroupCopied { .. }) {
-            return Err(DecodeError::UnknownKind(49));
         }
         Ok(Self { header, message: message.into(), records: RecordIter { records, added: 0 } })
     }
@@ -180,4 +138,27 @@ impl<'a> FrameWriter<'a> {
     pub fn finish(self) {
         self.0.finish();
     }
+}
+
+/// Returns whether the released [`Message`] has no variant for this kind.
+const fn is_later(message: &now::Message) -> bool {
+    use now::Message as Now;
+    matches!(
+        message,
+        Now::Claim { .. }
+            | Now::ClaimRows { .. }
+            | Now::Ended { .. }
+            | Now::EndedAck { .. }
+            | Now::GroupCopied { .. }
+            | Now::GroupCopy { .. }
+            | Now::GroupOpen { .. }
+            | Now::GroupOpened { .. }
+            | Now::JobLease { .. }
+            | Now::Register { .. }
+            | Now::ReportAsk { .. }
+            | Now::ReportTell { .. }
+            | Now::WatchOpen { .. }
+            | Now::WorkAsk { .. }
+            | Now::WorkTell { .. }
+    )
 }

@@ -9,10 +9,10 @@ const SHARED_BYTES: usize = 1 << 10;
 /// Length of the copied bytes at which no more frames are added.
 const COPIED_BYTES: usize = 60 << 10;
 /// The same for all bytes.
-const TOTAL_BYTES: usize = 256 << 10;
+pub(crate) const TOTAL_BYTES: usize = 256 << 10;
 
 #[derive(Default)]
-pub(super) struct Batch {
+pub(crate) struct Batch {
     /// Heads and short payloads.
     copied: Vec<u8>,
     /// Parts of long payloads, each with its position in `copied`.
@@ -22,36 +22,36 @@ pub(super) struct Batch {
 
 impl Batch {
     /// Returns a batch that need not grow for a short frame.
-    pub(super) fn for_one_frame() -> Self {
+    pub(crate) fn for_one_frame() -> Self {
         Self { copied: Vec::with_capacity(SHARED_BYTES), ..Self::default() }
     }
 
-    pub(super) const fn len(&self) -> usize {
+    pub(crate) const fn len(&self) -> usize {
         self.length
     }
 
-    pub(super) const fn is_full(&self) -> bool {
+    pub(crate) const fn is_full(&self) -> bool {
         self.copied.len() >= COPIED_BYTES || self.length >= TOTAL_BYTES
     }
 
     /// Appends bytes, and returns their position for [`overwrite`](Self::overwrite).
-    pub(super) fn copy(&mut self, bytes: &[u8]) -> usize {
+    pub(crate) fn copy(&mut self, bytes: &[u8]) -> usize {
         self.copied.extend_from_slice(bytes);
         self.length += bytes.len();
         self.copied.len() - bytes.len()
     }
 
-    pub(super) fn overwrite(&mut self, position: usize, bytes: &[u8]) {
+    pub(crate) fn overwrite(&mut self, position: usize, bytes: &[u8]) {
         self.copied[position..position + bytes.len()].copy_from_slice(bytes);
     }
 
     /// Reverts the last call, which was [`copy`](Self::copy) and returned `position`.
-    pub(super) fn revert(&mut self, position: usize) {
+    pub(crate) fn revert(&mut self, position: usize) {
         self.length -= self.copied.len() - position;
         self.copied.truncate(position);
     }
 
-    pub(super) fn add(&mut self, payload: &Arc<[u8]>, part: Range<usize>) {
+    pub(crate) fn add(&mut self, payload: &Arc<[u8]>, part: Range<usize>) {
         if part.len() < SHARED_BYTES {
             self.copy(&payload[part]);
         } else {
@@ -61,7 +61,7 @@ impl Batch {
     }
 
     /// Returns all bytes in order.
-    pub(super) fn parts(&self) -> Vec<IoSlice<'_>> {
+    pub(crate) fn parts(&self) -> Vec<IoSlice<'_>> {
         let mut parts = Vec::with_capacity(2 * self.shared.len() + 1);
         let mut from = 0;
         for (position, payload, part) in &self.shared {
@@ -72,7 +72,7 @@ impl Batch {
         parts
     }
 
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.copied.clear();
         self.copied.shrink_to(2 * COPIED_BYTES);
         self.shared.clear();

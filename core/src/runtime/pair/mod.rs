@@ -3,7 +3,7 @@
 //! The engine sees one connection for each group and direction. Each of those is a stream here. One task
 //! for each peer dials, reads and writes.
 
-mod batch;
+pub(super) mod batch;
 mod connection;
 mod credential;
 pub(super) mod handshake;

@@ -8,12 +8,12 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use socket2::{SockRef, TcpKeepalive};
+use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
 use super::tls::{ENCRYPTED_BYTES, RECORD_BYTES, Reader, Tls};
-use crate::runtime::channel::await_response;
+use crate::runtime::channel::{await_response, keep_alive};
 use crate::system::executor::is_engine_thread;
 
 /// Idle time after which the kernel probes a connection. The probes keep the state of firewalls alive.
@@ -91,8 +91,7 @@ impl Socket {
         preface: Vec<u8>,
     ) -> Self {
         let _ = stream.set_nodelay(true); // otherwise small messages are late
-        let keepalive = TcpKeepalive::new().with_time(KEEPALIVE);
-        let _ = SockRef::from(&stream).set_tcp_keepalive(&keepalive); // it also works without
+        keep_alive(&stream, KEEPALIVE);
         Self { output: Output { stream, unsent: preface, is_detached: false }, peer, tls }
     }
 

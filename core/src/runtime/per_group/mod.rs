@@ -10,11 +10,10 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use socket2::{SockRef, TcpKeepalive};
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::time::timeout;
 
-use super::channel::{Channel, Parts};
+use super::channel::{Channel, Parts, keep_alive};
 use super::dial::Dialer;
 use super::task::first_of;
 use crate::limits;
@@ -74,8 +73,7 @@ pub(super) async fn accepted(shared: &Shared, token: u64, channel: Channel) {
 async fn serve(shared: &Shared, token: u64, signals: &Signals, channel: Channel) {
     let Parts { stream, seal, arrived } = channel.into_parts();
     let _ = stream.set_nodelay(true); // otherwise small messages are late
-    let keepalive = TcpKeepalive::new().with_time(KEEPALIVE);
-    let _ = SockRef::from(&stream).set_tcp_keepalive(&keepalive); // it also works without
+    keep_alive(&stream, KEEPALIVE);
     let (reading, writing) = stream.into_split();
     let greeting = seal.as_ref().map(|seal| seal.greeting);
     let (sealer, opener) = seal.map(|seal| (seal.sealer, seal.opener)).unzip();

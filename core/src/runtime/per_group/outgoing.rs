@@ -8,39 +8,25 @@ use tokio::net::tcp::OwnedWriteHalf;
 
 use seafoam_proto::secure::StreamSealer;
 
-/// Payloads from this length on are written from their own memory.
-const SHARED_BYTES: usize = 1 << 10;
-/// Length of the copied bytes at which no more frames are added.
-const COPIED_BYTES: usize = 60 << 10;
-/// The same for all bytes.
-const TOTAL_BYTES: usize = 256 << 10;
+use crate::runtime::pair::batch::{Batch, TOTAL_BYTES};
 
 #[derive(Default)]
 pub(super) struct Outgoing {
-    /// Heads and short payloads.
-    copied: Vec<u8>,
-    /// Long payloads, each with its position in `copied`.
-    shared: Vec<(usize, Arc<[u8]>)>,
-    length: usize,
+    frames: Batch,
     /// Buffer for encrypted bytes.
     sealed: Vec<u8>,
 }
 
 impl Outgoing {
     pub(super) const fn is_empty(&self) -> bool {
-        self.length == 0
+        self.frames.len() == 0
     }
 
     /// Adds a frame. Returns whether there is room for another one.
     pub(super) fn add(&mut self, head: &[u8], payload: &Arc<[u8]>) -> bool {
-        self.copied.extend_from_slice(head);
-        if payload.len() < SHARED_BYTES {
-            self.copied.extend_from_slice(payload);
-        } else {
-            self.shared.push((self.copied.len(), Arc::clone(payload)));
-        }
-        self.length += head.len() + payload.len();
-        self.copied.len() < COPIED_BYTES && self.length < TOTAL_BYTES
+        self.frames.copy(head);
+        self.frames.add(payload, 0..payload.len());
+        !self.frames.is_full()
     }
 
     /// Writes and removes all frames.
@@ -49,7 +35,7 @@ impl Outgoing {
         stream: &mut OwnedWriteHalf,
         sealer: Option<&mut StreamSealer>,
     ) -> io::Result<()> {
-        let mut parts = parts(&self.copied, &self.shared);
+        let mut parts = self.frames.parts();
         let mut rest = &mut parts[..];
         if let Some(sealer) = sealer {
             while !rest.is_empty() {
@@ -70,12 +56,10 @@ impl Outgoing {
             IoSlice::advance_slices(&mut rest, written);
             share_thread(written).await;
         }
-        if self.length < self.sealed.capacity() / 16 {
+        if self.frames.len() < self.sealed.capacity() / 16 {
             self.sealed = Vec::new(); // short messages must not keep the memory of a long one
         }
-        self.copied.clear();
-        self.shared.clear();
-        self.length = 0;
+        self.frames.clear();
         Ok(())
     }
 }
@@ -85,16 +69,4 @@ async fn share_thread(written: usize) {
     if written >= TOTAL_BYTES {
         tokio::task::yield_now().await;
     }
-}
-
-/// Returns all bytes in order.
-fn parts<'a>(copied: &'a [u8], shared: &'a [(usize, Arc<[u8]>)]) -> Vec<IoSlice<'a>> {
-    let mut parts = Vec::with_capacity(2 * shared.len() + 1);
-    let mut from = 0;
-    for (position, payload) in shared {
-        parts.extend([IoSlice::new(&copied[from..*position]), IoSlice::new(payload)]);
-        from = *position;
-    }
-    parts.push(IoSlice::new(&copied[from..]));
-    parts
 }
