@@ -8,7 +8,6 @@
 //! they go to that of the process.
 
 mod cluster;
-mod limiter;
 mod lines;
 mod record;
 mod statuses;
@@ -22,11 +21,10 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use seafoam_os::write_to_stderr;
 
-use crate::api::level::LogLevel;
-use crate::limits;
+use crate::sync::Mutex;
 use crate::system::fork::{ForkLocal, Home};
+use crate::{LogLevel, limits};
 pub(crate) use cluster::{ClusterLog, carried, write};
-pub(crate) use limiter::LogLimiter;
 use lines::Lines;
 pub(crate) use lines::lost;
 pub use record::{LogLine, LogRecord};
@@ -197,11 +195,47 @@ impl fmt::Debug for LogLines {
     }
 }
 
+/// Limits repeated log lines to one per minute, and counts the lines that were left out.
+#[derive(Default)]
+pub(crate) struct LogLimiter {
+    state: Mutex<(Option<Instant>, u64)>,
+}
+
+impl LogLimiter {
+    const SPAN: Duration = Duration::from_secs(60);
+
+    /// Logs a line, unless it must be left out, and adds how many were.
+    pub(crate) fn log(&self, level: LogLevel, text: fmt::Arguments<'_>) {
+        if let Some(others) = self.passes()
+            && is_logged(level)
+        {
+            write(level, format!("{text} ({others} more since the last such line)"));
+        }
+    }
+
+    /// Logs a warning in the same way.
+    pub(crate) fn warn(&self, text: fmt::Arguments<'_>) {
+        self.log(LogLevel::Warn, text);
+    }
+
+    /// Returns the number of lines that were left out since the last one, or `None` if this line
+    /// must be left out.
+    pub(crate) fn passes(&self) -> Option<u64> {
+        let mut state = self.state.lock();
+        if state.0.is_some_and(|last| last.elapsed() < Self::SPAN) {
+            state.1 += 1;
+            return None;
+        }
+        state.0 = Some(Instant::now());
+        Some(std::mem::take(&mut state.1))
+    }
+}
+
 /// Logs a formatted line. The text is only created if the level passes the threshold.
 macro_rules! logged {
     ($level:ident, $($part:tt)+) => {
-        if $crate::log::is_logged($crate::api::level::LogLevel::$level) {
-            $crate::log::write($crate::api::level::LogLevel::$level, format!($($part)+));
+        if $crate::log::is_logged($crate::LogLevel::$level) {
+            $crate::log::write($crate::LogLevel::$level, format!($($part)+));
         }
     };
 }
