@@ -19,6 +19,7 @@ from codegen import (
     calls,
     cpp,
     documentation,
+    exports,
     go,
     java,
     node,
@@ -39,6 +40,7 @@ def generate(sources: Sources, *, only_rust: bool = False) -> list[str]:
     documentation.write(sources, table, documentation.RUST)
     documentation.write(sources, table, documentation.C)
     asynchronous.write(sources)
+    exports.write(sources)
     if only_rust:
         return []
     stale = [] if calls.is_in_manifest(sources, table) else [MANIFEST]

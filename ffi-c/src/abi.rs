@@ -1,12 +1,13 @@
-//! Conversions between C and Rust: handles, strings, results and panics. Other files use the macros
-//! of this module to read pointers from C.
+//! Conversions between C and Rust: handles, strings, results and panics. `exports.rs` uses them to
+//! read pointers from C.
 
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString, c_char, c_void};
+use std::mem::MaybeUninit;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::ptr::{self, NonNull};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::ptr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use seafoam_core::{Error, ErrorCode, Result, limits};
@@ -17,111 +18,19 @@ use crate::error::{seafoam_code, seafoam_error};
 /// Code of a successful call.
 pub(crate) const OK: seafoam_code = 0;
 
-/// Runs the body of a function that can fail. Returns its code, and stores an error object or NULL
-/// in `$error` unless that is NULL.
-macro_rules! fallible {
-    ($error:expr, $body:block) => {{
-        let body = || $body; // outside of the unsafe block below
-        // SAFETY: the caller guarantees NULL, or memory for one pointer.
-        unsafe { $crate::abi::run_fallible($error, body) }
-    }};
-}
+/// A handle that the header declares without `const`.
+pub(crate) type NonConst<T> = T;
+/// Bytes whose length the header names `key_length`.
+pub(crate) type OwnerKey = [u8];
+/// An array of at most `MOST` strings.
+pub(crate) type Texts<'call, const MOST: usize> = [&'call str];
+/// Tags, which C passes as an array of names and one of values.
+pub(crate) type Tags = BTreeMap<String, String>;
+/// The caller's memory for a flat batch.
+pub(crate) type Buffer = [MaybeUninit<u8>];
 
-/// Runs the body of a function that cannot fail.
-macro_rules! plain {
-    ($body:block) => {
-        $crate::abi::guard(|| $body)
-    };
-}
-
-/// Returns the handle behind a pointer. For NULL, the call fails with an error that names the
-/// argument.
-macro_rules! handle {
-    ($pointer:ident) => {
-        // SAFETY: the caller guarantees NULL, or a handle of this type that was not freed.
-        unsafe { $crate::abi::borrow($pointer, stringify!($pointer)) }?
-    };
-}
-
-/// Returns the handle behind a pointer, or `None` for NULL.
-macro_rules! maybe_handle {
-    ($pointer:ident) => {
-        // SAFETY: the caller guarantees NULL, or a handle of this type that was not freed.
-        unsafe { $pointer.as_ref() }
-    };
-}
-
-/// Takes back a value that `give` gave to C, or returns `None` for NULL.
-macro_rules! take {
-    ($pointer:ident) => {
-        // SAFETY: the caller guarantees NULL, or a handle of this type that was not freed and is
-        // not used again.
-        unsafe { $crate::abi::reclaim($pointer) }
-    };
-}
-
-/// Returns the string behind a pointer. The call fails for NULL and for bytes that are not UTF-8.
-macro_rules! text {
-    ($pointer:ident) => {
-        // SAFETY: the caller guarantees NULL, or bytes that end in NUL.
-        unsafe { $crate::abi::read_text($pointer, stringify!($pointer)) }?
-    };
-}
-
-/// Returns a string that can be NULL or empty, or `None` in these cases.
-macro_rules! maybe_text {
-    ($pointer:ident) => {
-        if $pointer.is_null() { None } else { Some(text!($pointer)).filter(|it| !it.is_empty()) }
-    };
-}
-
-/// Returns the bytes behind a pointer and a length. NULL is only accepted with length 0.
-macro_rules! bytes {
-    ($pointer:ident, $length:ident) => {
-        // SAFETY: the caller guarantees NULL, or `$length` bytes.
-        unsafe { $crate::abi::read_bytes($pointer, $length, stringify!($pointer)) }?
-    };
-}
-
-/// Returns the pairs of names and values from two arrays of strings.
-macro_rules! pairs {
-    ($names:ident, $values:ident, $count:ident) => {
-        // SAFETY: the caller guarantees NULL, or two arrays of `$count` strings.
-        unsafe { $crate::abi::read_pairs($names, $values, $count) }?
-    };
-}
-
-/// Returns an array of strings, of which there can be at most `$most`.
-macro_rules! texts {
-    ($pointer:ident, $count:ident, $most:expr) => {
-        // SAFETY: the caller guarantees NULL, or an array of `$count` strings.
-        unsafe { $crate::abi::read_texts($pointer, $count, $most, stringify!($pointer)) }?
-    };
-}
-
-/// Returns the place for a result, and stores the empty value there at once, so that the caller
-/// never reads old memory. The call fails for NULL.
-macro_rules! out {
-    ($pointer:ident) => {
-        $crate::abi::required($crate::abi::maybe_out!($pointer), stringify!($pointer))?
-    };
-}
-
-/// Returns the place for an optional result, or `None` for NULL.
-macro_rules! maybe_out {
-    ($pointer:ident) => {
-        // SAFETY: the caller guarantees NULL, or memory for one value.
-        unsafe { $crate::abi::Out::new($pointer) }
-    };
-}
-
-pub(crate) use {
-    bytes, fallible, handle, maybe_handle, maybe_out, maybe_text, out, pairs, plain, take, text,
-    texts,
-};
-
-/// A type that a function can return. `FAILED` is the result after a panic.
-pub(crate) trait Answer {
+/// A type that a function can return. `FAILED` stands for no result, and follows a panic.
+pub(crate) trait Answer: Copy {
     const FAILED: Self;
 }
 
@@ -152,12 +61,12 @@ impl<T> Answer for *mut T {
     const FAILED: Self = ptr::null_mut();
 }
 
-/// Catches panics, because unwinding into C is undefined behaviour. Also postpones a cancellation
-/// of the thread.
-pub(crate) fn guard<T: Answer>(body: impl FnOnce() -> T) -> T {
+/// Runs the body of a function that reports no error. Catches panics, because unwinding into C is
+/// undefined behaviour. Also postpones a cancellation of the thread.
+pub(crate) fn guard<T: Answer>(body: impl FnOnce() -> Option<T>) -> T {
     let _guard = postpone_cancellation();
     match catch_unwind(AssertUnwindSafe(body)) {
-        Ok(answer) => answer,
+        Ok(answer) => answer.unwrap_or(T::FAILED),
         Err(payload) => {
             std::mem::forget(payload); // its destructor could panic
             T::FAILED
@@ -182,6 +91,9 @@ impl Outcome for seafoam_code {
     }
 }
 
+/// Runs the body of a function that can fail, as [`guard`] does. Returns its code, and stores an
+/// error object or NULL in `error` unless that is NULL.
+///
 /// # Safety
 /// `error` is NULL or memory for one pointer.
 pub(crate) unsafe fn run_fallible<T: Outcome>(
@@ -192,16 +104,13 @@ pub(crate) unsafe fn run_fallible<T: Outcome>(
     let outcome = catch_unwind(AssertUnwindSafe(body))
         .unwrap_or_else(|payload| Err(panicked(payload)))
         .map(Outcome::code);
-    let (code, object) = match outcome {
-        Ok(code) => (code, ptr::null_mut()),
-        Err(failure) if error.is_null() => (code_of(failure.code()), ptr::null_mut()),
-        Err(failure) => (code_of(failure.code()), give(seafoam_error::new(failure))),
-    };
-    if !error.is_null() {
-        // SAFETY: the caller's contract.
-        unsafe { error.write(object) };
-    }
-    code
+    // SAFETY: the caller's contract.
+    let error = unsafe { Out::new(error) };
+    outcome.unwrap_or_else(|failure| {
+        let code = code_of(failure.code());
+        error.give_some(error.is_wanted().then(|| seafoam_error::new(failure)));
+        code
+    })
 }
 
 fn panicked(payload: Box<dyn Any + Send>) -> Error {
@@ -224,13 +133,8 @@ pub(crate) fn bad_argument(name: &str, what: &str) -> Error {
     Error::new(ErrorCode::InvalidConfig, format!("argument {name} {what}"))
 }
 
-/// Gives a value to C, as a handle that only [`reclaim`] can free.
-pub(crate) fn give<T>(value: T) -> *mut T {
-    Box::into_raw(Box::new(value))
-}
-
 /// # Safety
-/// `pointer` is NULL, or came from [`give`] and was not reclaimed yet.
+/// `pointer` is NULL, or came from a `Box` and was not reclaimed yet.
 pub(crate) unsafe fn reclaim<T>(pointer: *mut T) -> Option<Box<T>> {
     // SAFETY: the caller's contract.
     (!pointer.is_null()).then(|| unsafe { Box::from_raw(pointer) })
@@ -257,6 +161,23 @@ pub(crate) unsafe fn read_text<'call>(pointer: *const c_char, name: &str) -> Res
     })
 }
 
+/// Reads a string that can be NULL or empty, and returns `None` in these cases.
+///
+/// # Safety
+/// As for [`read_text`].
+pub(crate) unsafe fn read_optional_text<'call>(
+    pointer: *const c_char,
+    name: &str,
+) -> Result<Option<&'call str>> {
+    if pointer.is_null() {
+        return Ok(None);
+    }
+    // SAFETY: the caller's contract.
+    Ok(Some(unsafe { read_text(pointer, name) }?).filter(|text| !text.is_empty()))
+}
+
+/// NULL is only accepted with length 0.
+///
 /// # Safety
 /// `pointer` is NULL, or `length` bytes that stay valid during the call.
 pub(crate) unsafe fn read_bytes<'call>(
@@ -284,7 +205,7 @@ pub(crate) unsafe fn read_pairs(
     names: *const *const c_char,
     values: *const *const c_char,
     count: usize,
-) -> Result<BTreeMap<String, String>> {
+) -> Result<Tags> {
     if count > limits::TAGS_BYTES {
         let most = limits::TAGS_BYTES;
         return Err(bad_argument("count", &format!("= {count} is over {most}")));
@@ -323,75 +244,84 @@ pub(crate) unsafe fn read_texts<'a>(
     (0..count).map(|index| unsafe { read_text(*texts.add(index), name) }).collect()
 }
 
-/// Returns the address of borrowed bytes, or NULL, and stores their number if the caller wants it.
-pub(crate) fn lend_bytes(bytes: Option<&[u8]>, length: Option<Out<usize>>) -> *const u8 {
-    let Some(bytes) = bytes else { return std::ptr::null() };
-    length.inspect(|out| out.put(bytes.len()));
+/// # Safety
+/// `buffer` is NULL, or memory for `capacity` bytes that nothing else uses during the call.
+pub(crate) unsafe fn buffer_at<'call>(
+    buffer: *mut c_void,
+    capacity: usize,
+) -> Result<&'call mut Buffer> {
+    if buffer.is_null() {
+        return Err(bad_argument("buffer", "is NULL"));
+    }
+    let capacity = capacity.min(u32::MAX as usize); // offsets in a batch have 32 bits
+    // SAFETY: the caller's contract.
+    Ok(unsafe { std::slice::from_raw_parts_mut(buffer.cast(), capacity) })
+}
+
+/// Returns the address of borrowed bytes, and stores their number.
+pub(crate) fn lend_bytes(bytes: &[u8], length: MaybeOut<usize>) -> *const u8 {
+    length.put(bytes.len());
     bytes.as_ptr()
 }
 
-/// Memory of the caller for one result.
-pub(crate) struct Out<T>(NonNull<T>);
+/// Memory of the caller for one result. A function with such a parameter rejects NULL.
+#[derive(Clone, Copy)]
+pub(crate) struct Out<T>(*mut T);
 
-/// The value that a result has before it is set, and if the call fails.
-pub(crate) trait Empty {
-    const EMPTY: Self;
-}
+/// Memory for a result that the caller can decline by passing NULL.
+pub(crate) type MaybeOut<T> = Out<T>;
 
-impl<T: Answer> Empty for T {
-    const EMPTY: Self = T::FAILED;
-}
-
-impl<T: Empty> Out<T> {
+impl<T: Answer> Out<T> {
+    /// Stores the empty value immediately, so that the caller never reads old memory.
+    ///
     /// # Safety
     /// `pointer` is NULL, or memory for one value that stays valid during the call.
-    pub(crate) unsafe fn new(pointer: *mut T) -> Option<Self> {
-        let out = Self(NonNull::new(pointer)?);
-        out.put(T::EMPTY);
-        Some(out)
+    pub(crate) unsafe fn new(pointer: *mut T) -> Self {
+        Self(pointer).put(T::FAILED);
+        Self(pointer)
     }
 
-    pub(crate) fn put(&self, value: T) {
-        // SAFETY: the contract of `new`.
-        unsafe { self.0.write(value) };
+    pub(crate) fn required(self, name: &str) -> Result<Self> {
+        if !self.is_wanted() {
+            return Err(bad_argument(name, "is NULL, and the result must go somewhere"));
+        }
+        Ok(self)
+    }
+
+    pub(crate) fn is_wanted(self) -> bool {
+        !self.0.is_null()
+    }
+
+    pub(crate) fn put(self, value: T) {
+        if self.is_wanted() {
+            // SAFETY: the contract of `new`.
+            unsafe { self.0.write(value) };
+        }
     }
 }
 
 impl<T> Out<*mut T> {
-    /// Gives a handle to the caller.
-    pub(crate) fn give(&self, value: T) {
-        self.put(give(value));
+    /// Gives a handle to the caller, which only [`reclaim`] can free.
+    pub(crate) fn give(self, value: T) {
+        if self.is_wanted() {
+            self.put(Box::into_raw(Box::new(value)));
+        }
+    }
+
+    /// Gives a handle to the caller, or leaves the result NULL.
+    pub(crate) fn give_some(self, value: Option<T>) {
+        if let Some(value) = value {
+            self.give(value);
+        }
     }
 }
 
 impl Out<*mut c_char> {
     /// Gives a string to the caller, who frees it with `seafoam_string_free`.
-    pub(crate) fn give_text(&self, value: &str) {
-        self.put(c_string(value).into_raw());
-    }
-}
-
-pub(crate) fn required<T>(out: Option<Out<T>>, name: &str) -> Result<Out<T>> {
-    out.ok_or_else(|| bad_argument(name, "is NULL, and the result must go somewhere"))
-}
-
-/// # Safety
-/// `text` is NULL, or came from [`Out::give_text`] and was not freed yet.
-pub(crate) unsafe fn free_text(text: *mut c_char) {
-    if !text.is_null() {
-        // SAFETY: the caller's contract.
-        drop(unsafe { CString::from_raw(text) });
-    }
-}
-
-/// Writes pointers to the caller's array.
-///
-/// # Safety
-/// `array` has room for all of them.
-pub(crate) unsafe fn fill<T>(array: *mut *const T, pointers: impl Iterator<Item = *const T>) {
-    for (index, pointer) in pointers.enumerate() {
-        // SAFETY: the caller's contract.
-        unsafe { array.add(index).write(pointer) };
+    pub(crate) fn give_text(self, value: &str) {
+        if self.is_wanted() {
+            self.put(c_string(value).into_raw());
+        }
     }
 }
 
@@ -409,6 +339,10 @@ pub(crate) unsafe fn lend<T>(value: &T) -> &'static T {
 /// another member becomes a replacement character, so that the rest stays visible.
 pub(crate) fn c_string(text: &str) -> CString {
     CString::new(text).or_else(|_| CString::new(text.replace('\0', "\u{fffd}"))).unwrap_or_default()
+}
+
+pub(crate) fn c_strings(texts: &[Arc<str>]) -> Vec<CString> {
+    texts.iter().map(|text| c_string(text)).collect()
 }
 
 /// Locks a mutex. If another call panicked under the lock, the data is still consistent.
@@ -479,3 +413,9 @@ pub(crate) struct SharedData(pub(crate) UserData);
 
 // SAFETY: only the pointer is read, and the header states on which threads the functions run.
 unsafe impl Sync for SharedData {}
+
+impl SharedData {
+    pub(crate) fn pointer(&self) -> *mut c_void {
+        self.0.pointer()
+    }
+}

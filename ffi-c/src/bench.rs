@@ -1,6 +1,6 @@
 //! Events without a network, for `bench/bench.c`. Not in the header and not part of the ABI.
 
-use crate::abi::{fallible, handle};
+use crate::abi::{borrow, run_fallible};
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
 
@@ -12,5 +12,10 @@ pub unsafe extern "C" fn seafoam_bench_publish(
     payload_bytes: usize,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.bench_publish(count, payload_bytes) })
+    // SAFETY: the caller passes NULL or a handle, and NULL or memory for one pointer.
+    unsafe {
+        run_fallible(error, || {
+            borrow(cluster, "cluster")?.running()?.bench_publish(count, payload_bytes)
+        })
+    }
 }

@@ -5,17 +5,14 @@ use std::any::Any;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use seafoam_core::{
-    Error, GroupEvent, Joined, Lease, MemberKeys, Pending, Receipt, Result, WakeOnce, limits,
-};
+use seafoam_core::{Error, MemberKeys, Pending, Result, WakeOnce, limits};
 
-use crate::abi::{bad_argument, fallible, handle, lock, maybe_handle, out, plain, take, timeout};
+use crate::abi::{MaybeOut, Out, bad_argument, lock};
 use crate::completions::{Registration, seafoam_completions};
-use crate::error::{seafoam_code, seafoam_error};
 use crate::event::seafoam_event;
 use crate::joined::seafoam_joined;
 use crate::keyring::seafoam_key_report;
-use crate::lease::lease_out;
+use crate::leadership::put_lease;
 use crate::lock::Locked;
 use crate::presence::seafoam_presence;
 use crate::receipt::seafoam_receipt;
@@ -145,9 +142,8 @@ fn finished() -> Error {
 /// is true for NULL.
 ///
 /// Threads: one at a time for each call.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_poll(call: *const seafoam_call, timeout_millis: i64) -> bool {
-    plain!({ maybe_handle!(call).is_none_or(|call| lock(&call.0).poll(timeout(timeout_millis))) })
+pub(crate) fn seafoam_call_poll(call: Option<&seafoam_call>, timeout: Duration) -> bool {
+    call.is_none_or(|call| lock(&call.0).poll(timeout))
 }
 
 /// Puts `tag` into a completion queue when a call completes, or immediately if it has. This
@@ -159,20 +155,16 @@ pub unsafe extern "C" fn seafoam_call_poll(call: *const seafoam_call, timeout_mi
 ///
 /// Threads: one at a time for each call.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the call is finished, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_notify(
-    call: *const seafoam_call,
-    completions: *const seafoam_completions,
+pub(crate) fn seafoam_call_notify(
+    call: &seafoam_call,
+    completions: &seafoam_completions,
     tag: u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (call, registration) = (handle!(call), Registration::new(handle!(completions), tag)?);
-        let mut state = lock(&call.0);
-        state.operation.as_ref().ok_or_else(finished)?;
-        state.registration = Some(registration);
-        state.arm()
-    })
+) -> Result<()> {
+    let registration = Registration::new(completions, tag)?;
+    let mut state = lock(&call.0);
+    state.operation.as_ref().ok_or_else(finished)?;
+    state.registration = Some(registration);
+    state.arm()
 }
 
 /// Waits for a call that has no result but its error. The handle must still be freed.
@@ -180,44 +172,26 @@ pub unsafe extern "C" fn seafoam_call_notify(
 /// Threads: one at a time for each call.
 /// Errors: those of the blocking form of the call; `SEAFOAM_INVALID_CONFIG` if the call is finished
 /// already, or has another type of result.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish(
-    call: *const seafoam_call,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(call).finish::<()>() })
+pub(crate) fn seafoam_call_finish(call: &seafoam_call) -> Result<()> {
+    call.finish()
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its truth value.
 ///
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_bool(
-    call: *const seafoam_call,
-    value: *mut bool,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(value).put(handle!(call).finish()?);
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_bool(call: &seafoam_call, value: Out<bool>) -> Result<()> {
+    value.put(call.finish()?);
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its number.
 ///
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_double(
-    call: *const seafoam_call,
-    value: *mut f64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(value).put(handle!(call).finish()?);
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_double(call: &seafoam_call, value: Out<f64>) -> Result<()> {
+    value.put(call.finish()?);
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its receipt.
@@ -225,16 +199,12 @@ pub unsafe extern "C" fn seafoam_call_finish_double(
 /// Ownership: free `*receipt` with `seafoam_receipt_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_receipt(
-    call: *const seafoam_call,
-    receipt: *mut *mut seafoam_receipt,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(receipt).give(seafoam_receipt::new(handle!(call).finish::<Receipt>()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_receipt(
+    call: &seafoam_call,
+    receipt: Out<*mut seafoam_receipt>,
+) -> Result<()> {
+    receipt.give(seafoam_receipt::new(call.finish()?));
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets the response to its request.
@@ -242,16 +212,12 @@ pub unsafe extern "C" fn seafoam_call_finish_receipt(
 /// Ownership: free `*event` with `seafoam_event_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_event(
-    call: *const seafoam_call,
-    event: *mut *mut seafoam_event,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(event).give(seafoam_event::owned(handle!(call).finish::<GroupEvent>()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_event(
+    call: &seafoam_call,
+    event: Out<*mut seafoam_event>,
+) -> Result<()> {
+    event.give(seafoam_event::owned(call.finish()?));
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets the result of its join.
@@ -259,16 +225,12 @@ pub unsafe extern "C" fn seafoam_call_finish_event(
 /// Ownership: free `*joined` with `seafoam_joined_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_joined(
-    call: *const seafoam_call,
-    joined: *mut *mut seafoam_joined,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(joined).give(seafoam_joined::new(handle!(call).finish::<Joined>()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_joined(
+    call: &seafoam_call,
+    joined: Out<*mut seafoam_joined>,
+) -> Result<()> {
+    joined.give(seafoam_joined::new(call.finish()?));
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets the keys of all members.
@@ -276,16 +238,12 @@ pub unsafe extern "C" fn seafoam_call_finish_joined(
 /// Ownership: free `*report` with `seafoam_key_report_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_key_report(
-    call: *const seafoam_call,
-    report: *mut *mut seafoam_key_report,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(report).give(seafoam_key_report::new(&handle!(call).finish::<Vec<MemberKeys>>()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_key_report(
+    call: &seafoam_call,
+    report: Out<*mut seafoam_key_report>,
+) -> Result<()> {
+    report.give(seafoam_key_report::new(&call.finish::<Vec<MemberKeys>>()?));
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its presence entries.
@@ -293,16 +251,12 @@ pub unsafe extern "C" fn seafoam_call_finish_key_report(
 /// Ownership: free `*presence` with `seafoam_presence_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_presence(
-    call: *const seafoam_call,
-    presence: *mut *mut seafoam_presence,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(presence).give(seafoam_presence::new(handle!(call).finish()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_presence(
+    call: &seafoam_call,
+    presence: Out<*mut seafoam_presence>,
+) -> Result<()> {
+    presence.give(seafoam_presence::new(call.finish()?));
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its task records.
@@ -310,16 +264,12 @@ pub unsafe extern "C" fn seafoam_call_finish_presence(
 /// Ownership: free `*tasks` with `seafoam_tasks_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_tasks(
-    call: *const seafoam_call,
-    tasks: *mut *mut seafoam_tasks,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(tasks).give(seafoam_tasks::new(handle!(call).finish()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_tasks(
+    call: &seafoam_call,
+    tasks: Out<*mut seafoam_tasks>,
+) -> Result<()> {
+    tasks.give(seafoam_tasks::new(call.finish()?));
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its lock.
@@ -327,16 +277,12 @@ pub unsafe extern "C" fn seafoam_call_finish_tasks(
 /// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_run(
-    call: *const seafoam_call,
-    run: *mut *mut seafoam_run,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(run).give(handle!(call).finish::<Locked>()?.keep());
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_run(
+    call: &seafoam_call,
+    run: Out<*mut seafoam_run>,
+) -> Result<()> {
+    run.give(call.finish::<Locked>()?.keep());
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets the lease of its tenure.
@@ -344,20 +290,14 @@ pub unsafe extern "C" fn seafoam_call_finish_run(
 /// Ownership: `remaining_millis` and `quality` can be NULL.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_lease(
-    call: *const seafoam_call,
-    term: *mut u64,
-    remaining_millis: *mut u64,
-    quality: *mut seafoam_quality,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = lease_out!(Some(out!(term)), remaining_millis, quality);
-        let lease: Lease = handle!(call).finish()?;
-        out.put(&lease);
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_lease(
+    call: &seafoam_call,
+    term: Out<u64>,
+    remaining_millis: MaybeOut<u64>,
+    quality: MaybeOut<seafoam_quality>,
+) -> Result<()> {
+    put_lease(&call.finish()?, term, remaining_millis, quality);
+    Ok(())
 }
 
 /// Frees a call, and cancels it unless it is finished. Does nothing for NULL.
@@ -366,7 +306,6 @@ pub unsafe extern "C" fn seafoam_call_finish_lease(
 /// and a claim can still win.
 ///
 /// Threads: any, but not while another function uses this call.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_free(call: *mut seafoam_call) {
-    plain!({ drop(take!(call)) });
+pub(crate) fn seafoam_call_free(call: Box<seafoam_call>) {
+    drop(call);
 }

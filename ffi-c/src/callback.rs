@@ -3,11 +3,12 @@
 use std::ffi::c_void;
 use std::sync::Arc;
 
-use seafoam_core::{CallbackHandle, Event, EventKinds, LeadershipHandle, Node, NodeStatus};
+use seafoam_core::{
+    CallbackHandle, Error, Event, EventKinds, LeadershipHandle, Node, NodeStatus, Result,
+};
 
-use crate::abi::{Out, UserData, fallible, handle, maybe_out, plain, seafoam_drop, take};
+use crate::abi::{MaybeOut, UserData, bad_argument};
 use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
 use crate::event::seafoam_event;
 use crate::node::seafoam_node;
 use crate::words::seafoam_status;
@@ -43,13 +44,13 @@ pub(crate) enum Installed {
     Leadership(LeadershipHandle),
 }
 
-/// Gives the handle to the caller. Without `out`, the callback stays installed until the cluster
-/// closes.
-pub(crate) fn installed(handle: Installed, out: Option<Out<*mut seafoam_callback>>) {
-    match (out, handle) {
-        (Some(out), handle) => out.give(seafoam_callback { handle }),
-        (None, Installed::Events(handle)) => handle.detach(),
-        (None, Installed::Leadership(handle)) => handle.detach(),
+/// Gives the handle to the caller. If `out` is NULL, the callback stays installed until the
+/// cluster closes.
+pub(crate) fn installed(handle: Installed, out: MaybeOut<*mut seafoam_callback>) {
+    match handle {
+        handle if out.is_wanted() => out.give(seafoam_callback { handle }),
+        Installed::Events(handle) => handle.detach(),
+        Installed::Leadership(handle) => handle.detach(),
     }
 }
 
@@ -69,29 +70,21 @@ pub(crate) fn installed(handle: Installed, out: Option<Out<*mut seafoam_callback
 ///
 /// Errors: `SEAFOAM_BUSY` if too many subscriptions and callbacks are open; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_on_status(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_on_status(
+    cluster: &seafoam_cluster,
     function: seafoam_status_function,
-    user_data: *mut c_void,
-    drop: seafoam_drop,
-    callback: *mut *mut seafoam_callback,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    let user_data = UserData::new(user_data, drop);
-    fallible!(error, {
-        let out = maybe_out!(callback);
-        let cluster = handle!(cluster);
-        let function = function.ok_or_else(no_function)?;
-        let call = move |node: &Arc<Node>, status: NodeStatus| {
-            // SAFETY: the handle is dropped at the end of this call, before the node.
-            let node = unsafe { seafoam_node::lent(node) };
-            // SAFETY: the caller provided the function and its data for this call.
-            unsafe { function(user_data.pointer(), &raw const node, status.number().into()) };
-        };
-        installed(Installed::Events(cluster.on_status(call)?), out);
-        Ok(())
-    })
+    user_data: UserData,
+    callback: MaybeOut<*mut seafoam_callback>,
+) -> Result<()> {
+    let function = function.ok_or_else(no_function)?;
+    let forward = move |node: &Arc<Node>, status: NodeStatus| {
+        // SAFETY: the handle is dropped at the end of this call, before the node.
+        let node = unsafe { seafoam_node::lent(node) };
+        // SAFETY: the caller provided the function and its data for this call.
+        unsafe { function(user_data.pointer(), &raw const node, status.number().into()) };
+    };
+    installed(Installed::Events(cluster.on_status(forward)?), callback);
+    Ok(())
 }
 
 /// Calls a function for each broadcast of another member.
@@ -105,30 +98,21 @@ pub unsafe extern "C" fn seafoam_cluster_on_status(
 ///
 /// Errors: `SEAFOAM_BUSY` if too many subscriptions and callbacks are open; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_on_broadcast(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_on_broadcast(
+    cluster: &seafoam_cluster,
     function: seafoam_broadcast_function,
-    user_data: *mut c_void,
-    drop: seafoam_drop,
-    callback: *mut *mut seafoam_callback,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    let user_data = UserData::new(user_data, drop);
-    fallible!(error, {
-        let out = maybe_out!(callback);
-        let cluster = handle!(cluster);
-        let function = function.ok_or_else(no_function)?;
-        let call = move |origin: &Arc<Node>, bytes: &[u8]| {
-            // SAFETY: the handle is dropped at the end of this call, before the node.
-            let origin = unsafe { seafoam_node::lent(origin) };
-            let (data, length) = (bytes.as_ptr(), bytes.len());
-            // SAFETY: the caller provided the function and its data for this call.
-            unsafe { function(user_data.pointer(), &raw const origin, data, length) };
-        };
-        installed(Installed::Events(cluster.on_broadcast(call)?), out);
-        Ok(())
-    })
+    user_data: UserData,
+    callback: MaybeOut<*mut seafoam_callback>,
+) -> Result<()> {
+    let function = function.ok_or_else(no_function)?;
+    let forward = move |origin: &Arc<Node>, bytes: &[u8]| {
+        // SAFETY: the handle is dropped at the end of this call, before the node.
+        let origin = unsafe { seafoam_node::lent(origin) };
+        // SAFETY: the caller provided the function and its data for this call.
+        unsafe { function(user_data.pointer(), &raw const origin, bytes.as_ptr(), bytes.len()) };
+    };
+    installed(Installed::Events(cluster.on_broadcast(forward)?), callback);
+    Ok(())
 }
 
 /// Calls a function for each event of the selected kinds.
@@ -143,35 +127,27 @@ pub unsafe extern "C" fn seafoam_cluster_on_broadcast(
 ///
 /// Errors: `SEAFOAM_BUSY` if too many subscriptions and callbacks are open; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_on_event(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_on_event(
+    cluster: &seafoam_cluster,
     kinds: u32,
     function: seafoam_event_function,
-    user_data: *mut c_void,
-    drop: seafoam_drop,
-    callback: *mut *mut seafoam_callback,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    let user_data = UserData::new(user_data, drop);
-    fallible!(error, {
-        let out = maybe_out!(callback);
-        let cluster = handle!(cluster);
-        let function = function.ok_or_else(no_function)?;
-        let call = move |event: &Event| {
-            // SAFETY: the handle is dropped at the end of this call, before the event.
-            let event = unsafe { seafoam_event::lent(event) };
-            // SAFETY: the caller provided the function and its data for this call.
-            unsafe { function(user_data.pointer(), &raw const event) };
-        };
-        let callback = cluster.on_event(EventKinds::from_bits(kinds), Box::new(call))?;
-        installed(Installed::Events(callback), out);
-        Ok(())
-    })
+    user_data: UserData,
+    callback: MaybeOut<*mut seafoam_callback>,
+) -> Result<()> {
+    let function = function.ok_or_else(no_function)?;
+    let forward = move |event: &Event| {
+        // SAFETY: the handle is dropped at the end of this call, before the event.
+        let event = unsafe { seafoam_event::lent(event) };
+        // SAFETY: the caller provided the function and its data for this call.
+        unsafe { function(user_data.pointer(), &raw const event) };
+    };
+    let handle = cluster.on_event(EventKinds::from_bits(kinds), Box::new(forward))?;
+    installed(Installed::Events(handle), callback);
+    Ok(())
 }
 
-pub(crate) fn no_function() -> seafoam_core::Error {
-    crate::abi::bad_argument("function", "is NULL")
+pub(crate) fn no_function() -> Error {
+    bad_argument("function", "is NULL")
 }
 
 /// Removes a callback, or a pair of leadership callbacks, and frees the handle. Does nothing for
@@ -181,11 +157,6 @@ pub(crate) fn no_function() -> seafoam_core::Error {
 /// afterwards. The handle can also be removed after the cluster was closed and freed.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_callback_remove(callback: *mut seafoam_callback) {
-    plain!({
-        if let Some(callback) = take!(callback) {
-            drop(callback.handle);
-        }
-    });
+pub(crate) fn seafoam_callback_remove(callback: Box<seafoam_callback>) {
+    drop(callback.handle);
 }

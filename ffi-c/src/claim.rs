@@ -1,10 +1,10 @@
 //! Claims: of all calls with the same name, at most one wins.
 
-use std::ffi::c_char;
+use std::time::Duration;
 
-use crate::abi::{fallible, handle, out, text, timeout, unless_zero};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use seafoam_core::{Cluster, Result};
+
+use crate::abi::Out;
 
 /// Claims a name, which only the first caller in the cluster wins.
 ///
@@ -28,21 +28,14 @@ use crate::error::{seafoam_code, seafoam_error};
 /// `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if a
 /// container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not
 /// won, and can be retried.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_claim(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
-    remember_millis: u64,
-    timeout_millis: i64,
-    won: *mut bool,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let won = out!(won);
-        let cluster = handle!(cluster).running()?;
-        let remember = unless_zero(remember_millis);
-        let call = cluster.claim_with(text!(name), remember, Some(timeout(timeout_millis)));
-        won.put(call.wait()?);
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_claim(
+    cluster: &Cluster,
+    name: &str,
+    remember: Option<Duration>,
+    timeout: Duration,
+    won: Out<bool>,
+) -> Result<()> {
+    let call = cluster.claim_with(name, remember, Some(timeout));
+    won.put(call.wait()?);
+    Ok(())
 }

@@ -1,15 +1,15 @@
 //! Functions that start, wait for, leave, close and free a cluster.
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use seafoam_core::{
     Callback, CallbackHandle, Cluster, ClusterLogger, Config, Error, ErrorCode, EventKinds,
     EventOptions, Events, Node, NodeStatus, Prepared, Result,
 };
 
-use crate::abi::{Out, fallible, handle, maybe_handle, out, plain, take, timeout};
+use crate::abi::Out;
 use crate::config::seafoam_config;
-use crate::error::{seafoam_code, seafoam_error};
 use crate::version::set_default_language;
 
 /// A node and its membership in one cluster. A process can have any number of them. All functions
@@ -24,12 +24,6 @@ impl seafoam_cluster {
         set_default_language();
         let config = config.map_or_else(Config::new, seafoam_config::copy);
         Self { prepared: Cluster::prepare(config), running: OnceLock::new() }
-    }
-
-    fn start(&self) -> Result<()> {
-        let cluster = self.prepared.start().wait()?;
-        self.running.get_or_init(|| cluster); // set once: a second start fails
-        Ok(())
     }
 
     pub(crate) fn running(&self) -> Result<&Cluster> {
@@ -95,19 +89,14 @@ impl seafoam_cluster {
 /// Errors: `SEAFOAM_INVALID_CONFIG`, `SEAFOAM_KEY_REQUIRED`, `SEAFOAM_ADDRESS_IN_USE`,
 /// `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_RESOLVE_FAILED` if `advertise_address` cannot be resolved.
 /// On failure, nothing is left running.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_start(
-    config: *const seafoam_config,
-    cluster: *mut *mut seafoam_cluster,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_cluster> = out!(cluster);
-        let cluster = seafoam_cluster::prepare(maybe_handle!(config));
-        cluster.start()?;
-        out.give(cluster);
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_start(
+    config: Option<&seafoam_config>,
+    cluster: Out<*mut seafoam_cluster>,
+) -> Result<()> {
+    let handle = seafoam_cluster::prepare(config);
+    seafoam_cluster_start_prepared(&handle)?;
+    cluster.give(handle);
+    Ok(())
 }
 
 /// Creates a cluster without starting it. Subscriptions (`seafoam_cluster_events`) and callbacks
@@ -121,17 +110,12 @@ pub unsafe extern "C" fn seafoam_cluster_start(
 /// keeps `config`.
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `cluster` is NULL.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_prepare(
-    config: *const seafoam_config,
-    cluster: *mut *mut seafoam_cluster,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_cluster> = out!(cluster);
-        out.give(seafoam_cluster::prepare(maybe_handle!(config)));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_prepare(
+    config: Option<&seafoam_config>,
+    cluster: Out<*mut seafoam_cluster>,
+) -> Result<()> {
+    cluster.give(seafoam_cluster::prepare(config));
+    Ok(())
 }
 
 /// Starts a cluster that `seafoam_cluster_prepare` created. If this fails, it can be called again:
@@ -140,12 +124,10 @@ pub unsafe extern "C" fn seafoam_cluster_prepare(
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_start`; `SEAFOAM_BUSY` if the cluster is starting or running
 /// already; `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_start_prepared(
-    cluster: *const seafoam_cluster,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(cluster).start() })
+pub(crate) fn seafoam_cluster_start_prepared(cluster: &seafoam_cluster) -> Result<()> {
+    let started = cluster.prepared.start().wait()?;
+    cluster.running.get_or_init(|| started); // set once: a second start fails
+    Ok(())
 }
 
 /// Waits until the cluster has `min_members` healthy members, including this node.
@@ -162,19 +144,14 @@ pub unsafe extern "C" fn seafoam_cluster_start_prepared(
 /// Errors: `SEAFOAM_TIMEOUT`, with the number of members, the missing voters and the state of each
 /// seed in the message; `SEAFOAM_NOT_VALID`, immediately, if `valid` is set and the configuration
 /// does not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_ready(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_ready(
+    cluster: &Cluster,
     min_members: usize,
     valid: bool,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        let call = cluster.ready(min_members, valid, timeout(timeout_millis));
-        call.wait()
-    })
+    timeout: Duration,
+) -> Result<()> {
+    let call = cluster.ready(min_members, valid, timeout);
+    call.wait()
 }
 
 /// Waits until the other members are found, or it is clear that there are none.
@@ -191,16 +168,9 @@ pub unsafe extern "C" fn seafoam_cluster_ready(
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if the search is not complete in time; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_settled(
-    cluster: *const seafoam_cluster,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(cluster).running()?.settled(timeout(timeout_millis));
-        call.wait()
-    })
+pub(crate) fn seafoam_cluster_settled(cluster: &Cluster, timeout: Duration) -> Result<()> {
+    let call = cluster.settled(timeout);
+    call.wait()
 }
 
 /// Announces that this node leaves, so that members do not report it as dead.
@@ -221,17 +191,9 @@ pub unsafe extern "C" fn seafoam_cluster_settled(
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with `defaults` 0.3, if
 /// members lack messages: the node has left nevertheless; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_leave(
-    cluster: *const seafoam_cluster,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        let call = cluster.leave(timeout(timeout_millis));
-        call.wait()
-    })
+pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Result<()> {
+    let call = cluster.leave(timeout);
+    call.wait()
 }
 
 /// Stops the node and releases its sockets, timers and threads.
@@ -251,15 +213,9 @@ pub unsafe extern "C" fn seafoam_cluster_leave(
 /// Threads: any. Waits up to 1 s for a running callback, unless that callback makes this call.
 ///
 /// Errors: `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_close(
-    cluster: *const seafoam_cluster,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(cluster).running()?.close();
-        call.wait()
-    })
+pub(crate) fn seafoam_cluster_close(cluster: &Cluster) -> Result<()> {
+    let call = cluster.close();
+    call.wait()
 }
 
 /// Returns whether the cluster is closed, by the application or by itself.
@@ -269,12 +225,8 @@ pub unsafe extern "C" fn seafoam_cluster_close(
 /// Note: The result is true for NULL, and false for a cluster that was not started yet.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_is_closed(cluster: *const seafoam_cluster) -> bool {
-    plain!({
-        let Some(handle) = maybe_handle!(cluster) else { return true };
-        handle.running.get().is_some_and(Cluster::is_closed)
-    })
+pub(crate) fn seafoam_cluster_is_closed(cluster: Option<&seafoam_cluster>) -> bool {
+    cluster.is_none_or(|handle| handle.running.get().is_some_and(Cluster::is_closed))
 }
 
 /// Closes the cluster without leaving it, and frees the handle. Does nothing for NULL.
@@ -284,36 +236,28 @@ pub unsafe extern "C" fn seafoam_cluster_is_closed(cluster: *const seafoam_clust
 ///
 /// Threads: any, but not while another call uses this handle. In a forked child process, this only
 /// frees memory.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_free(cluster: *mut seafoam_cluster) {
-    plain!({
-        if let Some(cluster) = take!(cluster).and_then(|handle| handle.running.into_inner()) {
-            // A failure cannot be reported here, and the memory is freed in any case.
-            let _ = cluster.close().wait();
-        }
-    });
+pub(crate) fn seafoam_cluster_free(cluster: Box<seafoam_cluster>) {
+    let seafoam_cluster { prepared, running } = *cluster;
+    drop(prepared);
+    if let Some(running) = running.into_inner() {
+        // A failure cannot be reported here, and the memory is freed in any case.
+        let _ = running.close().wait();
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::ptr::null_mut;
-
     use super::*;
-    use crate::config::{seafoam_config_free, seafoam_config_new, seafoam_config_set};
+    use crate::config::{seafoam_config_new, seafoam_config_set};
     use crate::version::seafoam_set_language;
 
     fn language_of_a_new_node() -> String {
         let config = seafoam_config_new();
-        // SAFETY: the configuration is used until it is freed, and the strings end in NUL.
-        let cluster = unsafe {
-            for (key, value) in [(c"listen_port", c"0"), (c"multicast_enabled", c"false")] {
-                assert_eq!(seafoam_config_set(config, key.as_ptr(), value.as_ptr(), null_mut()), 0);
-            }
-            let cluster = seafoam_cluster::prepare(config.as_ref());
-            seafoam_config_free(config);
-            cluster
-        };
-        cluster.start().unwrap();
+        for (key, value) in [("listen_port", "0"), ("multicast_enabled", "false")] {
+            seafoam_config_set(&config, key, value).unwrap();
+        }
+        let cluster = seafoam_cluster::prepare(Some(&config));
+        seafoam_cluster_start_prepared(&cluster).unwrap();
         let cluster = cluster.running().unwrap();
         cluster.about(&cluster.local_node().unwrap().name).unwrap().unwrap().language
     }
@@ -321,8 +265,7 @@ mod tests {
     #[test]
     fn the_language_is_c_until_a_binding_sets_another() {
         assert_eq!(language_of_a_new_node(), "c");
-        // SAFETY: the string ends in NUL.
-        assert_eq!(unsafe { seafoam_set_language(c"lua 5.4".as_ptr(), null_mut()) }, 0);
+        seafoam_set_language("lua 5.4").unwrap();
         assert_eq!(language_of_a_new_node(), "lua 5.4");
     }
 }

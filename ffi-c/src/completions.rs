@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use seafoam_core::{Error, ErrorCode, Result, WakeOnce};
 use seafoam_os::{Signal, forks};
 
-use crate::abi::{
-    OK, code_of, fallible, give, handle, lock, maybe_handle, out, plain, take, timeout,
-};
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::{OK, Out, code_of, lock};
+use crate::error::seafoam_code;
 
 /// A queue of the tags of calls that have completed (see `seafoam_call_notify`). It can serve
 /// several clusters, and has at most one entry for each call that was not freed.
@@ -104,12 +103,9 @@ impl Drop for Registration {
 ///
 /// Ownership: free the result with `seafoam_completions_free`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_completions_new() -> *mut seafoam_completions {
-    plain!({
-        let queue = Queue { forks: forks(), state: Mutex::default(), arrived: Condvar::new() };
-        give(seafoam_completions(Arc::new(queue)))
-    })
+pub(crate) fn seafoam_completions_new() -> Box<seafoam_completions> {
+    let queue = Queue { forks: forks(), state: Mutex::default(), arrived: Condvar::new() };
+    Box::new(seafoam_completions(Arc::new(queue)))
 }
 
 /// Waits for the tag of the next call that has completed. With a `timeout_millis` of 0 it does not
@@ -119,29 +115,24 @@ pub extern "C" fn seafoam_completions_new() -> *mut seafoam_completions {
 ///
 /// Threads: any. Each tag goes to one of them.
 /// Errors: `SEAFOAM_CLOSED` if the queue is closed and empty, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_completions_next(
-    completions: *const seafoam_completions,
-    timeout_millis: i64,
-    tag: *mut u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (tag, queue) = (out!(tag), &handle!(completions).0);
-        let must_wait = |state: &mut State| timeout_millis != 0 && !state.is_readable();
-        let waited =
-            queue.arrived.wait_timeout_while(queue.lock()?, timeout(timeout_millis), must_wait);
-        let (state, _) = waited.unwrap_or_else(PoisonError::into_inner);
-        queue.change_locked(state, |state| match state.completed.pop_first() {
-            Some((_, completed)) => {
-                tag.put(completed);
-                Ok(OK)
-            }
-            None if state.is_closed => {
-                Err(Error::new(ErrorCode::Closed, "the completion queue is closed"))
-            }
-            None => Ok(code_of(ErrorCode::Timeout)),
-        })
+pub(crate) fn seafoam_completions_next(
+    completions: &seafoam_completions,
+    timeout: Duration,
+    tag: Out<u64>,
+) -> Result<seafoam_code> {
+    let queue = &completions.0;
+    let must_wait = |state: &mut State| !timeout.is_zero() && !state.is_readable();
+    let waited = queue.arrived.wait_timeout_while(queue.lock()?, timeout, must_wait);
+    let (state, _) = waited.unwrap_or_else(PoisonError::into_inner);
+    queue.change_locked(state, |state| match state.completed.pop_first() {
+        Some((_, completed)) => {
+            tag.put(completed);
+            Ok(OK)
+        }
+        None if state.is_closed => {
+            Err(Error::new(ErrorCode::Closed, "the completion queue is closed"))
+        }
+        None => Ok(code_of(ErrorCode::Timeout)),
     })
 }
 
@@ -151,41 +142,34 @@ pub unsafe extern "C" fn seafoam_completions_next(
 /// Ownership: the descriptor belongs to the queue. Do not read, write or close it.
 /// Threads: any.
 /// Errors: `SEAFOAM_INTERNAL` if the process has no free file descriptor, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_completions_fd(
-    completions: *const seafoam_completions,
-    fd: *mut c_int,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (fd, mut state) = (out!(fd), handle!(completions).0.lock()?);
-        let signal = state.signal.take().map_or_else(Signal::new, Ok).map_err(|fault| {
-            let text = format!("no file descriptor for the completion queue: {fault}");
-            Error::new(ErrorCode::Internal, text)
-        })?;
-        if state.is_readable() {
-            signal.raise();
-        }
-        fd.put(state.signal.insert(signal).descriptor());
-        Ok(())
-    })
+pub(crate) fn seafoam_completions_fd(
+    completions: &seafoam_completions,
+    fd: Out<c_int>,
+) -> Result<()> {
+    let mut state = completions.0.lock()?;
+    let signal = state.signal.take().map_or_else(Signal::new, Ok).map_err(|fault| {
+        let text = format!("no file descriptor for the completion queue: {fault}");
+        Error::new(ErrorCode::Internal, text)
+    })?;
+    if state.is_readable() {
+        signal.raise();
+    }
+    fd.put(state.signal.insert(signal).descriptor());
+    Ok(())
 }
 
 /// Ends all waits in `seafoam_completions_next`, and later ones. The calls continue. Does nothing
 /// for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_completions_close(completions: *const seafoam_completions) {
-    plain!({
-        drop(maybe_handle!(completions).map(|queue| queue.0.change(|it| it.is_closed = true)));
-    });
+pub(crate) fn seafoam_completions_close(completions: &seafoam_completions) {
+    let _forked = completions.0.change(|it| it.is_closed = true);
 }
 
 /// Frees a queue and closes its descriptor. Its calls stay valid. Does nothing for NULL.
 ///
 /// Threads: any, but not while another function uses this handle.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_completions_free(completions: *mut seafoam_completions) {
-    plain!({ drop(take!(completions).map(|queue| queue.0.change(|it| it.signal = None))) });
+pub(crate) fn seafoam_completions_free(completions: Box<seafoam_completions>) {
+    let _forked = completions.0.change(|it| it.signal = None);
+    drop(completions);
 }

@@ -1,13 +1,11 @@
 //! Configuration of a cluster. Keys and values are strings, so that a new key needs no new
 //! function.
 
-use std::ffi::{c_char, c_void};
 use std::sync::Mutex;
 
-use seafoam_core::{Config, limits};
+use seafoam_core::{Config, Result, limits};
 
-use crate::abi::{bad_argument, bytes, fallible, give, handle, lock, plain, take, text};
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::{NonConst, bad_argument, lock};
 
 /// Configuration for starting clusters. One configuration can start any number of clusters and can
 /// be used from any thread.
@@ -33,9 +31,8 @@ impl seafoam_config {
 ///
 /// Ownership: free the result with `seafoam_config_free`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_config_new() -> *mut seafoam_config {
-    plain!({ give(seafoam_config { config: Mutex::new(Config::new()) }) })
+pub(crate) fn seafoam_config_new() -> Box<seafoam_config> {
+    Box::new(seafoam_config { config: Mutex::new(Config::new()) })
 }
 
 /// Sets a configuration key (`SEAFOAM_KEY_...`). The value is a string: a decimal number, `true` or
@@ -45,18 +42,12 @@ pub extern "C" fn seafoam_config_new() -> *mut seafoam_config {
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the key does not exist or does not accept the value. The
 /// message contains the key, the value and the accepted values. The configuration is unchanged.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_config_set(
-    config: *mut seafoam_config,
-    key: *const c_char,
-    value: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let config = handle!(config);
-        let (key, value) = (text!(key), text!(value));
-        lock(&config.config).set(key, value)
-    })
+pub(crate) fn seafoam_config_set(
+    config: &NonConst<seafoam_config>,
+    key: &str,
+    value: &str,
+) -> Result<()> {
+    lock(&config.config).set(key, value)
 }
 
 /// Sets the metadata with which a node starts, as `seafoam_cluster_set_meta` does for a running
@@ -66,43 +57,30 @@ pub unsafe extern "C" fn seafoam_config_set(
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` for more than `SEAFOAM_LIMIT_META_BYTES`. The configuration is
 /// unchanged.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_config_set_meta(
-    config: *mut seafoam_config,
-    bytes: *const c_void,
-    length: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (config, meta) = (handle!(config), bytes!(bytes, length));
-        if length > limits::META_BYTES {
-            let most = limits::META_BYTES;
-            return Err(bad_argument("length", &format!("= {length} of meta is over {most}")));
-        }
-        config.update(|config| config.meta(meta));
-        Ok(())
-    })
+pub(crate) fn seafoam_config_set_meta(
+    config: &NonConst<seafoam_config>,
+    bytes: &[u8],
+) -> Result<()> {
+    let (length, most) = (bytes.len(), limits::META_BYTES);
+    if length > most {
+        return Err(bad_argument("length", &format!("= {length} of meta is over {most}")));
+    }
+    config.update(|config| config.meta(bytes));
+    Ok(())
 }
 
 /// Makes clusters ignore the environment variables: a key that is not set gets its default.
 ///
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `config` is NULL.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_config_ignore_environment(
-    config: *mut seafoam_config,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        handle!(config).update(Config::without_env);
-        Ok(())
-    })
+pub(crate) fn seafoam_config_ignore_environment(config: &NonConst<seafoam_config>) -> Result<()> {
+    config.update(Config::without_env);
+    Ok(())
 }
 
 /// Frees a configuration. Does nothing for NULL. Clusters that were started with it keep running.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_config_free(config: *mut seafoam_config) {
-    plain!({ drop(take!(config)) });
+pub(crate) fn seafoam_config_free(config: Box<seafoam_config>) {
+    drop(config);
 }

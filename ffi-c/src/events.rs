@@ -11,12 +11,9 @@ use std::time::Duration;
 use seafoam_core::{AnyEvent, AnyEvents, Error, ErrorCode, EventKinds, EventOptions, Result};
 use seafoam_os::Signal;
 
-use crate::abi::{
-    OK, Out, bad_argument, code_of, fallible, fill, handle, lock, maybe_handle, out, plain, take,
-    timeout,
-};
+use crate::abi::{NonConst, OK, Out, bad_argument, code_of, lock};
 use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use crate::error::seafoam_code;
 use crate::event::seafoam_event;
 
 /// A subscription to the events of a cluster, with its own bounded queue. Any number of threads can
@@ -105,7 +102,7 @@ impl seafoam_events {
     fn read(
         &self,
         most: usize,
-        timeout_millis: i64,
+        timeout: Duration,
         give: impl FnOnce(&[seafoam_event]),
     ) -> Result<seafoam_code> {
         let mut reader = match READER.try_with(Cell::take) {
@@ -118,7 +115,7 @@ impl seafoam_events {
                 reader
             }
         };
-        let outcome = self.read_as(&mut reader, (most, timeout_millis), give);
+        let outcome = self.read_as(&mut reader, most, timeout, give);
         let _gone = READER.try_with(|kept| kept.set(Some(reader)));
         outcome
     }
@@ -126,13 +123,14 @@ impl seafoam_events {
     fn read_as(
         &self,
         Reader { thread, drained, spent }: &mut Reader,
-        (most, timeout_millis): (usize, i64),
+        most: usize,
+        timeout: Duration,
         give: impl FnOnce(&[seafoam_event]),
     ) -> Result<seafoam_code> {
         drained.clear();
         // This must run before any lock is taken: it returns `forked` in a forked child, where the
         // locks may be held by threads that do not exist.
-        let count = self.events.drain(drained, most, timeout(timeout_millis))?;
+        let count = self.events.drain(drained, most, timeout)?;
         self.settle();
         let mut all = lock(&self.borrowed);
         let place = all.iter().position(|(owner, _)| owner.as_ptr() == Arc::as_ptr(thread));
@@ -210,25 +208,20 @@ impl seafoam_events {
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the capacity is not 1 to 1,048,576; `SEAFOAM_BUSY` if 1024
 /// subscriptions are open; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_events(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_events(
+    cluster: &seafoam_cluster,
     kinds: u32,
     capacity: usize,
     initial: bool,
-    events: *mut *mut seafoam_events,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_events> = out!(events);
-        let options = EventOptions {
-            kinds: EventKinds::from_bits(kinds),
-            capacity: (capacity != 0).then_some(capacity),
-            initial,
-        };
-        out.give(seafoam_events::new(handle!(cluster).events(options)?));
-        Ok(())
-    })
+    events: Out<*mut seafoam_events>,
+) -> Result<()> {
+    let options = EventOptions {
+        kinds: EventKinds::from_bits(kinds),
+        capacity: (capacity != 0).then_some(capacity),
+        initial,
+    };
+    events.give(seafoam_events::new(cluster.events(options)?));
+    Ok(())
 }
 
 /// Waits for the next event. With a `timeout_millis` of 0 it does not wait, with a negative value
@@ -242,19 +235,13 @@ pub unsafe extern "C" fn seafoam_cluster_events(
 /// `seafoam_event_clone` to keep it longer.
 /// Threads: any. Each thread borrows its own events.
 /// Errors: `SEAFOAM_CLOSED` after the closed event was read, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_events_next(
-    events: *mut seafoam_events,
-    timeout_millis: i64,
-    event: *mut *const seafoam_event,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = out!(event);
-        let events = handle!(events);
-        events.read(1, timeout_millis, |handles| {
-            out.put(handles.first().map_or(ptr::null(), ptr::from_ref));
-        })
+pub(crate) fn seafoam_events_next(
+    events: &NonConst<seafoam_events>,
+    timeout: Duration,
+    event: Out<*const seafoam_event>,
+) -> Result<seafoam_code> {
+    events.read(1, timeout, |handles| {
+        event.put(handles.first().map_or(ptr::null(), ptr::from_ref));
     })
 }
 
@@ -266,26 +253,22 @@ pub unsafe extern "C" fn seafoam_events_next(
 /// is freed.
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `capacity` is 0; those of `seafoam_events_next`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_events_next_batch(
-    events: *mut seafoam_events,
-    timeout_millis: i64,
+pub(crate) unsafe fn seafoam_events_next_batch(
+    events: &NonConst<seafoam_events>,
+    timeout: Duration,
     batch: *mut *const seafoam_event,
     capacity: usize,
-    count: *mut usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let count = out!(count);
-        let events = handle!(events);
-        if batch.is_null() || capacity == 0 {
-            return Err(bad_argument("batch", "has no room for an event"));
+    count: Out<usize>,
+) -> Result<seafoam_code> {
+    if batch.is_null() || capacity == 0 {
+        return Err(bad_argument("batch", "has no room for an event"));
+    }
+    events.read(capacity.min(BATCH), timeout, |handles| {
+        for (index, handle) in handles.iter().enumerate() {
+            // SAFETY: the caller guarantees memory for `capacity` pointers.
+            unsafe { batch.add(index).write(handle) };
         }
-        events.read(capacity.min(BATCH), timeout_millis, |handles| {
-            // SAFETY: the caller guarantees room for `capacity` pointers.
-            unsafe { fill(batch, handles.iter().map(ptr::from_ref)) };
-            count.put(handles.len());
-        })
+        count.put(handles.len());
     })
 }
 
@@ -302,17 +285,9 @@ pub unsafe extern "C" fn seafoam_events_next_batch(
 /// Threads: any.
 /// Errors: `SEAFOAM_INTERNAL` if the process has no free file descriptor, `SEAFOAM_FORKED`. `*fd`
 /// is then -1.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_events_fd(
-    events: *mut seafoam_events,
-    fd: *mut c_int,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let fd = out!(fd);
-        fd.put(handle!(events).descriptor(Waker::wake)?);
-        Ok(())
-    })
+pub(crate) fn seafoam_events_fd(events: &NonConst<seafoam_events>, fd: Out<c_int>) -> Result<()> {
+    fd.put(events.descriptor(Waker::wake)?);
+    Ok(())
 }
 
 /// Ends a subscription. Its readers receive the events that are still waiting, then a closed event,
@@ -320,30 +295,23 @@ pub unsafe extern "C" fn seafoam_events_fd(
 ///
 /// Ownership: the handle must still be freed with `seafoam_events_free`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_events_close(events: *mut seafoam_events) {
-    plain!({
-        let events = events.cast_const();
-        if let Some(handle) = maybe_handle!(events) {
-            handle.events.close();
-        }
-    });
+pub(crate) fn seafoam_events_close(events: &NonConst<seafoam_events>) {
+    events.events.close();
 }
 
 /// Ends a subscription and frees it, with all events that are borrowed from it and its file
 /// descriptor. Does nothing for NULL.
 ///
 /// Threads: any, but not while another call uses this subscription.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_events_free(events: *mut seafoam_events) {
-    plain!({ drop(take!(events)) });
+pub(crate) fn seafoam_events_free(events: Box<seafoam_events>) {
+    drop(events);
 }
 
 #[cfg(test)]
 mod tests {
     use seafoam_core::{Cluster, Config};
 
-    use super::{EventOptions, lock, seafoam_events};
+    use super::{Duration, EventOptions, lock, seafoam_events};
 
     #[test]
     fn a_stream_keeps_nothing_for_threads_that_have_ended() -> super::Result<()> {
@@ -356,8 +324,10 @@ mod tests {
             // The threads are joined explicitly: the end of a scope does not wait until the
             // thread-local memory is freed.
             let reader = |events: &[_]| read += events.len();
-            std::thread::scope(|scope| scope.spawn(|| stream.read(1, 0, reader)).join())
-                .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+            std::thread::scope(|scope| {
+                scope.spawn(|| stream.read(1, Duration::ZERO, reader)).join()
+            })
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
         }
         assert!(read >= 1);
         assert_eq!(lock(&stream.borrowed).len(), 1, "the last one's, until somebody else reads");

@@ -1,15 +1,14 @@
 //! Batches of events in a flat layout in the caller's memory, for language bindings in which each
 //! call into C is expensive. [`seafoam_flat_batch`] describes the layout.
 
-use std::ffi::c_void;
-use std::mem::MaybeUninit;
 use std::sync::Arc;
+use std::time::Duration;
 
 use seafoam_core::batch::{self, Flat, Size};
 use seafoam_core::{AnyEvents, ErrorCode, EventType, Events, Result, limits};
 
-use crate::abi::{OK, Out, bad_argument, code_of, fallible, handle, out, timeout};
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::{Buffer, NonConst, OK, Out, bad_argument, code_of};
+use crate::error::seafoam_code;
 use crate::events::{BATCH, seafoam_events};
 
 /// Version of the layout that `seafoam_events_next_flat` writes. New fields are added at the ends
@@ -138,25 +137,11 @@ const _: () = assert!(
             + batch::NODE_BYTES
 );
 
-/// # Safety
-/// `buffer` is NULL, or memory for `capacity` bytes that nothing else uses while the result exists.
-pub(crate) unsafe fn batch_memory<'a>(
-    buffer: *mut c_void,
-    capacity: usize,
-) -> Result<&'a mut [MaybeUninit<u8>]> {
-    if buffer.is_null() {
-        return Err(bad_argument("buffer", "is NULL"));
-    }
-    let capacity = capacity.min(u32::MAX as usize); // offsets in a batch have 32 bits
-    // SAFETY: the caller's contract.
-    Ok(unsafe { std::slice::from_raw_parts_mut(buffer.cast(), capacity) })
-}
-
 /// Takes the events that fit into `capacity` bytes out of the subscription. `grow` returns the size of the batch
 /// with one more event, or `None` to end it.
 pub(crate) fn take_fitting<E: EventType>(
     (events, stream): (&Events<E>, &seafoam_events),
-    timeout_millis: i64,
+    timeout: Duration,
     most: usize,
     capacity: usize,
     mut grow: impl FnMut(Size, &E) -> Option<Size>,
@@ -167,7 +152,7 @@ pub(crate) fn take_fitting<E: EventType>(
     let mut size = Size::default();
     let mut refused = None;
     let mut batch = Vec::with_capacity(most.min(BATCH));
-    events.drain_fitting(&mut batch, most.min(BATCH), timeout(timeout_millis), |event| {
+    events.drain_fitting(&mut batch, most.min(BATCH), timeout, |event| {
         let Some(next) = grow(size, event) else { return false };
         size = next;
         refused = Some(size.bytes()).filter(|needed| *needed > capacity);
@@ -186,12 +171,12 @@ pub(crate) fn take_fitting<E: EventType>(
 /// Writes the events that fit to the caller's memory, and returns their number.
 fn read<E: EventType + Flat>(
     source: (&Events<E>, &seafoam_events),
-    timeout_millis: i64,
+    timeout: Duration,
     most: usize,
-    memory: &mut [MaybeUninit<u8>],
+    memory: &mut Buffer,
 ) -> Result<usize> {
     let grow = |size: Size, event: &E| Some(size.with_event(event));
-    let mut batch = take_fitting(source, timeout_millis, most, memory.len(), grow)?;
+    let mut batch = take_fitting(source, timeout, most, memory.len(), grow)?;
     let count = batch.len();
     if count > 0 {
         batch::write_events(&batch, memory);
@@ -213,28 +198,19 @@ fn read<E: EventType + Flat>(
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `most` is 0, or if the next event does not fit: it stays in
 /// the queue, and a buffer of `SEAFOAM_FLAT_ANY_EVENT_BYTES` is always large enough. Those of
 /// `seafoam_events_next`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_events_next_flat(
-    events: *mut seafoam_events,
-    timeout_millis: i64,
+pub(crate) fn seafoam_events_next_flat(
+    events: &NonConst<seafoam_events>,
+    timeout: Duration,
     most: usize,
-    buffer: *mut c_void,
-    capacity: usize,
-    count: *mut usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let count: Out<usize> = out!(count);
-        let events = handle!(events);
-        // SAFETY: the caller guarantees NULL, or memory that nothing else uses during the call.
-        let memory = unsafe { batch_memory(buffer, capacity) }?;
-        let taken = match &events.events {
-            AnyEvents::Cluster(own) => read((own, events), timeout_millis, most, memory),
-            AnyEvents::Group(own) => read((own, events), timeout_millis, most, memory),
-        }?;
-        count.put(taken);
-        Ok(if taken == 0 { code_of(ErrorCode::Timeout) } else { OK })
-    })
+    buffer: &mut Buffer,
+    count: Out<usize>,
+) -> Result<seafoam_code> {
+    let taken = match &events.events {
+        AnyEvents::Cluster(own) => read((own, events), timeout, most, buffer),
+        AnyEvents::Group(own) => read((own, events), timeout, most, buffer),
+    }?;
+    count.put(taken);
+    Ok(if taken == 0 { code_of(ErrorCode::Timeout) } else { OK })
 }
 
 #[cfg(test)]

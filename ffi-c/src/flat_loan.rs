@@ -2,17 +2,16 @@
 //! once. Not in the header and not part of the ABI.
 
 use std::any::Any;
-use std::ffi::c_void;
-use std::mem::MaybeUninit;
+use std::time::Duration;
 
 use seafoam_core::api::field::{FlatEvent, FlatText};
 use seafoam_core::batch::{self, Flat, Size};
 use seafoam_core::{AnyEvents, ErrorCode, EventType, Events, Result};
 
-use crate::abi::{OK, Out, code_of, fallible, handle, out, plain, take};
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::{Buffer, NonConst, OK, Out, code_of};
+use crate::error::seafoam_code;
 use crate::events::seafoam_events;
-use crate::flat::{batch_memory, take_fitting};
+use crate::flat::take_fitting;
 
 /// Minimum size of a payload that is lent. For a shorter one, an allocation of its own costs more than a second copy.
 const LENT_BYTES: usize = 2048;
@@ -66,17 +65,18 @@ impl<E: Flat> Flat for Lending<'_, E> {
 fn lend<E: EventType + Flat>(
     source: (&Events<E>, &seafoam_events),
     most: usize,
-    memory: &mut [MaybeUninit<u8>],
-    loan: &Out<*mut seafoam_flat_loan>,
+    memory: &mut Buffer,
+    loan: Out<*mut seafoam_flat_loan>,
 ) -> Result<seafoam_code> {
     let mut lent_bytes = 0;
-    let mut events = take_fitting(source, 0, most, memory.len(), |size: Size, event| {
-        (lent_bytes < LOAN_BYTES).then(|| {
-            let event = Lending::new(event);
-            lent_bytes += event.lent_bytes;
-            size.with_event(&event)
-        })
-    })?;
+    let mut events =
+        take_fitting(source, Duration::ZERO, most, memory.len(), |size: Size, event| {
+            (lent_bytes < LOAN_BYTES).then(|| {
+                let event = Lending::new(event);
+                lent_bytes += event.lent_bytes;
+                size.with_event(&event)
+            })
+        })?;
     if events.is_empty() {
         return Ok(code_of(ErrorCode::Timeout));
     }
@@ -92,32 +92,19 @@ fn lend<E: EventType + Flat>(
 
 /// Writes a batch as `seafoam_events_next_flat` does, without waiting. Unless `*loan` is NULL, the batch can point
 /// to payloads, which are valid until `seafoam_flat_loan_free`.
-///
-/// cbindgen:ignore
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_borrow_events(
-    events: *mut seafoam_events,
+pub(crate) fn seafoam_flat_borrow_events(
+    events: &NonConst<seafoam_events>,
     most: usize,
-    buffer: *mut c_void,
-    capacity: usize,
-    loan: *mut *mut seafoam_flat_loan,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (loan, events) = (out!(loan), handle!(events));
-        // SAFETY: the caller guarantees NULL, or memory that nothing else uses during the call.
-        let memory = unsafe { batch_memory(buffer, capacity) }?;
-        match &events.events {
-            AnyEvents::Cluster(own) => lend((own, events), most, memory, &loan),
-            AnyEvents::Group(own) => lend((own, events), most, memory, &loan),
-        }
-    })
+    buffer: &mut Buffer,
+    loan: Out<*mut seafoam_flat_loan>,
+) -> Result<seafoam_code> {
+    match &events.events {
+        AnyEvents::Cluster(own) => lend((own, events), most, buffer, loan),
+        AnyEvents::Group(own) => lend((own, events), most, buffer, loan),
+    }
 }
 
 /// Frees the payloads to which a batch points.
-///
-/// cbindgen:ignore
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_loan_free(loan: *mut seafoam_flat_loan) {
-    plain!({ drop(take!(loan)) });
+pub(crate) fn seafoam_flat_loan_free(loan: Box<seafoam_flat_loan>) {
+    drop(loan);
 }

@@ -4,11 +4,10 @@
 use std::ffi::c_char;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 
-use seafoam_core::{LogLevel, LogRecord};
+use seafoam_core::{LogLevel, LogRecord, Result};
 
-use crate::abi::{Out, fallible, give, handle, lock, maybe_handle, out, plain, take};
+use crate::abi::{Out, lock};
 use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
 use crate::words::seafoam_level;
 
 /// The reading end of the log.
@@ -40,6 +39,12 @@ enum State {
 }
 
 impl Relay {
+    /// Returns a relay, and the value with which its logger closes it.
+    fn open() -> (Arc<Self>, Closing) {
+        let relay = Arc::new(Self { state: Mutex::new(State::Idle), changed: Condvar::new() });
+        (Arc::clone(&relay), Closing(relay))
+    }
+
     /// Returns when the reader is done with the line.
     fn pass(&self, line: Line) {
         let mut state = lock(&self.state);
@@ -90,118 +95,68 @@ impl Drop for Closing {
 ///
 /// Free `*log` with `seafoam_flat_log_free`. Another logger must not be set before the reader is
 /// done with its line.
-///
-/// cbindgen:ignore
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_log_open(
-    log: *mut *mut seafoam_flat_log,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_flat_log> = out!(log);
-        let relay = Arc::new(Relay { state: Mutex::new(State::Idle), changed: Condvar::new() });
-        let closing = Closing(Arc::clone(&relay));
-        let logger = move |level: LogLevel, line: &str| {
-            let (cluster, node) = Default::default();
-            closing.0.pass(Line { level, text: line.to_owned(), cluster, node });
-        };
-        seafoam_core::set_logger(Some(Box::new(logger)));
-        out.put(give(seafoam_flat_log { relay }));
-        Ok(())
-    })
+pub(crate) fn seafoam_flat_log_open(log: Out<*mut seafoam_flat_log>) -> Result<()> {
+    let (relay, closing) = Relay::open();
+    let logger = move |level: LogLevel, line: &str| {
+        let (cluster, node) = Default::default();
+        closing.0.pass(Line { level, text: line.to_owned(), cluster, node });
+    };
+    seafoam_core::set_logger(Some(Box::new(logger)));
+    log.give(seafoam_flat_log { relay });
+    Ok(())
 }
 
 /// Like `seafoam_flat_log_open`, for the log lines of one cluster. No line follows when the cluster has
 /// closed.
-///
-/// cbindgen:ignore
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_log_of_cluster(
-    cluster: *const seafoam_cluster,
-    log: *mut *mut seafoam_flat_log,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_flat_log> = out!(log);
-        let cluster = handle!(cluster);
-        let relay = Arc::new(Relay { state: Mutex::new(State::Idle), changed: Condvar::new() });
-        let closing = Closing(Arc::clone(&relay));
-        let logger = move |record: &LogRecord| {
-            let LogRecord { level, text, cluster, node, .. } = record.clone();
-            closing.0.pass(Line { level, text, cluster, node });
-        };
-        cluster.set_logger(Some(Box::new(logger)))?;
-        out.put(give(seafoam_flat_log { relay }));
-        Ok(())
-    })
+pub(crate) fn seafoam_flat_log_of_cluster(
+    cluster: &seafoam_cluster,
+    log: Out<*mut seafoam_flat_log>,
+) -> Result<()> {
+    let (relay, closing) = Relay::open();
+    let logger = move |record: &LogRecord| {
+        let LogRecord { level, text, cluster, node, .. } = record.clone();
+        closing.0.pass(Line { level, text, cluster, node });
+    };
+    cluster.set_logger(Some(Box::new(logger)))?;
+    log.give(seafoam_flat_log { relay });
+    Ok(())
 }
 
 /// Waits for the next line, and tells the library that the previous one was processed. Returns
 /// false if no line will follow, because another logger was set.
 ///
 /// Free `*line` with `seafoam_string_free`. Only one thread can read a log.
-///
-/// cbindgen:ignore
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_log_next(
-    log: *const seafoam_flat_log,
-    level: *mut seafoam_level,
-    line: *mut *mut c_char,
+pub(crate) fn seafoam_flat_log_next(
+    log: &seafoam_flat_log,
+    level: Out<seafoam_level>,
+    line: Out<*mut c_char>,
 ) -> bool {
-    plain!({
-        // SAFETY: the caller guarantees memory for one value each.
-        let (level, line) = unsafe { (Out::new(level), Out::new(line)) };
-        let next = maybe_handle!(log).and_then(|log| log.relay.next());
-        match (next, level, line) {
-            (Some(next), Some(level), Some(line)) => {
-                level.put(next.level.number().into());
-                line.give_text(&next.text);
-                true
-            }
-            _ => false,
-        }
-    })
+    let Some(next) = log.relay.next() else { return false };
+    level.put(next.level.number().into());
+    line.give_text(&next.text);
+    true
 }
 
 /// Like `seafoam_flat_log_next`, and also returns the names of the cluster and of the local node.
 ///
 /// Free all strings with `seafoam_string_free`.
-///
-/// cbindgen:ignore
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_log_next_of_cluster(
-    log: *const seafoam_flat_log,
-    level: *mut seafoam_level,
-    cluster: *mut *mut c_char,
-    node: *mut *mut c_char,
-    line: *mut *mut c_char,
+pub(crate) fn seafoam_flat_log_next_of_cluster(
+    log: &seafoam_flat_log,
+    level: Out<seafoam_level>,
+    cluster: Out<*mut c_char>,
+    node: Out<*mut c_char>,
+    line: Out<*mut c_char>,
 ) -> bool {
-    plain!({
-        // SAFETY: the caller guarantees memory for one value each.
-        let (level, texts) =
-            unsafe { (Out::new(level), [cluster, node, line].map(|text| Out::new(text))) };
-        let next = maybe_handle!(log).and_then(|log| log.relay.next());
-        match (next, level, texts) {
-            (Some(next), Some(level), [Some(cluster), Some(node), Some(line)]) => {
-                level.put(next.level.number().into());
-                cluster.give_text(&next.cluster);
-                node.give_text(&next.node);
-                line.give_text(&next.text);
-                true
-            }
-            _ => false,
-        }
-    })
+    let Some(next) = log.relay.next() else { return false };
+    level.put(next.level.number().into());
+    cluster.give_text(&next.cluster);
+    node.give_text(&next.node);
+    line.give_text(&next.text);
+    true
 }
 
 /// Frees a log. Lines that it would still receive are lost.
-///
-/// cbindgen:ignore
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_log_free(log: *mut seafoam_flat_log) {
-    plain!({
-        if let Some(log) = take!(log) {
-            log.relay.close();
-        }
-    });
+pub(crate) fn seafoam_flat_log_free(log: Box<seafoam_flat_log>) {
+    log.relay.close();
+    drop(log);
 }

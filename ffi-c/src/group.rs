@@ -1,18 +1,14 @@
 //! Groups: members that exchange ordered messages, requests and answers.
 
-use std::ffi::{c_char, c_void};
+use std::time::Duration;
 
-use seafoam_core::{Group, GroupOptions, Pending, Receipt, Result, limits};
+use seafoam_core::{Cluster, Group, GroupOptions, Result, limits};
 
-use crate::abi::{
-    Out, bytes, fallible, handle, maybe_handle, maybe_out, out, plain, take, text, texts, timeout,
-};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::{MaybeOut, Out, OwnerKey, Texts};
 use crate::event::seafoam_event;
 use crate::events::seafoam_events;
 use crate::node::{seafoam_node, seafoam_nodes};
-use crate::receipt::seafoam_receipt;
+use crate::receipt::{give_receipt, seafoam_receipt};
 
 /// Maximum number of recipients of one call: the size of the largest cluster.
 pub(crate) const MOST_NAMES: usize = 16_384;
@@ -21,21 +17,7 @@ pub(crate) const MOST_NAMES: usize = 16_384;
 ///
 /// Each member receives the messages of a sender in the order in which they were sent, and none twice. A
 /// program that does not read for too long misses messages, and gets a lagged event with their number.
-pub struct seafoam_group {
-    pub(crate) group: Group,
-}
-
-/// Waits for a receipt, and gives it to the caller if the caller wants it.
-pub(crate) fn give_receipt(
-    out: Option<Out<*mut seafoam_receipt>>,
-    receipt: Pending<Receipt>,
-) -> Result<()> {
-    let receipt = receipt.wait()?;
-    if let Some(out) = out {
-        out.give(seafoam_receipt::new(receipt));
-    }
-    Ok(())
-}
+pub struct seafoam_group(pub(crate) Group);
 
 /// Joins a group, whose members exchange ordered messages and requests.
 ///
@@ -56,24 +38,17 @@ pub(crate) fn give_receipt(
 /// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted; `SEAFOAM_CONFLICT` if this
 /// node is already in the group; `SEAFOAM_BUSY` if this node is in too many groups;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_group(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
+pub(crate) fn seafoam_cluster_group(
+    cluster: &Cluster,
+    name: &str,
     shares_state: bool,
-    group: *mut *mut seafoam_group,
-    events: *mut *mut seafoam_events,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_group> = out!(group);
-        let events: Out<*mut seafoam_events> = out!(events);
-        let cluster = handle!(cluster).running()?;
-        let group = cluster.group_with(text!(name), GroupOptions { shares_state })?;
-        events.give(seafoam_events::new(group.any_events()));
-        out.give(seafoam_group { group });
-        Ok(())
-    })
+    group: Out<*mut seafoam_group>,
+    events: Out<*mut seafoam_events>,
+) -> Result<()> {
+    let joined = cluster.group_with(name, GroupOptions { shares_state })?;
+    events.give(seafoam_events::new(joined.any_events()));
+    group.give(seafoam_group(joined));
+    Ok(())
 }
 
 /// Joins a group only to send messages and requests.
@@ -86,24 +61,18 @@ pub unsafe extern "C" fn seafoam_cluster_group(
 /// Threads: any.
 ///
 /// Errors: the same as `seafoam_cluster_group`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_group_for_sending(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
-    group: *mut *mut seafoam_group,
-    events: *mut *mut seafoam_events,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_group> = out!(group);
-        let events: Option<Out<*mut seafoam_events>> = maybe_out!(events);
-        let group = handle!(cluster).running()?.group_for_sending(text!(name))?;
-        if let Some(events) = events {
-            events.give(seafoam_events::new(group.any_events()));
-        }
-        out.give(seafoam_group { group });
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_group_for_sending(
+    cluster: &Cluster,
+    name: &str,
+    group: Out<*mut seafoam_group>,
+    events: MaybeOut<*mut seafoam_events>,
+) -> Result<()> {
+    let joined = cluster.group_for_sending(name)?;
+    if events.is_wanted() {
+        events.give(seafoam_events::new(joined.any_events()));
+    }
+    group.give(seafoam_group(joined));
+    Ok(())
 }
 
 /// Gets the members of the group, including this node, sorted by name.
@@ -112,17 +81,9 @@ pub unsafe extern "C" fn seafoam_cluster_group_for_sending(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_members(
-    group: *const seafoam_group,
-    members: *mut *mut seafoam_nodes,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_nodes> = out!(members);
-        out.give(seafoam_nodes::new(handle!(group).group.members()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_group_members(group: &Group, members: Out<*mut seafoam_nodes>) -> Result<()> {
+    members.give(seafoam_nodes::new(group.members()?));
+    Ok(())
 }
 
 /// Waits until the group has `min_members` members, including this node.
@@ -139,17 +100,13 @@ pub unsafe extern "C" fn seafoam_group_members(
 ///
 /// Errors: `SEAFOAM_TIMEOUT`, with the number of members in the message; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_ready(
-    group: *const seafoam_group,
+pub(crate) fn seafoam_group_ready(
+    group: &Group,
     min_members: usize,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(group).group.ready(min_members, timeout(timeout_millis));
-        call.wait()
-    })
+    timeout: Duration,
+) -> Result<()> {
+    let call = group.ready(min_members, timeout);
+    call.wait()
 }
 
 /// Waits until the other members are found, or it is clear that there are none.
@@ -164,16 +121,9 @@ pub unsafe extern "C" fn seafoam_group_ready(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_settled(
-    group: *const seafoam_group,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(group).group.settled(timeout(timeout_millis));
-        call.wait()
-    })
+pub(crate) fn seafoam_group_settled(group: &Group, timeout: Duration) -> Result<()> {
+    let call = group.settled(timeout);
+    call.wait()
 }
 
 /// Gets the member that owns a key, among those of the group that read.
@@ -186,21 +136,13 @@ pub unsafe extern "C" fn seafoam_group_settled(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_owner(
-    group: *const seafoam_group,
-    key: *const c_void,
-    key_length: usize,
-    owner: *mut *mut seafoam_node,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_node> = out!(owner);
-        if let Some(owner) = handle!(group).group.owner(bytes!(key, key_length))? {
-            out.give(seafoam_node::new(owner));
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_group_owner(
+    group: &Group,
+    key: &OwnerKey,
+    owner: Out<*mut seafoam_node>,
+) -> Result<()> {
+    owner.give_some(group.owner(key)?.map(seafoam_node::new));
+    Ok(())
 }
 
 /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
@@ -216,19 +158,13 @@ pub unsafe extern "C" fn seafoam_group_owner(
 ///
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for a member is full
 /// (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was sent in these cases.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_publish(
-    group: *const seafoam_group,
-    bytes: *const c_void,
-    length: usize,
-    receipt: *mut *mut seafoam_receipt,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = maybe_out!(receipt);
-        let call = handle!(group).group.publish(bytes!(bytes, length));
-        give_receipt(out, call)
-    })
+pub(crate) fn seafoam_group_publish(
+    group: &Group,
+    bytes: &[u8],
+    receipt: MaybeOut<*mut seafoam_receipt>,
+) -> Result<()> {
+    let call = group.publish(bytes);
+    give_receipt(receipt, call)
 }
 
 /// Sends a message as `seafoam_group_publish` does, but waits up to `timeout_millis` for every
@@ -238,21 +174,14 @@ pub unsafe extern "C" fn seafoam_group_publish(
 /// Ownership: that of `seafoam_group_publish`.
 /// Threads: any.
 /// Errors: those of `seafoam_group_publish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_publish_within(
-    group: *const seafoam_group,
-    bytes: *const c_void,
-    length: usize,
-    timeout_millis: i64,
-    receipt: *mut *mut seafoam_receipt,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = maybe_out!(receipt);
-        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        let call = group.publish_within(payload, timeout(timeout_millis));
-        give_receipt(out, call)
-    })
+pub(crate) fn seafoam_group_publish_within(
+    group: &Group,
+    bytes: &[u8],
+    timeout: Duration,
+    receipt: MaybeOut<*mut seafoam_receipt>,
+) -> Result<()> {
+    let call = group.publish_within(bytes, timeout);
+    give_receipt(receipt, call)
 }
 
 /// Sends a message as `seafoam_group_publish` does, without waiting.
@@ -261,14 +190,8 @@ pub unsafe extern "C" fn seafoam_group_publish_within(
 /// Threads: any.
 ///
 /// Errors: the same as `seafoam_group_publish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_post(
-    group: *const seafoam_group,
-    bytes: *const c_void,
-    length: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(group).group.post(bytes!(bytes, length)) })
+pub(crate) fn seafoam_group_post(group: &Group, bytes: &[u8]) -> Result<()> {
+    group.post(bytes)
 }
 
 /// Sends a message as `seafoam_group_publish` does, but only to some members.
@@ -283,22 +206,14 @@ pub unsafe extern "C" fn seafoam_group_post(
 /// Threads: any.
 ///
 /// Errors: the same as `seafoam_group_publish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_publish_to(
-    group: *const seafoam_group,
-    members: *const *const c_char,
-    count: usize,
-    bytes: *const c_void,
-    length: usize,
-    receipt: *mut *mut seafoam_receipt,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = maybe_out!(receipt);
-        let (group, members) = (&handle!(group).group, texts!(members, count, MOST_NAMES));
-        let call = group.publish_to(&members, bytes!(bytes, length), None);
-        give_receipt(out, call)
-    })
+pub(crate) fn seafoam_group_publish_to(
+    group: &Group,
+    members: &Texts<'_, MOST_NAMES>,
+    bytes: &[u8],
+    receipt: MaybeOut<*mut seafoam_receipt>,
+) -> Result<()> {
+    let call = group.publish_to(members, bytes, None);
+    give_receipt(receipt, call)
 }
 
 /// Sends a message as `seafoam_group_publish_to` does, but waits for the members as
@@ -307,24 +222,15 @@ pub unsafe extern "C" fn seafoam_group_publish_to(
 /// Ownership: that of `seafoam_group_publish_to`.
 /// Threads: any.
 /// Errors: those of `seafoam_group_publish_to`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_publish_to_within(
-    group: *const seafoam_group,
-    members: *const *const c_char,
-    count: usize,
-    bytes: *const c_void,
-    length: usize,
-    timeout_millis: i64,
-    receipt: *mut *mut seafoam_receipt,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = maybe_out!(receipt);
-        let (group, members) = (&handle!(group).group, texts!(members, count, MOST_NAMES));
-        let timeout = Some(timeout(timeout_millis));
-        let call = group.publish_to(&members, bytes!(bytes, length), timeout);
-        give_receipt(out, call)
-    })
+pub(crate) fn seafoam_group_publish_to_within(
+    group: &Group,
+    members: &Texts<'_, MOST_NAMES>,
+    bytes: &[u8],
+    timeout: Duration,
+    receipt: MaybeOut<*mut seafoam_receipt>,
+) -> Result<()> {
+    let call = group.publish_to(members, bytes, Some(timeout));
+    give_receipt(receipt, call)
 }
 
 /// Sends a message as `seafoam_group_publish_to` does, without waiting.
@@ -333,19 +239,12 @@ pub unsafe extern "C" fn seafoam_group_publish_to_within(
 /// Threads: any.
 ///
 /// Errors: the same as `seafoam_group_publish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_post_to(
-    group: *const seafoam_group,
-    members: *const *const c_char,
-    count: usize,
-    bytes: *const c_void,
-    length: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (group, members) = (&handle!(group).group, texts!(members, count, MOST_NAMES));
-        group.post_to(&members, bytes!(bytes, length))
-    })
+pub(crate) fn seafoam_group_post_to(
+    group: &Group,
+    members: &Texts<'_, MOST_NAMES>,
+    bytes: &[u8],
+) -> Result<()> {
+    group.post_to(members, bytes)
 }
 
 /// Sends up to 64 MiB to one member, in order.
@@ -364,18 +263,9 @@ pub unsafe extern "C" fn seafoam_group_post_to(
 /// `defaults` is 0.3, although it can still get the message; `SEAFOAM_NOT_AVAILABLE` if the member
 /// only sends; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is full
 /// (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_send(
-    group: *const seafoam_group,
-    node: *const c_char,
-    bytes: *const c_void,
-    length: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(group).group.send(text!(node), bytes!(bytes, length));
-        call.wait()
-    })
+pub(crate) fn seafoam_group_send(group: &Group, node: &str, bytes: &[u8]) -> Result<()> {
+    let call = group.send(node, bytes);
+    call.wait()
 }
 
 /// Sends a message as `seafoam_group_send` does, but waits up to `timeout_millis` for the member's
@@ -385,20 +275,14 @@ pub unsafe extern "C" fn seafoam_group_send(
 /// Threads: any.
 /// Errors: `SEAFOAM_TIMEOUT` also if the program has no room in time: it can still get the message.
 /// Those of `seafoam_group_send`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_send_within(
-    group: *const seafoam_group,
-    node: *const c_char,
-    bytes: *const c_void,
-    length: usize,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        let call = group.send_within(text!(node), payload, timeout(timeout_millis));
-        call.wait()
-    })
+pub(crate) fn seafoam_group_send_within(
+    group: &Group,
+    node: &str,
+    bytes: &[u8],
+    timeout: Duration,
+) -> Result<()> {
+    let call = group.send_within(node, bytes, timeout);
+    call.wait()
 }
 
 /// Sends a request to one member and returns its response.
@@ -415,23 +299,16 @@ pub unsafe extern "C" fn seafoam_group_send_within(
 /// Errors: `SEAFOAM_TIMEOUT` if the member has died, has left, is unreachable or did not respond in
 /// time; `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; `SEAFOAM_BUSY` if 16,384
 /// requests wait for the member; those of `seafoam_group_send`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_request(
-    group: *const seafoam_group,
-    node: *const c_char,
-    bytes: *const c_void,
-    length: usize,
-    timeout_millis: i64,
-    answer: *mut *mut seafoam_event,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_event> = out!(answer);
-        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        let call = group.request_event(text!(node), payload, timeout(timeout_millis));
-        out.give(seafoam_event::owned(call.wait()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_group_request(
+    group: &Group,
+    node: &str,
+    bytes: &[u8],
+    timeout: Duration,
+    answer: Out<*mut seafoam_event>,
+) -> Result<()> {
+    let call = group.request_event(node, bytes, timeout);
+    answer.give(seafoam_event::owned(call.wait()?));
+    Ok(())
 }
 
 /// Sends a request to all other members, and yields their responses.
@@ -447,21 +324,14 @@ pub unsafe extern "C" fn seafoam_group_request(
 /// Threads: any. Does not wait for the answers.
 ///
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_ask(
-    group: *const seafoam_group,
-    bytes: *const c_void,
-    length: usize,
-    timeout_millis: i64,
-    answers: *mut *mut seafoam_events,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_events> = out!(answers);
-        let answers = handle!(group).group.ask(bytes!(bytes, length), timeout(timeout_millis))?;
-        out.give(seafoam_events::new(answers));
-        Ok(())
-    })
+pub(crate) fn seafoam_group_ask(
+    group: &Group,
+    bytes: &[u8],
+    timeout: Duration,
+    answers: Out<*mut seafoam_events>,
+) -> Result<()> {
+    answers.give(seafoam_events::new(group.ask(bytes, timeout)?));
+    Ok(())
 }
 
 /// Replies to a request or to an exchange of state.
@@ -480,15 +350,8 @@ pub unsafe extern "C" fn seafoam_group_ask(
 ///
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if 64 MiB of responses are queued for that
 /// member; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_reply(
-    group: *const seafoam_group,
-    id: u64,
-    bytes: *const c_void,
-    length: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(group).group.reply(id, bytes!(bytes, length)) })
+pub(crate) fn seafoam_group_reply(group: &Group, id: u64, bytes: &[u8]) -> Result<()> {
+    group.reply(id, bytes)
 }
 
 /// Rejects a request, an exchange of state, or work.
@@ -503,14 +366,8 @@ pub unsafe extern "C" fn seafoam_group_reply(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_refuse(
-    group: *const seafoam_group,
-    id: u64,
-    reason: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(group).group.refuse(id, text!(reason)) })
+pub(crate) fn seafoam_group_refuse(group: &Group, id: u64, reason: &str) -> Result<()> {
+    group.refuse(id, reason)
 }
 
 /// Counts an event that this application could not handle.
@@ -518,13 +375,8 @@ pub unsafe extern "C" fn seafoam_group_refuse(
 /// The count is the statistic `group_failures`.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_count_failure(group: *const seafoam_group) {
-    plain!({
-        if let Some(handle) = maybe_handle!(group) {
-            handle.group.count_failure();
-        }
-    });
+pub(crate) fn seafoam_group_count_failure(group: &Group) {
+    group.count_failure();
 }
 
 /// Divides keys of work among the members that list them.
@@ -543,18 +395,12 @@ pub unsafe extern "C" fn seafoam_group_count_failure(group: *const seafoam_group
 /// Errors: `SEAFOAM_INVALID_CONFIG` for more than 100,000 keys, for a weight that is not accepted,
 /// or for a key that is empty or has more than one line or 1024 bytes; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_share(
-    group: *const seafoam_group,
-    keys: *const *const c_char,
-    count: usize,
+pub(crate) fn seafoam_group_share(
+    group: &Group,
+    keys: &Texts<'_, { limits::GROUP_KEYS }>,
     weight: u8,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let group = &handle!(group).group;
-        group.share(texts!(keys, count, limits::GROUP_KEYS), weight)
-    })
+) -> Result<()> {
+    group.share(keys, weight)
 }
 
 /// Divides keys so that at most one member works on each, even in a partition.
@@ -579,18 +425,12 @@ pub unsafe extern "C" fn seafoam_group_share(
 /// has a seed on another machine; `SEAFOAM_NOT_AVAILABLE` if no node can lead for another reason,
 /// or if each datacenter has a leader of its own; `SEAFOAM_CONFLICT` if this application has called
 /// `seafoam_group_share` in the group; those of `seafoam_group_share`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_share_exclusively(
-    group: *const seafoam_group,
-    keys: *const *const c_char,
-    count: usize,
+pub(crate) fn seafoam_group_share_exclusively(
+    group: &Group,
+    keys: &Texts<'_, { limits::GROUP_KEYS }>,
     weight: u8,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let group = &handle!(group).group;
-        group.share_exclusively(texts!(keys, count, limits::GROUP_KEYS), weight)
-    })
+) -> Result<()> {
+    group.share_exclusively(keys, weight)
 }
 
 /// Gets the fencing token to send with writes about a key of exclusive work.
@@ -603,18 +443,9 @@ pub unsafe extern "C" fn seafoam_group_share_exclusively(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_token(
-    group: *const seafoam_group,
-    key: *const c_char,
-    token: *mut u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<u64> = out!(token);
-        out.put(handle!(group).group.token(text!(key))?.unwrap_or(0));
-        Ok(())
-    })
+pub(crate) fn seafoam_group_token(group: &Group, key: &str, token: Out<u64>) -> Result<()> {
+    token.put(group.token(key)?.unwrap_or(0));
+    Ok(())
 }
 
 /// Gets a fencing token of 63 bits, for stores that already have such numbers.
@@ -629,18 +460,9 @@ pub unsafe extern "C" fn seafoam_group_token(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_fence(
-    group: *const seafoam_group,
-    key: *const c_char,
-    number: *mut u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<u64> = out!(number);
-        out.put(handle!(group).group.fence(text!(key))?.unwrap_or(0));
-        Ok(())
-    })
+pub(crate) fn seafoam_group_fence(group: &Group, key: &str, number: Out<u64>) -> Result<()> {
+    number.put(group.fence(key)?.unwrap_or(0));
+    Ok(())
 }
 
 /// Leaves the group, without waiting.
@@ -654,20 +476,14 @@ pub unsafe extern "C" fn seafoam_group_fence(
 ///
 /// Ownership: the handle must still be freed with `seafoam_group_free`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_leave(group: *const seafoam_group) {
-    plain!({
-        if let Some(handle) = maybe_handle!(group) {
-            handle.group.leave();
-        }
-    });
+pub(crate) fn seafoam_group_leave(group: &Group) {
+    group.leave();
 }
 
 /// Leaves a group and frees it. Requests that the program has not answered are refused. Does nothing for
 /// NULL.
 ///
 /// Threads: any, but not while another call uses this group.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_free(group: *mut seafoam_group) {
-    plain!({ drop(take!(group)) });
+pub(crate) fn seafoam_group_free(group: Box<seafoam_group>) {
+    drop(group);
 }

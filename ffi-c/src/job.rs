@@ -1,14 +1,12 @@
 //! Jobs: named leaders. C has no handle for a job, so each function takes its name.
 
-use std::ffi::{c_char, c_void};
+use std::time::Duration;
 
 use seafoam_core::{Cluster, ErrorCode, Job, Pending, Result};
 
-use crate::abi::{UserData, fallible, handle, maybe_out, out, plain, seafoam_drop, text, timeout};
+use crate::abi::{MaybeOut, Out, UserData};
 use crate::callback::{Installed, installed, seafoam_callback};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
-use crate::lease::lease_out;
+use crate::leadership::put_lease;
 use crate::tenure::{callbacks, seafoam_elected_function, seafoam_lost_function, wait};
 use crate::words::seafoam_quality;
 
@@ -26,26 +24,20 @@ use crate::words::seafoam_quality;
 /// `SEAFOAM_INVALID_CONFIG` for a name that is not accepted. `SEAFOAM_NOT_VALID`, at once, if the
 /// cluster can never elect a leader. `SEAFOAM_BUSY` if this node has too many jobs or 1024 calls
 /// wait for this one, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_job_leadership(
-    cluster: *const seafoam_cluster,
-    job: *const c_char,
+pub(crate) fn seafoam_cluster_job_leadership(
+    cluster: &Cluster,
+    job: &str,
     after_term: u64,
-    timeout_millis: i64,
-    term: *mut u64,
-    remaining_millis: *mut u64,
-    quality: *mut seafoam_quality,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = lease_out!(Some(out!(term)), remaining_millis, quality);
-        let job = handle!(cluster).running()?.job(text!(job))?;
-        let call = job.elected(after_term);
-        let what = format!("this node does not lead the job {:?} yet", job.name());
-        let lease = wait(&call, timeout(timeout_millis), &what)?;
-        out.put(&lease);
-        Ok(())
-    })
+    timeout: Duration,
+    term: Out<u64>,
+    remaining_millis: MaybeOut<u64>,
+    quality: MaybeOut<seafoam_quality>,
+) -> Result<()> {
+    let job = cluster.job(job)?;
+    let call = job.elected(after_term);
+    let what = format!("this node does not lead the job {:?} yet", job.name());
+    put_lease(&wait(&call, timeout, &what)?, term, remaining_millis, quality);
+    Ok(())
 }
 
 /// Waits until this node no longer leads a job in `term`. Returns at once if it does not lead the
@@ -55,19 +47,14 @@ pub unsafe extern "C" fn seafoam_cluster_job_leadership(
 /// Errors: `SEAFOAM_TIMEOUT` if this node still leads the job after `timeout_millis` (a negative
 /// value waits without limit), `SEAFOAM_INVALID_CONFIG` for a name that is not accepted,
 /// `SEAFOAM_BUSY` if 1024 calls wait for this job, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_job_leadership_lost(
-    cluster: *const seafoam_cluster,
-    job: *const c_char,
+pub(crate) fn seafoam_cluster_job_leadership_lost(
+    cluster: &Cluster,
+    job: &str,
     term: u64,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = job_deposed(handle!(cluster).running()?, text!(job), term)?;
-        let what = format!("this node still leads the job {:?}", text!(job));
-        wait(&call, timeout(timeout_millis), &what)
-    })
+    timeout: Duration,
+) -> Result<()> {
+    let call = job_deposed(cluster, job, term)?;
+    wait(&call, timeout, &format!("this node still leads the job {job:?}"))
 }
 
 /// Gives a job back if this node leads it in `term`, or has just lost that tenure. Call it when the
@@ -75,17 +62,12 @@ pub unsafe extern "C" fn seafoam_cluster_job_leadership_lost(
 ///
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_job_leadership_resign(
-    cluster: *const seafoam_cluster,
-    job: *const c_char,
+pub(crate) fn seafoam_cluster_job_leadership_resign(
+    cluster: &Cluster,
+    job: &str,
     term: u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let job = unless_closed(handle!(cluster).running()?, text!(job))?;
-        job.map_or(Ok(()), |job| job.step_down(term).wait())
-    })
+) -> Result<()> {
+    unless_closed(cluster, job)?.map_or(Ok(()), |job| job.step_down(term).wait())
 }
 
 /// Calls `elected` when this node gets a job, and `lost` with the term when that tenure ends.
@@ -98,25 +80,18 @@ pub unsafe extern "C" fn seafoam_cluster_job_leadership_resign(
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_on_leadership`, and `SEAFOAM_INVALID_CONFIG` for a name that
 /// is not accepted.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_job_on_leadership(
-    cluster: *const seafoam_cluster,
-    job: *const c_char,
+pub(crate) fn seafoam_cluster_job_on_leadership(
+    cluster: &Cluster,
+    job: &str,
     elected: seafoam_elected_function,
     lost: seafoam_lost_function,
-    user_data: *mut c_void,
-    drop: seafoam_drop,
-    callback: *mut *mut seafoam_callback,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    let user_data = UserData::new(user_data, drop);
-    fallible!(error, {
-        let out = maybe_out!(callback);
-        let job = handle!(cluster).running()?.job(text!(job))?;
-        let (elected, lost) = callbacks(elected, lost, user_data)?;
-        installed(Installed::Leadership(job.on_leadership(elected, lost)?), out);
-        Ok(())
-    })
+    user_data: UserData,
+    callback: MaybeOut<*mut seafoam_callback>,
+) -> Result<()> {
+    let job = cluster.job(job)?;
+    let (elected, lost) = callbacks(elected, lost, user_data)?;
+    installed(Installed::Leadership(job.on_leadership(elected, lost)?), callback);
+    Ok(())
 }
 
 /// Returns whether this node leads the job at this instant.
@@ -126,15 +101,8 @@ pub unsafe extern "C" fn seafoam_cluster_job_on_leadership(
 /// Note: The result is false for NULL, and for a name that is not accepted.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_job_is_leader(
-    cluster: *const seafoam_cluster,
-    job: *const c_char,
-) -> bool {
-    plain!({
-        let find = || -> Result<Job> { handle!(cluster).running()?.job(text!(job)) };
-        find().is_ok_and(|job| job.is_leader())
-    })
+pub(crate) fn seafoam_cluster_job_is_leader(cluster: &Cluster, job: &str) -> bool {
+    cluster.job(job).is_ok_and(|job| job.is_leader())
 }
 
 /// Gets this node's permit for the job at this instant, with its term.
@@ -151,26 +119,20 @@ pub unsafe extern "C" fn seafoam_cluster_job_is_leader(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_job_lease(
-    cluster: *const seafoam_cluster,
-    job: *const c_char,
-    held: *mut bool,
-    term: *mut u64,
-    remaining_millis: *mut u64,
-    quality: *mut seafoam_quality,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = lease_out!(maybe_out!(term), remaining_millis, quality);
-        let held = out!(held);
-        let (cluster, job) = (handle!(cluster).running()?, text!(job));
-        let Some(lease) = cluster.job(job)?.lease()? else { return Ok(()) };
+pub(crate) fn seafoam_cluster_job_lease(
+    cluster: &Cluster,
+    job: &str,
+    held: Out<bool>,
+    term: MaybeOut<u64>,
+    remaining_millis: MaybeOut<u64>,
+    quality: MaybeOut<seafoam_quality>,
+) -> Result<()> {
+    if let Some(lease) = cluster.job(job)?.lease()? {
         cluster.note_worker(Some(job), lease.term);
         held.put(true);
-        out.put(&lease);
-        Ok(())
-    })
+        put_lease(&lease, term, remaining_millis, quality);
+    }
+    Ok(())
 }
 
 pub(crate) fn job_deposed(cluster: &Cluster, name: &str, term: u64) -> Result<Pending<()>> {

@@ -1,14 +1,12 @@
 //! Joining by addresses, with a result that says who answered and why others did not.
 
-use std::ffi::{CString, c_char};
-use std::ptr;
+use std::ffi::{CStr, CString};
+use std::time::Duration;
 
-use seafoam_core::{JoinFailure, Joined, limits};
+use seafoam_core::{Cluster, JoinFailure, Joined, Result, limits};
 
-use crate::abi::{Out, c_string, fallible, handle, maybe_handle, out, plain, take, texts, timeout};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
-use crate::node::{node_at, seafoam_node};
+use crate::abi::{Out, Texts, c_string};
+use crate::node::seafoam_node;
 use crate::words::seafoam_join_reason;
 
 /// Result of `seafoam_cluster_join`: the members that answered, and the addresses at which none did.
@@ -65,31 +63,22 @@ impl seafoam_joined {
 /// Errors: `SEAFOAM_INVALID_ADDRESS` if a text is not an address; `SEAFOAM_INVALID_CONFIG` for more
 /// than 256 addresses; `SEAFOAM_BUSY` if other calls are contacting too many addresses;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. No address was contacted in these cases.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_join(
-    cluster: *const seafoam_cluster,
-    addresses: *const *const c_char,
-    count: usize,
-    timeout_millis: i64,
-    joined: *mut *mut seafoam_joined,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_joined> = out!(joined);
-        let cluster = handle!(cluster).running()?;
-        let addresses = texts!(addresses, count, limits::INITIAL_HOSTS);
-        let call = cluster.join(&addresses, timeout(timeout_millis));
-        out.give(seafoam_joined::new(call.wait()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_join(
+    cluster: &Cluster,
+    addresses: &Texts<'_, { limits::INITIAL_HOSTS }>,
+    timeout: Duration,
+    joined: Out<*mut seafoam_joined>,
+) -> Result<()> {
+    let call = cluster.join(addresses, timeout);
+    joined.give(seafoam_joined::new(call.wait()?));
+    Ok(())
 }
 
 /// Returns the number of members that answered, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_joined_members_length(joined: *const seafoam_joined) -> usize {
-    plain!({ maybe_handle!(joined).map_or(0, |joined| joined.members.len()) })
+pub(crate) fn seafoam_joined_members_length(joined: &seafoam_joined) -> usize {
+    joined.members.len()
 }
 
 /// Returns a member that answered, by its index, which starts at 0. Members are sorted by name.
@@ -97,20 +86,18 @@ pub unsafe extern "C" fn seafoam_joined_members_length(joined: *const seafoam_jo
 ///
 /// Ownership: borrowed, valid as long as `joined`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_joined_members(
-    joined: *const seafoam_joined,
+pub(crate) fn seafoam_joined_members(
+    joined: &seafoam_joined,
     index: usize,
-) -> *const seafoam_node {
-    plain!({ node_at(maybe_handle!(joined).map(|joined| &*joined.members), index) })
+) -> Option<&seafoam_node> {
+    joined.members.get(index)
 }
 
 /// Returns the number of addresses at which no member answered, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_joined_failures_length(joined: *const seafoam_joined) -> usize {
-    plain!({ maybe_handle!(joined).map_or(0, |joined| joined.failures.len()) })
+pub(crate) fn seafoam_joined_failures_length(joined: &seafoam_joined) -> usize {
+    joined.failures.len()
 }
 
 /// Returns an address at which no member answered, as it was given, by its index, which starts at 0.
@@ -118,30 +105,22 @@ pub unsafe extern "C" fn seafoam_joined_failures_length(joined: *const seafoam_j
 ///
 /// Ownership: borrowed, valid as long as `joined`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_joined_failure_address(
-    joined: *const seafoam_joined,
+pub(crate) fn seafoam_joined_failure_address(
+    joined: &seafoam_joined,
     index: usize,
-) -> *const c_char {
-    plain!({
-        let failure = maybe_handle!(joined).and_then(|joined| joined.failures.get(index));
-        failure.map_or(ptr::null(), |failure| failure.address.as_ptr())
-    })
+) -> Option<&CStr> {
+    Some(&joined.failures.get(index)?.address)
 }
 
 /// Returns why no member answered at the address with this index (`SEAFOAM_JOIN_...`), or -1 after
 /// the last one.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_joined_failure_reason(
-    joined: *const seafoam_joined,
+pub(crate) fn seafoam_joined_failure_reason(
+    joined: &seafoam_joined,
     index: usize,
-) -> seafoam_join_reason {
-    plain!({
-        let failure = maybe_handle!(joined).and_then(|joined| joined.failures.get(index));
-        failure.map_or(-1, |failure| failure.reason)
-    })
+) -> Option<seafoam_join_reason> {
+    Some(joined.failures.get(index)?.reason)
 }
 
 /// Returns why no member answered at the address with this index, as a text for people. Returns NULL
@@ -149,21 +128,16 @@ pub unsafe extern "C" fn seafoam_joined_failure_reason(
 ///
 /// Ownership: borrowed, valid as long as `joined`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_joined_failure_message(
-    joined: *const seafoam_joined,
+pub(crate) fn seafoam_joined_failure_message(
+    joined: &seafoam_joined,
     index: usize,
-) -> *const c_char {
-    plain!({
-        let failure = maybe_handle!(joined).and_then(|joined| joined.failures.get(index));
-        failure.map_or(ptr::null(), |failure| failure.message.as_ptr())
-    })
+) -> Option<&CStr> {
+    Some(&joined.failures.get(index)?.message)
 }
 
 /// Frees the result of `seafoam_cluster_join` and its nodes. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_joined_free(joined: *mut seafoam_joined) {
-    plain!({ drop(take!(joined)) });
+pub(crate) fn seafoam_joined_free(joined: Box<seafoam_joined>) {
+    drop(joined);
 }

@@ -1,45 +1,50 @@
 //! Encryption keys, which can be changed while the cluster runs.
 
-use std::ffi::{CString, c_char};
-use std::ptr;
+use std::ffi::{CStr, CString, c_char};
+use std::time::Duration;
 
-use seafoam_core::{KeyInfo, MemberKeys};
+use seafoam_core::{Cluster, KeyInfo, MemberKeys, Result};
 
-use crate::abi::{
-    Out, c_string, fallible, handle, maybe_handle, maybe_out, out, plain, take, text, timeout,
-};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::{MaybeOut, Out, c_string};
 
 /// A list of encryption keys. It contains their ids, never the keys themselves. It never changes
 /// and can be read from any thread.
-pub struct seafoam_keys {
-    keys: Vec<(CString, bool)>,
+pub struct seafoam_keys(Vec<Key>);
+
+struct Key {
+    id: CString,
+    seals: bool,
 }
 
 impl seafoam_keys {
     fn new(keys: &[KeyInfo]) -> Self {
-        Self { keys: keys.iter().map(|key| (c_string(&key.id), key.seals)).collect() }
+        Self(keys.iter().map(|key| Key { id: c_string(&key.id), seals: key.seals }).collect())
     }
 
     fn of_member(ids: &[String]) -> Self {
         let keys = ids.iter().enumerate();
-        Self { keys: keys.map(|(place, id)| (c_string(id), place == 0)).collect() }
+        Self(keys.map(|(place, id)| Key { id: c_string(id), seals: place == 0 }).collect())
     }
 }
 
 /// The encryption keys of all members, as each member reported them. It never changes and can be
 /// read from any thread.
-pub struct seafoam_key_report {
-    members: Vec<(CString, bool, seafoam_keys)>,
+pub struct seafoam_key_report(Vec<Member>);
+
+struct Member {
+    name: CString,
+    answered: bool,
+    keys: seafoam_keys,
 }
 
 impl seafoam_key_report {
     pub(crate) fn new(members: &[MemberKeys]) -> Self {
-        let member = |member: &MemberKeys| {
-            (c_string(&member.name), member.answered, seafoam_keys::of_member(&member.keys))
+        let member = |member: &MemberKeys| Member {
+            name: c_string(&member.name),
+            answered: member.answered,
+            keys: seafoam_keys::of_member(&member.keys),
         };
-        Self { members: members.iter().map(member).collect() }
+        Self(members.iter().map(member).collect())
     }
 }
 
@@ -51,16 +56,9 @@ impl seafoam_key_report {
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INTERNAL` if the system provides no random bytes.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_generate_key(
-    key: *mut *mut c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let key: Out<*mut c_char> = out!(key);
-        key.give_text(&seafoam_core::generate_key()?);
-        Ok(())
-    })
+pub(crate) fn seafoam_generate_key(key: Out<*mut c_char>) -> Result<()> {
+    key.give_text(&seafoam_core::generate_key()?);
+    Ok(())
 }
 
 /// Gets the keys of this node, of which the first one encrypts.
@@ -71,18 +69,12 @@ pub unsafe extern "C" fn seafoam_generate_key(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_keyring_list(
-    cluster: *const seafoam_cluster,
-    keys: *mut *mut seafoam_keys,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let keys: Out<*mut seafoam_keys> = out!(keys);
-        let cluster = handle!(cluster).running()?;
-        keys.give(seafoam_keys::new(&cluster.keyring().list()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_keyring_list(
+    cluster: &Cluster,
+    keys: Out<*mut seafoam_keys>,
+) -> Result<()> {
+    keys.give(seafoam_keys::new(&cluster.keyring().list()?));
+    Ok(())
 }
 
 /// Adds a key for decryption, 32 bytes in base64, and returns its id.
@@ -101,22 +93,13 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_list(
 /// Errors: `SEAFOAM_BAD_KEY` if the key is malformed, another key has its id, the keyring is full,
 /// or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the
 /// keyring is unchanged.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_keyring_install(
-    cluster: *const seafoam_cluster,
-    key: *const c_char,
-    key_id: *mut *mut c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let key_id: Option<Out<*mut c_char>> = maybe_out!(key_id);
-        let cluster = handle!(cluster).running()?;
-        let id = cluster.keyring().install(text!(key))?;
-        if let Some(out) = key_id {
-            out.give_text(&id);
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_keyring_install(
+    cluster: &Cluster,
+    key: &str,
+    key_id: MaybeOut<*mut c_char>,
+) -> Result<()> {
+    key_id.give_text(&cluster.keyring().install(key)?);
+    Ok(())
 }
 
 /// Makes this node, and no other, encrypt with an installed key.
@@ -125,16 +108,8 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_install(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_BAD_KEY` if no installed key has this id; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_keyring_use(
-    cluster: *const seafoam_cluster,
-    key_id: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.keyring().use_key(text!(key_id))
-    })
+pub(crate) fn seafoam_cluster_keyring_use(cluster: &Cluster, key_id: &str) -> Result<()> {
+    cluster.keyring().use_key(key_id)
 }
 
 /// Removes an installed key from this node only.
@@ -147,16 +122,8 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_use(
 ///
 /// Errors: `SEAFOAM_BAD_KEY` if no installed key has this id, or if the node encrypts with it;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_keyring_retire(
-    cluster: *const seafoam_cluster,
-    key_id: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.keyring().retire(text!(key_id))
-    })
+pub(crate) fn seafoam_cluster_keyring_retire(cluster: &Cluster, key_id: &str) -> Result<()> {
+    cluster.keyring().retire(key_id)
 }
 
 /// Replaces all keys with those in `keys_file`, and returns them.
@@ -167,21 +134,12 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_retire(
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `keys_file` is not set or cannot be read; `SEAFOAM_BAD_KEY`
 /// for a malformed key; `SEAFOAM_KEY_REQUIRED` if the file has no key; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`. On failure, the keyring is unchanged.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_keyring_reload(
-    cluster: *const seafoam_cluster,
-    keys: *mut *mut seafoam_keys,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let keys: Option<Out<*mut seafoam_keys>> = maybe_out!(keys);
-        let cluster = handle!(cluster).running()?;
-        let found = cluster.keyring().reload()?;
-        if let Some(out) = keys {
-            out.give(seafoam_keys::new(&found));
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_keyring_reload(
+    cluster: &Cluster,
+    keys: MaybeOut<*mut seafoam_keys>,
+) -> Result<()> {
+    keys.give(seafoam_keys::new(&cluster.keyring().reload()?));
+    Ok(())
 }
 
 /// Asks every member which keys it has.
@@ -194,20 +152,14 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_reload(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_BUSY` if too many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_keyring_report(
-    cluster: *const seafoam_cluster,
-    timeout_millis: i64,
-    report: *mut *mut seafoam_key_report,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let report: Out<*mut seafoam_key_report> = out!(report);
-        let cluster = handle!(cluster).running()?;
-        let call = cluster.keyring().report(timeout(timeout_millis));
-        report.give(seafoam_key_report::new(&call.wait()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_keyring_report(
+    cluster: &Cluster,
+    timeout: Duration,
+    report: Out<*mut seafoam_key_report>,
+) -> Result<()> {
+    let call = cluster.keyring().report(timeout);
+    report.give(seafoam_key_report::new(&call.wait()?));
+    Ok(())
 }
 
 /// Makes the whole cluster encrypt with an installed key.
@@ -225,32 +177,22 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_report(
 /// Errors: `SEAFOAM_TIMEOUT` if a healthy member lacks the key or did not respond, with its name in
 /// the message; `SEAFOAM_BAD_KEY` if the key is not installed on this node; `SEAFOAM_BUSY` if too
 /// many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_keyring_rotate(
-    cluster: *const seafoam_cluster,
-    key_id: *const c_char,
-    timeout_millis: i64,
-    report: *mut *mut seafoam_key_report,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let report: Option<Out<*mut seafoam_key_report>> = maybe_out!(report);
-        let cluster = handle!(cluster).running()?;
-        let call = cluster.keyring().rotate(text!(key_id), timeout(timeout_millis));
-        let found = call.wait()?;
-        if let Some(out) = report {
-            out.give(seafoam_key_report::new(&found));
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_keyring_rotate(
+    cluster: &Cluster,
+    key_id: &str,
+    timeout: Duration,
+    report: MaybeOut<*mut seafoam_key_report>,
+) -> Result<()> {
+    let call = cluster.keyring().rotate(key_id, timeout);
+    report.give(seafoam_key_report::new(&call.wait()?));
+    Ok(())
 }
 
 /// Returns the number of keys in a list, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_keys_length(keys: *const seafoam_keys) -> usize {
-    plain!({ maybe_handle!(keys).map_or(0, |keys| keys.keys.len()) })
+pub(crate) fn seafoam_keys_length(keys: &seafoam_keys) -> usize {
+    keys.0.len()
 }
 
 /// Returns the id of a key, four hexadecimal digits, by its index, which starts at 0. Returns NULL
@@ -258,70 +200,49 @@ pub unsafe extern "C" fn seafoam_keys_length(keys: *const seafoam_keys) -> usize
 ///
 /// Ownership: borrowed, valid as long as `keys`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_keys_id(keys: *const seafoam_keys, index: usize) -> *const c_char {
-    plain!({
-        let found = maybe_handle!(keys).and_then(|keys| keys.keys.get(index));
-        found.map_or(ptr::null(), |(id, _)| id.as_ptr())
-    })
+pub(crate) fn seafoam_keys_id(keys: &seafoam_keys, index: usize) -> Option<&CStr> {
+    Some(&keys.0.get(index)?.id)
 }
 
 /// Returns whether the node encrypts with the key at this index, which starts at 0. Returns false
 /// after the last one. The node decrypts with all keys.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_keys_seals(keys: *const seafoam_keys, index: usize) -> bool {
-    plain!({
-        let found = maybe_handle!(keys).and_then(|keys| keys.keys.get(index));
-        found.is_some_and(|(_, seals)| *seals)
-    })
+pub(crate) fn seafoam_keys_seals(keys: &seafoam_keys, index: usize) -> Option<bool> {
+    Some(keys.0.get(index)?.seals)
 }
 
 /// Frees a list of keys. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_keys_free(keys: *mut seafoam_keys) {
-    plain!({ drop(take!(keys)) });
+pub(crate) fn seafoam_keys_free(keys: Box<seafoam_keys>) {
+    drop(keys);
 }
 
 /// Returns the number of members in a report, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_key_report_length(report: *const seafoam_key_report) -> usize {
-    plain!({ maybe_handle!(report).map_or(0, |report| report.members.len()) })
+pub(crate) fn seafoam_key_report_length(report: &seafoam_key_report) -> usize {
+    report.0.len()
 }
 
 /// Returns the name of a member by its index, which starts at 0. Returns NULL after the last one.
 ///
 /// Ownership: borrowed, valid as long as `report`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_key_report_name(
-    report: *const seafoam_key_report,
-    index: usize,
-) -> *const c_char {
-    plain!({
-        let found = maybe_handle!(report).and_then(|report| report.members.get(index));
-        found.map_or(ptr::null(), |(name, ..)| name.as_ptr())
-    })
+pub(crate) fn seafoam_key_report_name(report: &seafoam_key_report, index: usize) -> Option<&CStr> {
+    Some(&report.0.get(index)?.name)
 }
 
 /// Returns whether the member at this index, which starts at 0, answered in time. If not, its keys
 /// are unknown. Returns false after the last one.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_key_report_answered(
-    report: *const seafoam_key_report,
+pub(crate) fn seafoam_key_report_answered(
+    report: &seafoam_key_report,
     index: usize,
-) -> bool {
-    plain!({
-        let found = maybe_handle!(report).and_then(|report| report.members.get(index));
-        found.is_some_and(|(_, answered, _)| *answered)
-    })
+) -> Option<bool> {
+    Some(report.0.get(index)?.answered)
 }
 
 /// Returns the keys of a member by its index, which starts at 0. The member encrypts with the first
@@ -329,21 +250,16 @@ pub unsafe extern "C" fn seafoam_key_report_answered(
 ///
 /// Ownership: borrowed, valid as long as `report`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_key_report_keys(
-    report: *const seafoam_key_report,
+pub(crate) fn seafoam_key_report_keys(
+    report: &seafoam_key_report,
     index: usize,
-) -> *const seafoam_keys {
-    plain!({
-        let found = maybe_handle!(report).and_then(|report| report.members.get(index));
-        found.map_or(ptr::null(), |(.., keys)| ptr::from_ref(keys))
-    })
+) -> Option<&seafoam_keys> {
+    Some(&report.0.get(index)?.keys)
 }
 
 /// Frees a report and its lists of keys. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_key_report_free(report: *mut seafoam_key_report) {
-    plain!({ drop(take!(report)) });
+pub(crate) fn seafoam_key_report_free(report: Box<seafoam_key_report>) {
+    drop(report);
 }

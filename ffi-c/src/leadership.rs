@@ -1,16 +1,11 @@
 //! Functions about the leader and the quorum.
 
-use std::ffi::{CString, c_char};
+use std::ffi::CString;
 use std::sync::Arc;
 
-use seafoam_core::{Cluster, Validity};
+use seafoam_core::{Cluster, Lease, Result, Validity};
 
-use crate::abi::{
-    Out, c_string, fallible, handle, maybe_handle, maybe_out, out, plain, take, text,
-};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
-use crate::lease::lease_out;
+use crate::abi::{MaybeOut, Out, c_strings};
 use crate::node::seafoam_node;
 use crate::words::{seafoam_basis, seafoam_quality, seafoam_state};
 
@@ -24,9 +19,20 @@ pub struct seafoam_validity {
 
 impl seafoam_validity {
     pub(crate) fn new(validity: Arc<Validity>) -> Self {
-        let texts = |names: &[Arc<str>]| names.iter().map(|name| c_string(name)).collect();
-        Self { seen: texts(&validity.seen), missing: texts(&validity.missing), validity }
+        Self { seen: c_strings(&validity.seen), missing: c_strings(&validity.missing), validity }
     }
+}
+
+/// Stores the fields of a lease that the caller wants.
+pub(crate) fn put_lease(
+    lease: &Lease,
+    term: MaybeOut<u64>,
+    remaining_millis: MaybeOut<u64>,
+    quality: MaybeOut<seafoam_quality>,
+) {
+    term.put(lease.term);
+    remaining_millis.put(lease.remaining_millis);
+    quality.put(lease.term_quality.number().into());
 }
 
 /// Gets the leader that was last announced.
@@ -41,19 +47,12 @@ impl seafoam_validity {
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_leader(
-    cluster: *const seafoam_cluster,
-    leader: *mut *mut seafoam_node,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_node> = out!(leader);
-        if let Some(leader) = handle!(cluster).running()?.leader()? {
-            out.give(seafoam_node::new(leader));
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_leader(
+    cluster: &Cluster,
+    leader: Out<*mut seafoam_node>,
+) -> Result<()> {
+    leader.give_some(cluster.leader()?.map(seafoam_node::new));
+    Ok(())
 }
 
 /// Returns whether this node leads at this instant.
@@ -65,11 +64,8 @@ pub unsafe extern "C" fn seafoam_cluster_leader(
 /// Note: The result is false for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_is_leader(cluster: *const seafoam_cluster) -> bool {
-    plain!({
-        maybe_handle!(cluster).is_some_and(|handle| handle.running().is_ok_and(Cluster::is_leader))
-    })
+pub(crate) fn seafoam_cluster_is_leader(cluster: &Cluster) -> bool {
+    cluster.is_leader()
 }
 
 /// Gets the lease of this node at this instant, with its term.
@@ -84,25 +80,19 @@ pub unsafe extern "C" fn seafoam_cluster_is_leader(cluster: *const seafoam_clust
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_lease(
-    cluster: *const seafoam_cluster,
-    held: *mut bool,
-    term: *mut u64,
-    remaining_millis: *mut u64,
-    quality: *mut seafoam_quality,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = lease_out!(maybe_out!(term), remaining_millis, quality);
-        let held = out!(held);
-        let cluster = handle!(cluster).running()?;
-        let Some(lease) = cluster.lease()? else { return Ok(()) };
+pub(crate) fn seafoam_cluster_lease(
+    cluster: &Cluster,
+    held: Out<bool>,
+    term: MaybeOut<u64>,
+    remaining_millis: MaybeOut<u64>,
+    quality: MaybeOut<seafoam_quality>,
+) -> Result<()> {
+    if let Some(lease) = cluster.lease()? {
         cluster.note_worker(None, lease.term);
         held.put(true);
-        out.put(&lease);
-        Ok(())
-    })
+        put_lease(&lease, term, remaining_millis, quality);
+    }
+    Ok(())
 }
 
 /// Gives up the lead.
@@ -117,15 +107,9 @@ pub unsafe extern "C" fn seafoam_cluster_lease(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_resign(
-    cluster: *const seafoam_cluster,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(cluster).running()?.resign();
-        call.wait()
-    })
+pub(crate) fn seafoam_cluster_resign(cluster: &Cluster) -> Result<()> {
+    let call = cluster.resign();
+    call.wait()
 }
 
 /// Hands the lead over to another node, and waits until that node leads.
@@ -140,17 +124,9 @@ pub unsafe extern "C" fn seafoam_cluster_resign(
 /// not alive or not eligible; `SEAFOAM_TIMEOUT` if the node did not become the leader within 3 s;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, this node no longer leads either, and a new
 /// election follows.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_transfer_leadership(
-    cluster: *const seafoam_cluster,
-    node: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        let call = cluster.transfer_leadership(text!(node));
-        call.wait()
-    })
+pub(crate) fn seafoam_cluster_transfer_leadership(cluster: &Cluster, node: &str) -> Result<()> {
+    let call = cluster.transfer_leadership(node);
+    call.wait()
 }
 
 /// Gets the state of the quorum: which voters are present, missing and needed.
@@ -162,18 +138,12 @@ pub unsafe extern "C" fn seafoam_cluster_transfer_leadership(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_validity(
-    cluster: *const seafoam_cluster,
-    validity: *mut *mut seafoam_validity,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let validity: Out<*mut seafoam_validity> = out!(validity);
-        let cluster = handle!(cluster).running()?;
-        validity.give(seafoam_validity::new(cluster.validity()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_validity(
+    cluster: &Cluster,
+    validity: Out<*mut seafoam_validity>,
+) -> Result<()> {
+    validity.give(seafoam_validity::new(cluster.validity()?));
+    Ok(())
 }
 
 /// Returns whether this node's side of a partition has a quorum at this instant.
@@ -189,47 +159,36 @@ pub unsafe extern "C" fn seafoam_cluster_validity(
 /// Note: The result is false for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_is_valid(cluster: *const seafoam_cluster) -> bool {
-    plain!({
-        maybe_handle!(cluster).is_some_and(|handle| handle.running().is_ok_and(Cluster::is_valid))
-    })
+pub(crate) fn seafoam_cluster_is_valid(cluster: &Cluster) -> bool {
+    cluster.is_valid()
 }
 
 /// Returns the state of the quorum (`SEAFOAM_VALIDITY_...`), or -1 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_validity_state(
-    validity: *const seafoam_validity,
-) -> seafoam_state {
-    plain!({ maybe_handle!(validity).map_or(-1, |handle| handle.validity.state.number().into()) })
+pub(crate) fn seafoam_validity_state(validity: &seafoam_validity) -> seafoam_state {
+    validity.validity.state.number().into()
 }
 
 /// Returns the origin of the list of voters (`SEAFOAM_BASIS_...`), or -1 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_validity_basis(
-    validity: *const seafoam_validity,
-) -> seafoam_basis {
-    plain!({ maybe_handle!(validity).map_or(-1, |handle| handle.validity.basis.number().into()) })
+pub(crate) fn seafoam_validity_basis(validity: &seafoam_validity) -> seafoam_basis {
+    validity.validity.basis.number().into()
 }
 
 /// Returns the number of voters that form a quorum, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_validity_needed(validity: *const seafoam_validity) -> u32 {
-    plain!({ maybe_handle!(validity).map_or(0, |handle| handle.validity.needed) })
+pub(crate) fn seafoam_validity_needed(validity: &seafoam_validity) -> u32 {
+    validity.validity.needed
 }
 
 /// Returns the number of voters that this side of a partition includes, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_validity_seen_length(validity: *const seafoam_validity) -> usize {
-    plain!({ maybe_handle!(validity).map_or(0, |handle| handle.seen.len()) })
+pub(crate) fn seafoam_validity_seen_length(validity: &seafoam_validity) -> usize {
+    validity.seen.len()
 }
 
 /// Returns the name of an included voter by its index, which starts at 0. Returns NULL after
@@ -237,22 +196,15 @@ pub unsafe extern "C" fn seafoam_validity_seen_length(validity: *const seafoam_v
 ///
 /// Ownership: borrowed, valid as long as `validity`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_validity_seen(
-    validity: *const seafoam_validity,
-    index: usize,
-) -> *const c_char {
-    plain!({ text_at(maybe_handle!(validity).map(|handle| &*handle.seen), index) })
+pub(crate) fn seafoam_validity_seen(validity: &seafoam_validity, index: usize) -> Option<&CString> {
+    validity.seen.get(index)
 }
 
 /// Returns the number of missing voters, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_validity_missing_length(
-    validity: *const seafoam_validity,
-) -> usize {
-    plain!({ maybe_handle!(validity).map_or(0, |handle| handle.missing.len()) })
+pub(crate) fn seafoam_validity_missing_length(validity: &seafoam_validity) -> usize {
+    validity.missing.len()
 }
 
 /// Returns the name of a missing voter by its index, which starts at 0. Returns NULL after the
@@ -260,24 +212,17 @@ pub unsafe extern "C" fn seafoam_validity_missing_length(
 ///
 /// Ownership: borrowed, valid as long as `validity`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_validity_missing(
-    validity: *const seafoam_validity,
+pub(crate) fn seafoam_validity_missing(
+    validity: &seafoam_validity,
     index: usize,
-) -> *const c_char {
-    plain!({ text_at(maybe_handle!(validity).map(|handle| &*handle.missing), index,) })
+) -> Option<&CString> {
+    validity.missing.get(index)
 }
 
 /// Frees a validity that `seafoam_cluster_validity` returned, but not one that is borrowed from an
 /// event. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_validity_free(validity: *mut seafoam_validity) {
-    plain!({ drop(take!(validity)) });
-}
-
-/// Returns a string of a list, or NULL if the index is out of range.
-pub(crate) fn text_at(texts: Option<&[CString]>, index: usize) -> *const c_char {
-    texts.and_then(|texts| texts.get(index)).map_or(std::ptr::null(), |text| text.as_ptr())
+pub(crate) fn seafoam_validity_free(validity: Box<seafoam_validity>) {
+    drop(validity);
 }

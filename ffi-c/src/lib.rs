@@ -1,16 +1,20 @@
 //! The C ABI of seafoam.
 //!
-//! Each function converts its arguments, calls the core crate once and converts the result. The
-//! module `abi` contains the unsafe code for pointers. `tests/header.rs` generates the header
-//! `include/seafoam.h` from these files and from the tables of the core crate.
+//! Each function `seafoam_...` has Rust's types, calls the core crate once and converts the result.
+//! From its signature and comment, `make bless` writes the function that C calls into `exports.rs`,
+//! by the rules in `tools/codegen/exports.py`. The module `abi` contains the unsafe code for
+//! pointers. `tests/header.rs` generates the header `include/seafoam.h` from these files and from
+//! the tables of the core crate.
 //!
-//! Every function is `unsafe`, because C cannot express these conditions in types: each pointer
+//! Every export is `unsafe`, because C cannot express these conditions in types: each pointer
 //! must be NULL or point to what the header describes (a handle of that type that was not freed, a
 //! string that ends in NUL, an array of the given length, or memory for one result).
 
 // The names are those of the C API, so that one search finds each of them in both languages.
 #![allow(non_camel_case_types)]
 #![allow(unsafe_code)] // for callers in C
+#![allow(clippy::boxed_local)] // a handle that C frees arrives in its box
+#![allow(clippy::too_many_arguments)] // C has no structs for options
 
 mod abi;
 mod version;
@@ -23,7 +27,6 @@ mod config;
 mod cluster;
 mod joined;
 mod leadership;
-mod lease;
 mod members;
 mod messages;
 mod receipt;
@@ -73,6 +76,9 @@ mod async_calls;
 mod stats;
 
 mod log;
+
+#[rustfmt::skip]
+mod exports;
 
 /// cbindgen:ignore
 mod jni;

@@ -3,12 +3,10 @@
 use std::ffi::c_char;
 use std::time::Duration;
 
-use seafoam_core::{LockOptions, Runner};
+use seafoam_core::{Cluster, LockOptions, Result, Runner};
 
-use crate::abi::{fallible, handle, out, text, timeout, unless_zero};
-use crate::call::{WithoutValue, seafoam_call};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::Out;
+use crate::call::{WithoutValue, seafoam_call, seafoam_call_finish_run};
 use crate::run::{Next, seafoam_run};
 
 /// The result of an attempt to lock, which is released unless the application takes it.
@@ -40,12 +38,12 @@ impl Drop for Locked {
 
 pub(crate) fn lock_options(
     at_least_millis: u64,
-    at_most_millis: u64,
-    lease_millis: u64,
+    at_most: Option<Duration>,
+    lease: Option<Duration>,
 ) -> LockOptions {
     let mut options = LockOptions::default().at_least(Duration::from_millis(at_least_millis));
-    options.at_most = unless_zero(at_most_millis);
-    options.lease = unless_zero(lease_millis);
+    options.at_most = at_most;
+    options.lease = lease;
     options
 }
 
@@ -70,26 +68,19 @@ pub(crate) fn lock_options(
 /// accepted; `SEAFOAM_BUSY` if there are too many open calls; `SEAFOAM_NOT_VALID` if the members
 /// that store the lock are too old, or a container needs `arbiter`; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_lock(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
+pub(crate) fn seafoam_cluster_lock(
+    cluster: &Cluster,
+    name: &str,
     at_least_millis: u64,
-    at_most_millis: u64,
-    lease_millis: u64,
+    at_most: Option<Duration>,
+    lease: Option<Duration>,
     timeout_millis: i64,
-    run: *mut *mut seafoam_run,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = out!(run);
-        let cluster = handle!(cluster).running()?;
-        let options = lock_options(at_least_millis, at_most_millis, lease_millis);
-        let wait = (timeout_millis >= 0).then(|| timeout(timeout_millis));
-        let call = Locked::acquire(cluster.waiting_lock_runner(text!(name), wait, options)?);
-        out.give(seafoam_call::new(call).finish::<Locked>()?.keep());
-        Ok(())
-    })
+    run: Out<*mut seafoam_run>,
+) -> Result<()> {
+    let options = lock_options(at_least_millis, at_most, lease);
+    let wait = u64::try_from(timeout_millis).ok().map(Duration::from_millis);
+    let call = Locked::acquire(cluster.waiting_lock_runner(name, wait, options)?);
+    seafoam_call_finish_run(&seafoam_call::new(call), run)
 }
 
 /// Acquires a lock if it is free, without waiting for its holder.
@@ -113,24 +104,17 @@ pub unsafe extern "C" fn seafoam_cluster_lock(
 /// many locks or open calls; `SEAFOAM_NOT_VALID` if the members that store the lock are too old, or
 /// a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the lock was not
 /// acquired.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_try_lock(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
+pub(crate) fn seafoam_cluster_try_lock(
+    cluster: &Cluster,
+    name: &str,
     at_least_millis: u64,
-    at_most_millis: u64,
-    timeout_millis: i64,
-    run: *mut *mut seafoam_run,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = out!(run);
-        let options = lock_options(at_least_millis, at_most_millis, 0);
-        let options = options.timeout(timeout(timeout_millis));
-        let call = Locked::acquire(handle!(cluster).running()?.lock_runner(text!(name), options)?);
-        out.give(seafoam_call::new(call).finish::<Locked>()?.keep());
-        Ok(())
-    })
+    at_most: Option<Duration>,
+    timeout: Duration,
+    run: Out<*mut seafoam_run>,
+) -> Result<()> {
+    let options = lock_options(at_least_millis, at_most, None).timeout(timeout);
+    let call = Locked::acquire(cluster.lock_runner(name, options)?);
+    seafoam_call_finish_run(&seafoam_call::new(call), run)
 }
 
 /// Does what `seafoam_cluster_try_lock` does, with a lease of its own: 1 s to 1 h, or 0 for the default.
@@ -138,25 +122,18 @@ pub unsafe extern "C" fn seafoam_cluster_try_lock(
 /// Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 /// Errors: those of `seafoam_cluster_try_lock`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_try_lock_with_lease(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
+pub(crate) fn seafoam_cluster_try_lock_with_lease(
+    cluster: &Cluster,
+    name: &str,
     at_least_millis: u64,
-    at_most_millis: u64,
-    lease_millis: u64,
-    timeout_millis: i64,
-    run: *mut *mut seafoam_run,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = out!(run);
-        let options = lock_options(at_least_millis, at_most_millis, lease_millis);
-        let options = options.timeout(timeout(timeout_millis));
-        let call = Locked::acquire(handle!(cluster).running()?.lock_runner(text!(name), options)?);
-        out.give(seafoam_call::new(call).finish::<Locked>()?.keep());
-        Ok(())
-    })
+    at_most: Option<Duration>,
+    lease: Option<Duration>,
+    timeout: Duration,
+    run: Out<*mut seafoam_run>,
+) -> Result<()> {
+    let options = lock_options(at_least_millis, at_most, lease).timeout(timeout);
+    let call = Locked::acquire(cluster.lock_runner(name, options)?);
+    seafoam_call_finish_run(&seafoam_call::new(call), run)
 }
 
 /// Releases a lock, as `seafoam_run_end` does, and checks that it was held until now.
@@ -164,15 +141,9 @@ pub unsafe extern "C" fn seafoam_cluster_try_lock_with_lease(
 /// Threads: any.
 /// Errors: `SEAFOAM_NOT_LEADER` if the lock was lost, so that another holder may have begun;
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_unlock(
-    run: *const seafoam_run,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = WithoutValue::new(handle!(run).runner.unlock());
-        seafoam_call::new(call).finish::<()>()
-    })
+pub(crate) fn seafoam_run_unlock(run: &seafoam_run) -> Result<()> {
+    let call = WithoutValue::new(run.runner.unlock());
+    seafoam_call::new(call).finish()
 }
 
 /// Replaces the minimum and the maximum hold time of a lock, which then count from now.
@@ -183,21 +154,16 @@ pub unsafe extern "C" fn seafoam_run_unlock(
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the lock has a lease, or for a time that is not accepted;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_extend(
-    run: *const seafoam_run,
+pub(crate) fn seafoam_run_extend(
+    run: &seafoam_run,
     at_least_millis: u64,
     at_most_millis: u64,
-    is_held: *mut bool,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let is_held = out!(is_held);
-        let [at_least, at_most] = [at_least_millis, at_most_millis].map(Duration::from_millis);
-        let call = handle!(run).runner.extend(at_least, at_most);
-        is_held.put(call.wait()?);
-        Ok(())
-    })
+    is_held: Out<bool>,
+) -> Result<()> {
+    let [at_least, at_most] = [at_least_millis, at_most_millis].map(Duration::from_millis);
+    let call = run.runner.extend(at_least, at_most);
+    is_held.put(call.wait()?);
+    Ok(())
 }
 
 /// Gets the name of the member that holds a lock which was not acquired. Otherwise it is empty.
@@ -205,15 +171,7 @@ pub unsafe extern "C" fn seafoam_run_extend(
 /// Ownership: free `*holder` with `seafoam_string_free`.
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if an argument is NULL.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_holder(
-    run: *const seafoam_run,
-    holder: *mut *mut c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let holder = out!(holder);
-        holder.give_text(&handle!(run).runner.holder().unwrap_or_default());
-        Ok(())
-    })
+pub(crate) fn seafoam_run_holder(run: &seafoam_run, holder: Out<*mut c_char>) -> Result<()> {
+    holder.give_text(&run.runner.holder().unwrap_or_default());
+    Ok(())
 }

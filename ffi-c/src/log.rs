@@ -2,14 +2,12 @@
 
 use std::cell::Cell;
 use std::ffi::{c_char, c_int, c_void};
+use std::time::Duration;
 
 use seafoam_core::{ClusterLogger, Error, ErrorCode, LogLevel, LogRecord, Result};
 
-use crate::abi::{
-    UserData, c_string, fallible, handle, plain, seafoam_drop, text, timeout, value_of,
-};
+use crate::abi::{UserData, c_string, value_of};
 use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
 use crate::words::seafoam_level;
 
 /// Function that receives log lines. It is called on a thread of the library, with one line at a
@@ -59,28 +57,19 @@ fn check_thread() -> Result<()> {
 /// Ownership: `drop` is called exactly once with `user_data`, when the logger will not be called
 /// again, and even if this call fails. `drop` can be NULL.
 /// Threads: any, but not from inside the logger.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_set_logger(
-    logger: seafoam_logger,
-    user_data: *mut c_void,
-    drop: seafoam_drop,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    let user_data = UserData::new(user_data, drop);
-    fallible!(error, {
-        check_thread()?;
-        let call = logger.map(|function| -> seafoam_core::Logger {
-            Box::new(move |level: LogLevel, line: &str| {
-                let line = c_string(line);
-                IN_LOGGER.set(true);
-                // SAFETY: the caller provided the function and its data for this call.
-                unsafe { function(user_data.pointer(), level.number().into(), line.as_ptr()) };
-                IN_LOGGER.set(false);
-            })
-        });
-        seafoam_core::set_logger(call);
-        Ok(())
-    })
+pub(crate) fn seafoam_set_logger(logger: seafoam_logger, user_data: UserData) -> Result<()> {
+    check_thread()?;
+    let forward = logger.map(|function| -> seafoam_core::Logger {
+        Box::new(move |level: LogLevel, line: &str| {
+            let line = c_string(line);
+            IN_LOGGER.set(true);
+            // SAFETY: the caller provided the function and its data for this call.
+            unsafe { function(user_data.pointer(), level.number().into(), line.as_ptr()) };
+            IN_LOGGER.set(false);
+        })
+    });
+    seafoam_core::set_logger(forward);
+    Ok(())
 }
 
 /// Sets the logger that receives the log lines of this cluster.
@@ -99,33 +88,22 @@ pub unsafe extern "C" fn seafoam_set_logger(
 /// Threads: any, but not from inside a logger.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_logger(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_set_logger(
+    cluster: &seafoam_cluster,
     logger: seafoam_cluster_logger,
-    user_data: *mut c_void,
-    drop: seafoam_drop,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    let user_data = UserData::new(user_data, drop);
-    fallible!(error, {
-        let cluster = handle!(cluster);
-        check_thread()?;
-        let call = logger.map(|function| -> ClusterLogger {
-            Box::new(move |record: &LogRecord| {
-                let [of, node, line] =
-                    [&*record.cluster, &*record.node, &record.text].map(c_string);
-                let (of, node, line) = (of.as_ptr(), node.as_ptr(), line.as_ptr());
-                IN_LOGGER.set(true);
-                // SAFETY: the caller provided the function and its data for this call.
-                unsafe {
-                    function(user_data.pointer(), record.level.number().into(), of, node, line);
-                }
-                IN_LOGGER.set(false);
-            })
-        });
-        cluster.set_logger(call)
-    })
+    user_data: UserData,
+) -> Result<()> {
+    check_thread()?;
+    cluster.set_logger(logger.map(|function| -> ClusterLogger {
+        Box::new(move |record: &LogRecord| {
+            let [of, node, line] = [&*record.cluster, &*record.node, &record.text].map(c_string);
+            let (of, node, line) = (of.as_ptr(), node.as_ptr(), line.as_ptr());
+            IN_LOGGER.set(true);
+            // SAFETY: the caller provided the function and its data for this call.
+            unsafe { function(user_data.pointer(), record.level.number().into(), of, node, line) };
+            IN_LOGGER.set(false);
+        })
+    }))
 }
 
 /// Sets the threshold of the log for the whole process.
@@ -137,16 +115,9 @@ pub unsafe extern "C" fn seafoam_cluster_set_logger(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the level does not exist.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_set_log_level(
-    level: c_int,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let level = value_of("level", level, LogLevel::ALL, LogLevel::number)?;
-        seafoam_core::set_log_level(level);
-        Ok(())
-    })
+pub(crate) fn seafoam_set_log_level(level: c_int) -> Result<()> {
+    seafoam_core::set_log_level(value_of("level", level, LogLevel::ALL, LogLevel::number)?);
+    Ok(())
 }
 
 /// Returns the threshold of the log.
@@ -154,9 +125,8 @@ pub unsafe extern "C" fn seafoam_set_log_level(
 /// Note: The result is one of `SEAFOAM_LOG_...`.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_log_level() -> seafoam_level {
-    plain!({ seafoam_core::log_level().number().into() })
+pub(crate) fn seafoam_log_level() -> seafoam_level {
+    seafoam_core::log_level().number().into()
 }
 
 /// Writes a line of the application to seafoam's log.
@@ -167,28 +137,17 @@ pub extern "C" fn seafoam_log_level() -> seafoam_level {
 /// Threads: any, also from inside the logger. Does not wait for the logger.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the level does not exist or the text is not accepted.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_log(
-    level: c_int,
-    line: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let level = value_of("level", level, LogLevel::ALL, LogLevel::number)?;
-        seafoam_core::log(level, text!(line));
-        Ok(())
-    })
+pub(crate) fn seafoam_log(level: c_int, line: &str) -> Result<()> {
+    seafoam_core::log(value_of("level", level, LogLevel::ALL, LogLevel::number)?, line);
+    Ok(())
 }
 
 /// Waits until all lines so far have been passed to their loggers, or for `timeout_millis` (a negative
 /// value waits without limit). Returns at once if the logger calls it.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_flush_log(timeout_millis: i64) {
-    plain!({
-        if !IN_LOGGER.get() {
-            seafoam_core::flush_log(timeout(timeout_millis));
-        }
-    });
+pub(crate) fn seafoam_flush_log(timeout: Duration) {
+    if !IN_LOGGER.get() {
+        seafoam_core::flush_log(timeout);
+    }
 }

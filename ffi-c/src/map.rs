@@ -1,16 +1,12 @@
 //! The calls of a shared map.
 
-use std::ffi::{c_char, c_void};
+use std::time::Duration;
 
-use seafoam_core::{Error, ErrorCode, Map, MapCounter, MapOptions};
+use seafoam_core::{Cluster, Error, ErrorCode, Map, MapCounter, MapEntry, MapOptions, Result};
 
-use crate::abi::{
-    Out, bytes, fallible, handle, maybe_out, out, plain, take, text, timeout, unless_zero,
-};
+use crate::abi::{MaybeOut, Out};
 use crate::call::seafoam_call;
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
-use crate::map_entries::{give_entry, seafoam_changes, seafoam_entries, seafoam_entry, ttl_millis};
+use crate::map_entries::{seafoam_changes, seafoam_entries, seafoam_entry, ttl_millis};
 
 /// The `if_version` of a write without a condition.
 pub const SEAFOAM_ANY_VERSION: u64 = u64::MAX;
@@ -25,13 +21,13 @@ pub(crate) fn condition(if_version: u64) -> Option<u64> {
 
 fn put_counter(
     counter: MapCounter,
-    sum: &Out<i64>,
-    version: Option<Out<u64>>,
-    remaining_millis: Option<Out<u64>>,
+    sum: Out<i64>,
+    version: MaybeOut<u64>,
+    remaining_millis: MaybeOut<u64>,
 ) {
     sum.put(counter.value);
-    version.inspect(|out| out.put(counter.version));
-    remaining_millis.inspect(|out| out.put(ttl_millis(counter.ttl)));
+    version.put(counter.version);
+    remaining_millis.put(ttl_millis(counter.ttl));
 }
 
 /// Opens a map that all members share.
@@ -52,29 +48,24 @@ fn put_counter(
 /// if the cluster can span hosts but has no arbiter or voters; `SEAFOAM_NOT_AVAILABLE` if the node
 /// runs without peers; `SEAFOAM_BUSY` if too many maps are open; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_map(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
+pub(crate) fn seafoam_cluster_map(
+    cluster: &Cluster,
+    name: &str,
     max_bytes: u64,
     evict: bool,
     copy: bool,
-    lease_millis: u64,
-    timeout_millis: u64,
-    map: *mut *mut seafoam_map,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = out!(map);
-        let mut options = MapOptions::default().evict(evict).copy(copy);
-        if max_bytes != 0 {
-            options.max_bytes = max_bytes;
-        }
-        options.lease = unless_zero(lease_millis).unwrap_or(options.lease);
-        options.timeout = unless_zero(timeout_millis).unwrap_or(options.timeout);
-        out.give(seafoam_map(handle!(cluster).running()?.map_with(text!(name), options)?));
-        Ok(())
-    })
+    lease: Option<Duration>,
+    timeout: Option<Duration>,
+    map: Out<*mut seafoam_map>,
+) -> Result<()> {
+    let mut options = MapOptions::default().evict(evict).copy(copy);
+    if max_bytes != 0 {
+        options.max_bytes = max_bytes;
+    }
+    options.lease = lease.unwrap_or(options.lease);
+    options.timeout = timeout.unwrap_or(options.timeout);
+    map.give(seafoam_map(cluster.map_with(name, options)?));
+    Ok(())
 }
 
 /// Waits until the map accepts calls, and this process has its copy.
@@ -87,16 +78,9 @@ pub unsafe extern "C" fn seafoam_cluster_map(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_TIMEOUT`, with the reason; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_ready(
-    map: *const seafoam_map,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(map).0.ready(timeout(timeout_millis));
-        call.wait()
-    })
+pub(crate) fn seafoam_map_ready(map: &Map, timeout: Duration) -> Result<()> {
+    let call = map.ready(timeout);
+    call.wait()
 }
 
 /// Gets the entry of a key.
@@ -112,19 +96,10 @@ pub unsafe extern "C" fn seafoam_map_ready(
 /// `SEAFOAM_TIMEOUT` after the map's timeout; `SEAFOAM_NOT_AVAILABLE`, immediately, if the map has
 /// been unavailable for longer than that; `SEAFOAM_BUSY` if too many calls wait; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_get(
-    map: *const seafoam_map,
-    key: *const c_char,
-    entry: *mut *mut seafoam_entry,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = out!(entry);
-        let call = handle!(map).0.get(text!(key));
-        give_entry(&out, call.wait()?);
-        Ok(())
-    })
+pub(crate) fn seafoam_map_get(map: &Map, key: &str, entry: Out<*mut seafoam_entry>) -> Result<()> {
+    let call = map.get(key);
+    entry.give_some(call.wait()?.map(seafoam_entry::new));
+    Ok(())
 }
 
 /// Writes an entry of up to 1 MiB, and returns its version.
@@ -142,25 +117,17 @@ pub unsafe extern "C" fn seafoam_map_get(
 /// Errors: the same as `seafoam_map_get`; `SEAFOAM_PAYLOAD_TOO_LARGE` for a longer value;
 /// `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is 1 ms to 3650 days; `SEAFOAM_BUSY` if the map is
 /// full. After a timeout, a cancellation or a shutdown, the write may have happened.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_set(
-    map: *const seafoam_map,
-    key: *const c_char,
-    value: *const c_void,
-    length: usize,
-    ttl_millis: u64,
+pub(crate) fn seafoam_map_set(
+    map: &Map,
+    key: &str,
+    value: &[u8],
+    ttl: Option<Duration>,
     if_version: u64,
-    version: *mut u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = maybe_out!(version);
-        let (value, ttl) = (bytes!(value, length), unless_zero(ttl_millis));
-        let call = handle!(map).0.set(text!(key), value, ttl, condition(if_version));
-        let written = call.wait()?;
-        out.inspect(|out| out.put(written.unwrap_or(0)));
-        Ok(())
-    })
+    version: MaybeOut<u64>,
+) -> Result<()> {
+    let call = map.set(key, value, ttl, condition(if_version));
+    version.put(call.wait()?.unwrap_or(0));
+    Ok(())
 }
 
 /// Removes an entry and returns it, to one caller only.
@@ -176,21 +143,15 @@ pub unsafe extern "C" fn seafoam_map_set(
 ///
 /// Errors: the same as `seafoam_map_get`. After a timeout, a cancellation or a shutdown, the entry
 /// may have been removed.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_delete(
-    map: *const seafoam_map,
-    key: *const c_char,
+pub(crate) fn seafoam_map_delete(
+    map: &Map,
+    key: &str,
     if_version: u64,
-    entry: *mut *mut seafoam_entry,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = maybe_out!(entry);
-        let call = handle!(map).0.delete(text!(key), condition(if_version));
-        let removed = call.wait()?;
-        out.inspect(|out| give_entry(out, removed));
-        Ok(())
-    })
+    entry: MaybeOut<*mut seafoam_entry>,
+) -> Result<()> {
+    let call = map.delete(key, condition(if_version));
+    entry.give_some(call.wait()?.map(seafoam_entry::new));
+    Ok(())
 }
 
 /// Adds to a counter, and returns the sum.
@@ -206,25 +167,18 @@ pub unsafe extern "C" fn seafoam_map_delete(
 ///
 /// Errors: the same as `seafoam_map_set`; `SEAFOAM_CONFLICT` if the value or the sum is no such
 /// integer.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_add(
-    map: *const seafoam_map,
-    key: *const c_char,
+pub(crate) fn seafoam_map_add(
+    map: &Map,
+    key: &str,
     amount: i64,
-    ttl_millis: u64,
-    sum: *mut i64,
-    version: *mut u64,
-    remaining_millis: *mut u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let sum = out!(sum);
-        let version = maybe_out!(version);
-        let remaining_millis = maybe_out!(remaining_millis);
-        let call = handle!(map).0.add(text!(key), amount, unless_zero(ttl_millis));
-        put_counter(call.wait()?, &sum, version, remaining_millis);
-        Ok(())
-    })
+    ttl: Option<Duration>,
+    sum: Out<i64>,
+    version: MaybeOut<u64>,
+    remaining_millis: MaybeOut<u64>,
+) -> Result<()> {
+    let call = map.add(key, amount, ttl);
+    put_counter(call.wait()?, sum, version, remaining_millis);
+    Ok(())
 }
 
 /// Changes only the expiry of an entry, and returns its new version.
@@ -240,21 +194,15 @@ pub unsafe extern "C" fn seafoam_map_add(
 ///
 /// Errors: the same as `seafoam_map_get`; `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is 1 ms to
 /// 3650 days. After a timeout, a cancellation or a shutdown, the expiry may have been changed.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_touch(
-    map: *const seafoam_map,
-    key: *const c_char,
-    ttl_millis: u64,
-    version: *mut u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = maybe_out!(version);
-        let call = handle!(map).0.touch(text!(key), unless_zero(ttl_millis));
-        let written = call.wait()?;
-        out.inspect(|out| out.put(written.unwrap_or(0)));
-        Ok(())
-    })
+pub(crate) fn seafoam_map_touch(
+    map: &Map,
+    key: &str,
+    ttl: Option<Duration>,
+    version: MaybeOut<u64>,
+) -> Result<()> {
+    let call = map.touch(key, ttl);
+    version.put(call.wait()?.unwrap_or(0));
+    Ok(())
 }
 
 /// Gets the entries whose keys begin with a prefix, sorted by key.
@@ -266,19 +214,14 @@ pub unsafe extern "C" fn seafoam_map_touch(
 /// Threads: any.
 ///
 /// Errors: the same as `seafoam_map_get`; `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_scan(
-    map: *const seafoam_map,
-    prefix: *const c_char,
-    entries: *mut *mut seafoam_entries,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = out!(entries);
-        let call = handle!(map).0.scan(text!(prefix));
-        out.give(seafoam_entries::new(call.wait()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_map_scan(
+    map: &Map,
+    prefix: &str,
+    entries: Out<*mut seafoam_entries>,
+) -> Result<()> {
+    let call = map.scan(prefix);
+    entries.give(seafoam_entries::new(call.wait()?));
+    Ok(())
 }
 
 /// Gets the entry of a key from this process's copy.
@@ -293,17 +236,9 @@ pub unsafe extern "C" fn seafoam_map_scan(
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for a key that is not accepted; `SEAFOAM_NOT_AVAILABLE` if this
 /// process has no copy, or has not loaded it yet; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_peek(
-    map: *const seafoam_map,
-    key: *const c_char,
-    entry: *mut *mut seafoam_entry,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        give_entry(&out!(entry), handle!(map).0.peek(text!(key))?);
-        Ok(())
-    })
+pub(crate) fn seafoam_map_peek(map: &Map, key: &str, entry: Out<*mut seafoam_entry>) -> Result<()> {
+    entry.give_some(map.peek(key)?.map(seafoam_entry::new));
+    Ok(())
 }
 
 /// Gets the entries of this process's copy whose keys begin with a prefix.
@@ -315,17 +250,13 @@ pub unsafe extern "C" fn seafoam_map_peek(
 /// Threads: any.
 ///
 /// Errors: the same as `seafoam_map_peek`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_entries(
-    map: *const seafoam_map,
-    prefix: *const c_char,
-    entries: *mut *mut seafoam_entries,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(entries).give(seafoam_entries::new(handle!(map).0.entries(text!(prefix))?));
-        Ok(())
-    })
+pub(crate) fn seafoam_map_entries(
+    map: &Map,
+    prefix: &str,
+    entries: Out<*mut seafoam_entries>,
+) -> Result<()> {
+    entries.give(seafoam_entries::new(map.entries(prefix)?));
+    Ok(())
 }
 
 /// Waits for the events of a watch that follow a cursor.
@@ -341,32 +272,25 @@ pub unsafe extern "C" fn seafoam_map_entries(
 /// Errors: `SEAFOAM_INVALID_CONFIG` for a prefix or cursor that is not accepted;
 /// `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy; `SEAFOAM_BUSY` if too many watches wait;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_changes(
-    map: *const seafoam_map,
-    prefix: *const c_char,
-    cursor: *const c_void,
-    length: usize,
-    timeout_millis: i64,
-    changes: *mut *mut seafoam_changes,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = out!(changes);
-        let call = handle!(map).0.changes(text!(prefix), bytes!(cursor, length));
-        let unchanged = || Error::new(ErrorCode::Timeout, "no watched key has changed in time");
-        let result = call.wait_for(timeout(timeout_millis)).ok_or_else(unchanged)?;
-        out.give(seafoam_changes::new(result?));
-        Ok(())
-    })
+pub(crate) fn seafoam_map_changes(
+    map: &Map,
+    prefix: &str,
+    cursor: &[u8],
+    timeout: Duration,
+    changes: Out<*mut seafoam_changes>,
+) -> Result<()> {
+    let call = map.changes(prefix, cursor);
+    let unchanged = || Error::new(ErrorCode::Timeout, "no watched key has changed in time");
+    let result = call.wait_for(timeout).ok_or_else(unchanged)?;
+    changes.give(seafoam_changes::new(result?));
+    Ok(())
 }
 
 /// Frees a handle of a map, which stays open. Does nothing for NULL.
 ///
 /// Threads: any, but not while another function uses this handle.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_map_free(map: *mut seafoam_map) {
-    plain!({ drop(take!(map)) });
+pub(crate) fn seafoam_map_free(map: Box<seafoam_map>) {
+    drop(map);
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its entry, or NULL.
@@ -374,16 +298,12 @@ pub unsafe extern "C" fn seafoam_map_free(map: *mut seafoam_map) {
 /// Ownership: free `*entry` with `seafoam_entry_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_entry(
-    call: *const seafoam_call,
-    entry: *mut *mut seafoam_entry,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        give_entry(&out!(entry), handle!(call).finish()?);
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_entry(
+    call: &seafoam_call,
+    entry: Out<*mut seafoam_entry>,
+) -> Result<()> {
+    entry.give_some(call.finish::<Option<MapEntry>>()?.map(seafoam_entry::new));
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its entries.
@@ -391,32 +311,21 @@ pub unsafe extern "C" fn seafoam_call_finish_entry(
 /// Ownership: free `*entries` with `seafoam_entries_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_entries(
-    call: *const seafoam_call,
-    entries: *mut *mut seafoam_entries,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(entries).give(seafoam_entries::new(handle!(call).finish()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_entries(
+    call: &seafoam_call,
+    entries: Out<*mut seafoam_entries>,
+) -> Result<()> {
+    entries.give(seafoam_entries::new(call.finish()?));
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets the version of its write, or 0.
 ///
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_version(
-    call: *const seafoam_call,
-    version: *mut u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(version).put(handle!(call).finish::<Option<u64>>()?.unwrap_or(0));
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_version(call: &seafoam_call, version: Out<u64>) -> Result<()> {
+    version.put(call.finish::<Option<u64>>()?.unwrap_or(0));
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its counter.
@@ -424,21 +333,14 @@ pub unsafe extern "C" fn seafoam_call_finish_version(
 /// Ownership: `version` and `remaining_millis` can be NULL.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_counter(
-    call: *const seafoam_call,
-    sum: *mut i64,
-    version: *mut u64,
-    remaining_millis: *mut u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let sum = out!(sum);
-        let version = maybe_out!(version);
-        let remaining_millis = maybe_out!(remaining_millis);
-        put_counter(handle!(call).finish()?, &sum, version, remaining_millis);
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_counter(
+    call: &seafoam_call,
+    sum: Out<i64>,
+    version: MaybeOut<u64>,
+    remaining_millis: MaybeOut<u64>,
+) -> Result<()> {
+    put_counter(call.finish()?, sum, version, remaining_millis);
+    Ok(())
 }
 
 /// Waits for a call, as `seafoam_call_finish` does, and gets its events.
@@ -446,14 +348,10 @@ pub unsafe extern "C" fn seafoam_call_finish_counter(
 /// Ownership: free `*changes` with `seafoam_changes_free`.
 /// Threads: one at a time for each call.
 /// Errors: those of `seafoam_call_finish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_call_finish_changes(
-    call: *const seafoam_call,
-    changes: *mut *mut seafoam_changes,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        out!(changes).give(seafoam_changes::new(handle!(call).finish()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_call_finish_changes(
+    call: &seafoam_call,
+    changes: Out<*mut seafoam_changes>,
+) -> Result<()> {
+    changes.give(seafoam_changes::new(call.finish()?));
+    Ok(())
 }

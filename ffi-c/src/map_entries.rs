@@ -1,12 +1,11 @@
 //! The entries and events that a shared map returns.
 
-use std::ffi::{CString, c_char};
-use std::ptr;
+use std::ffi::{CStr, CString};
 use std::time::Duration;
 
 use seafoam_core::{MapChanges, MapEntry, MapEvent, MapEventKind};
 
-use crate::abi::{Out, c_string, lend_bytes, maybe_handle, maybe_out, plain, take};
+use crate::abi::{MaybeOut, c_string, lend_bytes};
 use crate::words::seafoam_map_event_kind;
 
 /// An entry of a shared map. It never changes and can be read from any thread.
@@ -33,7 +32,7 @@ struct Change {
 }
 
 impl seafoam_entry {
-    fn new(MapEntry { key, value, version, ttl, .. }: MapEntry) -> Self {
+    pub(crate) fn new(MapEntry { key, value, version, ttl, .. }: MapEntry) -> Self {
         Self { key: c_string(&key), value, version, ttl_millis: ttl_millis(ttl) }
     }
 }
@@ -57,23 +56,12 @@ pub(crate) fn ttl_millis(ttl: Option<Duration>) -> u64 {
     ttl.map_or(0, |ttl| u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX))
 }
 
-pub(crate) fn give_entry(out: &Out<*mut seafoam_entry>, entry: Option<MapEntry>) {
-    if let Some(entry) = entry {
-        out.give(seafoam_entry::new(entry));
-    }
-}
-
-fn change_at(changes: Option<&seafoam_changes>, index: usize) -> Option<&Change> {
-    changes?.events.get(index)
-}
-
 /// Returns the key of an entry, or NULL for NULL.
 ///
 /// Ownership: borrowed, valid as long as `entry`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_entry_key(entry: *const seafoam_entry) -> *const c_char {
-    plain!({ maybe_handle!(entry).map_or(ptr::null(), |entry| entry.key.as_ptr()) })
+pub(crate) fn seafoam_entry_key(entry: &seafoam_entry) -> &CStr {
+    &entry.key
 }
 
 /// Returns the value of an entry, and stores its size in `*length`. There is no NUL after the value.
@@ -81,105 +69,83 @@ pub unsafe extern "C" fn seafoam_entry_key(entry: *const seafoam_entry) -> *cons
 ///
 /// Ownership: borrowed, valid as long as `entry`. `length` can be NULL.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_entry_value(
-    entry: *const seafoam_entry,
-    length: *mut usize,
-) -> *const u8 {
-    plain!({ lend_bytes(maybe_handle!(entry).map(|entry| &*entry.value), maybe_out!(length)) })
+pub(crate) fn seafoam_entry_value(entry: &seafoam_entry, length: MaybeOut<usize>) -> *const u8 {
+    lend_bytes(&entry.value, length)
 }
 
 /// Returns the version of an entry, or 0 for NULL. It is below 2^53, and higher than that of each
 /// earlier write to the map.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_entry_version(entry: *const seafoam_entry) -> u64 {
-    plain!({ maybe_handle!(entry).map_or(0, |entry| entry.version) })
+pub(crate) fn seafoam_entry_version(entry: &seafoam_entry) -> u64 {
+    entry.version
 }
 
 /// Returns the time from the read until an entry expires, or 0 if it never does.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_entry_ttl_millis(entry: *const seafoam_entry) -> u64 {
-    plain!({ maybe_handle!(entry).map_or(0, |entry| entry.ttl_millis) })
+pub(crate) fn seafoam_entry_ttl_millis(entry: &seafoam_entry) -> u64 {
+    entry.ttl_millis
 }
 
 /// Frees an entry. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_entry_free(entry: *mut seafoam_entry) {
-    plain!({ drop(take!(entry)) });
+pub(crate) fn seafoam_entry_free(entry: Box<seafoam_entry>) {
+    drop(entry);
 }
 
 /// Returns the number of entries, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_entries_length(entries: *const seafoam_entries) -> usize {
-    plain!({ maybe_handle!(entries).map_or(0, |entries| entries.0.len()) })
+pub(crate) fn seafoam_entries_length(entries: &seafoam_entries) -> usize {
+    entries.0.len()
 }
 
 /// Returns an entry, or NULL after the last one.
 ///
 /// Ownership: borrowed, valid as long as `entries`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_entries_get(
-    entries: *const seafoam_entries,
+pub(crate) fn seafoam_entries_get(
+    entries: &seafoam_entries,
     index: usize,
-) -> *const seafoam_entry {
-    plain!({
-        let entry = maybe_handle!(entries).and_then(|entries| entries.0.get(index));
-        entry.map_or(ptr::null(), ptr::from_ref)
-    })
+) -> Option<&seafoam_entry> {
+    entries.0.get(index)
 }
 
 /// Frees a list of entries. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_entries_free(entries: *mut seafoam_entries) {
-    plain!({ drop(take!(entries)) });
+pub(crate) fn seafoam_entries_free(entries: Box<seafoam_entries>) {
+    drop(entries);
 }
 
 /// Returns the number of events, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_changes_length(changes: *const seafoam_changes) -> usize {
-    plain!({ maybe_handle!(changes).map_or(0, |changes| changes.events.len()) })
+pub(crate) fn seafoam_changes_length(changes: &seafoam_changes) -> usize {
+    changes.events.len()
 }
 
 /// Returns the kind of an event, or -1 after the last one.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_changes_kind(
-    changes: *const seafoam_changes,
+pub(crate) fn seafoam_changes_kind(
+    changes: &seafoam_changes,
     index: usize,
-) -> seafoam_map_event_kind {
-    plain!({
-        change_at(maybe_handle!(changes), index)
-            .map_or(-1, |change| i32::from(change.kind.number()))
-    })
+) -> Option<seafoam_map_event_kind> {
+    Some(changes.events.get(index)?.kind.number().into())
 }
 
 /// Returns the entry of a `SEAFOAM_MAP_SET` or `SEAFOAM_MAP_REMOVED` event, and otherwise NULL.
 ///
 /// Ownership: borrowed, valid as long as `changes`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_changes_entry(
-    changes: *const seafoam_changes,
+pub(crate) fn seafoam_changes_entry(
+    changes: &seafoam_changes,
     index: usize,
-) -> *const seafoam_entry {
-    plain!({
-        let change = change_at(maybe_handle!(changes), index);
-        change.and_then(|change| change.entry.as_ref()).map_or(ptr::null(), ptr::from_ref)
-    })
+) -> Option<&seafoam_entry> {
+    changes.events.get(index)?.entry.as_ref()
 }
 
 /// Returns the cursor for the next call of `seafoam_map_changes`, and stores its size in `*length`.
@@ -187,20 +153,16 @@ pub unsafe extern "C" fn seafoam_changes_entry(
 ///
 /// Ownership: borrowed, valid as long as `changes`. `length` can be NULL.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_changes_cursor(
-    changes: *const seafoam_changes,
-    length: *mut usize,
+pub(crate) fn seafoam_changes_cursor(
+    changes: &seafoam_changes,
+    length: MaybeOut<usize>,
 ) -> *const u8 {
-    plain!({
-        lend_bytes(maybe_handle!(changes).map(|changes| &*changes.cursor), maybe_out!(length))
-    })
+    lend_bytes(&changes.cursor, length)
 }
 
 /// Frees the events of a watch. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_changes_free(changes: *mut seafoam_changes) {
-    plain!({ drop(take!(changes)) });
+pub(crate) fn seafoam_changes_free(changes: Box<seafoam_changes>) {
+    drop(changes);
 }

@@ -1,12 +1,10 @@
 //! Functions that read the nodes of a cluster and change what this process knows about them.
 
-use std::ffi::{c_char, c_int};
+use std::ffi::c_int;
 
-use seafoam_core::{NodeRank, NodeStatus};
+use seafoam_core::{Cluster, NodeRank, NodeStatus, Result};
 
-use crate::abi::{Out, bad_argument, fallible, handle, maybe_out, out, text, value_of};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::{MaybeOut, Out, bad_argument, value_of};
 use crate::node::{seafoam_node, seafoam_nodes};
 use crate::why::seafoam_why;
 
@@ -16,17 +14,12 @@ use crate::why::seafoam_why;
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_local_node(
-    cluster: *const seafoam_cluster,
-    node: *mut *mut seafoam_node,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let node: Out<*mut seafoam_node> = out!(node);
-        node.give(seafoam_node::new(handle!(cluster).running()?.local_node()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_local_node(
+    cluster: &Cluster,
+    node: Out<*mut seafoam_node>,
+) -> Result<()> {
+    node.give(seafoam_node::new(cluster.local_node()?));
+    Ok(())
 }
 
 /// Gets every node in the member table, sorted by name.
@@ -38,17 +31,12 @@ pub unsafe extern "C" fn seafoam_cluster_local_node(
 /// Threads: any. Does not wait for the network.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_all_nodes(
-    cluster: *const seafoam_cluster,
-    nodes: *mut *mut seafoam_nodes,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let nodes: Out<*mut seafoam_nodes> = out!(nodes);
-        nodes.give(seafoam_nodes::new(handle!(cluster).running()?.all_nodes()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_all_nodes(
+    cluster: &Cluster,
+    nodes: Out<*mut seafoam_nodes>,
+) -> Result<()> {
+    nodes.give(seafoam_nodes::new(cluster.all_nodes()?));
+    Ok(())
 }
 
 /// Gets the alive and suspected nodes, including this one, sorted by name.
@@ -57,17 +45,12 @@ pub unsafe extern "C" fn seafoam_cluster_all_nodes(
 /// Threads: any. Does not wait for the network.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_healthy_nodes(
-    cluster: *const seafoam_cluster,
-    nodes: *mut *mut seafoam_nodes,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let nodes: Out<*mut seafoam_nodes> = out!(nodes);
-        nodes.give(seafoam_nodes::new(handle!(cluster).running()?.healthy_nodes()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_healthy_nodes(
+    cluster: &Cluster,
+    nodes: Out<*mut seafoam_nodes>,
+) -> Result<()> {
+    nodes.give(seafoam_nodes::new(cluster.healthy_nodes()?));
+    Ok(())
 }
 
 /// Gets the node with this name or address.
@@ -78,21 +61,13 @@ pub unsafe extern "C" fn seafoam_cluster_healthy_nodes(
 /// Threads: any. Does not wait for the network.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_node(
-    cluster: *const seafoam_cluster,
-    name_or_address: *const c_char,
-    node: *mut *mut seafoam_node,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let node: Out<*mut seafoam_node> = out!(node);
-        let cluster = handle!(cluster).running()?;
-        if let Some(found) = cluster.node(text!(name_or_address))? {
-            node.give(seafoam_node::new(found));
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_node(
+    cluster: &Cluster,
+    name_or_address: &str,
+    node: Out<*mut seafoam_node>,
+) -> Result<()> {
+    node.give_some(cluster.node(name_or_address)?.map(seafoam_node::new));
+    Ok(())
 }
 
 /// Adds a node by its address, and contacts it until it responds.
@@ -109,22 +84,13 @@ pub unsafe extern "C" fn seafoam_cluster_node(
 ///
 /// Errors: `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_BUSY` if the table is full; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_add_node(
-    cluster: *const seafoam_cluster,
-    address: *const c_char,
-    node: *mut *mut seafoam_node,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let node: Option<Out<*mut seafoam_node>> = maybe_out!(node);
-        let cluster = handle!(cluster).running()?;
-        let added = cluster.add_node(text!(address))?;
-        if let Some(out) = node {
-            out.give(seafoam_node::new(added));
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_add_node(
+    cluster: &Cluster,
+    address: &str,
+    node: MaybeOut<*mut seafoam_node>,
+) -> Result<()> {
+    node.give(seafoam_node::new(cluster.add_node(address)?));
+    Ok(())
 }
 
 /// Removes a node from this node's member table only, and returns it.
@@ -140,22 +106,13 @@ pub unsafe extern "C" fn seafoam_cluster_add_node(
 ///
 /// Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_ADDRESS` for the local node; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_remove_node(
-    cluster: *const seafoam_cluster,
-    node: *const c_char,
-    removed: *mut *mut seafoam_node,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let removed: Option<Out<*mut seafoam_node>> = maybe_out!(removed);
-        let cluster = handle!(cluster).running()?;
-        let node = cluster.remove_node(text!(node))?;
-        if let Some(out) = removed {
-            out.give(seafoam_node::new(node));
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_remove_node(
+    cluster: &Cluster,
+    node: &str,
+    removed: MaybeOut<*mut seafoam_node>,
+) -> Result<()> {
+    removed.give(seafoam_node::new(cluster.remove_node(node)?));
+    Ok(())
 }
 
 /// Removes a member that is dead or has left from all tables, and returns it.
@@ -171,21 +128,13 @@ pub unsafe extern "C" fn seafoam_cluster_remove_node(
 ///
 /// Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` if the member is alive or suspected;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_forget(
-    cluster: *const seafoam_cluster,
-    node: *const c_char,
-    forgotten: *mut *mut seafoam_node,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let forgotten: Option<Out<*mut seafoam_node>> = maybe_out!(forgotten);
-        let node = handle!(cluster).running()?.forget(text!(node))?;
-        if let Some(out) = forgotten {
-            out.give(seafoam_node::new(node));
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_forget(
+    cluster: &Cluster,
+    node: &str,
+    forgotten: MaybeOut<*mut seafoam_node>,
+) -> Result<()> {
+    forgotten.give(seafoam_node::new(cluster.forget(node)?));
+    Ok(())
 }
 
 /// Pings a node and returns the round-trip time.
@@ -201,23 +150,14 @@ pub unsafe extern "C" fn seafoam_cluster_forget(
 /// Errors: `SEAFOAM_TIMEOUT` after 2 s without a response; `SEAFOAM_UNKNOWN_NODE` if `node` is
 /// neither a member nor an address; `SEAFOAM_RESOLVE_FAILED`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_ping_node(
-    cluster: *const seafoam_cluster,
-    node: *const c_char,
-    millis: *mut f64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let millis = maybe_out!(millis);
-        let cluster = handle!(cluster).running()?;
-        let call = cluster.ping_node(text!(node));
-        let measured = call.wait()?;
-        if let Some(out) = millis {
-            out.put(measured);
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_ping_node(
+    cluster: &Cluster,
+    node: &str,
+    millis: MaybeOut<f64>,
+) -> Result<()> {
+    let call = cluster.ping_node(node);
+    millis.put(call.wait()?);
+    Ok(())
 }
 
 /// Reports the status of another member to the cluster.
@@ -235,31 +175,25 @@ pub unsafe extern "C" fn seafoam_cluster_ping_node(
 /// Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` for the local node, or for any other
 /// status; `SEAFOAM_INVALID_CONFIG` if `rank` or `datacenter` is given; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_update_node_status(
-    cluster: *const seafoam_cluster,
-    node: *const c_char,
+pub(crate) fn seafoam_cluster_update_node_status(
+    cluster: &Cluster,
+    node: &str,
     status: c_int,
     rank: c_int,
     datacenter: c_int,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        let node = text!(node);
-        let status = value_of("status", status, NodeStatus::ALL, NodeStatus::number)?;
-        let rank = match rank {
-            -1 => None,
-            _ => Some(value_of("rank", rank, NodeRank::ALL, NodeRank::number)?),
-        };
-        let datacenter = match datacenter {
-            -1 => None,
-            _ => Some(u8::try_from(datacenter).map_err(|_| {
-                bad_argument("datacenter", &format!("= {datacenter} is not in -1 to 255"))
-            })?),
-        };
-        cluster.update_node_status(node, status, rank, datacenter)
-    })
+) -> Result<()> {
+    let status = value_of("status", status, NodeStatus::ALL, NodeStatus::number)?;
+    let rank = match rank {
+        -1 => None,
+        _ => Some(value_of("rank", rank, NodeRank::ALL, NodeRank::number)?),
+    };
+    let datacenter = match datacenter {
+        -1 => None,
+        _ => Some(u8::try_from(datacenter).map_err(|_| {
+            bad_argument("datacenter", &format!("= {datacenter} is not in -1 to 255"))
+        })?),
+    };
+    cluster.update_node_status(node, status, rank, datacenter)
 }
 
 /// Sets the local timestamp of a node to the current time.
@@ -269,16 +203,8 @@ pub unsafe extern "C" fn seafoam_cluster_update_node_status(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_touch_node(
-    cluster: *const seafoam_cluster,
-    node: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.touch_node(text!(node))
-    })
+pub(crate) fn seafoam_cluster_touch_node(cluster: &Cluster, node: &str) -> Result<()> {
+    cluster.touch_node(node)
 }
 
 /// Explains why this node regards another one as suspected or dead.
@@ -289,17 +215,11 @@ pub unsafe extern "C" fn seafoam_cluster_touch_node(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_why(
-    cluster: *const seafoam_cluster,
-    node: *const c_char,
-    why: *mut *mut seafoam_why,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let why: Out<*mut seafoam_why> = out!(why);
-        let cluster = handle!(cluster).running()?;
-        why.give(seafoam_why::new(cluster.why(text!(node))?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_why(
+    cluster: &Cluster,
+    node: &str,
+    why: Out<*mut seafoam_why>,
+) -> Result<()> {
+    why.give(seafoam_why::new(cluster.why(node)?));
+    Ok(())
 }

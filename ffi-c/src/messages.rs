@@ -1,10 +1,10 @@
 //! Broadcasts, messages, tags, and the owners of keys.
 
-use std::ffi::{c_char, c_void};
+use std::ffi::c_char;
 
-use crate::abi::{Out, bytes, fallible, handle, maybe_out, out, pairs, text};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use seafoam_core::{Cluster, Result};
+
+use crate::abi::{MaybeOut, Out, OwnerKey, Tags};
 use crate::node::{seafoam_node, seafoam_nodes};
 
 /// Sends a short payload to every other healthy member, and returns its label.
@@ -26,23 +26,13 @@ use crate::node::{seafoam_node, seafoam_nodes};
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes` (256 by
 /// default, 1024 at most); `SEAFOAM_BUSY` if the queue is full; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 /// On failure, nothing was sent.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_broadcast(
-    cluster: *const seafoam_cluster,
-    bytes: *const c_void,
-    length: usize,
-    label: *mut *mut c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let label: Option<Out<*mut c_char>> = maybe_out!(label);
-        let cluster = handle!(cluster).running()?;
-        let sent = cluster.broadcast(bytes!(bytes, length))?;
-        if let Some(out) = label {
-            out.give_text(&sent);
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_broadcast(
+    cluster: &Cluster,
+    bytes: &[u8],
+    label: MaybeOut<*mut c_char>,
+) -> Result<()> {
+    label.give_text(&cluster.broadcast(bytes)?);
+    Ok(())
 }
 
 /// Sends a string to every other healthy member, as `seafoam_cluster_broadcast` does. The NUL at
@@ -52,22 +42,12 @@ pub unsafe extern "C" fn seafoam_cluster_broadcast(
 /// `seafoam_string_free`.
 /// Threads: any. Does not wait for the network.
 /// Errors: those of `seafoam_cluster_broadcast`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_broadcast_text(
-    cluster: *const seafoam_cluster,
-    text: *const c_char,
-    label: *mut *mut c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let label: Option<Out<*mut c_char>> = maybe_out!(label);
-        let cluster = handle!(cluster).running()?;
-        let sent = cluster.broadcast(text!(text).as_bytes())?;
-        if let Some(out) = label {
-            out.give_text(&sent);
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_broadcast_text(
+    cluster: &Cluster,
+    text: &str,
+    label: MaybeOut<*mut c_char>,
+) -> Result<()> {
+    seafoam_cluster_broadcast(cluster, text.as_bytes(), label)
 }
 
 /// Sends up to 64 KiB to one node, and waits for its acknowledgement.
@@ -87,19 +67,9 @@ pub unsafe extern "C" fn seafoam_cluster_broadcast_text(
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_RESOLVE_FAILED`;
 /// `SEAFOAM_BUSY` if too many messages are waiting; `SEAFOAM_TIMEOUT` if the message was not
 /// acknowledged, although the node may have received it; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_send(
-    cluster: *const seafoam_cluster,
-    node: *const c_char,
-    bytes: *const c_void,
-    length: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        let call = cluster.send(text!(node), bytes!(bytes, length));
-        call.wait()
-    })
+pub(crate) fn seafoam_cluster_send(cluster: &Cluster, node: &str, bytes: &[u8]) -> Result<()> {
+    let call = cluster.send(node, bytes);
+    call.wait()
 }
 
 /// Replaces the tags of this node, which all members see.
@@ -114,18 +84,8 @@ pub unsafe extern "C" fn seafoam_cluster_send(
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the tags are not accepted; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`. On failure, the tags are unchanged.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_tags(
-    cluster: *const seafoam_cluster,
-    names: *const *const c_char,
-    values: *const *const c_char,
-    count: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.set_tags(&pairs!(names, values, count))
-    })
+pub(crate) fn seafoam_cluster_set_tags(cluster: &Cluster, tags: &Tags) -> Result<()> {
+    cluster.set_tags(tags)
 }
 
 /// Sets one tag of this node and leaves the others as they are.
@@ -138,17 +98,8 @@ pub unsafe extern "C" fn seafoam_cluster_set_tags(
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the tag is not accepted, or if all tags together are too
 /// long (see `seafoam_cluster_set_tags`); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the tags
 /// are unchanged.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_tag(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
-    value: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.set_tag(text!(name), text!(value))
-    })
+pub(crate) fn seafoam_cluster_set_tag(cluster: &Cluster, name: &str, value: &str) -> Result<()> {
+    cluster.set_tag(name, value)
 }
 
 /// Removes one tag of this node, if it has one with this name.
@@ -157,16 +108,8 @@ pub unsafe extern "C" fn seafoam_cluster_set_tag(
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if no tag can have this name; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_remove_tag(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.remove_tag(text!(name))
-    })
+pub(crate) fn seafoam_cluster_remove_tag(cluster: &Cluster, name: &str) -> Result<()> {
+    cluster.remove_tag(name)
 }
 
 /// Sets the metadata of this node: up to 512 bytes, which all members see.
@@ -184,17 +127,8 @@ pub unsafe extern "C" fn seafoam_cluster_remove_tag(
 ///
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the
 /// metadata is unchanged.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_meta(
-    cluster: *const seafoam_cluster,
-    bytes: *const c_void,
-    length: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.set_meta(bytes!(bytes, length))
-    })
+pub(crate) fn seafoam_cluster_set_meta(cluster: &Cluster, bytes: &[u8]) -> Result<()> {
+    cluster.set_meta(bytes)
 }
 
 /// Gets the healthy member that owns a key, by rendezvous hashing.
@@ -210,26 +144,14 @@ pub unsafe extern "C" fn seafoam_cluster_set_meta(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_owner(
-    cluster: *const seafoam_cluster,
-    key: *const c_void,
-    key_length: usize,
-    names: *const *const c_char,
-    values: *const *const c_char,
-    count: usize,
-    owner: *mut *mut seafoam_node,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_node> = out!(owner);
-        let cluster = handle!(cluster).running()?;
-        let tags = pairs!(names, values, count);
-        if let Some(owner) = cluster.owner(bytes!(key, key_length), &tags)? {
-            out.give(seafoam_node::new(owner));
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_owner(
+    cluster: &Cluster,
+    key: &OwnerKey,
+    tags: &Tags,
+    owner: Out<*mut seafoam_node>,
+) -> Result<()> {
+    owner.give_some(cluster.owner(key, tags)?.map(seafoam_node::new));
+    Ok(())
 }
 
 /// Gets the first `most` owners of a key, in order of preference.
@@ -241,24 +163,13 @@ pub unsafe extern "C" fn seafoam_cluster_owner(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_owners(
-    cluster: *const seafoam_cluster,
-    key: *const c_void,
-    key_length: usize,
+pub(crate) fn seafoam_cluster_owners(
+    cluster: &Cluster,
+    key: &OwnerKey,
     most: usize,
-    names: *const *const c_char,
-    values: *const *const c_char,
-    count: usize,
-    owners: *mut *mut seafoam_nodes,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_nodes> = out!(owners);
-        let cluster = handle!(cluster).running()?;
-        let tags = pairs!(names, values, count);
-        let owners = cluster.owners(bytes!(key, key_length), most, &tags)?;
-        out.give(seafoam_nodes::new(owners));
-        Ok(())
-    })
+    tags: &Tags,
+    owners: Out<*mut seafoam_nodes>,
+) -> Result<()> {
+    owners.give(seafoam_nodes::new(cluster.owners(key, most, tags)?));
+    Ok(())
 }

@@ -1,13 +1,12 @@
 //! Nodes as handles to snapshots that never change.
 
-use std::ffi::{CString, c_char};
+use std::ffi::{CStr, CString};
 use std::ops::Deref;
-use std::ptr;
 use std::sync::{Arc, OnceLock};
 
 use seafoam_core::Node;
 
-use crate::abi::{c_string, give, lend, maybe_handle, maybe_out, plain, take};
+use crate::abi::{MaybeOut, c_string, lend, lend_bytes};
 use crate::words::{seafoam_rank, seafoam_status};
 
 /// Snapshot of a node in the table of members. It never changes and can be read from any thread.
@@ -67,10 +66,6 @@ impl seafoam_node {
         self.texts.get_or_init(Box::default)
     }
 
-    fn meta(&self) -> &[u8] {
-        self.texts().meta.get_or_init(|| self.node.meta())
-    }
-
     fn tag(&self, index: usize) -> Option<&(CString, CString)> {
         let all = self.texts().tags.get_or_init(|| {
             let pairs = self.node.own_tags();
@@ -80,24 +75,12 @@ impl seafoam_node {
     }
 }
 
-fn node_text(
-    node: Option<&seafoam_node>,
-    text: impl FnOnce(&seafoam_node) -> &CString,
-) -> *const c_char {
-    node.map_or(ptr::null(), |node| text(node).as_ptr())
-}
-
 /// Returns the name of a node, which is unique in the cluster. Returns NULL for NULL.
 ///
 /// Ownership: borrowed, valid as long as `node`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_name(node: *const seafoam_node) -> *const c_char {
-    plain!({
-        node_text(maybe_handle!(node), |node| {
-            node.texts().name.get_or_init(|| c_string(&node.node.name))
-        })
-    })
+pub(crate) fn seafoam_node_name(node: &seafoam_node) -> &CStr {
+    node.texts().name.get_or_init(|| c_string(&node.node.name))
 }
 
 /// Returns the address that other members use: `ip:port` or `[v6]:port`. For a node that was added
@@ -106,13 +89,8 @@ pub unsafe extern "C" fn seafoam_node_name(node: *const seafoam_node) -> *const 
 ///
 /// Ownership: borrowed, valid as long as `node`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_address(node: *const seafoam_node) -> *const c_char {
-    plain!({
-        node_text(maybe_handle!(node), |node| {
-            node.texts().address.get_or_init(|| c_string(&node.node.address))
-        })
-    })
+pub(crate) fn seafoam_node_address(node: &seafoam_node) -> &CStr {
+    node.texts().address.get_or_init(|| c_string(&node.node.address))
 }
 
 /// Returns the IP address of a node. Returns NULL for NULL, and until a host name that was given to
@@ -120,66 +98,51 @@ pub unsafe extern "C" fn seafoam_node_address(node: *const seafoam_node) -> *con
 ///
 /// Ownership: borrowed, valid as long as `node`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_ip(node: *const seafoam_node) -> *const c_char {
-    plain!({
-        let text = maybe_handle!(node).and_then(|node| {
-            let made = || node.node.ip.map(|ip| c_string(&ip.to_string()));
-            node.texts().ip.get_or_init(made).as_ref()
-        });
-        text.map_or(ptr::null(), |text| text.as_ptr())
-    })
+pub(crate) fn seafoam_node_ip(node: &seafoam_node) -> Option<&CStr> {
+    node.texts().ip.get_or_init(|| node.node.ip.map(|ip| c_string(&ip.to_string()))).as_deref()
 }
 
 /// Returns the UDP and TCP port of a node, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_port(node: *const seafoam_node) -> u16 {
-    plain!({ maybe_handle!(node).map_or(0, |node| node.node.port) })
+pub(crate) fn seafoam_node_port(node: &seafoam_node) -> u16 {
+    node.node.port
 }
 
 /// Returns the status of a node (`SEAFOAM_STATUS_...`), as this process sees it, or -1 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_status(node: *const seafoam_node) -> seafoam_status {
-    plain!({ maybe_handle!(node).map_or(-1, |node| node.node.status.number().into()) })
+pub(crate) fn seafoam_node_status(node: &seafoam_node) -> seafoam_status {
+    node.node.status.number().into()
 }
 
 /// Returns whether a node is alive or suspected. Returns false for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_is_healthy(node: *const seafoam_node) -> bool {
-    plain!({ maybe_handle!(node).is_some_and(|node| node.node.is_healthy()) })
+pub(crate) fn seafoam_node_is_healthy(node: &seafoam_node) -> bool {
+    node.node.is_healthy()
 }
 
 /// Returns the role of a node (`SEAFOAM_RANK_...`), or -1 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_rank(node: *const seafoam_node) -> seafoam_rank {
-    plain!({ maybe_handle!(node).map_or(-1, |node| node.node.rank.number().into()) })
+pub(crate) fn seafoam_node_rank(node: &seafoam_node) -> seafoam_rank {
+    node.node.rank.number().into()
 }
 
 /// Returns whether a node is a voter, also while it leads. Returns false for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_is_lighthouse(node: *const seafoam_node) -> bool {
-    plain!({ maybe_handle!(node).is_some_and(|node| node.node.is_lighthouse) })
+pub(crate) fn seafoam_node_is_lighthouse(node: &seafoam_node) -> bool {
+    node.node.is_lighthouse
 }
 
 /// Returns the datacenter of a node, or `SEAFOAM_DATACENTER_NONE` for a node without one and for
 /// NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_datacenter(node: *const seafoam_node) -> u8 {
-    plain!({
-        maybe_handle!(node).map_or(seafoam_core::DATACENTER_NONE, |node| node.node.datacenter)
-    })
+pub(crate) fn seafoam_node_datacenter(node: Option<&seafoam_node>) -> u8 {
+    node.map_or(seafoam_core::DATACENTER_NONE, |node| node.node.datacenter)
 }
 
 /// Returns the generation of a node, which distinguishes processes that use the same name one after
@@ -187,75 +150,63 @@ pub unsafe extern "C" fn seafoam_node_datacenter(node: *const seafoam_node) -> u
 /// Returns 0 if it is unknown, and for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_generation(node: *const seafoam_node) -> u64 {
-    plain!({ maybe_handle!(node).map_or(0, |node| node.node.generation) })
+pub(crate) fn seafoam_node_generation(node: &seafoam_node) -> u64 {
+    node.node.generation
 }
 
 /// Returns the version of the information that a node publishes about itself, within one
 /// generation. Returns 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_incarnation(node: *const seafoam_node) -> u32 {
-    plain!({ maybe_handle!(node).map_or(0, |node| node.node.incarnation) })
+pub(crate) fn seafoam_node_incarnation(node: &seafoam_node) -> u32 {
+    node.node.incarnation
 }
 
 /// Returns the last round-trip time in milliseconds, or `SEAFOAM_PING_NO_DATA` (also for NULL) or
 /// `SEAFOAM_PING_TIMED_OUT`.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_ping_millis(node: *const seafoam_node) -> f64 {
-    plain!({ maybe_handle!(node).map_or(seafoam_core::PING_NO_DATA, |node| node.node.ping_millis) })
+pub(crate) fn seafoam_node_ping_millis(node: &seafoam_node) -> f64 {
+    node.node.ping_millis
 }
 
 /// Returns the time between the last packet from the node and this snapshot, in milliseconds.
 /// Returns 0 for the local node and for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_age_millis(node: *const seafoam_node) -> u64 {
-    plain!({ maybe_handle!(node).map_or(0, |node| node.node.age_millis) })
+pub(crate) fn seafoam_node_age_millis(node: &seafoam_node) -> u64 {
+    node.node.age_millis
 }
 
 /// Returns the wall-clock time of the last ping or status change, in milliseconds since the epoch.
 /// Returns 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_timestamp_millis(node: *const seafoam_node) -> u64 {
-    plain!({ maybe_handle!(node).map_or(0, |node| node.node.timestamp_millis) })
+pub(crate) fn seafoam_node_timestamp_millis(node: &seafoam_node) -> u64 {
+    node.node.timestamp_millis
 }
 
 /// Returns the number of times that this process will still gossip the current status of the node.
 /// Returns 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_emit_counter(node: *const seafoam_node) -> u16 {
-    plain!({ maybe_handle!(node).map_or(0, |node| node.node.emit_counter) })
+pub(crate) fn seafoam_node_emit_counter(node: &seafoam_node) -> u16 {
+    node.node.emit_counter
 }
 
 /// Returns the name of the node that first reported the status, or NULL for NULL.
 ///
 /// Ownership: borrowed, valid as long as `node`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_status_source(node: *const seafoam_node) -> *const c_char {
-    plain!({
-        node_text(maybe_handle!(node), |node| {
-            node.texts().status_source.get_or_init(|| c_string(&node.node.status_source))
-        })
-    })
+pub(crate) fn seafoam_node_status_source(node: &seafoam_node) -> &CStr {
+    node.texts().status_source.get_or_init(|| c_string(&node.node.status_source))
 }
 
 /// Returns the number of tags of a node, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_tags_length(node: *const seafoam_node) -> usize {
-    plain!({ maybe_handle!(node).map_or(0, |node| node.node.own_tags().count()) })
+pub(crate) fn seafoam_node_tags_length(node: &seafoam_node) -> usize {
+    node.node.own_tags().count()
 }
 
 /// Returns the name of a tag by its index, which starts at 0. Tags are sorted by name. Returns NULL
@@ -263,15 +214,8 @@ pub unsafe extern "C" fn seafoam_node_tags_length(node: *const seafoam_node) -> 
 ///
 /// Ownership: borrowed, valid as long as `node`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_tag_name(
-    node: *const seafoam_node,
-    index: usize,
-) -> *const c_char {
-    plain!({
-        let tag = maybe_handle!(node).and_then(|node| node.tag(index));
-        tag.map_or(ptr::null(), |(name, _)| name.as_ptr())
-    })
+pub(crate) fn seafoam_node_tag_name(node: &seafoam_node, index: usize) -> Option<&CString> {
+    node.tag(index).map(|(name, _)| name)
 }
 
 /// Returns the value of a tag by its index, which starts at 0. Tags are sorted by name. Returns
@@ -279,81 +223,58 @@ pub unsafe extern "C" fn seafoam_node_tag_name(
 ///
 /// Ownership: borrowed, valid as long as `node`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_tag_value(
-    node: *const seafoam_node,
-    index: usize,
-) -> *const c_char {
-    plain!({
-        let tag = maybe_handle!(node).and_then(|node| node.tag(index));
-        tag.map_or(ptr::null(), |(_, value)| value.as_ptr())
-    })
+pub(crate) fn seafoam_node_tag_value(node: &seafoam_node, index: usize) -> Option<&CString> {
+    node.tag(index).map(|(_, value)| value)
 }
 
 /// Creates another handle to the same snapshot, to keep a borrowed node. Returns NULL for NULL.
 ///
 /// Ownership: free the result with `seafoam_node_free`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_clone(node: *const seafoam_node) -> *mut seafoam_node {
-    plain!({
-        maybe_handle!(node)
-            .map_or(ptr::null_mut(), |node| give(seafoam_node::new(Arc::clone(&node.node))))
-    })
+pub(crate) fn seafoam_node_clone(node: &seafoam_node) -> Box<seafoam_node> {
+    Box::new(seafoam_node::new(node.snapshot()))
 }
 
 /// Frees a node that the caller owns, but not a borrowed one. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_free(node: *mut seafoam_node) {
-    plain!({ drop(take!(node)) });
+pub(crate) fn seafoam_node_free(node: Box<seafoam_node>) {
+    drop(node);
 }
 
 /// A list of nodes. It never changes and can be read from any thread.
-pub struct seafoam_nodes {
-    nodes: Vec<seafoam_node>,
-}
+pub struct seafoam_nodes(Vec<seafoam_node>);
 
 impl seafoam_nodes {
     pub(crate) fn new(nodes: Vec<Arc<Node>>) -> Self {
-        Self { nodes: nodes.into_iter().map(seafoam_node::new).collect() }
+        Self(nodes.into_iter().map(seafoam_node::new).collect())
     }
 
     pub(crate) fn snapshots(&self) -> Vec<Arc<Node>> {
-        self.nodes.iter().map(seafoam_node::snapshot).collect()
+        self.0.iter().map(seafoam_node::snapshot).collect()
     }
 }
 
 /// Returns the number of nodes in a list, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_nodes_length(nodes: *const seafoam_nodes) -> usize {
-    plain!({ maybe_handle!(nodes).map_or(0, |list| list.nodes.len()) })
+pub(crate) fn seafoam_nodes_length(nodes: &seafoam_nodes) -> usize {
+    nodes.0.len()
 }
 
 /// Returns a node of a list by its index, which starts at 0. Returns NULL after the last one.
 ///
 /// Ownership: borrowed, valid as long as `nodes`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_nodes_get(
-    nodes: *const seafoam_nodes,
-    index: usize,
-) -> *const seafoam_node {
-    plain!({
-        let found = maybe_handle!(nodes).and_then(|list| list.nodes.get(index));
-        found.map_or(ptr::null(), ptr::from_ref)
-    })
+pub(crate) fn seafoam_nodes_get(nodes: &seafoam_nodes, index: usize) -> Option<&seafoam_node> {
+    nodes.0.get(index)
 }
 
 /// Frees a list and its nodes. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_nodes_free(nodes: *mut seafoam_nodes) {
-    plain!({ drop(take!(nodes)) });
+pub(crate) fn seafoam_nodes_free(nodes: Box<seafoam_nodes>) {
+    drop(nodes);
 }
 
 /// Returns the metadata that the node publishes, and stores its size in `*length`. There is no NUL
@@ -362,22 +283,6 @@ pub unsafe extern "C" fn seafoam_nodes_free(nodes: *mut seafoam_nodes) {
 ///
 /// Ownership: borrowed, valid as long as `node`. `length` can be NULL.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_node_meta(
-    node: *const seafoam_node,
-    length: *mut usize,
-) -> *const u8 {
-    plain!({
-        let length = maybe_out!(length);
-        let Some(node) = maybe_handle!(node) else { return ptr::null() };
-        if let Some(out) = length {
-            out.put(node.meta().len());
-        }
-        node.meta().as_ptr()
-    })
-}
-
-/// Returns a node of a list, or NULL if the index is out of range.
-pub(crate) fn node_at(nodes: Option<&[seafoam_node]>, index: usize) -> *const seafoam_node {
-    nodes.and_then(|nodes| nodes.get(index)).map_or(ptr::null(), ptr::from_ref)
+pub(crate) fn seafoam_node_meta(node: &seafoam_node, length: MaybeOut<usize>) -> *const u8 {
+    lend_bytes(node.texts().meta.get_or_init(|| node.node.meta()), length)
 }

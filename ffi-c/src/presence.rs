@@ -1,18 +1,12 @@
 //! Presence: the entries that the members of a group announce under subjects.
 
 use std::collections::HashMap;
-use std::ffi::{CString, c_char, c_void};
-use std::ptr;
+use std::ffi::{CStr, CString};
 use std::sync::Arc;
 
-use seafoam_core::PresenceEntry;
+use seafoam_core::{Group, PresenceEntry, Result};
 
-use crate::abi::{
-    Out, bytes, c_string, fallible, handle, lend_bytes, maybe_handle, maybe_out, out, plain, take,
-    text,
-};
-use crate::error::{seafoam_code, seafoam_error};
-use crate::group::seafoam_group;
+use crate::abi::{MaybeOut, Out, c_string, lend_bytes};
 use crate::node::seafoam_node;
 
 /// A list of presence entries, whose indexes start at 0. It never changes and can be read from any
@@ -39,10 +33,6 @@ impl seafoam_presence {
     }
 }
 
-fn entry_at(presence: Option<&seafoam_presence>, index: usize) -> Option<&Entry> {
-    presence?.0.get(index)
-}
-
 /// Adds a presence entry of this node under a subject, or replaces its value.
 ///
 /// The entry vanishes when this node leaves the group or dies, and returns when a partition heals.
@@ -54,19 +44,14 @@ fn entry_at(presence: Option<&seafoam_presence>, index: usize) -> Option<&Entry>
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or a key that is empty or has control
 /// characters or more than 255 bytes; `SEAFOAM_PAYLOAD_TOO_LARGE` for a value of more than 1024
 /// bytes; `SEAFOAM_BUSY` beyond 100,000 entries; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_announce(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    key: *const c_char,
-    value: *const c_void,
-    length: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(group).group.announce(text!(subject), text!(key), bytes!(value, length));
-        call.wait()
-    })
+pub(crate) fn seafoam_group_announce(
+    group: &Group,
+    subject: &str,
+    key: &str,
+    value: &[u8],
+) -> Result<()> {
+    let call = group.announce(subject, key, value);
+    call.wait()
 }
 
 /// Removes a presence entry of this node, if it exists.
@@ -76,14 +61,8 @@ pub unsafe extern "C" fn seafoam_group_announce(
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject or key; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_withdraw(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    key: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(group).group.withdraw(text!(subject), text!(key)) })
+pub(crate) fn seafoam_group_withdraw(group: &Group, subject: &str, key: &str) -> Result<()> {
+    group.withdraw(subject, key)
 }
 
 /// Gets the presence entries of all members under a subject, which can have wildcards.
@@ -95,19 +74,14 @@ pub unsafe extern "C" fn seafoam_group_withdraw(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_presence(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    presence: *mut *mut seafoam_presence,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_presence> = out!(presence);
-        let call = handle!(group).group.presence(text!(subject));
-        out.give(seafoam_presence::new(call.wait()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_group_presence(
+    group: &Group,
+    subject: &str,
+    presence: Out<*mut seafoam_presence>,
+) -> Result<()> {
+    let call = group.presence(subject);
+    presence.give(seafoam_presence::new(call.wait()?));
+    Ok(())
 }
 
 /// Reports the presence entries under a subject, which can have wildcards, as events.
@@ -121,13 +95,8 @@ pub unsafe extern "C" fn seafoam_group_presence(
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
 /// only sends; `SEAFOAM_BUSY` at the limits of `seafoam_group_subscribe`; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_watch_presence(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(group).group.watch_presence(text!(subject)) })
+pub(crate) fn seafoam_group_watch_presence(group: &Group, subject: &str) -> Result<()> {
+    group.watch_presence(subject)
 }
 
 /// Removes the watch that was made with exactly this subject, if there is one.
@@ -136,61 +105,42 @@ pub unsafe extern "C" fn seafoam_group_watch_presence(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_unwatch_presence(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(group).group.unwatch_presence(text!(subject)) })
+pub(crate) fn seafoam_group_unwatch_presence(group: &Group, subject: &str) -> Result<()> {
+    group.unwatch_presence(subject)
 }
 
 /// Returns the number of entries, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_presence_length(presence: *const seafoam_presence) -> usize {
-    plain!({ maybe_handle!(presence).map_or(0, |presence| presence.0.len()) })
+pub(crate) fn seafoam_presence_length(presence: &seafoam_presence) -> usize {
+    presence.0.len()
 }
 
 /// Returns the member that has announced an entry, or NULL after the last entry.
 ///
 /// Ownership: borrowed, valid as long as `presence`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_presence_node(
-    presence: *const seafoam_presence,
+pub(crate) fn seafoam_presence_node(
+    presence: &seafoam_presence,
     index: usize,
-) -> *const seafoam_node {
-    plain!({
-        entry_at(maybe_handle!(presence), index).map_or(ptr::null(), |it| Arc::as_ptr(&it.node))
-    })
+) -> Option<&seafoam_node> {
+    Some(&presence.0.get(index)?.node)
 }
 
 /// Returns the subject of an entry, or NULL after the last entry.
 ///
 /// Ownership: borrowed, valid as long as `presence`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_presence_subject(
-    presence: *const seafoam_presence,
-    index: usize,
-) -> *const c_char {
-    plain!({
-        entry_at(maybe_handle!(presence), index).map_or(ptr::null(), |it| it.subject.as_ptr())
-    })
+pub(crate) fn seafoam_presence_subject(presence: &seafoam_presence, index: usize) -> Option<&CStr> {
+    Some(&presence.0.get(index)?.subject)
 }
 
 /// Returns the key of an entry, or NULL after the last entry.
 ///
 /// Ownership: borrowed, valid as long as `presence`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_presence_key(
-    presence: *const seafoam_presence,
-    index: usize,
-) -> *const c_char {
-    plain!({ entry_at(maybe_handle!(presence), index).map_or(ptr::null(), |it| it.key.as_ptr()) })
+pub(crate) fn seafoam_presence_key(presence: &seafoam_presence, index: usize) -> Option<&CStr> {
+    Some(&presence.0.get(index)?.key)
 }
 
 /// Returns the value of an entry, and stores its size in `*length`. There is no NUL after the value.
@@ -198,22 +148,17 @@ pub unsafe extern "C" fn seafoam_presence_key(
 ///
 /// Ownership: borrowed, valid as long as `presence`. `length` can be NULL.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_presence_value(
-    presence: *const seafoam_presence,
+pub(crate) fn seafoam_presence_value(
+    presence: &seafoam_presence,
     index: usize,
-    length: *mut usize,
-) -> *const u8 {
-    plain!({
-        let entry = entry_at(maybe_handle!(presence), index);
-        lend_bytes(entry.map(|it| &*it.value), maybe_out!(length))
-    })
+    length: MaybeOut<usize>,
+) -> Option<*const u8> {
+    Some(lend_bytes(&presence.0.get(index)?.value, length))
 }
 
 /// Frees a list of presence entries. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_presence_free(presence: *mut seafoam_presence) {
-    plain!({ drop(take!(presence)) });
+pub(crate) fn seafoam_presence_free(presence: Box<seafoam_presence>) {
+    drop(presence);
 }

@@ -1,14 +1,12 @@
 //! Broadcasts with a receipt that lists the members that confirmed them.
 
-use std::ffi::{CString, c_char, c_void};
-use std::ptr;
+use std::ffi::{CStr, CString};
+use std::time::Duration;
 
-use seafoam_core::Receipt;
+use seafoam_core::{Cluster, Pending, Receipt, Result};
 
-use crate::abi::{Out, bytes, c_string, fallible, handle, maybe_handle, out, plain, take, timeout};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
-use crate::node::{node_at, seafoam_node};
+use crate::abi::{MaybeOut, Out, c_string};
+use crate::node::seafoam_node;
 
 /// Receipt of a broadcast: which members confirmed it in time, of those that were healthy when it
 /// was sent. It never changes and can be read from any thread.
@@ -30,6 +28,16 @@ impl seafoam_receipt {
     }
 }
 
+/// Waits for a receipt, and converts it only if the caller wants it.
+pub(crate) fn give_receipt(
+    out: MaybeOut<*mut seafoam_receipt>,
+    call: Pending<Receipt>,
+) -> Result<()> {
+    let receipt = call.wait()?;
+    out.give_some(out.is_wanted().then(|| seafoam_receipt::new(receipt)));
+    Ok(())
+}
+
 /// Sends a broadcast, and returns which members confirmed it and which did not.
 ///
 /// The call waits until every member has confirmed the broadcast, has died or has left, or until
@@ -45,42 +53,29 @@ impl seafoam_receipt {
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
 /// if the queue is full or 64 receipts are pending; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure,
 /// nothing was sent.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_broadcast_with_receipt(
-    cluster: *const seafoam_cluster,
-    bytes: *const c_void,
-    length: usize,
-    timeout_millis: i64,
-    receipt: *mut *mut seafoam_receipt,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_receipt> = out!(receipt);
-        let cluster = handle!(cluster).running()?;
-        let payload = bytes!(bytes, length);
-        let call = cluster.broadcast_with_receipt(payload, timeout(timeout_millis));
-        out.give(seafoam_receipt::new(call.wait()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_broadcast_with_receipt(
+    cluster: &Cluster,
+    bytes: &[u8],
+    timeout: Duration,
+    receipt: Out<*mut seafoam_receipt>,
+) -> Result<()> {
+    let call = cluster.broadcast_with_receipt(bytes, timeout);
+    give_receipt(receipt, call)
 }
 
 /// Returns the label of the broadcast, `ip:port:index`, or NULL for NULL.
 ///
 /// Ownership: borrowed, valid as long as `receipt`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_receipt_label(receipt: *const seafoam_receipt) -> *const c_char {
-    plain!({ maybe_handle!(receipt).map_or(ptr::null(), |receipt| receipt.label.as_ptr()) })
+pub(crate) fn seafoam_receipt_label(receipt: &seafoam_receipt) -> &CStr {
+    &receipt.label
 }
 
 /// Returns the number of members that confirmed the broadcast, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_receipt_confirmed_length(
-    receipt: *const seafoam_receipt,
-) -> usize {
-    plain!({ maybe_handle!(receipt).map_or(0, |receipt| receipt.confirmed.len()) })
+pub(crate) fn seafoam_receipt_confirmed_length(receipt: &seafoam_receipt) -> usize {
+    receipt.confirmed.len()
 }
 
 /// Returns a member that confirmed the broadcast, by its index, which starts at 0. Members are
@@ -88,20 +83,18 @@ pub unsafe extern "C" fn seafoam_receipt_confirmed_length(
 ///
 /// Ownership: borrowed, valid as long as `receipt`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_receipt_confirmed(
-    receipt: *const seafoam_receipt,
+pub(crate) fn seafoam_receipt_confirmed(
+    receipt: &seafoam_receipt,
     index: usize,
-) -> *const seafoam_node {
-    plain!({ node_at(maybe_handle!(receipt).map(|receipt| &*receipt.confirmed), index) })
+) -> Option<&seafoam_node> {
+    receipt.confirmed.get(index)
 }
 
 /// Returns the number of members that did not confirm the broadcast, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_receipt_missing_length(receipt: *const seafoam_receipt) -> usize {
-    plain!({ maybe_handle!(receipt).map_or(0, |receipt| receipt.missing.len()) })
+pub(crate) fn seafoam_receipt_missing_length(receipt: &seafoam_receipt) -> usize {
+    receipt.missing.len()
 }
 
 /// Returns a member that did not confirm the broadcast, by its index, which starts at 0. Members
@@ -112,26 +105,23 @@ pub unsafe extern "C" fn seafoam_receipt_missing_length(receipt: *const seafoam_
 ///
 /// Ownership: borrowed, valid as long as `receipt`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_receipt_missing(
-    receipt: *const seafoam_receipt,
+pub(crate) fn seafoam_receipt_missing(
+    receipt: &seafoam_receipt,
     index: usize,
-) -> *const seafoam_node {
-    plain!({ node_at(maybe_handle!(receipt).map(|receipt| &*receipt.missing), index) })
+) -> Option<&seafoam_node> {
+    receipt.missing.get(index)
 }
 
 /// Returns whether every member confirmed the broadcast. Returns false for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_receipt_is_complete(receipt: *const seafoam_receipt) -> bool {
-    plain!({ maybe_handle!(receipt).is_some_and(|receipt| receipt.is_complete) })
+pub(crate) fn seafoam_receipt_is_complete(receipt: &seafoam_receipt) -> bool {
+    receipt.is_complete
 }
 
 /// Frees a receipt and its nodes. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_receipt_free(receipt: *mut seafoam_receipt) {
-    plain!({ drop(take!(receipt)) });
+pub(crate) fn seafoam_receipt_free(receipt: Box<seafoam_receipt>) {
+    drop(receipt);
 }

@@ -1,19 +1,14 @@
 //! Scheduled tasks, work that runs while this node leads, and the handle that they share with locks.
 
 use std::any::Any;
-use std::ffi::c_char;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use seafoam_core::{Overlap, Pending, Run, Runner, TaskOptions, WakeOnce};
+use seafoam_core::{Cluster, Overlap, Pending, Result, Run, Runner, TaskOptions, WakeOnce};
 
-use crate::abi::{
-    bad_argument, fallible, handle, lock, maybe_handle, maybe_text, out, plain, take, text,
-    timeout, unless_zero,
-};
+use crate::abi::{Out, bad_argument, lock};
 use crate::call::{Operation, Progress, WithoutValue, seafoam_call};
 use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
 use crate::tenure::wait;
 
 /// The runs that this process gets of a task or as a leader, or a lock. Keeps the cluster open.
@@ -113,31 +108,25 @@ impl<T: Send + 'static> Operation for Next<T> {
 /// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
 /// many tasks or open calls; `SEAFOAM_NOT_VALID` if the members that store the task are too old, or
 /// a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_run_task(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
+pub(crate) fn seafoam_cluster_run_task(
+    cluster: &seafoam_cluster,
+    name: &str,
     scheduled_millis: u64,
-    grace_millis: u64,
+    grace: Option<Duration>,
     retries: u32,
-    overlap: *const c_char,
-    run: *mut *mut seafoam_run,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    // SAFETY: both functions demand the same of their arguments.
-    unsafe {
-        seafoam_cluster_run_task_with_lease(
-            cluster,
-            name,
-            scheduled_millis,
-            grace_millis,
-            retries,
-            overlap,
-            0,
-            run,
-            error,
-        )
-    }
+    overlap: Option<&str>,
+    run: Out<*mut seafoam_run>,
+) -> Result<()> {
+    seafoam_cluster_run_task_with_lease(
+        cluster,
+        name,
+        scheduled_millis,
+        grace,
+        retries,
+        overlap,
+        None,
+        run,
+    )
 }
 
 /// Does what `seafoam_cluster_run_task` does, with a lease of 1 s to 1 h. A longer lease outlasts longer
@@ -147,35 +136,26 @@ pub unsafe extern "C" fn seafoam_cluster_run_task(
 /// Threads: any.
 ///
 /// Errors: those of `seafoam_cluster_run_task`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_run_task_with_lease(
-    cluster: *const seafoam_cluster,
-    name: *const c_char,
+pub(crate) fn seafoam_cluster_run_task_with_lease(
+    cluster: &seafoam_cluster,
+    name: &str,
     scheduled_millis: u64,
-    grace_millis: u64,
+    grace: Option<Duration>,
     retries: u32,
-    overlap: *const c_char,
-    lease_millis: u64,
-    run: *mut *mut seafoam_run,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (out, word) = (out!(run), maybe_text!(overlap).unwrap_or("wait"));
-        let rejected =
-            || bad_argument("overlap", &format!("= {word:?} is none of wait, skip, allow"));
-        let options =
-            TaskOptions::default().overlap(Overlap::from_word(word).ok_or_else(rejected)?);
-        let mut options =
-            options.retries(retries).grace(unless_zero(grace_millis).unwrap_or(options.grace));
-        options.lease = unless_zero(lease_millis);
-        let scheduled = Some(scheduled_millis).filter(|millis| *millis != 0);
-        out.give(seafoam_run::new(handle!(cluster).running()?.task_runner(
-            text!(name),
-            scheduled,
-            options,
-        )?));
-        Ok(())
-    })
+    overlap: Option<&str>,
+    lease: Option<Duration>,
+    run: Out<*mut seafoam_run>,
+) -> Result<()> {
+    let word = overlap.unwrap_or("wait");
+    let rejected = || bad_argument("overlap", &format!("= {word:?} is none of wait, skip, allow"));
+    let mut options = TaskOptions::default()
+        .overlap(Overlap::from_word(word).ok_or_else(rejected)?)
+        .retries(retries);
+    options.grace = grace.unwrap_or(options.grace);
+    options.lease = lease;
+    let scheduled = Some(scheduled_millis).filter(|millis| *millis != 0);
+    run.give(seafoam_run::new(cluster.running()?.task_runner(name, scheduled, options)?));
+    Ok(())
 }
 
 /// Runs a function whenever this node leads the cluster or a job.
@@ -197,40 +177,24 @@ pub unsafe extern "C" fn seafoam_cluster_run_task_with_lease(
 ///
 /// Errors: `SEAFOAM_NOT_VALID`, immediately, if this node can never lead; `SEAFOAM_INVALID_CONFIG`
 /// for an argument that is not accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_run_as_leader(
-    cluster: *const seafoam_cluster,
-    job: *const c_char,
-    progress_timeout_millis: u64,
-    run: *mut *mut seafoam_run,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (out, cluster) = (out!(run), handle!(cluster).running()?);
-        let job = maybe_text!(job);
-        out.give(seafoam_run::new(
-            cluster.leader_runner(job, unless_zero(progress_timeout_millis))?,
-        ));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_run_as_leader(
+    cluster: &Cluster,
+    job: Option<&str>,
+    progress_timeout: Option<Duration>,
+    run: Out<*mut seafoam_run>,
+) -> Result<()> {
+    run.give(seafoam_run::new(cluster.leader_runner(job, progress_timeout)?));
+    Ok(())
 }
 
 /// Waits until the next run starts. `*started` is false if no further run follows.
 ///
 /// Threads: one at a time. `seafoam_run_cancel` and `seafoam_cluster_close` end the wait.
 /// Errors: those of the call that has returned `run`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_next(
-    run: *const seafoam_run,
-    started: *mut bool,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let started = out!(started);
-        let call = handle!(run).next();
-        started.put(seafoam_call::new(call).finish()?);
-        Ok(())
-    })
+pub(crate) fn seafoam_run_next(run: &seafoam_run, started: Out<bool>) -> Result<()> {
+    let call = run.next();
+    started.put(seafoam_call::new(call).finish()?);
+    Ok(())
 }
 
 /// Ends the run in progress, or releases the lock. Returns when that is recorded, or after 2 s.
@@ -239,48 +203,37 @@ pub unsafe extern "C" fn seafoam_run_next(
 ///
 /// Threads: any.
 /// Errors: `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_end(
-    run: *const seafoam_run,
-    failure: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = WithoutValue::new(handle!(run).runner.end(maybe_text!(failure)));
-        seafoam_call::new(call).finish::<()>()
-    })
+pub(crate) fn seafoam_run_end(run: &seafoam_run, failure: Option<&str>) -> Result<()> {
+    let call = WithoutValue::new(run.runner.end(failure));
+    seafoam_call::new(call).finish()
 }
 
 /// Makes `seafoam_run_next` start no further run. A run in progress continues.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_cancel(run: *const seafoam_run) {
-    plain!({ maybe_handle!(run).into_iter().for_each(|run| run.runner.cancel()) });
+pub(crate) fn seafoam_run_cancel(run: &seafoam_run) {
+    run.runner.cancel();
 }
 
 /// Returns the fencing token of the last run, or 0 if none has started. For a leader, it is the term.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_token(run: *const seafoam_run) -> u64 {
-    plain!({ maybe_handle!(run).and_then(seafoam_run::last).map_or(0, |run| run.token()) })
+pub(crate) fn seafoam_run_token(run: &seafoam_run) -> Option<u64> {
+    Some(run.last()?.token())
 }
 
 /// Returns 1 for the first attempt, higher numbers for retries, and 0 if no run has started.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_attempt(run: *const seafoam_run) -> u32 {
-    plain!({ maybe_handle!(run).and_then(seafoam_run::last).map_or(0, |run| run.attempt()) })
+pub(crate) fn seafoam_run_attempt(run: &seafoam_run) -> Option<u32> {
+    Some(run.last()?.attempt())
 }
 
 /// Returns whether a run is in progress and still excludes all others. Each call reads the clock.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_is_held(run: *const seafoam_run) -> bool {
-    plain!({ maybe_handle!(run).and_then(seafoam_run::last).is_some_and(|run| run.is_held()) })
+pub(crate) fn seafoam_run_is_held(run: &seafoam_run) -> Option<bool> {
+    Some(run.last()?.is_held())
 }
 
 /// Waits until the last run is no longer held, for any reason.
@@ -288,30 +241,22 @@ pub unsafe extern "C" fn seafoam_run_is_held(run: *const seafoam_run) -> bool {
 /// Threads: any.
 /// Errors: `SEAFOAM_TIMEOUT` if it is still held after `timeout_millis` (a negative value waits without
 /// limit), `SEAFOAM_BUSY` if 1024 calls are waiting, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_lost(
-    run: *const seafoam_run,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = WithoutValue::new(handle!(run).lost());
-        wait(call.inner(), timeout(timeout_millis), "the run is still held").map(drop)
-    })
+pub(crate) fn seafoam_run_lost(run: &seafoam_run, timeout: Duration) -> Result<()> {
+    let call = WithoutValue::new(run.lost());
+    wait(call.inner(), timeout, "the run is still held").map(drop)
 }
 
 /// Reports progress, which restarts the progress timeout of `seafoam_cluster_run_as_leader`.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_progress(run: *const seafoam_run) {
-    plain!({ maybe_handle!(run).and_then(seafoam_run::last).iter().for_each(Run::progress) });
+pub(crate) fn seafoam_run_progress(run: &seafoam_run) {
+    run.last().iter().for_each(Run::progress);
 }
 
 /// Frees the handle. A lock is released, and a run in progress counts as failed. `run` can be NULL.
 ///
 /// Threads: any, when no other call uses `run`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_free(run: *mut seafoam_run) {
-    plain!({ take!(run).into_iter().for_each(|run| run.runner.close()) });
+pub(crate) fn seafoam_run_free(run: Box<seafoam_run>) {
+    run.runner.close();
+    drop(run);
 }

@@ -4,13 +4,11 @@ use std::ffi::{CStr, c_char, c_void};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use seafoam_core::unstable::{Handled, serve_on_threads};
-use seafoam_core::{GroupEvent, Result};
+use seafoam_core::{Group, GroupEvent, Result};
 
-use crate::abi::{SharedData, UserData, bytes, fallible, handle, lock, maybe_handle, plain};
+use crate::abi::{NonConst, SharedData, UserData, lock, read_bytes};
 use crate::callback::no_function;
-use crate::error::{seafoam_code, seafoam_error};
 use crate::event::seafoam_event;
-use crate::group::seafoam_group;
 
 /// The result of one call of a `seafoam_handler`.
 pub struct seafoam_outcome(Mutex<Handled>);
@@ -41,26 +39,22 @@ pub type seafoam_handler = Option<
 /// Errors: `SEAFOAM_NOT_AVAILABLE` if `stop_on_error` is set and the handler has failed for an event
 /// other than a request; the reason if the cluster closes itself; `SEAFOAM_BUSY` if the system
 /// provides no thread; `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_serve(
-    group: *const seafoam_group,
+pub(crate) fn seafoam_group_serve(
+    group: &Group,
     handler: seafoam_handler,
     user_data: *mut c_void,
     stop_on_error: bool,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let (group, handler) = (&handle!(group).group, handler.ok_or_else(no_function)?);
-        let data = &SharedData(UserData::new(user_data, None));
-        let handle = move |event: &Arc<GroupEvent>| {
-            let event = seafoam_event::shared(Arc::clone(event).into());
-            let mut outcome = seafoam_outcome(Mutex::new(Ok(None)));
-            // SAFETY: the caller provided the function and its data for this call.
-            unsafe { handler(data.0.pointer(), &raw const event, &raw mut outcome) };
-            outcome.0.into_inner().unwrap_or_else(PoisonError::into_inner)
-        };
-        serve_on_threads(group, stop_on_error, &mut &handle, &handle)
-    })
+) -> Result<()> {
+    let handler = handler.ok_or_else(no_function)?;
+    let data = SharedData(UserData::new(user_data, None));
+    let handle = move |event: &Arc<GroupEvent>| {
+        let event = seafoam_event::shared(Arc::clone(event).into());
+        let mut outcome = seafoam_outcome(Mutex::new(Ok(None)));
+        // SAFETY: the caller provided the function and its data for this call.
+        unsafe { handler(data.pointer(), &raw const event, &raw mut outcome) };
+        outcome.0.into_inner().unwrap_or_else(PoisonError::into_inner)
+    };
+    serve_on_threads(group, stop_on_error, &mut &handle, &handle)
 }
 
 /// Sets the response to the event, which can be empty. A response that cannot be sent counts as a
@@ -68,18 +62,14 @@ pub unsafe extern "C" fn seafoam_group_serve(
 ///
 /// Ownership: the bytes are copied.
 /// Threads: any, until the handler returns.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_outcome_respond(
-    outcome: *mut seafoam_outcome,
+pub(crate) unsafe fn seafoam_outcome_respond(
+    outcome: &NonConst<seafoam_outcome>,
     bytes: *const c_void,
     length: usize,
 ) {
-    plain!({
-        let copy = || -> Result<_> { Ok(Some(bytes!(bytes, length).to_vec())) };
-        if let Some(outcome) = maybe_handle!(outcome) {
-            *lock(&outcome.0) = copy().map_err(|error| error.to_string());
-        }
-    });
+    // SAFETY: the caller guarantees NULL, or `length` bytes.
+    let response = unsafe { read_bytes(bytes, length, "bytes") };
+    *lock(&outcome.0) = response.map(|it| Some(it.to_vec())).map_err(|error| error.to_string());
 }
 
 /// Reports that the handler has failed. The library logs and counts that, and rejects the event as
@@ -87,17 +77,11 @@ pub unsafe extern "C" fn seafoam_outcome_respond(
 ///
 /// Ownership: the string is copied. It can be NULL.
 /// Threads: any, until the handler returns.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_outcome_fail(
-    outcome: *mut seafoam_outcome,
+pub(crate) unsafe fn seafoam_outcome_fail(
+    outcome: &NonConst<seafoam_outcome>,
     reason: *const c_char,
 ) {
-    plain!({
-        let reason = if reason.is_null() { c"no reason".as_ptr() } else { reason };
-        // SAFETY: the caller guarantees NULL, or bytes that end in NUL.
-        let reason = unsafe { CStr::from_ptr(reason) };
-        if let Some(outcome) = maybe_handle!(outcome) {
-            *lock(&outcome.0) = Err(reason.to_string_lossy().into_owned());
-        }
-    });
+    // SAFETY: the caller guarantees NULL, or bytes that end in NUL.
+    let reason = if reason.is_null() { c"no reason" } else { unsafe { CStr::from_ptr(reason) } };
+    *lock(&outcome.0) = Err(reason.to_string_lossy().into_owned());
 }

@@ -2,11 +2,9 @@
 
 use std::ffi::{c_char, c_int};
 
-use seafoam_core::LogLevel;
+use seafoam_core::{Cluster, LogLevel, Result};
 
-use crate::abi::{Out, fallible, handle, out, text, value_of};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::{Out, value_of};
 
 /// Gets the current value of a configuration key.
 ///
@@ -18,19 +16,13 @@ use crate::error::{seafoam_code, seafoam_error};
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if there is no such key; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_get(
-    cluster: *const seafoam_cluster,
-    key: *const c_char,
-    value: *mut *mut c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let value: Out<*mut c_char> = out!(value);
-        let cluster = handle!(cluster).running()?;
-        value.give_text(&cluster.get(text!(key))?);
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_get(
+    cluster: &Cluster,
+    key: &str,
+    value: Out<*mut c_char>,
+) -> Result<()> {
+    value.give_text(&cluster.get(key)?);
+    Ok(())
 }
 
 /// Changes a configuration key that is not fixed at start.
@@ -42,43 +34,24 @@ pub unsafe extern "C" fn seafoam_cluster_get(
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the key is unknown or fixed at start, or if the value is not
 /// accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the configuration is unchanged.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set(
-    cluster: *const seafoam_cluster,
-    key: *const c_char,
-    value: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.set(text!(key), text!(value))
-    })
+pub(crate) fn seafoam_cluster_set(cluster: &Cluster, key: &str, value: &str) -> Result<()> {
+    cluster.set(key, value)
 }
 
 /// Changes the probe interval of the failure detector, in milliseconds.
 ///
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_set`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_heartbeat_millis(
-    cluster: *const seafoam_cluster,
-    value: u32,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.set_heartbeat_millis(value) })
+pub(crate) fn seafoam_cluster_set_heartbeat_millis(cluster: &Cluster, value: u32) -> Result<()> {
+    cluster.set_heartbeat_millis(value)
 }
 
 /// Changes the maximum size of a broadcast payload that this node sends, in bytes.
 ///
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_set`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_max_broadcast_bytes(
-    cluster: *const seafoam_cluster,
-    value: u32,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.set_max_broadcast_bytes(value) })
+pub(crate) fn seafoam_cluster_set_max_broadcast_bytes(cluster: &Cluster, value: u32) -> Result<()> {
+    cluster.set_max_broadcast_bytes(value)
 }
 
 /// Changes the interval between multicast announcements, in seconds. With 0, this node sends them
@@ -86,13 +59,11 @@ pub unsafe extern "C" fn seafoam_cluster_set_max_broadcast_bytes(
 ///
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_set`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_multicast_announce_interval_seconds(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_set_multicast_announce_interval_seconds(
+    cluster: &Cluster,
     value: u32,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.set_multicast_announce_interval_seconds(value) })
+) -> Result<()> {
+    cluster.set_multicast_announce_interval_seconds(value)
 }
 
 /// Changes the round-trip time that is assumed before there are measurements, in milliseconds. 0
@@ -100,26 +71,22 @@ pub unsafe extern "C" fn seafoam_cluster_set_multicast_announce_interval_seconds
 ///
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_set`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_ping_history_frontload_millis(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_set_ping_history_frontload_millis(
+    cluster: &Cluster,
     value: u32,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.set_ping_history_frontload_millis(value) })
+) -> Result<()> {
+    cluster.set_ping_history_frontload_millis(value)
 }
 
 /// Changes the lower bound of the timeout of a ping, in milliseconds.
 ///
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_set`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_min_ping_time_millis(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_set_min_ping_time_millis(
+    cluster: &Cluster,
     value: u32,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.set_min_ping_time_millis(value) })
+) -> Result<()> {
+    cluster.set_min_ping_time_millis(value)
 }
 
 /// Adds one voter to the list of the whole cluster, or removes one. `value` is the
@@ -132,29 +99,16 @@ pub unsafe extern "C" fn seafoam_cluster_set_min_ping_time_millis(
 /// Errors: `SEAFOAM_NOT_LEADER` if this node does not lead, `SEAFOAM_INVALID_CONFIG` if the new
 /// list differs by more than one voter or a voter has no `state_dir`, `SEAFOAM_BUSY`
 /// while an earlier change is in progress; those of `seafoam_cluster_set`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_lighthouses(
-    cluster: *const seafoam_cluster,
-    value: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.set("lighthouses", text!(value))
-    })
+pub(crate) fn seafoam_cluster_set_lighthouses(cluster: &Cluster, value: &str) -> Result<()> {
+    cluster.set("lighthouses", value)
 }
 
 /// Changes whether this node can become the leader.
 ///
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_set`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_leader_eligible(
-    cluster: *const seafoam_cluster,
-    value: bool,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.set_leader_eligible(value) })
+pub(crate) fn seafoam_cluster_set_leader_eligible(cluster: &Cluster, value: bool) -> Result<()> {
+    cluster.set_leader_eligible(value)
 }
 
 /// Changes the priority of this node in elections, from 0 to 255. Candidates with a higher priority
@@ -162,30 +116,15 @@ pub unsafe extern "C" fn seafoam_cluster_set_leader_eligible(
 ///
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_set`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_leader_priority(
-    cluster: *const seafoam_cluster,
-    value: u32,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        // Set as a string, so that a number above 255 is rejected and not truncated.
-        handle!(cluster).running()?.set("leader_priority", &value.to_string())
-    })
+pub(crate) fn seafoam_cluster_set_leader_priority(cluster: &Cluster, value: u32) -> Result<()> {
+    // Set as a string, so that a number above 255 is rejected and not truncated.
+    cluster.set("leader_priority", &value.to_string())
 }
 
 /// Changes the threshold of the log (`SEAFOAM_LOG_...`) for the whole process.
 ///
 /// Threads: any.
 /// Errors: those of `seafoam_cluster_set`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_set_log_level(
-    cluster: *const seafoam_cluster,
-    value: c_int,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let cluster = handle!(cluster).running()?;
-        cluster.set_log_level(value_of("value", value, LogLevel::ALL, LogLevel::number)?)
-    })
+pub(crate) fn seafoam_cluster_set_log_level(cluster: &Cluster, value: c_int) -> Result<()> {
+    cluster.set_log_level(value_of("value", value, LogLevel::ALL, LogLevel::number)?)
 }

@@ -1,13 +1,10 @@
 //! Counters and gauges, by name or by index.
 
-use std::ffi::c_char;
-use std::ptr;
+use std::ffi::CStr;
 
-use seafoam_core::{AllStats, Error, ErrorCode};
+use seafoam_core::{AllStats, Cluster, Error, ErrorCode, Result};
 
-use crate::abi::{Out, fallible, handle, maybe_handle, out, plain, take, text};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::Out;
 use crate::words::static_text;
 
 /// Snapshot of all counters and gauges. It never changes and can be read from any thread.
@@ -24,39 +21,23 @@ pub struct seafoam_stats {
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_stats(
-    cluster: *const seafoam_cluster,
-    stats: *mut *mut seafoam_stats,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let stats: Out<*mut seafoam_stats> = out!(stats);
-        let values = handle!(cluster).running()?.all_stats()?.values();
-        stats.give(seafoam_stats { values });
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_stats(
+    cluster: &Cluster,
+    stats: Out<*mut seafoam_stats>,
+) -> Result<()> {
+    stats.give(seafoam_stats { values: cluster.all_stats()?.values() });
+    Ok(())
 }
 
 /// Gets the value of a counter or gauge by its name, such as `members_alive`.
 ///
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the name does not exist. The message lists all names.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_stats_get(
-    stats: *const seafoam_stats,
-    name: *const c_char,
-    value: *mut u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let value = out!(value);
-        let (stats, name) = (handle!(stats), text!(name));
-        let place = AllStats::ROWS.iter().position(|(row, ..)| *row == name);
-        let found = place.and_then(|place| stats.values.get(place));
-        value.put(*found.ok_or_else(|| no_row(name))?);
-        Ok(())
-    })
+pub(crate) fn seafoam_stats_get(stats: &seafoam_stats, name: &str, value: Out<u64>) -> Result<()> {
+    let place = AllStats::ROWS.iter().position(|(row, ..)| *row == name);
+    let found = place.and_then(|place| stats.values.get(place));
+    value.put(*found.ok_or_else(|| no_row(name))?);
+    Ok(())
 }
 
 fn no_row(name: &str) -> Error {
@@ -72,9 +53,8 @@ fn no_row(name: &str) -> Error {
 /// Returns the number of counters and gauges, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_stats_length(stats: *const seafoam_stats) -> usize {
-    plain!({ maybe_handle!(stats).map_or(0, |stats| stats.values.len()) })
+pub(crate) fn seafoam_stats_length(stats: &seafoam_stats) -> usize {
+    stats.values.len()
 }
 
 /// Returns the name of a counter or gauge by its index, which starts at 0. Returns NULL after the
@@ -82,15 +62,8 @@ pub unsafe extern "C" fn seafoam_stats_length(stats: *const seafoam_stats) -> us
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_stats_name(
-    stats: *const seafoam_stats,
-    index: usize,
-) -> *const c_char {
-    plain!({
-        let row = maybe_handle!(stats).and(AllStats::ROWS.get(index));
-        row.map_or(ptr::null(), |(name, ..)| static_text(name))
-    })
+pub(crate) fn seafoam_stats_name(stats: Option<&seafoam_stats>, index: usize) -> Option<&CStr> {
+    stats.and(AllStats::ROWS.get(index)).map(|(name, ..)| static_text(name))
 }
 
 /// Returns the description of a counter or gauge by its index, which starts at 0. Returns NULL
@@ -98,48 +71,29 @@ pub unsafe extern "C" fn seafoam_stats_name(
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_stats_doc(
-    stats: *const seafoam_stats,
-    index: usize,
-) -> *const c_char {
-    plain!({
-        let row = maybe_handle!(stats).and(AllStats::ROWS.get(index));
-        row.map_or(ptr::null(), |(_, _, doc)| static_text(doc))
-    })
+pub(crate) fn seafoam_stats_doc(stats: Option<&seafoam_stats>, index: usize) -> Option<&CStr> {
+    stats.and(AllStats::ROWS.get(index)).map(|(.., doc)| static_text(doc))
 }
 
 /// Returns true for a counter and false for a gauge, by its index, which starts at 0. Returns false
 /// after the last one.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_stats_is_counter(
-    stats: *const seafoam_stats,
-    index: usize,
-) -> bool {
-    plain!({
-        let row = maybe_handle!(stats).and(AllStats::ROWS.get(index));
-        row.is_some_and(|(_, kind, _)| *kind == "counter")
-    })
+pub(crate) fn seafoam_stats_is_counter(stats: Option<&seafoam_stats>, index: usize) -> bool {
+    stats.and(AllStats::ROWS.get(index)).is_some_and(|(_, kind, _)| *kind == "counter")
 }
 
 /// Returns the value of a counter or gauge by its index, which starts at 0. Returns 0 after the
 /// last one.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_stats_value(stats: *const seafoam_stats, index: usize) -> u64 {
-    plain!({
-        let value = maybe_handle!(stats).and_then(|stats| stats.values.get(index));
-        value.copied().unwrap_or(0)
-    })
+pub(crate) fn seafoam_stats_value(stats: &seafoam_stats, index: usize) -> Option<u64> {
+    stats.values.get(index).copied()
 }
 
 /// Frees a snapshot. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_stats_free(stats: *mut seafoam_stats) {
-    plain!({ drop(take!(stats)) });
+pub(crate) fn seafoam_stats_free(stats: Box<seafoam_stats>) {
+    drop(stats);
 }

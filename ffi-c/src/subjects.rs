@@ -1,12 +1,12 @@
 //! Subjects: messages and requests for the members of a group that have subscribed.
 
-use std::ffi::{c_char, c_void};
+use std::time::Duration;
 
-use crate::abi::{Out, bytes, fallible, handle, maybe_out, out, text, timeout};
-use crate::error::{seafoam_code, seafoam_error};
+use seafoam_core::{Group, Result};
+
+use crate::abi::{MaybeOut, Out};
 use crate::event::seafoam_event;
-use crate::group::{give_receipt, seafoam_group};
-use crate::receipt::seafoam_receipt;
+use crate::receipt::{give_receipt, seafoam_receipt};
 
 /// Subscribes to the messages and requests that other members send to a subject.
 ///
@@ -26,16 +26,9 @@ use crate::receipt::seafoam_receipt;
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
 /// only sends; `SEAFOAM_BUSY` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_subscribe(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(group).group.subscribe(text!(subject));
-        call.wait()
-    })
+pub(crate) fn seafoam_group_subscribe(group: &Group, subject: &str) -> Result<()> {
+    let call = group.subscribe(subject);
+    call.wait()
 }
 
 /// Removes the subscription that was made with exactly this subject, if there is one.
@@ -46,13 +39,8 @@ pub unsafe extern "C" fn seafoam_group_subscribe(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_unsubscribe(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(group).group.unsubscribe(text!(subject)) })
+pub(crate) fn seafoam_group_unsubscribe(group: &Group, subject: &str) -> Result<()> {
+    group.unsubscribe(subject)
 }
 
 /// Sends a message as `seafoam_group_publish` does, but only to the other members that have
@@ -67,21 +55,14 @@ pub unsafe extern "C" fn seafoam_group_unsubscribe(
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or one with a wildcard; those of
 /// `seafoam_group_publish`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_publish_subject(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    bytes: *const c_void,
-    length: usize,
-    receipt: *mut *mut seafoam_receipt,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = maybe_out!(receipt);
-        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        let call = group.publish_subject(text!(subject), payload, None);
-        give_receipt(out, call)
-    })
+pub(crate) fn seafoam_group_publish_subject(
+    group: &Group,
+    subject: &str,
+    bytes: &[u8],
+    receipt: MaybeOut<*mut seafoam_receipt>,
+) -> Result<()> {
+    let call = group.publish_subject(subject, bytes, None);
+    give_receipt(receipt, call)
 }
 
 /// Sends a message as `seafoam_group_publish_subject` does, but waits for the subscribers as
@@ -90,22 +71,15 @@ pub unsafe extern "C" fn seafoam_group_publish_subject(
 /// Ownership: that of `seafoam_group_publish_subject`.
 /// Threads: any.
 /// Errors: those of `seafoam_group_publish_subject`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_publish_subject_within(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    bytes: *const c_void,
-    length: usize,
-    timeout_millis: i64,
-    receipt: *mut *mut seafoam_receipt,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = maybe_out!(receipt);
-        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        let call = group.publish_subject(text!(subject), payload, Some(timeout(timeout_millis)));
-        give_receipt(out, call)
-    })
+pub(crate) fn seafoam_group_publish_subject_within(
+    group: &Group,
+    subject: &str,
+    bytes: &[u8],
+    timeout: Duration,
+    receipt: MaybeOut<*mut seafoam_receipt>,
+) -> Result<()> {
+    let call = group.publish_subject(subject, bytes, Some(timeout));
+    give_receipt(receipt, call)
 }
 
 /// Sends a message as `seafoam_group_publish_subject` does, without waiting.
@@ -114,15 +88,8 @@ pub unsafe extern "C" fn seafoam_group_publish_subject_within(
 /// Threads: any.
 ///
 /// Errors: the same as `seafoam_group_publish_subject`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_post_subject(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    bytes: *const c_void,
-    length: usize,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, { handle!(group).group.post_subject(text!(subject), bytes!(bytes, length)) })
+pub(crate) fn seafoam_group_post_subject(group: &Group, subject: &str, bytes: &[u8]) -> Result<()> {
+    group.post_subject(subject, bytes)
 }
 
 /// Sends a request to one other subscriber of a subject, and returns its response.
@@ -141,21 +108,14 @@ pub unsafe extern "C" fn seafoam_group_post_subject(
 /// if the subscriber rejected the request; `SEAFOAM_TIMEOUT` if the subscriber has died or did not
 /// respond in time; `SEAFOAM_INVALID_CONFIG` for an invalid subject, or one with a wildcard;
 /// `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_group_request_subject(
-    group: *const seafoam_group,
-    subject: *const c_char,
-    bytes: *const c_void,
-    length: usize,
-    timeout_millis: i64,
-    answer: *mut *mut seafoam_event,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out: Out<*mut seafoam_event> = out!(answer);
-        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        let call = group.request_subject_event(text!(subject), payload, timeout(timeout_millis));
-        out.give(seafoam_event::owned(call.wait()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_group_request_subject(
+    group: &Group,
+    subject: &str,
+    bytes: &[u8],
+    timeout: Duration,
+    answer: Out<*mut seafoam_event>,
+) -> Result<()> {
+    let call = group.request_subject_event(subject, bytes, timeout);
+    answer.give(seafoam_event::owned(call.wait()?));
+    Ok(())
 }

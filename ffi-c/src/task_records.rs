@@ -1,13 +1,10 @@
 //! What the cluster has recorded about its scheduled tasks.
 
-use std::ffi::{CString, c_char};
-use std::ptr;
+use std::ffi::{CStr, CString};
 
-use seafoam_core::{RunRecord, TaskRecord};
+use seafoam_core::{Cluster, Result, RunRecord, TaskRecord};
 
-use crate::abi::{c_string, fallible, handle, maybe_handle, out, plain, take};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
+use crate::abi::{Out, c_string};
 
 /// A list of task records, whose indexes start at 0. Times are milliseconds since the epoch. It never
 /// changes and can be read from any thread.
@@ -41,14 +38,10 @@ impl seafoam_tasks {
         };
         Self(records.into_iter().map(task).collect())
     }
-}
 
-fn task_at(tasks: Option<&seafoam_tasks>, index: usize) -> Option<&ListedTask> {
-    tasks?.0.get(index)
-}
-
-fn run_at(tasks: Option<&seafoam_tasks>, index: usize) -> Option<&ListedRun> {
-    task_at(tasks, index)?.last_run.as_ref()
+    fn last_run(&self, index: usize) -> Option<&ListedRun> {
+        self.0.get(index)?.last_run.as_ref()
+    }
 }
 
 /// Gets what the cluster has recorded about its tasks, sorted by name.
@@ -58,180 +51,125 @@ fn run_at(tasks: Option<&seafoam_tasks>, index: usize) -> Option<&ListedRun> {
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if the arbiter or too many voters do not respond; `SEAFOAM_BUSY` if
 /// too many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_tasks(
-    cluster: *const seafoam_cluster,
-    tasks: *mut *mut seafoam_tasks,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = out!(tasks);
-        let call = handle!(cluster).running()?.tasks();
-        out.give(seafoam_tasks::new(call.wait()?));
-        Ok(())
-    })
+pub(crate) fn seafoam_cluster_tasks(
+    cluster: &Cluster,
+    tasks: Out<*mut seafoam_tasks>,
+) -> Result<()> {
+    let call = cluster.tasks();
+    tasks.give(seafoam_tasks::new(call.wait()?));
+    Ok(())
 }
 
 /// Returns the number of tasks, or 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_length(tasks: *const seafoam_tasks) -> usize {
-    plain!({ maybe_handle!(tasks).map_or(0, |tasks| tasks.0.len()) })
+pub(crate) fn seafoam_tasks_length(tasks: &seafoam_tasks) -> usize {
+    tasks.0.len()
 }
 
 /// Returns the name of a task, or NULL after the last one.
 ///
 /// Ownership: borrowed, valid as long as `tasks`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_name(
-    tasks: *const seafoam_tasks,
-    index: usize,
-) -> *const c_char {
-    plain!({ task_at(maybe_handle!(tasks), index).map_or(ptr::null(), |task| task.name.as_ptr()) })
+pub(crate) fn seafoam_tasks_name(tasks: &seafoam_tasks, index: usize) -> Option<&CStr> {
+    Some(&tasks.0.get(index)?.name)
 }
 
 /// Returns the scheduled time of the last occurrence that was done, or 0.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_last_success_millis(
-    tasks: *const seafoam_tasks,
+pub(crate) fn seafoam_tasks_last_success_millis(
+    tasks: &seafoam_tasks,
     index: usize,
-) -> u64 {
-    plain!({
-        task_at(maybe_handle!(tasks), index)
-            .and_then(|task| task.record.last_success_millis)
-            .unwrap_or(0)
-    })
+) -> Option<u64> {
+    tasks.0.get(index)?.record.last_success_millis
 }
 
 /// Returns the scheduled time of the last occurrence that had a failed or lost attempt, or 0.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_last_failure_millis(
-    tasks: *const seafoam_tasks,
+pub(crate) fn seafoam_tasks_last_failure_millis(
+    tasks: &seafoam_tasks,
     index: usize,
-) -> u64 {
-    plain!({
-        task_at(maybe_handle!(tasks), index)
-            .and_then(|task| task.record.last_failure_millis)
-            .unwrap_or(0)
-    })
+) -> Option<u64> {
+    tasks.0.get(index)?.record.last_failure_millis
 }
 
 /// Returns the scheduled time of the last occurrence that could not start in time, or 0.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_last_missed_millis(
-    tasks: *const seafoam_tasks,
-    index: usize,
-) -> u64 {
-    plain!({
-        task_at(maybe_handle!(tasks), index)
-            .and_then(|task| task.record.last_missed_millis)
-            .unwrap_or(0)
-    })
+pub(crate) fn seafoam_tasks_last_missed_millis(tasks: &seafoam_tasks, index: usize) -> Option<u64> {
+    tasks.0.get(index)?.record.last_missed_millis
 }
 
 /// Returns the number of occurrences that could not start in time.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_missed(tasks: *const seafoam_tasks, index: usize) -> u32 {
-    plain!({ task_at(maybe_handle!(tasks), index).map_or(0, |task| task.record.missed) })
+pub(crate) fn seafoam_tasks_missed(tasks: &seafoam_tasks, index: usize) -> Option<u32> {
+    Some(tasks.0.get(index)?.record.missed)
 }
 
 /// Returns 1 if the last run was a first attempt, more for a retry, and 0 if no run has started.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_run_attempt(
-    tasks: *const seafoam_tasks,
-    index: usize,
-) -> u32 {
-    plain!({ run_at(maybe_handle!(tasks), index).map_or(0, |run| run.record.attempt) })
+pub(crate) fn seafoam_tasks_run_attempt(tasks: &seafoam_tasks, index: usize) -> Option<u32> {
+    Some(tasks.last_run(index)?.record.attempt)
 }
 
 /// Returns the state of the last run: "running", "done", "failed", "lost" or "overlapped", or NULL.
 ///
 /// Ownership: borrowed, valid as long as `tasks`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_run_outcome(
-    tasks: *const seafoam_tasks,
-    index: usize,
-) -> *const c_char {
-    plain!({ run_at(maybe_handle!(tasks), index).map_or(ptr::null(), |run| run.outcome.as_ptr()) })
+pub(crate) fn seafoam_tasks_run_outcome(tasks: &seafoam_tasks, index: usize) -> Option<&CStr> {
+    Some(&tasks.last_run(index)?.outcome)
 }
 
 /// Returns the name of the member that had the last run, or NULL.
 ///
 /// Ownership: borrowed, valid as long as `tasks`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_run_member(
-    tasks: *const seafoam_tasks,
-    index: usize,
-) -> *const c_char {
-    plain!({ run_at(maybe_handle!(tasks), index).map_or(ptr::null(), |run| run.member.as_ptr()) })
+pub(crate) fn seafoam_tasks_run_member(tasks: &seafoam_tasks, index: usize) -> Option<&CStr> {
+    Some(&tasks.last_run(index)?.member)
 }
 
 /// Returns the host name of the last run, which is empty if it is unknown, or NULL.
 ///
 /// Ownership: borrowed, valid as long as `tasks`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_run_host(
-    tasks: *const seafoam_tasks,
-    index: usize,
-) -> *const c_char {
-    plain!({ run_at(maybe_handle!(tasks), index).map_or(ptr::null(), |run| run.host.as_ptr()) })
+pub(crate) fn seafoam_tasks_run_host(tasks: &seafoam_tasks, index: usize) -> Option<&CStr> {
+    Some(&tasks.last_run(index)?.host)
 }
 
 /// Returns the scheduled time of the last run, or 0.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_run_scheduled_millis(
-    tasks: *const seafoam_tasks,
+pub(crate) fn seafoam_tasks_run_scheduled_millis(
+    tasks: &seafoam_tasks,
     index: usize,
-) -> u64 {
-    plain!({ run_at(maybe_handle!(tasks), index).map_or(0, |run| run.record.scheduled_millis) })
+) -> Option<u64> {
+    Some(tasks.last_run(index)?.record.scheduled_millis)
 }
 
 /// Returns the start time of the last run, or 0.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_run_started_millis(
-    tasks: *const seafoam_tasks,
-    index: usize,
-) -> u64 {
-    plain!({ run_at(maybe_handle!(tasks), index).map_or(0, |run| run.record.started_millis) })
+pub(crate) fn seafoam_tasks_run_started_millis(tasks: &seafoam_tasks, index: usize) -> Option<u64> {
+    Some(tasks.last_run(index)?.record.started_millis)
 }
 
 /// Returns the duration of the last run, or -1 unless it is done or has failed.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_run_duration_millis(
-    tasks: *const seafoam_tasks,
+pub(crate) fn seafoam_tasks_run_duration_millis(
+    tasks: &seafoam_tasks,
     index: usize,
-) -> i64 {
-    plain!({
-        let millis = run_at(maybe_handle!(tasks), index).and_then(|run| run.record.duration_millis);
-        millis.and_then(|millis| i64::try_from(millis).ok()).unwrap_or(-1)
-    })
+) -> Option<i64> {
+    tasks.last_run(index)?.record.duration_millis?.try_into().ok()
 }
 
 /// Frees a list of task records. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_tasks_free(tasks: *mut seafoam_tasks) {
-    plain!({ drop(take!(tasks)) });
+pub(crate) fn seafoam_tasks_free(tasks: Box<seafoam_tasks>) {
+    drop(tasks);
 }

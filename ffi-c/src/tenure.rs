@@ -5,13 +5,11 @@ use std::ffi::c_void;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_core::{Error, ErrorCode, Lease, Pending, Result};
+use seafoam_core::{Cluster, Error, ErrorCode, Lease, Pending, Result};
 
-use crate::abi::{SharedData, UserData, fallible, handle, maybe_out, out, seafoam_drop, timeout};
+use crate::abi::{MaybeOut, Out, SharedData, UserData};
 use crate::callback::{Installed, installed, no_function, seafoam_callback};
-use crate::cluster::seafoam_cluster;
-use crate::error::{seafoam_code, seafoam_error};
-use crate::lease::lease_out;
+use crate::leadership::put_lease;
 use crate::words::seafoam_quality;
 
 /// Called when this node becomes the leader, with the term, the remaining time and the quality of
@@ -44,23 +42,22 @@ pub type seafoam_lost_function = Option<unsafe extern "C" fn(user_data: *mut c_v
 /// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit).
 /// `SEAFOAM_NOT_VALID`, at once, if this node can never lead, because it lacks voters or
 /// `fallback` is set. `SEAFOAM_BUSY` if 1024 calls are waiting, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_leadership(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_leadership(
+    cluster: &Cluster,
     after_term: u64,
-    timeout_millis: i64,
-    term: *mut u64,
-    remaining_millis: *mut u64,
-    quality: *mut seafoam_quality,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let out = lease_out!(Some(out!(term)), remaining_millis, quality);
-        let call = handle!(cluster).running()?.elected(after_term);
-        let lease = wait(&call, timeout(timeout_millis), "this node does not lead yet")?;
-        out.put(&lease);
-        Ok(())
-    })
+    timeout: Duration,
+    term: Out<u64>,
+    remaining_millis: MaybeOut<u64>,
+    quality: MaybeOut<seafoam_quality>,
+) -> Result<()> {
+    let call = cluster.elected(after_term);
+    put_lease(
+        &wait(&call, timeout, "this node does not lead yet")?,
+        term,
+        remaining_millis,
+        quality,
+    );
+    Ok(())
 }
 
 /// Waits until this node no longer leads in `term`. Returns at once if it does not lead in that
@@ -73,17 +70,13 @@ pub unsafe extern "C" fn seafoam_cluster_leadership(
 /// Threads: any.
 /// Errors: `SEAFOAM_TIMEOUT` if this node still leads after `timeout_millis` (a negative value
 /// waits without limit), `SEAFOAM_BUSY` if 1024 calls are waiting, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_leadership_lost(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_leadership_lost(
+    cluster: &Cluster,
     term: u64,
-    timeout_millis: i64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(cluster).running()?.deposed(term);
-        wait(&call, timeout(timeout_millis), "this node still leads")
-    })
+    timeout: Duration,
+) -> Result<()> {
+    let call = cluster.deposed(term);
+    wait(&call, timeout, "this node still leads")
 }
 
 /// Gives up the lead, as `seafoam_cluster_resign` does, but only if this node leads in `term`.
@@ -93,16 +86,9 @@ pub unsafe extern "C" fn seafoam_cluster_leadership_lost(
 ///
 /// Threads: any.
 /// Errors: `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_leadership_resign(
-    cluster: *const seafoam_cluster,
-    term: u64,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let call = handle!(cluster).running()?.step_down(term);
-        call.wait()
-    })
+pub(crate) fn seafoam_cluster_leadership_resign(cluster: &Cluster, term: u64) -> Result<()> {
+    let call = cluster.step_down(term);
+    call.wait()
 }
 
 /// Calls `elected` when this node becomes the leader, or at once if it already is, and `lost` with
@@ -120,24 +106,16 @@ pub unsafe extern "C" fn seafoam_cluster_leadership_resign(
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if a function is NULL, `SEAFOAM_NOT_VALID` if this node can
 /// never lead, `SEAFOAM_BUSY` if 64 pairs are installed, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_cluster_on_leadership(
-    cluster: *const seafoam_cluster,
+pub(crate) fn seafoam_cluster_on_leadership(
+    cluster: &Cluster,
     elected: seafoam_elected_function,
     lost: seafoam_lost_function,
-    user_data: *mut c_void,
-    drop: seafoam_drop,
-    callback: *mut *mut seafoam_callback,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    let user_data = UserData::new(user_data, drop);
-    fallible!(error, {
-        let out = maybe_out!(callback);
-        let cluster = handle!(cluster).running()?;
-        let (elected, lost) = callbacks(elected, lost, user_data)?;
-        installed(Installed::Leadership(cluster.on_leadership(elected, lost)?), out);
-        Ok(())
-    })
+    user_data: UserData,
+    callback: MaybeOut<*mut seafoam_callback>,
+) -> Result<()> {
+    let (elected, lost) = callbacks(elected, lost, user_data)?;
+    installed(Installed::Leadership(cluster.on_leadership(elected, lost)?), callback);
+    Ok(())
 }
 
 /// Converts a pair of leadership callbacks, which share their user data.
@@ -152,10 +130,10 @@ pub(crate) fn callbacks(
     let elected = move |lease: &Lease| {
         let quality = lease.term_quality.number().into();
         // SAFETY: the caller provided the function and its data for this call.
-        unsafe { elected(data.0.pointer(), lease.term, lease.remaining_millis, quality) };
+        unsafe { elected(data.pointer(), lease.term, lease.remaining_millis, quality) };
     };
     // SAFETY: the caller provided the function and its data for this call.
-    let lost = move |term: u64| unsafe { lost(lost_data.0.pointer(), term) };
+    let lost = move |term: u64| unsafe { lost(lost_data.pointer(), term) };
     Ok((elected, lost))
 }
 

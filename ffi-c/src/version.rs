@@ -1,10 +1,11 @@
 //! Version of the library, language of the program, and the clock and the address of this machine.
 
-use std::ffi::{c_char, c_int};
+use std::ffi::{CString, c_char, c_int};
 use std::sync::Once;
 
-use crate::abi::{Out, fallible, free_text, out, plain, text};
-use crate::error::{seafoam_code, seafoam_error};
+use seafoam_core::Result;
+
+use crate::abi::Out;
 
 /// Returns the version of the library, as `major.minor.patch`.
 ///
@@ -12,8 +13,7 @@ use crate::error::{seafoam_code, seafoam_error};
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_version() -> *const c_char {
+pub(crate) fn seafoam_version() -> *const c_char {
     concat!(env!("CARGO_PKG_VERSION"), "\0").as_ptr().cast()
 }
 
@@ -21,12 +21,11 @@ pub extern "C" fn seafoam_version() -> *const c_char {
 /// of `SEAFOAM_VERSION_NUMBER`.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_version_number() -> c_int {
+pub(crate) fn seafoam_version_number() -> c_int {
     let mut parts = env!("CARGO_PKG_VERSION").split('.');
-    let mut next = || parts.next().and_then(|part| part.parse::<c_int>().ok());
+    let mut next = || parts.next().and_then(|part| part.parse::<c_int>().ok()).unwrap_or(0);
     let (major, minor, patch) = (next(), next(), next());
-    major.unwrap_or(0) * 1_000_000 + minor.unwrap_or(0) * 1_000 + patch.unwrap_or(0)
+    major * 1_000_000 + minor * 1_000 + patch
 }
 
 /// Sets the language to C at the first call.
@@ -42,25 +41,17 @@ pub(crate) fn set_default_language() {
 /// Ownership: the string is copied.
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `language` is NULL or not UTF-8.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_set_language(
-    language: *const c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let language = text!(language);
-        set_default_language(); // so that no later start replaces this one
-        seafoam_core::set_language(language);
-        Ok(())
-    })
+pub(crate) fn seafoam_set_language(language: &str) -> Result<()> {
+    set_default_language(); // so that no later start replaces this one
+    seafoam_core::set_language(language);
+    Ok(())
 }
 
 /// Returns the wall clock in milliseconds since the epoch.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_now_millis() -> u64 {
-    plain!({ seafoam_core::now_millis() })
+pub(crate) fn seafoam_now_millis() -> u64 {
+    seafoam_core::now_millis()
 }
 
 /// Gets the address of this machine.
@@ -75,28 +66,20 @@ pub extern "C" fn seafoam_now_millis() -> u64 {
 ///
 /// Errors: `SEAFOAM_INVALID_ADDRESS` if there is no default route and the system does not list its
 /// addresses.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_local_ip(
-    ip: *mut *mut c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    fallible!(error, {
-        let ip: Out<*mut c_char> = out!(ip);
-        if let Some(found) = seafoam_core::local_ip()? {
-            ip.give_text(&found.to_string());
-        }
-        Ok(())
-    })
+pub(crate) fn seafoam_local_ip(ip: Out<*mut c_char>) -> Result<()> {
+    if let Some(found) = seafoam_core::local_ip()? {
+        ip.give_text(&found.to_string());
+    }
+    Ok(())
 }
 
 /// Frees a string that a function of this library returned and that the caller owns. Does nothing
 /// for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_string_free(text: *mut c_char) {
-    plain!({
-        // SAFETY: the caller guarantees NULL, or a string of this library that was not freed yet.
-        unsafe { free_text(text) };
-    });
+pub(crate) unsafe fn seafoam_string_free(text: *mut c_char) {
+    if !text.is_null() {
+        // SAFETY: the caller guarantees a string from `Out::give_text` that was not freed yet.
+        drop(unsafe { CString::from_raw(text) });
+    }
 }

@@ -1,19 +1,13 @@
 //! The explanation why a node is suspected or dead, with one function for each field.
 
-use std::ffi::{CString, c_char, c_int};
-use std::ptr;
+use std::ffi::{CStr, CString, c_int};
 use std::sync::Arc;
 
 use seafoam_core::Why;
 
-use crate::abi::{c_string, maybe_handle, plain, take};
-use crate::leadership::text_at;
+use crate::abi::{c_string, c_strings};
 use crate::node::seafoam_node;
 use crate::words::seafoam_hint;
-
-fn texts(texts: &[Arc<str>]) -> Vec<CString> {
-    texts.iter().map(|text| c_string(text)).collect()
-}
 
 /// Explains why a node is suspected or dead, from the point of view of this process. It never
 /// changes and can be read from any thread.
@@ -33,11 +27,11 @@ impl seafoam_why {
         Self {
             node: seafoam_node::new(Arc::clone(&why.node)),
             source: c_string(&why.source),
-            witnesses: texts(&why.witnesses),
+            witnesses: c_strings(&why.witnesses),
             accuser: c_string(&why.accuser),
-            helpers_failed: texts(&why.helpers_failed),
-            helpers_silent: texts(&why.helpers_silent),
-            stuck_groups: texts(&why.stuck_groups),
+            helpers_failed: c_strings(&why.helpers_failed),
+            helpers_silent: c_strings(&why.helpers_silent),
+            stuck_groups: c_strings(&why.stuck_groups),
             why,
         }
     }
@@ -47,36 +41,32 @@ impl seafoam_why {
 ///
 /// Ownership: borrowed, valid as long as `why`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_node(why: *const seafoam_why) -> *const seafoam_node {
-    plain!({ maybe_handle!(why).map_or(ptr::null(), |why| ptr::from_ref(&why.node)) })
+pub(crate) fn seafoam_why_node(why: &seafoam_why) -> &seafoam_node {
+    &why.node
 }
 
 /// Returns the time since this process changed the status of the node, in milliseconds, or 0 for
 /// NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_since_millis(why: *const seafoam_why) -> u64 {
-    plain!({ maybe_handle!(why).map_or(0, |why| why.why.since_millis) })
+pub(crate) fn seafoam_why_since_millis(why: &seafoam_why) -> u64 {
+    why.why.since_millis
 }
 
 /// Returns the name of the member that first reported the status, or NULL for NULL.
 ///
 /// Ownership: borrowed, valid as long as `why`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_source(why: *const seafoam_why) -> *const c_char {
-    plain!({ maybe_handle!(why).map_or(ptr::null(), |why| why.source.as_ptr()) })
+pub(crate) fn seafoam_why_source(why: &seafoam_why) -> &CStr {
+    &why.source
 }
 
 /// Returns the number of witnesses, or 0 for NULL. A witness is a member that reported that it
 /// could not reach the node. There are at most 16.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_witnesses_length(why: *const seafoam_why) -> usize {
-    plain!({ maybe_handle!(why).map_or(0, |why| why.witnesses.len()) })
+pub(crate) fn seafoam_why_witnesses_length(why: &seafoam_why) -> usize {
+    why.witnesses.len()
 }
 
 /// Returns the name of a witness by its index, which starts at 0. Witnesses are in the order in
@@ -84,32 +74,24 @@ pub unsafe extern "C" fn seafoam_why_witnesses_length(why: *const seafoam_why) -
 ///
 /// Ownership: borrowed, valid as long as `why`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_witness(
-    why: *const seafoam_why,
-    index: usize,
-) -> *const c_char {
-    plain!({ text_at(maybe_handle!(why).map(|why| &*why.witnesses), index) })
+pub(crate) fn seafoam_why_witness(why: &seafoam_why, index: usize) -> Option<&CString> {
+    why.witnesses.get(index)
 }
 
 /// Returns whether a ping of this process has failed since the suspicion began. Returns false for
 /// NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_own_ping_failed(why: *const seafoam_why) -> bool {
-    plain!({ maybe_handle!(why).is_some_and(|why| why.why.own_ping_failed) })
+pub(crate) fn seafoam_why_own_ping_failed(why: &seafoam_why) -> bool {
+    why.why.own_ping_failed
 }
 
 /// Returns the health score of this process (Lifeguard) at the time of the snapshot: 0 is healthy,
 /// 8 the worst. Returns -1 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_own_health(why: *const seafoam_why) -> c_int {
-    plain!({
-        maybe_handle!(why).map_or(-1, |why| c_int::try_from(why.why.own_health).unwrap_or(-1))
-    })
+pub(crate) fn seafoam_why_own_health(why: &seafoam_why) -> Option<c_int> {
+    why.why.own_health.try_into().ok()
 }
 
 /// Returns the name of the member that started the suspicion. Returns an empty string if there was
@@ -117,72 +99,56 @@ pub unsafe extern "C" fn seafoam_why_own_health(why: *const seafoam_why) -> c_in
 ///
 /// Ownership: borrowed, valid as long as `why`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_accuser(why: *const seafoam_why) -> *const c_char {
-    plain!({ maybe_handle!(why).map_or(ptr::null(), |why| why.accuser.as_ptr()) })
+pub(crate) fn seafoam_why_accuser(why: &seafoam_why) -> &CStr {
+    &why.accuser
 }
 
 /// Returns the time since the suspicion began, in milliseconds, even if the node is dead by now.
 /// Returns 0 if there was no suspicion, and for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_suspected_millis(why: *const seafoam_why) -> u64 {
-    plain!({ maybe_handle!(why).map_or(0, |why| why.why.suspected_millis) })
+pub(crate) fn seafoam_why_suspected_millis(why: &seafoam_why) -> u64 {
+    why.why.suspected_millis
 }
 
 /// Returns the time since the last packet from the node, directly or through a relay, in
 /// milliseconds. Returns 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_heard_millis(why: *const seafoam_why) -> u64 {
-    plain!({ maybe_handle!(why).map_or(0, |why| why.why.heard_millis) })
+pub(crate) fn seafoam_why_heard_millis(why: &seafoam_why) -> u64 {
+    why.why.heard_millis
 }
 
 /// Returns the result of the TCP probe of a witness (`SEAFOAM_HINT_...`) by the index of the
 /// witness. Returns -1 after the last one.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_witness_hint(
-    why: *const seafoam_why,
-    index: usize,
-) -> seafoam_hint {
-    plain!({
-        let hint = maybe_handle!(why).and_then(|why| why.why.witness_hints.get(index));
-        hint.map_or(-1, |hint| hint.number().into())
-    })
+pub(crate) fn seafoam_why_witness_hint(why: &seafoam_why, index: usize) -> Option<seafoam_hint> {
+    Some(why.why.witness_hints.get(index)?.number().into())
 }
 
 /// Returns the time since the first report of a witness arrived, in milliseconds, by the index of
 /// the witness. Returns 0 after the last one.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_witness_millis(why: *const seafoam_why, index: usize) -> u64 {
-    plain!({
-        let millis = maybe_handle!(why).and_then(|why| why.why.witness_millis.get(index));
-        millis.copied().unwrap_or(0)
-    })
+pub(crate) fn seafoam_why_witness_millis(why: &seafoam_why, index: usize) -> Option<u64> {
+    why.why.witness_millis.get(index).copied()
 }
 
 /// Returns the result of this process's own TCP probe of the node (`SEAFOAM_HINT_...`), or -1 for
 /// NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_own_hint(why: *const seafoam_why) -> seafoam_hint {
-    plain!({ maybe_handle!(why).map_or(-1, |why| why.why.own_hint.number().into()) })
+pub(crate) fn seafoam_why_own_hint(why: &seafoam_why) -> seafoam_hint {
+    why.why.own_hint.number().into()
 }
 
 /// Returns the number of relays in the last indirect probe that reported that they could not reach
 /// the node. Returns 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_helpers_failed_length(why: *const seafoam_why) -> usize {
-    plain!({ maybe_handle!(why).map_or(0, |why| why.helpers_failed.len()) })
+pub(crate) fn seafoam_why_helpers_failed_length(why: &seafoam_why) -> usize {
+    why.helpers_failed.len()
 }
 
 /// Returns the name of a relay that reported that it could not reach the node, by its index, which
@@ -190,21 +156,16 @@ pub unsafe extern "C" fn seafoam_why_helpers_failed_length(why: *const seafoam_w
 ///
 /// Ownership: borrowed, valid as long as `why`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_helpers_failed(
-    why: *const seafoam_why,
-    index: usize,
-) -> *const c_char {
-    plain!({ text_at(maybe_handle!(why).map(|why| &*why.helpers_failed), index) })
+pub(crate) fn seafoam_why_helpers_failed(why: &seafoam_why, index: usize) -> Option<&CString> {
+    why.helpers_failed.get(index)
 }
 
 /// Returns the number of relays in the last indirect probe that did not answer in time, or 0 for
 /// NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_helpers_silent_length(why: *const seafoam_why) -> usize {
-    plain!({ maybe_handle!(why).map_or(0, |why| why.helpers_silent.len()) })
+pub(crate) fn seafoam_why_helpers_silent_length(why: &seafoam_why) -> usize {
+    why.helpers_silent.len()
 }
 
 /// Returns the name of a relay that did not answer in time, by its index, which starts at 0.
@@ -212,21 +173,16 @@ pub unsafe extern "C" fn seafoam_why_helpers_silent_length(why: *const seafoam_w
 ///
 /// Ownership: borrowed, valid as long as `why`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_helpers_silent(
-    why: *const seafoam_why,
-    index: usize,
-) -> *const c_char {
-    plain!({ text_at(maybe_handle!(why).map(|why| &*why.helpers_silent), index) })
+pub(crate) fn seafoam_why_helpers_silent(why: &seafoam_why, index: usize) -> Option<&CString> {
+    why.helpers_silent.get(index)
 }
 
 /// Returns the number of groups from which the node's program has read nothing for a second,
 /// although messages of this process wait. The node can be alive meanwhile. Returns 0 for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_stuck_groups_length(why: *const seafoam_why) -> usize {
-    plain!({ maybe_handle!(why).map_or(0, |why| why.stuck_groups.len()) })
+pub(crate) fn seafoam_why_stuck_groups_length(why: &seafoam_why) -> usize {
+    why.stuck_groups.len()
 }
 
 /// Returns the name of a group from which the node's program does not read, by its index, which
@@ -234,18 +190,13 @@ pub unsafe extern "C" fn seafoam_why_stuck_groups_length(why: *const seafoam_why
 ///
 /// Ownership: borrowed, valid as long as `why`.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_stuck_groups(
-    why: *const seafoam_why,
-    index: usize,
-) -> *const c_char {
-    plain!({ text_at(maybe_handle!(why).map(|why| &*why.stuck_groups), index) })
+pub(crate) fn seafoam_why_stuck_groups(why: &seafoam_why, index: usize) -> Option<&CString> {
+    why.stuck_groups.get(index)
 }
 
 /// Frees the result of `seafoam_cluster_why`. Does nothing for NULL.
 ///
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_why_free(why: *mut seafoam_why) {
-    plain!({ drop(take!(why)) });
+pub(crate) fn seafoam_why_free(why: Box<seafoam_why>) {
+    drop(why);
 }

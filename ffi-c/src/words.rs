@@ -1,7 +1,7 @@
 //! Names of the enumeration values. Their numbers are in the header and come from the same tables.
 
 use std::collections::BTreeMap;
-use std::ffi::{CString, c_char, c_int};
+use std::ffi::{CStr, CString, c_int};
 use std::sync::LazyLock;
 
 use seafoam_core::{
@@ -9,7 +9,7 @@ use seafoam_core::{
     NodeRank, NodeStatus, TermQuality, ValidityBasis, ValidityState,
 };
 
-use crate::abi::{c_string, plain};
+use crate::abi::c_string;
 use crate::error::seafoam_code;
 
 /// Status of a node: one of `SEAFOAM_STATUS_...`.
@@ -40,7 +40,7 @@ pub type seafoam_map_event_kind = i32;
 /// together, so that a forked child process never finds a part that a thread of the parent was
 /// creating.
 static WORDS: LazyLock<BTreeMap<&'static str, CString>> = LazyLock::new(|| {
-    let mut all = vec!["ok", UNLISTED];
+    let mut all = Vec::new();
     all.extend(ErrorCode::ALL.iter().map(|value| value.word()));
     all.extend(NodeStatus::ALL.iter().map(|value| value.word()));
     all.extend(NodeRank::ALL.iter().map(|value| value.word()));
@@ -58,21 +58,20 @@ static WORDS: LazyLock<BTreeMap<&'static str, CString>> = LazyLock::new(|| {
 });
 
 /// Name of a number without a name.
-const UNLISTED: &str = "?";
+const UNLISTED: &CStr = c"?";
 
 /// Returns one of the library's own names. C can keep the pointer.
-pub(crate) fn static_text(word: &str) -> *const c_char {
-    let found = WORDS.get(word).or_else(|| WORDS.get(UNLISTED));
-    found.map_or(c"?".as_ptr(), |text| text.as_ptr())
+pub(crate) fn static_text(word: &str) -> &'static CStr {
+    WORDS.get(word).map_or(UNLISTED, CString::as_c_str)
 }
 
 fn word<T: Copy>(
     number: c_int,
     from: fn(u8) -> Option<T>,
     word: fn(T) -> &'static str,
-) -> *const c_char {
+) -> &'static CStr {
     let value = u8::try_from(number).ok().and_then(from);
-    static_text(value.map_or(UNLISTED, word))
+    value.map(word).map_or(UNLISTED, static_text)
 }
 
 /// Returns the name of an error code, such as `timeout`. Returns `ok` for `SEAFOAM_OK`, and `?` for
@@ -80,95 +79,83 @@ fn word<T: Copy>(
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_code_name(code: seafoam_code) -> *const c_char {
-    plain!({
-        match code {
-            0 => static_text("ok"),
-            _ => word(code, ErrorCode::from_number, ErrorCode::word),
-        }
-    })
+pub(crate) fn seafoam_code_name(code: seafoam_code) -> &'static CStr {
+    match code {
+        0 => c"ok",
+        _ => word(code, ErrorCode::from_number, ErrorCode::word),
+    }
 }
 
 /// Returns the name of a node status, such as `alive`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_status_name(status: c_int) -> *const c_char {
-    plain!({ word(status, NodeStatus::from_number, NodeStatus::word) })
+pub(crate) fn seafoam_status_name(status: c_int) -> &'static CStr {
+    word(status, NodeStatus::from_number, NodeStatus::word)
 }
 
 /// Returns the name of a node rank, such as `leader`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_rank_name(rank: c_int) -> *const c_char {
-    plain!({ word(rank, NodeRank::from_number, NodeRank::word) })
+pub(crate) fn seafoam_rank_name(rank: c_int) -> &'static CStr {
+    word(rank, NodeRank::from_number, NodeRank::word)
 }
 
 /// Returns the name of an event kind, such as `broadcast`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_event_kind_name(kind: c_int) -> *const c_char {
-    plain!({ word(kind, AnyEventKind::from_number, AnyEventKind::word) })
+pub(crate) fn seafoam_event_kind_name(kind: c_int) -> &'static CStr {
+    word(kind, AnyEventKind::from_number, AnyEventKind::word)
 }
 
 /// Returns the name of a log level, such as `warn`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_log_level_name(level: c_int) -> *const c_char {
-    plain!({ word(level, LogLevel::from_number, LogLevel::word) })
+pub(crate) fn seafoam_log_level_name(level: c_int) -> &'static CStr {
+    word(level, LogLevel::from_number, LogLevel::word)
 }
 
 /// Returns the name of a validity state, such as `valid`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_validity_state_name(state: c_int) -> *const c_char {
-    plain!({ word(state, ValidityState::from_number, ValidityState::word) })
+pub(crate) fn seafoam_validity_state_name(state: c_int) -> &'static CStr {
+    word(state, ValidityState::from_number, ValidityState::word)
 }
 
 /// Returns the name of a validity basis, such as `listed`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_validity_basis_name(basis: c_int) -> *const c_char {
-    plain!({ word(basis, ValidityBasis::from_number, ValidityBasis::word) })
+pub(crate) fn seafoam_validity_basis_name(basis: c_int) -> &'static CStr {
+    word(basis, ValidityBasis::from_number, ValidityBasis::word)
 }
 
 /// Returns the name of a term quality, such as `durable`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_term_quality_name(quality: c_int) -> *const c_char {
-    plain!({ word(quality, TermQuality::from_number, TermQuality::word) })
+pub(crate) fn seafoam_term_quality_name(quality: c_int) -> &'static CStr {
+    word(quality, TermQuality::from_number, TermQuality::word)
 }
 
 /// Returns the name of a link direction, such as `inbound`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_link_direction_name(direction: c_int) -> *const c_char {
-    plain!({ word(direction, LinkDirection::from_number, LinkDirection::word) })
+pub(crate) fn seafoam_link_direction_name(direction: c_int) -> &'static CStr {
+    word(direction, LinkDirection::from_number, LinkDirection::word)
 }
 
 /// Returns the name of the result of a TCP probe, such as `gone`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_hint_name(hint: c_int) -> *const c_char {
-    plain!({ word(hint, Hint::from_number, Hint::word) })
+pub(crate) fn seafoam_hint_name(hint: c_int) -> &'static CStr {
+    word(hint, Hint::from_number, Hint::word)
 }
 
 /// Returns the name of the reason why no member answered at an address, such as `refused`, or `?` for
@@ -176,16 +163,14 @@ pub extern "C" fn seafoam_hint_name(hint: c_int) -> *const c_char {
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_join_reason_name(reason: c_int) -> *const c_char {
-    plain!({ word(reason, JoinReason::from_number, JoinReason::word) })
+pub(crate) fn seafoam_join_reason_name(reason: c_int) -> &'static CStr {
+    word(reason, JoinReason::from_number, JoinReason::word)
 }
 
 /// Returns the name of the kind of a map's event, such as `removed`, or `?` for an unknown number.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
-#[unsafe(no_mangle)]
-pub extern "C" fn seafoam_map_event_kind_name(kind: c_int) -> *const c_char {
-    plain!({ word(kind, MapEventKind::from_number, MapEventKind::word) })
+pub(crate) fn seafoam_map_event_kind_name(kind: c_int) -> &'static CStr {
+    word(kind, MapEventKind::from_number, MapEventKind::word)
 }

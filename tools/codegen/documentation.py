@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, field
 
-from codegen import spellings
+from codegen import exports, spellings
 from codegen.calls import TABLE, Call
 from codegen.comments import Block, Docstring, Javadoc, Style, declarations
 from codegen.promise import Function, Spelling
@@ -13,9 +12,6 @@ from codegen.tree import HEADER, SourceError, Sources
 
 _PYTHON = "py/python/seafoam"
 _JAVA = "java/src/main/java/seafoam"
-_EXPORTED = re.compile(
-    r'(?P<comment>(?:^///.*\n)+)(?:#.*\n)*pub .*"C" fn (?P<name>\w+)', re.MULTILINE
-)
 
 
 @dataclass(frozen=True)
@@ -82,7 +78,7 @@ RUST = Language(
 )
 C = Language(
     spellings.C,
-    (Place(f"{_CLASSES} Process", "ffi-c/src/*.rs", "", 'pub (?:unsafe )?extern "C" fn ', _C),),
+    (Place(f"{_CLASSES} Process", "ffi-c/src/*.rs", "", r"pub\(crate\) (?:unsafe )?fn ", _C),),
     own=("Cluster.leadership", "Job.leadership"),
     instead={
         "Cluster.job": "the functions `seafoam_cluster_job_*`",
@@ -203,10 +199,9 @@ def _write_file(
 def is_in_header(sources: Sources) -> bool:
     """Return whether the header, which only cargo rewrites, has the C library's comments."""
     header = sources.read(HEADER)
-    for path in sources.find("ffi-c/src/*.rs"):
-        text = sources.read(path)
-        for function in _EXPORTED.finditer(text):
-            comment = function["comment"].replace("///", " *")
-            if f"{function['name']}(" in header and f"/**\n{comment} */\n" not in header:
-                return False
-    return True
+    library = "".join(map(sources.read, sources.find("ffi-c/src/*.rs")))
+    return all(
+        f"/**\n{function['comment'].replace('///', ' *')} */\n" in header
+        for function in exports.FUNCTION.finditer(library)
+        if f"{function['name']}(" in header
+    )

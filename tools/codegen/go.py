@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 
+from codegen import exports
 from codegen.calls import Call
 from codegen.text import go_name
 from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources, Vocabulary
@@ -195,11 +196,8 @@ def _stats(rows: list[Row]) -> str:
 
 def _functions(sources: Sources) -> dict[str, str]:
     """Return the C function for each variable such as `seafoamClusterSetTag` that Go uses."""
-    library = "".join(map(sources.read, sources.find("ffi-c/src/*.rs")))
-    exported = re.findall(r'extern "C" fn (seafoam_\w+)', library)
-    names = {
-        name.replace("_", ""): name for name in exported if "_bench_" not in name
-    }  # see flood.go
+    exported = (f"seafoam_{name}" for name, _, _ in exports.signatures(sources))
+    names = {name.replace("_", ""): name for name in exported}
     generated = ("go/functions_gen.go", "go/linked_gen.go")
     package = "".join(
         sources.read(path) for path in sources.find("go/*.go") if path not in generated

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import ClassVar
 
+from codegen import exports
 from codegen.calls import IDIOMS, Call
 from codegen.promise import Function, Spelling
 from codegen.text import camel, go_name, pascal
@@ -77,7 +79,8 @@ class C(Spelling):
         return self._PREFIXES[call.owner] + ("use" if call.name == "use_key" else call.name)
 
     def argument(self, function: Function, name: str) -> str | None:
-        return super().argument(function, self._ARGUMENTS.get(name, name))
+        exported = replace(function, parameters=", ".join(exports.declared(function.parameters)))
+        return super().argument(exported, self._ARGUMENTS.get(name, name))
 
     def link(self, origin: Call, target: Call) -> str:
         return self.code(self.name(target))
@@ -93,12 +96,12 @@ class C(Spelling):
         return "A negative {timeout} waits without limit."
 
     def no_result(self, function: Function) -> str:
-        name, kind = re.findall(r"(\w+): \*mut (\S+)", function.parameters)[0]
-        value = {"bool,": "false", "u64,": "0"}.get(kind, "NULL")
+        name, kind = re.findall(r"(\w+): \w*Out<([^>]+)>", function.parameters)[0]
+        value = {"bool": "false", "u64": "0"}.get(kind, "NULL")
         return f"The call succeeds and `*{name}` is {value}"
 
     def can_fail(self, function: Function) -> bool:
-        return "seafoam_error" in function.parameters
+        return "Result<" in function.result
 
     def more_errors(self, function: Function) -> list[str]:
         return [self.row(function.call, "error", name) for name in _ended(function.call)]

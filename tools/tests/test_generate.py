@@ -13,6 +13,7 @@ from generate import TREE, generate
 PROMISE = "Gossip about the removed process does not bring it back,"
 DOCUMENTED = {
     "core/src/cluster/mod.rs",
+    "ffi-c/src/exports.rs",
     "ffi-c/src/members.rs",
     "go/calls_gen.go",
     "include/seafoam/cluster.hpp",
@@ -138,14 +139,11 @@ def test_a_new_call_that_waits_takes_three_files() -> None:
     core, library = "core/src/coordination/claims.rs", "ffi-c/src/leadership.rs"
     method = "impl Cluster {\n    pub fn drain(&self, node: &str) -> Pending<()> {}\n}\n"
     sources.write(core, sources.read(core) + method)
-    (model,) = re.findall(r"pub [^\n]*_transfer_leadership\(.*?\n}\n", sources.read(library), re.S)
+    (model,) = re.findall(r"pub[^\n]*_transfer_leadership\(.*?\n}\n", sources.read(library), re.S)
     sources.write(library, sources.read(library) + model.replace("transfer_leadership", "drain"))
-    # cargo would write this declaration.
-    (line,) = re.findall(r"\w+ \w+_transfer_leadership_async\([^;]*;\n", sources.read(HEADER))
-    sources.write(HEADER, sources.read(HEADER) + line.replace("transfer_leadership", "drain"))
     generate(sources)
     for path, text in {
-        "ffi-c/src/async_calls.rs": "fn seafoam_cluster_drain_async(",
+        "ffi-c/src/exports.rs": "fn seafoam_cluster_drain_async(",
         "go/calls_gen.go": "Drain(ctx context.Context, node string) error",
         "include/seafoam/cluster.hpp": "void drain(",
         "java/src/generated/java/seafoam/ClusterCalls.java": "<Void> drainAsync(String node)",

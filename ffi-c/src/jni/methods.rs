@@ -4,66 +4,63 @@ use super::values::{Buffer, Bytes, Long, Texts};
 
 super::define_methods! {
     c"version" c"([J)J" () []
-        => crate::version::seafoam_version();
+        => crate::exports::seafoam_version();
     c"setLanguage" c"([B[J)J" (language: Bytes) [error]
-        => crate::version::seafoam_set_language(language.get(), &raw mut error);
+        => crate::exports::seafoam_set_language(language.get(), &raw mut error);
     c"nowMillis" c"([J)J" () []
-        => crate::version::seafoam_now_millis();
+        => crate::exports::seafoam_now_millis();
     c"localIp" c"([J)J" () [ip, error]
-        => crate::version::seafoam_local_ip(&raw mut ip, &raw mut error);
+        => crate::exports::seafoam_local_ip(&raw mut ip, &raw mut error);
     c"stringFree" c"(J[J)J" (text: Long) []
-        => crate::version::seafoam_string_free(text.get());
+        => crate::exports::seafoam_string_free(text.get());
     c"errorMessage" c"(J[J)J" (error: Long) []
-        => crate::error::seafoam_error_message(error.get());
+        => crate::exports::seafoam_error_message(error.get());
     c"errorFree" c"(J[J)J" (error: Long) []
-        => crate::error::seafoam_error_free(error.get());
+        => crate::exports::seafoam_error_free(error.get());
     c"configNew" c"([J)J" () []
-        => crate::config::seafoam_config_new();
+        => crate::exports::seafoam_config_new();
     c"configSet" c"(J[B[B[J)J" (config: Long, key: Bytes, value: Bytes) [error]
-        => crate::config::seafoam_config_set(config.get(), key.get(), value.get(), &raw mut error);
+        => crate::exports::seafoam_config_set(config.get(), key.get(), value.get(), &raw mut error);
     c"configSetMeta" c"(J[B[J)J" (config: Long, bytes: Bytes) [error]
-        => crate::config::seafoam_config_set_meta(
+        => crate::exports::seafoam_config_set_meta(
             config.get(),
             bytes.get(),
             bytes.len(),
             &raw mut error);
     c"configIgnoreEnvironment" c"(J[J)J" (config: Long) [error]
-        => crate::config::seafoam_config_ignore_environment(config.get(), &raw mut error);
+        => crate::exports::seafoam_config_ignore_environment(config.get(), &raw mut error);
     c"configFree" c"(J[J)J" (config: Long) []
-        => crate::config::seafoam_config_free(config.get());
+        => crate::exports::seafoam_config_free(config.get());
     c"clusterPrepare" c"(J[J)J" (config: Long) [cluster, error]
-        => crate::cluster::seafoam_cluster_prepare(config.get(), &raw mut cluster, &raw mut error);
+        => crate::exports::seafoam_cluster_prepare(config.get(), &raw mut cluster, &raw mut error);
     c"clusterStartPrepared" c"(J[J)J" (cluster: Long) [error]
-        => crate::cluster::seafoam_cluster_start_prepared(cluster.get(), &raw mut error);
+        => crate::exports::seafoam_cluster_start_prepared(cluster.get(), &raw mut error);
     c"clusterClose" c"(J[J)J" (cluster: Long) [error]
-        => crate::cluster::seafoam_cluster_close(cluster.get(), &raw mut error);
+        => crate::exports::seafoam_cluster_close(cluster.get(), &raw mut error);
     c"clusterIsClosed" c"(J[J)J" (cluster: Long) []
-        => crate::cluster::seafoam_cluster_is_closed(cluster.get());
+        => crate::exports::seafoam_cluster_is_closed(cluster.get());
     c"clusterFree" c"(J[J)J" (cluster: Long) []
-        => crate::cluster::seafoam_cluster_free(cluster.get());
+        => crate::exports::seafoam_cluster_free(cluster.get());
     c"joinedMembersLength" c"(J[J)J" (joined: Long) []
-        => crate::joined::seafoam_joined_members_length(joined.get());
+        => crate::exports::seafoam_joined_members_length(joined.get());
     c"joinedMembers" c"(JJ[J)J" (joined: Long, index: Long) []
-        => crate::joined::seafoam_joined_members(joined.get(), index.get());
+        => crate::exports::seafoam_joined_members(joined.get(), index.get());
     c"joinedFailuresLength" c"(J[J)J" (joined: Long) []
-        => crate::joined::seafoam_joined_failures_length(joined.get());
+        => crate::exports::seafoam_joined_failures_length(joined.get());
     c"joinedFailureAddress" c"(JJ[J)J" (joined: Long, index: Long) []
-        => crate::joined::seafoam_joined_failure_address(joined.get(), index.get());
+        => crate::exports::seafoam_joined_failure_address(joined.get(), index.get());
     c"joinedFailureReason" c"(JJ[J)J" (joined: Long, index: Long) []
-        => crate::joined::seafoam_joined_failure_reason(joined.get(), index.get());
+        => crate::exports::seafoam_joined_failure_reason(joined.get(), index.get());
     c"joinedFailureMessage" c"(JJ[J)J" (joined: Long, index: Long) []
-        => crate::joined::seafoam_joined_failure_message(joined.get(), index.get());
+        => crate::exports::seafoam_joined_failure_message(joined.get(), index.get());
     c"joinedFree" c"(J[J)J" (joined: Long) []
-        => crate::joined::seafoam_joined_free(joined.get());
+        => crate::exports::seafoam_joined_free(joined.get());
     c"clusterLeader" c"(J[J)J" (cluster: Long) [leader, error]
-        => crate::leadership::seafoam_cluster_leader(
-            cluster.get(),
-            &raw mut leader,
-            &raw mut error);
+        => crate::exports::seafoam_cluster_leader(cluster.get(), &raw mut leader, &raw mut error);
     c"clusterIsLeader" c"(J[J)J" (cluster: Long) []
-        => crate::leadership::seafoam_cluster_is_leader(cluster.get());
+        => crate::exports::seafoam_cluster_is_leader(cluster.get());
     c"clusterLease" c"(J[J)J" (cluster: Long) [held, term, remaining_millis, quality, error]
-        => crate::leadership::seafoam_cluster_lease(
+        => crate::exports::seafoam_cluster_lease(
             cluster.get(),
             &raw mut held,
             &raw mut term,
@@ -71,63 +68,63 @@ super::define_methods! {
             &raw mut quality,
             &raw mut error);
     c"clusterValidity" c"(J[J)J" (cluster: Long) [validity, error]
-        => crate::leadership::seafoam_cluster_validity(
+        => crate::exports::seafoam_cluster_validity(
             cluster.get(),
             &raw mut validity,
             &raw mut error);
     c"clusterIsValid" c"(J[J)J" (cluster: Long) []
-        => crate::leadership::seafoam_cluster_is_valid(cluster.get());
+        => crate::exports::seafoam_cluster_is_valid(cluster.get());
     c"validityState" c"(J[J)J" (validity: Long) []
-        => crate::leadership::seafoam_validity_state(validity.get());
+        => crate::exports::seafoam_validity_state(validity.get());
     c"validityBasis" c"(J[J)J" (validity: Long) []
-        => crate::leadership::seafoam_validity_basis(validity.get());
+        => crate::exports::seafoam_validity_basis(validity.get());
     c"validityNeeded" c"(J[J)J" (validity: Long) []
-        => crate::leadership::seafoam_validity_needed(validity.get());
+        => crate::exports::seafoam_validity_needed(validity.get());
     c"validitySeenLength" c"(J[J)J" (validity: Long) []
-        => crate::leadership::seafoam_validity_seen_length(validity.get());
+        => crate::exports::seafoam_validity_seen_length(validity.get());
     c"validitySeen" c"(JJ[J)J" (validity: Long, index: Long) []
-        => crate::leadership::seafoam_validity_seen(validity.get(), index.get());
+        => crate::exports::seafoam_validity_seen(validity.get(), index.get());
     c"validityMissingLength" c"(J[J)J" (validity: Long) []
-        => crate::leadership::seafoam_validity_missing_length(validity.get());
+        => crate::exports::seafoam_validity_missing_length(validity.get());
     c"validityMissing" c"(JJ[J)J" (validity: Long, index: Long) []
-        => crate::leadership::seafoam_validity_missing(validity.get(), index.get());
+        => crate::exports::seafoam_validity_missing(validity.get(), index.get());
     c"validityFree" c"(J[J)J" (validity: Long) []
-        => crate::leadership::seafoam_validity_free(validity.get());
+        => crate::exports::seafoam_validity_free(validity.get());
     c"clusterLocalNode" c"(J[J)J" (cluster: Long) [node, error]
-        => crate::members::seafoam_cluster_local_node(cluster.get(), &raw mut node, &raw mut error);
+        => crate::exports::seafoam_cluster_local_node(cluster.get(), &raw mut node, &raw mut error);
     c"clusterAllNodes" c"(J[J)J" (cluster: Long) [nodes, error]
-        => crate::members::seafoam_cluster_all_nodes(cluster.get(), &raw mut nodes, &raw mut error);
+        => crate::exports::seafoam_cluster_all_nodes(cluster.get(), &raw mut nodes, &raw mut error);
     c"clusterHealthyNodes" c"(J[J)J" (cluster: Long) [nodes, error]
-        => crate::members::seafoam_cluster_healthy_nodes(
+        => crate::exports::seafoam_cluster_healthy_nodes(
             cluster.get(),
             &raw mut nodes,
             &raw mut error);
     c"clusterNode" c"(J[B[J)J" (cluster: Long, name_or_address: Bytes) [node, error]
-        => crate::members::seafoam_cluster_node(
+        => crate::exports::seafoam_cluster_node(
             cluster.get(),
             name_or_address.get(),
             &raw mut node,
             &raw mut error);
     c"clusterAddNode" c"(J[B[J)J" (cluster: Long, address: Bytes) [node, error]
-        => crate::members::seafoam_cluster_add_node(
+        => crate::exports::seafoam_cluster_add_node(
             cluster.get(),
             address.get(),
             &raw mut node,
             &raw mut error);
     c"clusterRemoveNode" c"(J[B[J)J" (cluster: Long, node: Bytes) [removed, error]
-        => crate::members::seafoam_cluster_remove_node(
+        => crate::exports::seafoam_cluster_remove_node(
             cluster.get(),
             node.get(),
             &raw mut removed,
             &raw mut error);
     c"clusterForget" c"(J[B[J)J" (cluster: Long, node: Bytes) [forgotten, error]
-        => crate::members::seafoam_cluster_forget(
+        => crate::exports::seafoam_cluster_forget(
             cluster.get(),
             node.get(),
             &raw mut forgotten,
             &raw mut error);
     c"clusterUpdateNodeStatus" c"(J[BJJJ[J)J" (cluster: Long, node: Bytes, status: Long, rank: Long, datacenter: Long) [error]
-        => crate::members::seafoam_cluster_update_node_status(
+        => crate::exports::seafoam_cluster_update_node_status(
             cluster.get(),
             node.get(),
             status.get(),
@@ -135,43 +132,43 @@ super::define_methods! {
             datacenter.get(),
             &raw mut error);
     c"clusterTouchNode" c"(J[B[J)J" (cluster: Long, node: Bytes) [error]
-        => crate::members::seafoam_cluster_touch_node(cluster.get(), node.get(), &raw mut error);
+        => crate::exports::seafoam_cluster_touch_node(cluster.get(), node.get(), &raw mut error);
     c"clusterWhy" c"(J[B[J)J" (cluster: Long, node: Bytes) [why, error]
-        => crate::members::seafoam_cluster_why(
+        => crate::exports::seafoam_cluster_why(
             cluster.get(),
             node.get(),
             &raw mut why,
             &raw mut error);
     c"clusterBroadcast" c"(J[B[J)J" (cluster: Long, bytes: Bytes) [label, error]
-        => crate::messages::seafoam_cluster_broadcast(
+        => crate::exports::seafoam_cluster_broadcast(
             cluster.get(),
             bytes.get(),
             bytes.len(),
             &raw mut label,
             &raw mut error);
     c"clusterSetTags" c"(J[B[B[J)J" (cluster: Long, names: Texts, values: Texts) [error]
-        => crate::messages::seafoam_cluster_set_tags(
+        => crate::exports::seafoam_cluster_set_tags(
             cluster.get(),
             names.get(),
             values.get(),
             values.len(),
             &raw mut error);
     c"clusterSetTag" c"(J[B[B[J)J" (cluster: Long, name: Bytes, value: Bytes) [error]
-        => crate::messages::seafoam_cluster_set_tag(
+        => crate::exports::seafoam_cluster_set_tag(
             cluster.get(),
             name.get(),
             value.get(),
             &raw mut error);
     c"clusterRemoveTag" c"(J[B[J)J" (cluster: Long, name: Bytes) [error]
-        => crate::messages::seafoam_cluster_remove_tag(cluster.get(), name.get(), &raw mut error);
+        => crate::exports::seafoam_cluster_remove_tag(cluster.get(), name.get(), &raw mut error);
     c"clusterSetMeta" c"(J[B[J)J" (cluster: Long, bytes: Bytes) [error]
-        => crate::messages::seafoam_cluster_set_meta(
+        => crate::exports::seafoam_cluster_set_meta(
             cluster.get(),
             bytes.get(),
             bytes.len(),
             &raw mut error);
     c"clusterOwner" c"(J[B[B[B[J)J" (cluster: Long, key: Bytes, names: Texts, values: Texts) [owner, error]
-        => crate::messages::seafoam_cluster_owner(
+        => crate::exports::seafoam_cluster_owner(
             cluster.get(),
             key.get(),
             key.len(),
@@ -181,7 +178,7 @@ super::define_methods! {
             &raw mut owner,
             &raw mut error);
     c"clusterOwners" c"(J[BJ[B[B[J)J" (cluster: Long, key: Bytes, most: Long, names: Texts, values: Texts) [owners, error]
-        => crate::messages::seafoam_cluster_owners(
+        => crate::exports::seafoam_cluster_owners(
             cluster.get(),
             key.get(),
             key.len(),
@@ -192,31 +189,31 @@ super::define_methods! {
             &raw mut owners,
             &raw mut error);
     c"receiptLabel" c"(J[J)J" (receipt: Long) []
-        => crate::receipt::seafoam_receipt_label(receipt.get());
+        => crate::exports::seafoam_receipt_label(receipt.get());
     c"receiptConfirmedLength" c"(J[J)J" (receipt: Long) []
-        => crate::receipt::seafoam_receipt_confirmed_length(receipt.get());
+        => crate::exports::seafoam_receipt_confirmed_length(receipt.get());
     c"receiptConfirmed" c"(JJ[J)J" (receipt: Long, index: Long) []
-        => crate::receipt::seafoam_receipt_confirmed(receipt.get(), index.get());
+        => crate::exports::seafoam_receipt_confirmed(receipt.get(), index.get());
     c"receiptMissingLength" c"(J[J)J" (receipt: Long) []
-        => crate::receipt::seafoam_receipt_missing_length(receipt.get());
+        => crate::exports::seafoam_receipt_missing_length(receipt.get());
     c"receiptMissing" c"(JJ[J)J" (receipt: Long, index: Long) []
-        => crate::receipt::seafoam_receipt_missing(receipt.get(), index.get());
+        => crate::exports::seafoam_receipt_missing(receipt.get(), index.get());
     c"receiptFree" c"(J[J)J" (receipt: Long) []
-        => crate::receipt::seafoam_receipt_free(receipt.get());
+        => crate::exports::seafoam_receipt_free(receipt.get());
     c"clusterGet" c"(J[B[J)J" (cluster: Long, key: Bytes) [value, error]
-        => crate::settings::seafoam_cluster_get(
+        => crate::exports::seafoam_cluster_get(
             cluster.get(),
             key.get(),
             &raw mut value,
             &raw mut error);
     c"clusterSet" c"(J[B[B[J)J" (cluster: Long, key: Bytes, value: Bytes) [error]
-        => crate::settings::seafoam_cluster_set(
+        => crate::exports::seafoam_cluster_set(
             cluster.get(),
             key.get(),
             value.get(),
             &raw mut error);
     c"clusterGroup" c"(J[BJ[J)J" (cluster: Long, name: Bytes, shares_state: Long) [group, events, error]
-        => crate::group::seafoam_cluster_group(
+        => crate::exports::seafoam_cluster_group(
             cluster.get(),
             name.get(),
             shares_state.get(),
@@ -224,25 +221,29 @@ super::define_methods! {
             &raw mut events,
             &raw mut error);
     c"clusterGroupForSending" c"(J[B[J)J" (cluster: Long, name: Bytes) [group, events, error]
-        => crate::group::seafoam_cluster_group_for_sending(
+        => crate::exports::seafoam_cluster_group_for_sending(
             cluster.get(),
             name.get(),
             &raw mut group,
             &raw mut events,
             &raw mut error);
     c"groupMembers" c"(J[J)J" (group: Long) [members, error]
-        => crate::group::seafoam_group_members(group.get(), &raw mut members, &raw mut error);
+        => crate::exports::seafoam_group_members(group.get(), &raw mut members, &raw mut error);
     c"groupOwner" c"(J[B[J)J" (group: Long, key: Bytes) [owner, error]
-        => crate::group::seafoam_group_owner(
+        => crate::exports::seafoam_group_owner(
             group.get(),
             key.get(),
             key.len(),
             &raw mut owner,
             &raw mut error);
     c"groupPost" c"(J[B[J)J" (group: Long, bytes: Bytes) [error]
-        => crate::group::seafoam_group_post(group.get(), bytes.get(), bytes.len(), &raw mut error);
+        => crate::exports::seafoam_group_post(
+            group.get(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut error);
     c"groupPostTo" c"(J[B[B[J)J" (group: Long, members: Texts, bytes: Bytes) [error]
-        => crate::group::seafoam_group_post_to(
+        => crate::exports::seafoam_group_post_to(
             group.get(),
             members.get(),
             members.len(),
@@ -250,7 +251,7 @@ super::define_methods! {
             bytes.len(),
             &raw mut error);
     c"groupAsk" c"(J[BJ[J)J" (group: Long, bytes: Bytes, timeout_millis: Long) [answers, error]
-        => crate::group::seafoam_group_ask(
+        => crate::exports::seafoam_group_ask(
             group.get(),
             bytes.get(),
             bytes.len(),
@@ -258,176 +259,177 @@ super::define_methods! {
             &raw mut answers,
             &raw mut error);
     c"groupReply" c"(JJ[B[J)J" (group: Long, id: Long, bytes: Bytes) [error]
-        => crate::group::seafoam_group_reply(
+        => crate::exports::seafoam_group_reply(
             group.get(),
             id.get(),
             bytes.get(),
             bytes.len(),
             &raw mut error);
     c"groupRefuse" c"(JJ[B[J)J" (group: Long, id: Long, reason: Bytes) [error]
-        => crate::group::seafoam_group_refuse(group.get(), id.get(), reason.get(), &raw mut error);
+        => crate::exports::seafoam_group_refuse(
+            group.get(),
+            id.get(),
+            reason.get(),
+            &raw mut error);
     c"groupCountFailure" c"(J[J)J" (group: Long) []
-        => crate::group::seafoam_group_count_failure(group.get());
+        => crate::exports::seafoam_group_count_failure(group.get());
     c"groupShare" c"(J[BJ[J)J" (group: Long, keys: Texts, weight: Long) [error]
-        => crate::group::seafoam_group_share(
+        => crate::exports::seafoam_group_share(
             group.get(),
             keys.get(),
             keys.len(),
             weight.get(),
             &raw mut error);
     c"groupShareExclusively" c"(J[BJ[J)J" (group: Long, keys: Texts, weight: Long) [error]
-        => crate::group::seafoam_group_share_exclusively(
+        => crate::exports::seafoam_group_share_exclusively(
             group.get(),
             keys.get(),
             keys.len(),
             weight.get(),
             &raw mut error);
     c"groupToken" c"(J[B[J)J" (group: Long, key: Bytes) [token, error]
-        => crate::group::seafoam_group_token(
+        => crate::exports::seafoam_group_token(
             group.get(),
             key.get(),
             &raw mut token,
             &raw mut error);
     c"groupFence" c"(J[B[J)J" (group: Long, key: Bytes) [number, error]
-        => crate::group::seafoam_group_fence(
+        => crate::exports::seafoam_group_fence(
             group.get(),
             key.get(),
             &raw mut number,
             &raw mut error);
     c"groupLeave" c"(J[J)J" (group: Long) []
-        => crate::group::seafoam_group_leave(group.get());
+        => crate::exports::seafoam_group_leave(group.get());
     c"groupFree" c"(J[J)J" (group: Long) []
-        => crate::group::seafoam_group_free(group.get());
+        => crate::exports::seafoam_group_free(group.get());
     c"generateKey" c"([J)J" () [key, error]
-        => crate::keyring::seafoam_generate_key(&raw mut key, &raw mut error);
+        => crate::exports::seafoam_generate_key(&raw mut key, &raw mut error);
     c"clusterKeyringList" c"(J[J)J" (cluster: Long) [keys, error]
-        => crate::keyring::seafoam_cluster_keyring_list(
+        => crate::exports::seafoam_cluster_keyring_list(
             cluster.get(),
             &raw mut keys,
             &raw mut error);
     c"clusterKeyringInstall" c"(J[B[J)J" (cluster: Long, key: Bytes) [key_id, error]
-        => crate::keyring::seafoam_cluster_keyring_install(
+        => crate::exports::seafoam_cluster_keyring_install(
             cluster.get(),
             key.get(),
             &raw mut key_id,
             &raw mut error);
     c"clusterKeyringUse" c"(J[B[J)J" (cluster: Long, key_id: Bytes) [error]
-        => crate::keyring::seafoam_cluster_keyring_use(cluster.get(), key_id.get(), &raw mut error);
+        => crate::exports::seafoam_cluster_keyring_use(cluster.get(), key_id.get(), &raw mut error);
     c"clusterKeyringRetire" c"(J[B[J)J" (cluster: Long, key_id: Bytes) [error]
-        => crate::keyring::seafoam_cluster_keyring_retire(
+        => crate::exports::seafoam_cluster_keyring_retire(
             cluster.get(),
             key_id.get(),
             &raw mut error);
     c"clusterKeyringReload" c"(J[J)J" (cluster: Long) [keys, error]
-        => crate::keyring::seafoam_cluster_keyring_reload(
+        => crate::exports::seafoam_cluster_keyring_reload(
             cluster.get(),
             &raw mut keys,
             &raw mut error);
     c"keysLength" c"(J[J)J" (keys: Long) []
-        => crate::keyring::seafoam_keys_length(keys.get());
+        => crate::exports::seafoam_keys_length(keys.get());
     c"keysId" c"(JJ[J)J" (keys: Long, index: Long) []
-        => crate::keyring::seafoam_keys_id(keys.get(), index.get());
+        => crate::exports::seafoam_keys_id(keys.get(), index.get());
     c"keysSeals" c"(JJ[J)J" (keys: Long, index: Long) []
-        => crate::keyring::seafoam_keys_seals(keys.get(), index.get());
+        => crate::exports::seafoam_keys_seals(keys.get(), index.get());
     c"keysFree" c"(J[J)J" (keys: Long) []
-        => crate::keyring::seafoam_keys_free(keys.get());
+        => crate::exports::seafoam_keys_free(keys.get());
     c"keyReportLength" c"(J[J)J" (report: Long) []
-        => crate::keyring::seafoam_key_report_length(report.get());
+        => crate::exports::seafoam_key_report_length(report.get());
     c"keyReportName" c"(JJ[J)J" (report: Long, index: Long) []
-        => crate::keyring::seafoam_key_report_name(report.get(), index.get());
+        => crate::exports::seafoam_key_report_name(report.get(), index.get());
     c"keyReportAnswered" c"(JJ[J)J" (report: Long, index: Long) []
-        => crate::keyring::seafoam_key_report_answered(report.get(), index.get());
+        => crate::exports::seafoam_key_report_answered(report.get(), index.get());
     c"keyReportKeys" c"(JJ[J)J" (report: Long, index: Long) []
-        => crate::keyring::seafoam_key_report_keys(report.get(), index.get());
+        => crate::exports::seafoam_key_report_keys(report.get(), index.get());
     c"keyReportFree" c"(J[J)J" (report: Long) []
-        => crate::keyring::seafoam_key_report_free(report.get());
+        => crate::exports::seafoam_key_report_free(report.get());
     c"groupWithdraw" c"(J[B[B[J)J" (group: Long, subject: Bytes, key: Bytes) [error]
-        => crate::presence::seafoam_group_withdraw(
+        => crate::exports::seafoam_group_withdraw(
             group.get(),
             subject.get(),
             key.get(),
             &raw mut error);
     c"groupWatchPresence" c"(J[B[J)J" (group: Long, subject: Bytes) [error]
-        => crate::presence::seafoam_group_watch_presence(
-            group.get(),
-            subject.get(),
-            &raw mut error);
+        => crate::exports::seafoam_group_watch_presence(group.get(), subject.get(), &raw mut error);
     c"groupUnwatchPresence" c"(J[B[J)J" (group: Long, subject: Bytes) [error]
-        => crate::presence::seafoam_group_unwatch_presence(
+        => crate::exports::seafoam_group_unwatch_presence(
             group.get(),
             subject.get(),
             &raw mut error);
     c"presenceLength" c"(J[J)J" (presence: Long) []
-        => crate::presence::seafoam_presence_length(presence.get());
+        => crate::exports::seafoam_presence_length(presence.get());
     c"presenceNode" c"(JJ[J)J" (presence: Long, index: Long) []
-        => crate::presence::seafoam_presence_node(presence.get(), index.get());
+        => crate::exports::seafoam_presence_node(presence.get(), index.get());
     c"presenceSubject" c"(JJ[J)J" (presence: Long, index: Long) []
-        => crate::presence::seafoam_presence_subject(presence.get(), index.get());
+        => crate::exports::seafoam_presence_subject(presence.get(), index.get());
     c"presenceKey" c"(JJ[J)J" (presence: Long, index: Long) []
-        => crate::presence::seafoam_presence_key(presence.get(), index.get());
+        => crate::exports::seafoam_presence_key(presence.get(), index.get());
     c"presenceValue" c"(JJ[J)J" (presence: Long, index: Long) [length]
-        => crate::presence::seafoam_presence_value(presence.get(), index.get(), &raw mut length);
+        => crate::exports::seafoam_presence_value(presence.get(), index.get(), &raw mut length);
     c"presenceFree" c"(J[J)J" (presence: Long) []
-        => crate::presence::seafoam_presence_free(presence.get());
+        => crate::exports::seafoam_presence_free(presence.get());
     c"groupUnsubscribe" c"(J[B[J)J" (group: Long, subject: Bytes) [error]
-        => crate::subjects::seafoam_group_unsubscribe(group.get(), subject.get(), &raw mut error);
+        => crate::exports::seafoam_group_unsubscribe(group.get(), subject.get(), &raw mut error);
     c"groupPostSubject" c"(J[B[B[J)J" (group: Long, subject: Bytes, bytes: Bytes) [error]
-        => crate::subjects::seafoam_group_post_subject(
+        => crate::exports::seafoam_group_post_subject(
             group.get(),
             subject.get(),
             bytes.get(),
             bytes.len(),
             &raw mut error);
     c"nodeFree" c"(J[J)J" (node: Long) []
-        => crate::node::seafoam_node_free(node.get());
+        => crate::exports::seafoam_node_free(node.get());
     c"nodesFree" c"(J[J)J" (nodes: Long) []
-        => crate::node::seafoam_nodes_free(nodes.get());
+        => crate::exports::seafoam_nodes_free(nodes.get());
     c"whyNode" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_node(why.get());
+        => crate::exports::seafoam_why_node(why.get());
     c"whySinceMillis" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_since_millis(why.get());
+        => crate::exports::seafoam_why_since_millis(why.get());
     c"whySource" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_source(why.get());
+        => crate::exports::seafoam_why_source(why.get());
     c"whyWitnessesLength" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_witnesses_length(why.get());
+        => crate::exports::seafoam_why_witnesses_length(why.get());
     c"whyWitness" c"(JJ[J)J" (why: Long, index: Long) []
-        => crate::why::seafoam_why_witness(why.get(), index.get());
+        => crate::exports::seafoam_why_witness(why.get(), index.get());
     c"whyOwnPingFailed" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_own_ping_failed(why.get());
+        => crate::exports::seafoam_why_own_ping_failed(why.get());
     c"whyOwnHealth" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_own_health(why.get());
+        => crate::exports::seafoam_why_own_health(why.get());
     c"whyAccuser" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_accuser(why.get());
+        => crate::exports::seafoam_why_accuser(why.get());
     c"whySuspectedMillis" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_suspected_millis(why.get());
+        => crate::exports::seafoam_why_suspected_millis(why.get());
     c"whyHeardMillis" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_heard_millis(why.get());
+        => crate::exports::seafoam_why_heard_millis(why.get());
     c"whyWitnessHint" c"(JJ[J)J" (why: Long, index: Long) []
-        => crate::why::seafoam_why_witness_hint(why.get(), index.get());
+        => crate::exports::seafoam_why_witness_hint(why.get(), index.get());
     c"whyWitnessMillis" c"(JJ[J)J" (why: Long, index: Long) []
-        => crate::why::seafoam_why_witness_millis(why.get(), index.get());
+        => crate::exports::seafoam_why_witness_millis(why.get(), index.get());
     c"whyOwnHint" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_own_hint(why.get());
+        => crate::exports::seafoam_why_own_hint(why.get());
     c"whyHelpersFailedLength" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_helpers_failed_length(why.get());
+        => crate::exports::seafoam_why_helpers_failed_length(why.get());
     c"whyHelpersFailed" c"(JJ[J)J" (why: Long, index: Long) []
-        => crate::why::seafoam_why_helpers_failed(why.get(), index.get());
+        => crate::exports::seafoam_why_helpers_failed(why.get(), index.get());
     c"whyHelpersSilentLength" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_helpers_silent_length(why.get());
+        => crate::exports::seafoam_why_helpers_silent_length(why.get());
     c"whyHelpersSilent" c"(JJ[J)J" (why: Long, index: Long) []
-        => crate::why::seafoam_why_helpers_silent(why.get(), index.get());
+        => crate::exports::seafoam_why_helpers_silent(why.get(), index.get());
     c"whyStuckGroupsLength" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_stuck_groups_length(why.get());
+        => crate::exports::seafoam_why_stuck_groups_length(why.get());
     c"whyStuckGroups" c"(JJ[J)J" (why: Long, index: Long) []
-        => crate::why::seafoam_why_stuck_groups(why.get(), index.get());
+        => crate::exports::seafoam_why_stuck_groups(why.get(), index.get());
     c"whyFree" c"(J[J)J" (why: Long) []
-        => crate::why::seafoam_why_free(why.get());
+        => crate::exports::seafoam_why_free(why.get());
     c"eventBytes" c"(J[J)J" (event: Long) [length]
-        => crate::event::seafoam_event_bytes(event.get(), &raw mut length);
+        => crate::exports::seafoam_event_bytes(event.get(), &raw mut length);
     c"eventFree" c"(J[J)J" (event: Long) []
-        => crate::event::seafoam_event_free(event.get());
+        => crate::exports::seafoam_event_free(event.get());
     c"clusterEvents" c"(JJJJ[J)J" (cluster: Long, kinds: Long, capacity: Long, initial: Long) [events, error]
-        => crate::events::seafoam_cluster_events(
+        => crate::exports::seafoam_cluster_events(
             cluster.get(),
             kinds.get(),
             capacity.get(),
@@ -435,11 +437,11 @@ super::define_methods! {
             &raw mut events,
             &raw mut error);
     c"eventsClose" c"(J[J)J" (events: Long) []
-        => crate::events::seafoam_events_close(events.get());
+        => crate::exports::seafoam_events_close(events.get());
     c"eventsFree" c"(J[J)J" (events: Long) []
-        => crate::events::seafoam_events_free(events.get());
+        => crate::exports::seafoam_events_free(events.get());
     c"eventsNextFlat" c"(JJJLjava/nio/ByteBuffer;[J)J" (events: Long, timeout_millis: Long, most: Long, buffer: Buffer) [count, error]
-        => crate::flat::seafoam_events_next_flat(
+        => crate::exports::seafoam_events_next_flat(
             events.get(),
             timeout_millis.get(),
             most.get(),
@@ -447,23 +449,144 @@ super::define_methods! {
             buffer.len(),
             &raw mut count,
             &raw mut error);
+    c"flatCacheOpen" c"(J[B[J)J" (cluster: Long, name: Bytes) [cache, error]
+        => crate::exports::seafoam_flat_cache_open(
+            cluster.get(),
+            name.get(),
+            &raw mut cache,
+            &raw mut error);
+    c"flatCacheSend" c"(JJ[B[J)J" (cache: Long, has_key: Long, key: Bytes) [error]
+        => crate::exports::seafoam_flat_cache_send(
+            cache.get(),
+            has_key.get(),
+            key.get(),
+            key.len(),
+            &raw mut error);
+    c"flatCacheFlushAsync" c"(J[J)J" (cache: Long) [call, error]
+        => crate::exports::seafoam_flat_cache_flush_async(
+            cache.get(),
+            &raw mut call,
+            &raw mut error);
+    c"flatCacheReadableAsync" c"(J[J)J" (cache: Long) [call, error]
+        => crate::exports::seafoam_flat_cache_readable_async(
+            cache.get(),
+            &raw mut call,
+            &raw mut error);
+    c"flatCacheTake" c"(J[J)J" (cache: Long) [found, has_key, error]
+        => crate::exports::seafoam_flat_cache_take(
+            cache.get(),
+            &raw mut found,
+            &raw mut has_key,
+            &raw mut error);
+    c"flatCacheKey" c"(J[J)J" (cache: Long) [length]
+        => crate::exports::seafoam_flat_cache_key(cache.get(), &raw mut length);
+    c"flatCacheFree" c"(J[J)J" (cache: Long) []
+        => crate::exports::seafoam_flat_cache_free(cache.get());
+    c"flatDriverPrepare" c"(JJ[J)J" (config: Long, is_borrowing: Long) [cluster, driver, error]
+        => crate::exports::seafoam_flat_driver_prepare(
+            config.get(),
+            is_borrowing.get(),
+            &raw mut cluster,
+            &raw mut driver,
+            &raw mut error);
+    c"flatDriverNext" c"(J[J)J" (driver: Long) []
+        => crate::exports::seafoam_flat_driver_next(driver.get());
+    c"flatDriverFree" c"(J[J)J" (driver: Long) []
+        => crate::exports::seafoam_flat_driver_free(driver.get());
+    c"flatCommandWords" c"(J[J)J" (command: Long) [length]
+        => crate::exports::seafoam_flat_command_words(command.get(), &raw mut length);
+    c"flatCommandSucceed" c"(JJ[B[J)J" (command: Long, columns: Long, values: Texts) [error]
+        => crate::exports::seafoam_flat_command_succeed(
+            command.get(),
+            columns.get(),
+            values.get(),
+            values.len(),
+            &raw mut error);
+    c"flatCommandFail" c"(J[B[B[J)J" (command: Long, state: Bytes, message: Bytes) [error]
+        => crate::exports::seafoam_flat_command_fail(
+            command.get(),
+            state.get(),
+            message.get(),
+            &raw mut error);
+    c"flatLogOfCluster" c"(J[J)J" (cluster: Long) [log, error]
+        => crate::exports::seafoam_flat_log_of_cluster(cluster.get(), &raw mut log, &raw mut error);
+    c"flatLogNextOfCluster" c"(J[J)J" (log: Long) [level, cluster, node, line]
+        => crate::exports::seafoam_flat_log_next_of_cluster(
+            log.get(),
+            &raw mut level,
+            &raw mut cluster,
+            &raw mut node,
+            &raw mut line);
+    c"flatLogFree" c"(J[J)J" (log: Long) []
+        => crate::exports::seafoam_flat_log_free(log.get());
+    c"flatReadNode" c"(JLjava/nio/ByteBuffer;[J)J" (node: Long, buffer: Buffer) []
+        => crate::exports::seafoam_flat_read_node(node.get(), buffer.get(), buffer.len());
+    c"flatReadNodes" c"(JLjava/nio/ByteBuffer;[J)J" (nodes: Long, buffer: Buffer) []
+        => crate::exports::seafoam_flat_read_nodes(nodes.get(), buffer.get(), buffer.len());
+    c"flatServeBegin" c"(JJJ[J)J" (group: Long, requests: Long, bytes: Long) [overdue, error]
+        => crate::exports::seafoam_flat_serve_begin(
+            group.get(),
+            requests.get(),
+            bytes.get(),
+            &raw mut overdue,
+            &raw mut error);
+    c"flatServeRespond" c"(JJ[B[J)J" (group: Long, id: Long, bytes: Bytes) [error]
+        => crate::exports::seafoam_flat_serve_respond(
+            group.get(),
+            id.get(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut error);
+    c"flatServeFail" c"(J[B[BJ[B[J)J" (group: Long, kind: Bytes, origin: Bytes, id: Long, reason: Bytes) [line, error]
+        => crate::exports::seafoam_flat_serve_fail(
+            group.get(),
+            kind.get(),
+            origin.get(),
+            id.get(),
+            reason.get(),
+            &raw mut line,
+            &raw mut error);
+    c"flatServeReject" c"(JJ[J)J" (group: Long, id: Long) [error]
+        => crate::exports::seafoam_flat_serve_reject(group.get(), id.get(), &raw mut error);
+    c"flatServeLagged" c"(JJ[J)J" (group: Long, missed: Long) [error]
+        => crate::exports::seafoam_flat_serve_lagged(group.get(), missed.get(), &raw mut error);
+    c"flatServeCancel" c"(J[J)J" (group: Long) [error]
+        => crate::exports::seafoam_flat_serve_cancel(group.get(), &raw mut error);
+    c"flatServeEnd" c"(JJ[J)J" (group: Long, has_failed: Long) [error]
+        => crate::exports::seafoam_flat_serve_end(group.get(), has_failed.get(), &raw mut error);
+    c"flatSharedConfig" c"(J[J)J" (config: Long) [error]
+        => crate::exports::seafoam_flat_shared_config(config.get(), &raw mut error);
+    c"flatSharedCheck" c"(JJ[J)J" (cluster: Long, config: Long) [error]
+        => crate::exports::seafoam_flat_shared_check(cluster.get(), config.get(), &raw mut error);
+    c"flatReadableAsync" c"(J[J)J" (events: Long) [call, error]
+        => crate::exports::seafoam_flat_readable_async(events.get(), &raw mut call, &raw mut error);
+    c"flatLeave" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [error]
+        => crate::exports::seafoam_flat_leave(cluster.get(), timeout_millis.get(), &raw mut error);
+    c"flatWorkReturned" c"(J[BJ[J)J" (cluster: Long, job: Bytes, term: Long) [error]
+        => crate::exports::seafoam_flat_work_returned(
+            cluster.get(),
+            job.get(),
+            term.get(),
+            &raw mut error);
+    c"flatLeaveUnconfirmed" c"(JJ[J)J" (group: Long, has_stopped: Long) []
+        => crate::exports::seafoam_flat_leave_unconfirmed(group.get(), has_stopped.get());
     c"clusterJobLeadershipLost" c"(J[BJJ[J)J" (cluster: Long, job: Bytes, term: Long, timeout_millis: Long) [error]
-        => crate::job::seafoam_cluster_job_leadership_lost(
+        => crate::exports::seafoam_cluster_job_leadership_lost(
             cluster.get(),
             job.get(),
             term.get(),
             timeout_millis.get(),
             &raw mut error);
     c"clusterJobLeadershipResign" c"(J[BJ[J)J" (cluster: Long, job: Bytes, term: Long) [error]
-        => crate::job::seafoam_cluster_job_leadership_resign(
+        => crate::exports::seafoam_cluster_job_leadership_resign(
             cluster.get(),
             job.get(),
             term.get(),
             &raw mut error);
     c"clusterJobIsLeader" c"(J[B[J)J" (cluster: Long, job: Bytes) []
-        => crate::job::seafoam_cluster_job_is_leader(cluster.get(), job.get());
+        => crate::exports::seafoam_cluster_job_is_leader(cluster.get(), job.get());
     c"clusterJobLease" c"(J[B[J)J" (cluster: Long, job: Bytes) [held, term, remaining_millis, quality, error]
-        => crate::job::seafoam_cluster_job_lease(
+        => crate::exports::seafoam_cluster_job_lease(
             cluster.get(),
             job.get(),
             &raw mut held,
@@ -472,9 +595,9 @@ super::define_methods! {
             &raw mut quality,
             &raw mut error);
     c"runHolder" c"(J[J)J" (run: Long) [holder, error]
-        => crate::lock::seafoam_run_holder(run.get(), &raw mut holder, &raw mut error);
+        => crate::exports::seafoam_run_holder(run.get(), &raw mut holder, &raw mut error);
     c"clusterRunTaskWithLease" c"(J[BJJJ[BJ[J)J" (cluster: Long, name: Bytes, scheduled_millis: Long, grace_millis: Long, retries: Long, overlap: Bytes, lease_millis: Long) [run, error]
-        => crate::run::seafoam_cluster_run_task_with_lease(
+        => crate::exports::seafoam_cluster_run_task_with_lease(
             cluster.get(),
             name.get(),
             scheduled_millis.get(),
@@ -485,62 +608,62 @@ super::define_methods! {
             &raw mut run,
             &raw mut error);
     c"clusterRunAsLeader" c"(J[BJ[J)J" (cluster: Long, job: Bytes, progress_timeout_millis: Long) [run, error]
-        => crate::run::seafoam_cluster_run_as_leader(
+        => crate::exports::seafoam_cluster_run_as_leader(
             cluster.get(),
             job.get(),
             progress_timeout_millis.get(),
             &raw mut run,
             &raw mut error);
     c"runCancel" c"(J[J)J" (run: Long) []
-        => crate::run::seafoam_run_cancel(run.get());
+        => crate::exports::seafoam_run_cancel(run.get());
     c"runToken" c"(J[J)J" (run: Long) []
-        => crate::run::seafoam_run_token(run.get());
+        => crate::exports::seafoam_run_token(run.get());
     c"runAttempt" c"(J[J)J" (run: Long) []
-        => crate::run::seafoam_run_attempt(run.get());
+        => crate::exports::seafoam_run_attempt(run.get());
     c"runIsHeld" c"(J[J)J" (run: Long) []
-        => crate::run::seafoam_run_is_held(run.get());
+        => crate::exports::seafoam_run_is_held(run.get());
     c"runLost" c"(JJ[J)J" (run: Long, timeout_millis: Long) [error]
-        => crate::run::seafoam_run_lost(run.get(), timeout_millis.get(), &raw mut error);
+        => crate::exports::seafoam_run_lost(run.get(), timeout_millis.get(), &raw mut error);
     c"runProgress" c"(J[J)J" (run: Long) []
-        => crate::run::seafoam_run_progress(run.get());
+        => crate::exports::seafoam_run_progress(run.get());
     c"runFree" c"(J[J)J" (run: Long) []
-        => crate::run::seafoam_run_free(run.get());
+        => crate::exports::seafoam_run_free(run.get());
     c"tasksLength" c"(J[J)J" (tasks: Long) []
-        => crate::task_records::seafoam_tasks_length(tasks.get());
+        => crate::exports::seafoam_tasks_length(tasks.get());
     c"tasksName" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_name(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_name(tasks.get(), index.get());
     c"tasksLastSuccessMillis" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_last_success_millis(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_last_success_millis(tasks.get(), index.get());
     c"tasksLastFailureMillis" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_last_failure_millis(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_last_failure_millis(tasks.get(), index.get());
     c"tasksLastMissedMillis" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_last_missed_millis(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_last_missed_millis(tasks.get(), index.get());
     c"tasksMissed" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_missed(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_missed(tasks.get(), index.get());
     c"tasksRunAttempt" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_run_attempt(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_run_attempt(tasks.get(), index.get());
     c"tasksRunOutcome" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_run_outcome(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_run_outcome(tasks.get(), index.get());
     c"tasksRunMember" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_run_member(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_run_member(tasks.get(), index.get());
     c"tasksRunHost" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_run_host(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_run_host(tasks.get(), index.get());
     c"tasksRunScheduledMillis" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_run_scheduled_millis(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_run_scheduled_millis(tasks.get(), index.get());
     c"tasksRunStartedMillis" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_run_started_millis(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_run_started_millis(tasks.get(), index.get());
     c"tasksRunDurationMillis" c"(JJ[J)J" (tasks: Long, index: Long) []
-        => crate::task_records::seafoam_tasks_run_duration_millis(tasks.get(), index.get());
+        => crate::exports::seafoam_tasks_run_duration_millis(tasks.get(), index.get());
     c"tasksFree" c"(J[J)J" (tasks: Long) []
-        => crate::task_records::seafoam_tasks_free(tasks.get());
+        => crate::exports::seafoam_tasks_free(tasks.get());
     c"clusterLeadershipLost" c"(JJJ[J)J" (cluster: Long, term: Long, timeout_millis: Long) [error]
-        => crate::tenure::seafoam_cluster_leadership_lost(
+        => crate::exports::seafoam_cluster_leadership_lost(
             cluster.get(),
             term.get(),
             timeout_millis.get(),
             &raw mut error);
     c"clusterMap" c"(J[BJJJJJ[J)J" (cluster: Long, name: Bytes, max_bytes: Long, evict: Long, copy: Long, lease_millis: Long, timeout_millis: Long) [map, error]
-        => crate::map::seafoam_cluster_map(
+        => crate::exports::seafoam_cluster_map(
             cluster.get(),
             name.get(),
             max_bytes.get(),
@@ -551,129 +674,147 @@ super::define_methods! {
             &raw mut map,
             &raw mut error);
     c"mapPeek" c"(J[B[J)J" (map: Long, key: Bytes) [entry, error]
-        => crate::map::seafoam_map_peek(map.get(), key.get(), &raw mut entry, &raw mut error);
+        => crate::exports::seafoam_map_peek(map.get(), key.get(), &raw mut entry, &raw mut error);
     c"mapEntries" c"(J[B[J)J" (map: Long, prefix: Bytes) [entries, error]
-        => crate::map::seafoam_map_entries(
+        => crate::exports::seafoam_map_entries(
             map.get(),
             prefix.get(),
             &raw mut entries,
             &raw mut error);
     c"mapFree" c"(J[J)J" (map: Long) []
-        => crate::map::seafoam_map_free(map.get());
+        => crate::exports::seafoam_map_free(map.get());
     c"callFinishEntry" c"(J[J)J" (call: Long) [entry, error]
-        => crate::map::seafoam_call_finish_entry(call.get(), &raw mut entry, &raw mut error);
+        => crate::exports::seafoam_call_finish_entry(call.get(), &raw mut entry, &raw mut error);
     c"callFinishEntries" c"(J[J)J" (call: Long) [entries, error]
-        => crate::map::seafoam_call_finish_entries(call.get(), &raw mut entries, &raw mut error);
+        => crate::exports::seafoam_call_finish_entries(
+            call.get(),
+            &raw mut entries,
+            &raw mut error);
     c"callFinishVersion" c"(J[J)J" (call: Long) [version, error]
-        => crate::map::seafoam_call_finish_version(call.get(), &raw mut version, &raw mut error);
+        => crate::exports::seafoam_call_finish_version(
+            call.get(),
+            &raw mut version,
+            &raw mut error);
     c"callFinishCounter" c"(J[J)J" (call: Long) [sum, version, remaining_millis, error]
-        => crate::map::seafoam_call_finish_counter(
+        => crate::exports::seafoam_call_finish_counter(
             call.get(),
             &raw mut sum,
             &raw mut version,
             &raw mut remaining_millis,
             &raw mut error);
     c"callFinishChanges" c"(J[J)J" (call: Long) [changes, error]
-        => crate::map::seafoam_call_finish_changes(call.get(), &raw mut changes, &raw mut error);
+        => crate::exports::seafoam_call_finish_changes(
+            call.get(),
+            &raw mut changes,
+            &raw mut error);
     c"entryKey" c"(J[J)J" (entry: Long) []
-        => crate::map_entries::seafoam_entry_key(entry.get());
+        => crate::exports::seafoam_entry_key(entry.get());
     c"entryValue" c"(J[J)J" (entry: Long) [length]
-        => crate::map_entries::seafoam_entry_value(entry.get(), &raw mut length);
+        => crate::exports::seafoam_entry_value(entry.get(), &raw mut length);
     c"entryVersion" c"(J[J)J" (entry: Long) []
-        => crate::map_entries::seafoam_entry_version(entry.get());
+        => crate::exports::seafoam_entry_version(entry.get());
     c"entryTtlMillis" c"(J[J)J" (entry: Long) []
-        => crate::map_entries::seafoam_entry_ttl_millis(entry.get());
+        => crate::exports::seafoam_entry_ttl_millis(entry.get());
     c"entryFree" c"(J[J)J" (entry: Long) []
-        => crate::map_entries::seafoam_entry_free(entry.get());
+        => crate::exports::seafoam_entry_free(entry.get());
     c"entriesLength" c"(J[J)J" (entries: Long) []
-        => crate::map_entries::seafoam_entries_length(entries.get());
+        => crate::exports::seafoam_entries_length(entries.get());
     c"entriesGet" c"(JJ[J)J" (entries: Long, index: Long) []
-        => crate::map_entries::seafoam_entries_get(entries.get(), index.get());
+        => crate::exports::seafoam_entries_get(entries.get(), index.get());
     c"entriesFree" c"(J[J)J" (entries: Long) []
-        => crate::map_entries::seafoam_entries_free(entries.get());
+        => crate::exports::seafoam_entries_free(entries.get());
     c"changesLength" c"(J[J)J" (changes: Long) []
-        => crate::map_entries::seafoam_changes_length(changes.get());
+        => crate::exports::seafoam_changes_length(changes.get());
     c"changesKind" c"(JJ[J)J" (changes: Long, index: Long) []
-        => crate::map_entries::seafoam_changes_kind(changes.get(), index.get());
+        => crate::exports::seafoam_changes_kind(changes.get(), index.get());
     c"changesEntry" c"(JJ[J)J" (changes: Long, index: Long) []
-        => crate::map_entries::seafoam_changes_entry(changes.get(), index.get());
+        => crate::exports::seafoam_changes_entry(changes.get(), index.get());
     c"changesCursor" c"(J[J)J" (changes: Long) [length]
-        => crate::map_entries::seafoam_changes_cursor(changes.get(), &raw mut length);
+        => crate::exports::seafoam_changes_cursor(changes.get(), &raw mut length);
     c"changesFree" c"(J[J)J" (changes: Long) []
-        => crate::map_entries::seafoam_changes_free(changes.get());
+        => crate::exports::seafoam_changes_free(changes.get());
     c"clusterMaps" c"(J[J)J" (cluster: Long) [maps, error]
-        => crate::map_infos::seafoam_cluster_maps(cluster.get(), &raw mut maps, &raw mut error);
+        => crate::exports::seafoam_cluster_maps(cluster.get(), &raw mut maps, &raw mut error);
     c"mapsLength" c"(J[J)J" (maps: Long) []
-        => crate::map_infos::seafoam_maps_length(maps.get());
+        => crate::exports::seafoam_maps_length(maps.get());
     c"mapsName" c"(JJ[J)J" (maps: Long, index: Long) []
-        => crate::map_infos::seafoam_maps_name(maps.get(), index.get());
+        => crate::exports::seafoam_maps_name(maps.get(), index.get());
     c"mapsEntries" c"(JJ[J)J" (maps: Long, index: Long) []
-        => crate::map_infos::seafoam_maps_entries(maps.get(), index.get());
+        => crate::exports::seafoam_maps_entries(maps.get(), index.get());
     c"mapsBytes" c"(JJ[J)J" (maps: Long, index: Long) []
-        => crate::map_infos::seafoam_maps_bytes(maps.get(), index.get());
+        => crate::exports::seafoam_maps_bytes(maps.get(), index.get());
     c"mapsMaxBytes" c"(JJ[J)J" (maps: Long, index: Long) []
-        => crate::map_infos::seafoam_maps_max_bytes(maps.get(), index.get());
+        => crate::exports::seafoam_maps_max_bytes(maps.get(), index.get());
     c"mapsCopiesLength" c"(JJ[J)J" (maps: Long, index: Long) []
-        => crate::map_infos::seafoam_maps_copies_length(maps.get(), index.get());
+        => crate::exports::seafoam_maps_copies_length(maps.get(), index.get());
     c"mapsCopy" c"(JJJ[J)J" (maps: Long, index: Long, copy: Long) []
-        => crate::map_infos::seafoam_maps_copy(maps.get(), index.get(), copy.get());
+        => crate::exports::seafoam_maps_copy(maps.get(), index.get(), copy.get());
     c"mapsHasCopy" c"(JJ[J)J" (maps: Long, index: Long) []
-        => crate::map_infos::seafoam_maps_has_copy(maps.get(), index.get());
+        => crate::exports::seafoam_maps_has_copy(maps.get(), index.get());
     c"mapsResets" c"(JJ[J)J" (maps: Long, index: Long) []
-        => crate::map_infos::seafoam_maps_resets(maps.get(), index.get());
+        => crate::exports::seafoam_maps_resets(maps.get(), index.get());
     c"mapsProblem" c"(JJ[J)J" (maps: Long, index: Long) []
-        => crate::map_infos::seafoam_maps_problem(maps.get(), index.get());
+        => crate::exports::seafoam_maps_problem(maps.get(), index.get());
     c"mapsFree" c"(J[J)J" (maps: Long) []
-        => crate::map_infos::seafoam_maps_free(maps.get());
+        => crate::exports::seafoam_maps_free(maps.get());
     c"callPoll" c"(JJ[J)J" (call: Long, timeout_millis: Long) []
-        => crate::call::seafoam_call_poll(call.get(), timeout_millis.get());
+        => crate::exports::seafoam_call_poll(call.get(), timeout_millis.get());
     c"callNotify" c"(JJJ[J)J" (call: Long, completions: Long, tag: Long) [error]
-        => crate::call::seafoam_call_notify(
+        => crate::exports::seafoam_call_notify(
             call.get(),
             completions.get(),
             tag.get(),
             &raw mut error);
     c"callFinish" c"(J[J)J" (call: Long) [error]
-        => crate::call::seafoam_call_finish(call.get(), &raw mut error);
+        => crate::exports::seafoam_call_finish(call.get(), &raw mut error);
     c"callFinishBool" c"(J[J)J" (call: Long) [value, error]
-        => crate::call::seafoam_call_finish_bool(call.get(), &raw mut value, &raw mut error);
+        => crate::exports::seafoam_call_finish_bool(call.get(), &raw mut value, &raw mut error);
     c"callFinishDouble" c"(J[J)J" (call: Long) [value, error]
-        => crate::call::seafoam_call_finish_double(call.get(), &raw mut value, &raw mut error);
+        => crate::exports::seafoam_call_finish_double(call.get(), &raw mut value, &raw mut error);
     c"callFinishReceipt" c"(J[J)J" (call: Long) [receipt, error]
-        => crate::call::seafoam_call_finish_receipt(call.get(), &raw mut receipt, &raw mut error);
+        => crate::exports::seafoam_call_finish_receipt(
+            call.get(),
+            &raw mut receipt,
+            &raw mut error);
     c"callFinishEvent" c"(J[J)J" (call: Long) [event, error]
-        => crate::call::seafoam_call_finish_event(call.get(), &raw mut event, &raw mut error);
+        => crate::exports::seafoam_call_finish_event(call.get(), &raw mut event, &raw mut error);
     c"callFinishJoined" c"(J[J)J" (call: Long) [joined, error]
-        => crate::call::seafoam_call_finish_joined(call.get(), &raw mut joined, &raw mut error);
+        => crate::exports::seafoam_call_finish_joined(call.get(), &raw mut joined, &raw mut error);
     c"callFinishKeyReport" c"(J[J)J" (call: Long) [report, error]
-        => crate::call::seafoam_call_finish_key_report(call.get(), &raw mut report, &raw mut error);
+        => crate::exports::seafoam_call_finish_key_report(
+            call.get(),
+            &raw mut report,
+            &raw mut error);
     c"callFinishPresence" c"(J[J)J" (call: Long) [presence, error]
-        => crate::call::seafoam_call_finish_presence(call.get(), &raw mut presence, &raw mut error);
+        => crate::exports::seafoam_call_finish_presence(
+            call.get(),
+            &raw mut presence,
+            &raw mut error);
     c"callFinishTasks" c"(J[J)J" (call: Long) [tasks, error]
-        => crate::call::seafoam_call_finish_tasks(call.get(), &raw mut tasks, &raw mut error);
+        => crate::exports::seafoam_call_finish_tasks(call.get(), &raw mut tasks, &raw mut error);
     c"callFinishRun" c"(J[J)J" (call: Long) [run, error]
-        => crate::call::seafoam_call_finish_run(call.get(), &raw mut run, &raw mut error);
+        => crate::exports::seafoam_call_finish_run(call.get(), &raw mut run, &raw mut error);
     c"callFinishLease" c"(J[J)J" (call: Long) [term, remaining_millis, quality, error]
-        => crate::call::seafoam_call_finish_lease(
+        => crate::exports::seafoam_call_finish_lease(
             call.get(),
             &raw mut term,
             &raw mut remaining_millis,
             &raw mut quality,
             &raw mut error);
     c"callFree" c"(J[J)J" (call: Long) []
-        => crate::call::seafoam_call_free(call.get());
+        => crate::exports::seafoam_call_free(call.get());
     c"completionsNew" c"([J)J" () []
-        => crate::completions::seafoam_completions_new();
+        => crate::exports::seafoam_completions_new();
     c"completionsNext" c"(JJ[J)J" (completions: Long, timeout_millis: Long) [tag, error]
-        => crate::completions::seafoam_completions_next(
+        => crate::exports::seafoam_completions_next(
             completions.get(),
             timeout_millis.get(),
             &raw mut tag,
             &raw mut error);
     c"completionsFree" c"(J[J)J" (completions: Long) []
-        => crate::completions::seafoam_completions_free(completions.get());
+        => crate::exports::seafoam_completions_free(completions.get());
     c"clusterClaimAsync" c"(J[BJJ[J)J" (cluster: Long, name: Bytes, remember_millis: Long, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_claim_async(
+        => crate::exports::seafoam_cluster_claim_async(
             cluster.get(),
             name.get(),
             remember_millis.get(),
@@ -681,7 +822,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"clusterReadyAsync" c"(JJJJ[J)J" (cluster: Long, min_members: Long, valid: Long, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_ready_async(
+        => crate::exports::seafoam_cluster_ready_async(
             cluster.get(),
             min_members.get(),
             valid.get(),
@@ -689,33 +830,33 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"clusterSettledAsync" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_settled_async(
+        => crate::exports::seafoam_cluster_settled_async(
             cluster.get(),
             timeout_millis.get(),
             &raw mut call,
             &raw mut error);
     c"groupReadyAsync" c"(JJJ[J)J" (group: Long, min_members: Long, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_group_ready_async(
+        => crate::exports::seafoam_group_ready_async(
             group.get(),
             min_members.get(),
             timeout_millis.get(),
             &raw mut call,
             &raw mut error);
     c"groupSettledAsync" c"(JJ[J)J" (group: Long, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_group_settled_async(
+        => crate::exports::seafoam_group_settled_async(
             group.get(),
             timeout_millis.get(),
             &raw mut call,
             &raw mut error);
     c"groupPublishAsync" c"(J[B[J)J" (group: Long, bytes: Bytes) [call, error]
-        => crate::async_calls::seafoam_group_publish_async(
+        => crate::exports::seafoam_group_publish_async(
             group.get(),
             bytes.get(),
             bytes.len(),
             &raw mut call,
             &raw mut error);
     c"groupPublishWithinAsync" c"(J[BJ[J)J" (group: Long, bytes: Bytes, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_group_publish_within_async(
+        => crate::exports::seafoam_group_publish_within_async(
             group.get(),
             bytes.get(),
             bytes.len(),
@@ -723,7 +864,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"groupPublishToAsync" c"(J[B[B[J)J" (group: Long, members: Texts, bytes: Bytes) [call, error]
-        => crate::async_calls::seafoam_group_publish_to_async(
+        => crate::exports::seafoam_group_publish_to_async(
             group.get(),
             members.get(),
             members.len(),
@@ -732,7 +873,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"groupPublishToWithinAsync" c"(J[B[BJ[J)J" (group: Long, members: Texts, bytes: Bytes, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_group_publish_to_within_async(
+        => crate::exports::seafoam_group_publish_to_within_async(
             group.get(),
             members.get(),
             members.len(),
@@ -742,7 +883,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"groupSendAsync" c"(J[B[B[J)J" (group: Long, node: Bytes, bytes: Bytes) [call, error]
-        => crate::async_calls::seafoam_group_send_async(
+        => crate::exports::seafoam_group_send_async(
             group.get(),
             node.get(),
             bytes.get(),
@@ -750,7 +891,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"groupSendWithinAsync" c"(J[B[BJ[J)J" (group: Long, node: Bytes, bytes: Bytes, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_group_send_within_async(
+        => crate::exports::seafoam_group_send_within_async(
             group.get(),
             node.get(),
             bytes.get(),
@@ -759,7 +900,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"groupRequestAsync" c"(J[B[BJ[J)J" (group: Long, node: Bytes, bytes: Bytes, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_group_request_async(
+        => crate::exports::seafoam_group_request_async(
             group.get(),
             node.get(),
             bytes.get(),
@@ -768,14 +909,14 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"clusterJobLeadershipAsync" c"(J[BJ[J)J" (cluster: Long, job: Bytes, after_term: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_job_leadership_async(
+        => crate::exports::seafoam_cluster_job_leadership_async(
             cluster.get(),
             job.get(),
             after_term.get(),
             &raw mut call,
             &raw mut error);
     c"clusterJoinAsync" c"(J[BJ[J)J" (cluster: Long, addresses: Texts, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_join_async(
+        => crate::exports::seafoam_cluster_join_async(
             cluster.get(),
             addresses.get(),
             addresses.len(),
@@ -783,31 +924,31 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"clusterKeyringReportAsync" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_keyring_report_async(
+        => crate::exports::seafoam_cluster_keyring_report_async(
             cluster.get(),
             timeout_millis.get(),
             &raw mut call,
             &raw mut error);
     c"clusterKeyringRotateAsync" c"(J[BJ[J)J" (cluster: Long, key_id: Bytes, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_keyring_rotate_async(
+        => crate::exports::seafoam_cluster_keyring_rotate_async(
             cluster.get(),
             key_id.get(),
             timeout_millis.get(),
             &raw mut call,
             &raw mut error);
     c"clusterResignAsync" c"(J[J)J" (cluster: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_resign_async(
+        => crate::exports::seafoam_cluster_resign_async(
             cluster.get(),
             &raw mut call,
             &raw mut error);
     c"clusterTransferLeadershipAsync" c"(J[B[J)J" (cluster: Long, node: Bytes) [call, error]
-        => crate::async_calls::seafoam_cluster_transfer_leadership_async(
+        => crate::exports::seafoam_cluster_transfer_leadership_async(
             cluster.get(),
             node.get(),
             &raw mut call,
             &raw mut error);
     c"clusterLockAsync" c"(J[BJJJJ[J)J" (cluster: Long, name: Bytes, at_least_millis: Long, at_most_millis: Long, lease_millis: Long, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_lock_async(
+        => crate::exports::seafoam_cluster_lock_async(
             cluster.get(),
             name.get(),
             at_least_millis.get(),
@@ -817,7 +958,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"clusterTryLockWithLeaseAsync" c"(J[BJJJJ[J)J" (cluster: Long, name: Bytes, at_least_millis: Long, at_most_millis: Long, lease_millis: Long, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_try_lock_with_lease_async(
+        => crate::exports::seafoam_cluster_try_lock_with_lease_async(
             cluster.get(),
             name.get(),
             at_least_millis.get(),
@@ -827,28 +968,28 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"runUnlockAsync" c"(J[J)J" (run: Long) [call, error]
-        => crate::async_calls::seafoam_run_unlock_async(run.get(), &raw mut call, &raw mut error);
+        => crate::exports::seafoam_run_unlock_async(run.get(), &raw mut call, &raw mut error);
     c"runExtendAsync" c"(JJJ[J)J" (run: Long, at_least_millis: Long, at_most_millis: Long) [call, error]
-        => crate::async_calls::seafoam_run_extend_async(
+        => crate::exports::seafoam_run_extend_async(
             run.get(),
             at_least_millis.get(),
             at_most_millis.get(),
             &raw mut call,
             &raw mut error);
     c"mapReadyAsync" c"(JJ[J)J" (map: Long, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_map_ready_async(
+        => crate::exports::seafoam_map_ready_async(
             map.get(),
             timeout_millis.get(),
             &raw mut call,
             &raw mut error);
     c"mapGetAsync" c"(J[B[J)J" (map: Long, key: Bytes) [call, error]
-        => crate::async_calls::seafoam_map_get_async(
+        => crate::exports::seafoam_map_get_async(
             map.get(),
             key.get(),
             &raw mut call,
             &raw mut error);
     c"mapSetAsync" c"(J[B[BJJ[J)J" (map: Long, key: Bytes, value: Bytes, ttl_millis: Long, if_version: Long) [call, error]
-        => crate::async_calls::seafoam_map_set_async(
+        => crate::exports::seafoam_map_set_async(
             map.get(),
             key.get(),
             value.get(),
@@ -858,14 +999,14 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"mapDeleteAsync" c"(J[BJ[J)J" (map: Long, key: Bytes, if_version: Long) [call, error]
-        => crate::async_calls::seafoam_map_delete_async(
+        => crate::exports::seafoam_map_delete_async(
             map.get(),
             key.get(),
             if_version.get(),
             &raw mut call,
             &raw mut error);
     c"mapAddAsync" c"(J[BJJ[J)J" (map: Long, key: Bytes, amount: Long, ttl_millis: Long) [call, error]
-        => crate::async_calls::seafoam_map_add_async(
+        => crate::exports::seafoam_map_add_async(
             map.get(),
             key.get(),
             amount.get(),
@@ -873,20 +1014,20 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"mapTouchAsync" c"(J[BJ[J)J" (map: Long, key: Bytes, ttl_millis: Long) [call, error]
-        => crate::async_calls::seafoam_map_touch_async(
+        => crate::exports::seafoam_map_touch_async(
             map.get(),
             key.get(),
             ttl_millis.get(),
             &raw mut call,
             &raw mut error);
     c"mapScanAsync" c"(J[B[J)J" (map: Long, prefix: Bytes) [call, error]
-        => crate::async_calls::seafoam_map_scan_async(
+        => crate::exports::seafoam_map_scan_async(
             map.get(),
             prefix.get(),
             &raw mut call,
             &raw mut error);
     c"mapChangesAsync" c"(J[B[B[J)J" (map: Long, prefix: Bytes, cursor: Bytes) [call, error]
-        => crate::async_calls::seafoam_map_changes_async(
+        => crate::exports::seafoam_map_changes_async(
             map.get(),
             prefix.get(),
             cursor.get(),
@@ -894,13 +1035,13 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"clusterPingNodeAsync" c"(J[B[J)J" (cluster: Long, node: Bytes) [call, error]
-        => crate::async_calls::seafoam_cluster_ping_node_async(
+        => crate::exports::seafoam_cluster_ping_node_async(
             cluster.get(),
             node.get(),
             &raw mut call,
             &raw mut error);
     c"clusterSendAsync" c"(J[B[B[J)J" (cluster: Long, node: Bytes, bytes: Bytes) [call, error]
-        => crate::async_calls::seafoam_cluster_send_async(
+        => crate::exports::seafoam_cluster_send_async(
             cluster.get(),
             node.get(),
             bytes.get(),
@@ -908,7 +1049,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"groupAnnounceAsync" c"(J[B[B[B[J)J" (group: Long, subject: Bytes, key: Bytes, value: Bytes) [call, error]
-        => crate::async_calls::seafoam_group_announce_async(
+        => crate::exports::seafoam_group_announce_async(
             group.get(),
             subject.get(),
             key.get(),
@@ -917,13 +1058,13 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"groupPresenceAsync" c"(J[B[J)J" (group: Long, subject: Bytes) [call, error]
-        => crate::async_calls::seafoam_group_presence_async(
+        => crate::exports::seafoam_group_presence_async(
             group.get(),
             subject.get(),
             &raw mut call,
             &raw mut error);
     c"clusterBroadcastWithReceiptAsync" c"(J[BJ[J)J" (cluster: Long, bytes: Bytes, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_broadcast_with_receipt_async(
+        => crate::exports::seafoam_cluster_broadcast_with_receipt_async(
             cluster.get(),
             bytes.get(),
             bytes.len(),
@@ -931,21 +1072,21 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"runNextAsync" c"(J[J)J" (run: Long) [call, error]
-        => crate::async_calls::seafoam_run_next_async(run.get(), &raw mut call, &raw mut error);
+        => crate::exports::seafoam_run_next_async(run.get(), &raw mut call, &raw mut error);
     c"runEndAsync" c"(J[B[J)J" (run: Long, failure: Bytes) [call, error]
-        => crate::async_calls::seafoam_run_end_async(
+        => crate::exports::seafoam_run_end_async(
             run.get(),
             failure.get(),
             &raw mut call,
             &raw mut error);
     c"groupSubscribeAsync" c"(J[B[J)J" (group: Long, subject: Bytes) [call, error]
-        => crate::async_calls::seafoam_group_subscribe_async(
+        => crate::exports::seafoam_group_subscribe_async(
             group.get(),
             subject.get(),
             &raw mut call,
             &raw mut error);
     c"groupPublishSubjectAsync" c"(J[B[B[J)J" (group: Long, subject: Bytes, bytes: Bytes) [call, error]
-        => crate::async_calls::seafoam_group_publish_subject_async(
+        => crate::exports::seafoam_group_publish_subject_async(
             group.get(),
             subject.get(),
             bytes.get(),
@@ -953,7 +1094,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"groupPublishSubjectWithinAsync" c"(J[B[BJ[J)J" (group: Long, subject: Bytes, bytes: Bytes, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_group_publish_subject_within_async(
+        => crate::exports::seafoam_group_publish_subject_within_async(
             group.get(),
             subject.get(),
             bytes.get(),
@@ -962,7 +1103,7 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"groupRequestSubjectAsync" c"(J[B[BJ[J)J" (group: Long, subject: Bytes, bytes: Bytes, timeout_millis: Long) [call, error]
-        => crate::async_calls::seafoam_group_request_subject_async(
+        => crate::exports::seafoam_group_request_subject_async(
             group.get(),
             subject.get(),
             bytes.get(),
@@ -971,169 +1112,36 @@ super::define_methods! {
             &raw mut call,
             &raw mut error);
     c"clusterTasksAsync" c"(J[J)J" (cluster: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_tasks_async(
+        => crate::exports::seafoam_cluster_tasks_async(
             cluster.get(),
             &raw mut call,
             &raw mut error);
     c"clusterLeadershipAsync" c"(JJ[J)J" (cluster: Long, after_term: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_leadership_async(
+        => crate::exports::seafoam_cluster_leadership_async(
             cluster.get(),
             after_term.get(),
             &raw mut call,
             &raw mut error);
     c"clusterLeadershipResignAsync" c"(JJ[J)J" (cluster: Long, term: Long) [call, error]
-        => crate::async_calls::seafoam_cluster_leadership_resign_async(
+        => crate::exports::seafoam_cluster_leadership_resign_async(
             cluster.get(),
             term.get(),
             &raw mut call,
             &raw mut error);
     c"clusterStats" c"(J[J)J" (cluster: Long) [stats, error]
-        => crate::stats::seafoam_cluster_stats(cluster.get(), &raw mut stats, &raw mut error);
+        => crate::exports::seafoam_cluster_stats(cluster.get(), &raw mut stats, &raw mut error);
     c"statsLength" c"(J[J)J" (stats: Long) []
-        => crate::stats::seafoam_stats_length(stats.get());
+        => crate::exports::seafoam_stats_length(stats.get());
     c"statsName" c"(JJ[J)J" (stats: Long, index: Long) []
-        => crate::stats::seafoam_stats_name(stats.get(), index.get());
+        => crate::exports::seafoam_stats_name(stats.get(), index.get());
     c"statsValue" c"(JJ[J)J" (stats: Long, index: Long) []
-        => crate::stats::seafoam_stats_value(stats.get(), index.get());
+        => crate::exports::seafoam_stats_value(stats.get(), index.get());
     c"statsFree" c"(J[J)J" (stats: Long) []
-        => crate::stats::seafoam_stats_free(stats.get());
+        => crate::exports::seafoam_stats_free(stats.get());
     c"setLogLevel" c"(J[J)J" (level: Long) [error]
-        => crate::log::seafoam_set_log_level(level.get(), &raw mut error);
+        => crate::exports::seafoam_set_log_level(level.get(), &raw mut error);
     c"logLevel" c"([J)J" () []
-        => crate::log::seafoam_log_level();
+        => crate::exports::seafoam_log_level();
     c"flushLog" c"(J[J)J" (timeout_millis: Long) []
-        => crate::log::seafoam_flush_log(timeout_millis.get());
-    c"flatReadNode" c"(JLjava/nio/ByteBuffer;[J)J" (node: Long, buffer: Buffer) []
-        => crate::flat_nodes::seafoam_flat_read_node(node.get(), buffer.get(), buffer.len());
-    c"flatReadNodes" c"(JLjava/nio/ByteBuffer;[J)J" (nodes: Long, buffer: Buffer) []
-        => crate::flat_nodes::seafoam_flat_read_nodes(nodes.get(), buffer.get(), buffer.len());
-    c"flatLogOfCluster" c"(J[J)J" (cluster: Long) [log, error]
-        => crate::flat_log::seafoam_flat_log_of_cluster(
-            cluster.get(),
-            &raw mut log,
-            &raw mut error);
-    c"flatLogNextOfCluster" c"(J[J)J" (log: Long) [level, cluster, node, line]
-        => crate::flat_log::seafoam_flat_log_next_of_cluster(
-            log.get(),
-            &raw mut level,
-            &raw mut cluster,
-            &raw mut node,
-            &raw mut line);
-    c"flatLogFree" c"(J[J)J" (log: Long) []
-        => crate::flat_log::seafoam_flat_log_free(log.get());
-    c"flatDriverPrepare" c"(JJ[J)J" (config: Long, is_borrowing: Long) [cluster, driver, error]
-        => crate::flat_driver::seafoam_flat_driver_prepare(
-            config.get(),
-            is_borrowing.get(),
-            &raw mut cluster,
-            &raw mut driver,
-            &raw mut error);
-    c"flatDriverNext" c"(J[J)J" (driver: Long) []
-        => crate::flat_driver::seafoam_flat_driver_next(driver.get());
-    c"flatDriverFree" c"(J[J)J" (driver: Long) []
-        => crate::flat_driver::seafoam_flat_driver_free(driver.get());
-    c"flatCommandWords" c"(J[J)J" (command: Long) [length]
-        => crate::flat_driver::seafoam_flat_command_words(command.get(), &raw mut length);
-    c"flatCommandSucceed" c"(JJ[B[J)J" (command: Long, columns: Long, values: Texts) [error]
-        => crate::flat_driver::seafoam_flat_command_succeed(
-            command.get(),
-            columns.get(),
-            values.get(),
-            values.len(),
-            &raw mut error);
-    c"flatCommandFail" c"(J[B[B[J)J" (command: Long, state: Bytes, message: Bytes) [error]
-        => crate::flat_driver::seafoam_flat_command_fail(
-            command.get(),
-            state.get(),
-            message.get(),
-            &raw mut error);
-    c"flatLeave" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [error]
-        => crate::flat_work::seafoam_flat_leave(
-            cluster.get(),
-            timeout_millis.get(),
-            &raw mut error);
-    c"flatReadableAsync" c"(J[J)J" (events: Long) [call, error]
-        => crate::flat_wait::seafoam_flat_readable_async(
-            events.get(),
-            &raw mut call,
-            &raw mut error);
-    c"flatServeBegin" c"(JJJ[J)J" (group: Long, requests: Long, bytes: Long) [overdue, error]
-        => crate::flat_serve::seafoam_flat_serve_begin(
-            group.get(),
-            requests.get(),
-            bytes.get(),
-            &raw mut overdue,
-            &raw mut error);
-    c"flatServeRespond" c"(JJ[B[J)J" (group: Long, id: Long, bytes: Bytes) [error]
-        => crate::flat_serve::seafoam_flat_serve_respond(
-            group.get(),
-            id.get(),
-            bytes.get(),
-            bytes.len(),
-            &raw mut error);
-    c"flatServeFail" c"(J[B[BJ[B[J)J" (group: Long, kind: Bytes, origin: Bytes, id: Long, reason: Bytes) [line, error]
-        => crate::flat_serve::seafoam_flat_serve_fail(
-            group.get(),
-            kind.get(),
-            origin.get(),
-            id.get(),
-            reason.get(),
-            &raw mut line,
-            &raw mut error);
-    c"flatServeReject" c"(JJ[J)J" (group: Long, id: Long) [error]
-        => crate::flat_serve::seafoam_flat_serve_reject(group.get(), id.get(), &raw mut error);
-    c"flatServeLagged" c"(JJ[J)J" (group: Long, missed: Long) [error]
-        => crate::flat_serve::seafoam_flat_serve_lagged(group.get(), missed.get(), &raw mut error);
-    c"flatServeCancel" c"(J[J)J" (group: Long) [error]
-        => crate::flat_serve::seafoam_flat_serve_cancel(group.get(), &raw mut error);
-    c"flatServeEnd" c"(JJ[J)J" (group: Long, has_failed: Long) [error]
-        => crate::flat_serve::seafoam_flat_serve_end(group.get(), has_failed.get(), &raw mut error);
-    c"flatSharedConfig" c"(J[J)J" (config: Long) [error]
-        => crate::flat_shared::seafoam_flat_shared_config(config.get(), &raw mut error);
-    c"flatSharedCheck" c"(JJ[J)J" (cluster: Long, config: Long) [error]
-        => crate::flat_shared::seafoam_flat_shared_check(
-            cluster.get(),
-            config.get(),
-            &raw mut error);
-    c"flatWorkReturned" c"(J[BJ[J)J" (cluster: Long, job: Bytes, term: Long) [error]
-        => crate::flat_work::seafoam_flat_work_returned(
-            cluster.get(),
-            job.get(),
-            term.get(),
-            &raw mut error);
-    c"flatLeaveUnconfirmed" c"(JJ[J)J" (group: Long, has_stopped: Long) []
-        => crate::flat_work::seafoam_flat_leave_unconfirmed(group.get(), has_stopped.get());
-    c"flatCacheOpen" c"(J[B[J)J" (cluster: Long, name: Bytes) [cache, error]
-        => crate::flat_cache::seafoam_flat_cache_open(
-            cluster.get(),
-            name.get(),
-            &raw mut cache,
-            &raw mut error);
-    c"flatCacheSend" c"(JJ[B[J)J" (cache: Long, has_key: Long, key: Bytes) [error]
-        => crate::flat_cache::seafoam_flat_cache_send(
-            cache.get(),
-            has_key.get(),
-            key.get(),
-            key.len(),
-            &raw mut error);
-    c"flatCacheFlushAsync" c"(J[J)J" (cache: Long) [call, error]
-        => crate::flat_cache::seafoam_flat_cache_flush_async(
-            cache.get(),
-            &raw mut call,
-            &raw mut error);
-    c"flatCacheReadableAsync" c"(J[J)J" (cache: Long) [call, error]
-        => crate::flat_cache::seafoam_flat_cache_readable_async(
-            cache.get(),
-            &raw mut call,
-            &raw mut error);
-    c"flatCacheTake" c"(J[J)J" (cache: Long) [found, has_key, error]
-        => crate::flat_cache::seafoam_flat_cache_take(
-            cache.get(),
-            &raw mut found,
-            &raw mut has_key,
-            &raw mut error);
-    c"flatCacheKey" c"(J[J)J" (cache: Long) [length]
-        => crate::flat_cache::seafoam_flat_cache_key(cache.get(), &raw mut length);
-    c"flatCacheFree" c"(J[J)J" (cache: Long) []
-        => crate::flat_cache::seafoam_flat_cache_free(cache.get());
+        => crate::exports::seafoam_flush_log(timeout_millis.get());
 }

@@ -1,13 +1,12 @@
-"""The classes in java/src/generated and their native methods, from the manifest and header."""
+"""The classes in java/src/generated and their native methods, from the manifest and exports."""
 
 from __future__ import annotations
 
 import re
-from pathlib import PurePath
 
 from codegen.calls import Call
 from codegen.java import functions, maps, settings, source, spring, values
-from codegen.tree import HEADER, Sources
+from codegen.tree import Sources
 from codegen.wrappers import java_methods
 
 _FOLDER = "java/src/generated/java/seafoam"
@@ -26,12 +25,7 @@ def write(sources: Sources, calls: list[Call]) -> None:
     bodies["MapCalls"] = maps.base_class(calls)
     callers = [*map(sources.read, sources.find("java/src/main/**/*.java")), *bodies.values()]
     used = set(re.findall(r"\bC(?:\.|::)([a-z]\w*)", "".join(callers)))
-    modules = {
-        name: PurePath(path).stem
-        for path in sources.find("ffi-c/src/*.rs")
-        for name in re.findall(r'extern "C" fn seafoam_(\w+)', sources.read(path))
-    }
-    bodies["C"], bodies["Jni"], methods = functions.write(sources.read(HEADER), used, modules)
+    bodies["C"], bodies["Jni"], methods = functions.write(sources, used)
     sources.write("ffi-c/src/jni/methods.rs", methods)
     for path in sources.find(f"{_FOLDER}/*.java"):
         sources.write(path, None)

@@ -3,7 +3,7 @@
 The class `C` has a method with Java's types. It calls a native method of the class `Jni`, which a
 row of ffi-c/src/jni/methods.rs implements.
 
-The header's conventions determine each method. A pointer and its length become one argument,
+The conventions of the C API determine each method. A pointer and its length become one argument,
 results that are stored through pointers are returned, an error is thrown, and a handle cannot be
 freed during the call.
 """
@@ -11,75 +11,21 @@ freed during the call.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from codegen import exports
 from codegen.text import NOTICE, camel, listed, pascal
-from codegen.tree import SourceError
+from codegen.tree import HEADER, SourceError, Sources
 
-# The library exports these for the bindings of this repository (ffi-c/src/flat_*.rs).
-_UNLISTED = """
-size_t seafoam_flat_read_node(const seafoam_node *node, void *buffer, size_t capacity);
-size_t seafoam_flat_read_nodes(const seafoam_nodes *nodes, void *buffer, size_t capacity);
-seafoam_code seafoam_flat_log_of_cluster(const seafoam_cluster *cluster, seafoam_flat_log **log,
-  seafoam_error **error);
-bool seafoam_flat_log_next_of_cluster(const seafoam_flat_log *log, seafoam_level *level,
-  char **cluster, char **node, char **line);
-void seafoam_flat_log_free(seafoam_flat_log *log);
-seafoam_code seafoam_flat_driver_prepare(const seafoam_config *config, bool is_borrowing,
-  seafoam_cluster **cluster, seafoam_flat_driver **driver, seafoam_error **error);
-seafoam_flat_command *seafoam_flat_driver_next(const seafoam_flat_driver *driver);
-void seafoam_flat_driver_free(seafoam_flat_driver *driver);
-const uint8_t *seafoam_flat_command_words(const seafoam_flat_command *command, size_t *length);
-seafoam_code seafoam_flat_command_succeed(seafoam_flat_command *command, size_t columns,
-  const char *const *values, size_t count, seafoam_error **error);
-seafoam_code seafoam_flat_command_fail(seafoam_flat_command *command, const char *state,
-  const char *message, seafoam_error **error);
-seafoam_code seafoam_flat_leave(const seafoam_cluster *cluster, int64_t timeout_millis,
-  seafoam_error **error);
-seafoam_code seafoam_flat_readable_async(const seafoam_events *events, seafoam_call **call,
-  seafoam_error **error);
-seafoam_code seafoam_flat_serve_begin(const seafoam_group *group, uint64_t requests, uint64_t bytes,
-  seafoam_events **overdue, seafoam_error **error);
-seafoam_code seafoam_flat_serve_respond(const seafoam_group *group, uint64_t id, const void *bytes,
-  size_t length, seafoam_error **error);
-seafoam_code seafoam_flat_serve_fail(const seafoam_group *group, const char *kind,
-  const char *origin, uint64_t id, const char *reason, char **line, seafoam_error **error);
-seafoam_code seafoam_flat_serve_reject(const seafoam_group *group, uint64_t id,
-  seafoam_error **error);
-seafoam_code seafoam_flat_serve_lagged(const seafoam_group *group, uint64_t missed,
-  seafoam_error **error);
-seafoam_code seafoam_flat_serve_cancel(const seafoam_group *group, seafoam_error **error);
-seafoam_code seafoam_flat_serve_end(const seafoam_group *group, bool has_failed,
-  seafoam_error **error);
-seafoam_code seafoam_flat_shared_config(const seafoam_config *config, seafoam_error **error);
-seafoam_code seafoam_flat_shared_check(const seafoam_cluster *cluster, const seafoam_config *config,
-  seafoam_error **error);
-seafoam_code seafoam_flat_work_returned(const seafoam_cluster *cluster, const char *job,
-  uint64_t term, seafoam_error **error);
-void seafoam_flat_leave_unconfirmed(const seafoam_group *group, bool has_stopped);
-seafoam_code seafoam_flat_cache_open(const seafoam_cluster *cluster, const char *name,
-  seafoam_flat_cache **cache, seafoam_error **error);
-seafoam_code seafoam_flat_cache_send(const seafoam_flat_cache *cache, bool has_key, const void *key,
-  size_t length, seafoam_error **error);
-seafoam_code seafoam_flat_cache_flush_async(const seafoam_flat_cache *cache, seafoam_call **call,
-  seafoam_error **error);
-seafoam_code seafoam_flat_cache_readable_async(const seafoam_flat_cache *cache, seafoam_call **call,
-  seafoam_error **error);
-seafoam_code seafoam_flat_cache_take(const seafoam_flat_cache *cache, bool *found, bool *has_key,
-  seafoam_error **error);
-const uint8_t *seafoam_flat_cache_key(const seafoam_flat_cache *cache, size_t *length);
-void seafoam_flat_cache_free(seafoam_flat_cache *cache);
-"""
-_DECLARATION = re.compile(r"^([a-z][\w ]*?[ *]+)seafoam_(\w+)\(([^;]*)\);", re.MULTILINE)
-_HANDLE = re.compile(r"(const )?seafoam_(cluster|group|events|run|map|flat_cache) \*")
+_HANDLE = re.compile(r"\*(const|mut) seafoam_(cluster|group|events|run|map|flat_cache)")
 # Java's types. A pointer is a long.
 _NUMBERS = {
     "bool": "boolean",
-    "double": "double",
-    **dict.fromkeys(("int", "uint8_t", "uint32_t"), "int"),
-    **dict.fromkeys(("size_t", "int64_t", "uint64_t"), "long"),
+    "f64": "double",
+    **dict.fromkeys(("c_int", "u8", "u32"), "int"),
+    **dict.fromkeys(("usize", "i64", "u64"), "long"),
 }
 # A native method passes each of them as a long.
 _TO_WORD = {"boolean": "{} ? 1 : 0", "double": "Double.doubleToRawLongBits({})"}
@@ -154,25 +100,25 @@ class _Call:
         """Add a parameter of the C function."""
         sized, self.sized = self.sized, ""
         own = camel(name)
-        if sized and kind == "size_t":
+        if sized and kind == "usize":
             self.rust_arguments.append(f"{sized}.len()")
         elif _HANDLE.fullmatch(kind) and not self.name.endswith("_free"):
             self.handle = own
             self._take(name, "Handle", "Long", "raw")
-        elif kind == "const char *":
+        elif kind == "*const c_char":
             self._take(name, "String", "Bytes", f'Native.text("{own}", {own})')
-        elif kind == "const char *const *":
+        elif kind == "*const *const c_char":
             self._take(name, "List<String>", "Texts", f'Native.texts("{own}", {own})')
             self.sized = name
-        elif kind in ("const void *", "const uint8_t *"):
+        elif kind == "*const c_void":
             self._take(name, "byte[]", "Bytes", f'Objects.requireNonNull({own}, "{own}")')
             self.sized = name
-        elif kind == "void *":
+        elif kind == "*mut c_void":
             self._take(name, "ByteBuffer", "Buffer", own)
             self.sized = name
-        elif kind.endswith("**") or (kind.endswith("*") and kind[:-2] in _NUMBERS):
-            self._give(kind[:-1].strip(), name)
-        elif kind == "size_t":
+        elif kind.startswith("*mut *") or (kind.startswith("*mut ") and kind[5:] in _NUMBERS):
+            self._give(kind.removeprefix("*mut "), name)
+        elif kind == "usize":
             self._take(name, "long", "Long", f'Arguments.notNegative("{own}", {own})')
         else:
             self._take(name, _type(kind), "Long", _TO_WORD.get(_type(kind), "{}").format(own))
@@ -185,14 +131,14 @@ class _Call:
         word = f"stored[{len(self.stored)}]"
         self.stored.append(name)
         self.rust_arguments.append(f"&raw mut {name}")
-        if kind == "char *":
+        if kind == "*mut c_char":
             self.results.append(_Result("String", camel(name), f"Native.takeText({word})"))
-        elif kind != "seafoam_error *":
+        elif kind != "*mut seafoam_error":
             self.results.append(_result(kind, camel(name), word))
 
 
 def _type(kind: str) -> str:
-    return "long" if kind.endswith("*") else _NUMBERS[kind]
+    return "long" if kind.startswith("*") else _NUMBERS[kind]
 
 
 def _result(kind: str, name: str, word: str) -> _Result:
@@ -201,14 +147,13 @@ def _result(kind: str, name: str, word: str) -> _Result:
 
 def _parse(name: str, result: str, parameters: str) -> _Call:
     call = _Call(name, result)
-    for parameter in parameters.split(",") if parameters != "void" else ():
-        kind, own = re.split(r"(?<=[ *])(?=\w+$)", parameter.strip())
-        call.add(kind.strip(), own)
-    if result == "const char *":
+    for own, kind in exports.split(parameters).items():
+        call.add(kind, own)
+    if result == "*const c_char":
         call.results.insert(0, _Result("String", "result", "Native.readText(result)"))
-    elif result == "const uint8_t *":
+    elif result == "*const u8":
         call.results = [_Result("byte[]", "result", "Jni.readBytes(result, stored[0])")]
-    elif result != "void" and "error" not in call.stored:
+    elif result and "error" not in call.stored:
         call.results.insert(0, _result(result, "result", "result"))
     return call
 
@@ -218,7 +163,7 @@ def _method(call: _Call) -> str:
     name, indent = camel(call.name), " " * (6 if call.handle else 4)
     body = f"{indent}var stored = new long[{len(call.stored)}];\n" if call.stored else ""
     body += listed(
-        f"{indent}{'' if call.result == 'void' else 'var result = '}Jni.{name}(",
+        f"{indent}{'var result = ' if call.result else ''}Jni.{name}(",
         [*(each.argument for each in call.parameters), "stored" if call.stored else "null"],
         ");",
     )
@@ -248,13 +193,13 @@ def _declaration(call: _Call) -> str:
     return listed(f"  static native long {camel(call.name)}(", [*parameters, "long[] stored"], ");")
 
 
-def _row(call: _Call, module: str) -> str:
+def _row(call: _Call) -> str:
     """Return the row for the macro in ffi-c/src/jni/mod.rs."""
     signature = "".join(_NATIVE[each.native][1] for each in call.parameters)
     parameters = ", ".join(f"{each.name}: {each.native}" for each in call.parameters)
     return (
         f'    c"{camel(call.name)}" c"({signature}[J)J" ({parameters}) [{", ".join(call.stored)}]\n'
-        + listed(f"        => crate::{module}::seafoam_{call.name}(", call.rust_arguments, ");")
+        + listed(f"        => crate::exports::seafoam_{call.name}(", call.rust_arguments, ");")
     )
 
 
@@ -266,22 +211,20 @@ class Layers(NamedTuple):
     rust: str
 
 
-def write(header: str, used: Collection[str], modules: Mapping[str, str]) -> Layers:
-    """Return the code for the methods of these names. `modules` says where each function is."""
-    words = "|".join(re.findall(r"^typedef int32_t (\w+);", header, re.MULTILINE))
-    text = re.sub(rf"\b({words})\b", "int", header + _UNLISTED)
+def write(sources: Sources, used: Collection[str]) -> Layers:
+    """Return the code for the methods of these names."""
+    words = "|".join(re.findall(r"^typedef int32_t (\w+);", sources.read(HEADER), re.MULTILINE))
+    enumeration = re.compile(rf"\b({words})\b")
     calls = [
-        _parse(name, result.strip(), " ".join(parameters.split()))
-        for result, name, parameters in _DECLARATION.findall(text)
-        if camel(name) in used and name in modules
+        _parse(name, enumeration.sub("c_int", result), enumeration.sub("c_int", parameters))
+        for name, parameters, result in exports.signatures(sources)
+        if camel(name) in used
     ]
     if unknown := sorted(set(used) - {camel(call.name) for call in calls}):
-        raise SourceError(
-            f"the header has no function for C.{', C.'.join(unknown)}: run `make bless`"
-        )
+        raise SourceError(f"the C library has no function for C.{', C.'.join(unknown)}")
     head = "/** The functions of the C library. include/seafoam.h documents them. */\n"
     return Layers(
         f"{head}final class C {{\n  private C() {{}}\n\n" + "\n".join(map(_method, calls)) + "}\n",
         _JNI + "\n".join(map(_declaration, calls)) + "}\n",
-        _METHODS + "".join(_row(call, modules[call.name]) for call in calls) + "}\n",
+        _METHODS + "".join(map(_row, calls)) + "}\n",
     )

@@ -1085,6 +1085,319 @@ final class C {
     }
   }
 
+  static long flatCacheOpen(Handle cluster, String name) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatCacheOpen(raw, Native.text("name", name), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static void flatCacheSend(Handle cache, boolean hasKey, byte[] key) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatCacheSend(
+          raw,
+          hasKey ? 1 : 0,
+          Objects.requireNonNull(key, "key"),
+          stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      cache.release();
+    }
+  }
+
+  static long flatCacheFlushAsync(Handle cache) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatCacheFlushAsync(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cache.release();
+    }
+  }
+
+  static long flatCacheReadableAsync(Handle cache) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatCacheReadableAsync(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cache.release();
+    }
+  }
+
+  record FlatCacheTakeResult(boolean found, boolean hasKey) {}
+
+  static FlatCacheTakeResult flatCacheTake(Handle cache) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[3];
+      var result = Jni.flatCacheTake(raw, stored);
+      Native.check((int) result, stored[2]);
+      return new FlatCacheTakeResult(stored[0] != 0, stored[1] != 0);
+    } finally {
+      cache.release();
+    }
+  }
+
+  static byte[] flatCacheKey(Handle cache) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatCacheKey(raw, stored);
+      return Jni.readBytes(result, stored[0]);
+    } finally {
+      cache.release();
+    }
+  }
+
+  static void flatCacheFree(long cache) {
+    Jni.flatCacheFree(cache, null);
+  }
+
+  record FlatDriverPrepareResult(long cluster, long driver) {}
+
+  static FlatDriverPrepareResult flatDriverPrepare(long config, boolean isBorrowing) {
+    var stored = new long[3];
+    var result = Jni.flatDriverPrepare(config, isBorrowing ? 1 : 0, stored);
+    Native.check((int) result, stored[2]);
+    return new FlatDriverPrepareResult(stored[0], stored[1]);
+  }
+
+  static long flatDriverNext(long driver) {
+    var result = Jni.flatDriverNext(driver, null);
+    return result;
+  }
+
+  static void flatDriverFree(long driver) {
+    Jni.flatDriverFree(driver, null);
+  }
+
+  static byte[] flatCommandWords(long command) {
+    var stored = new long[1];
+    var result = Jni.flatCommandWords(command, stored);
+    return Jni.readBytes(result, stored[0]);
+  }
+
+  static void flatCommandSucceed(long command, long columns, List<String> values) {
+    var stored = new long[1];
+    var result = Jni.flatCommandSucceed(
+        command,
+        Arguments.notNegative("columns", columns),
+        Native.texts("values", values),
+        stored);
+    Native.check((int) result, stored[0]);
+  }
+
+  static void flatCommandFail(long command, String state, String message) {
+    var stored = new long[1];
+    var result = Jni.flatCommandFail(
+        command,
+        Native.text("state", state),
+        Native.text("message", message),
+        stored);
+    Native.check((int) result, stored[0]);
+  }
+
+  static long flatLogOfCluster(Handle cluster) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatLogOfCluster(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  record FlatLogNextOfClusterResult(
+      boolean result,
+      int level,
+      String cluster,
+      String node,
+      String line) {}
+
+  static FlatLogNextOfClusterResult flatLogNextOfCluster(long log) {
+    var stored = new long[4];
+    var result = Jni.flatLogNextOfCluster(log, stored);
+    return new FlatLogNextOfClusterResult(
+        result != 0,
+        (int) stored[0],
+        Native.takeText(stored[1]),
+        Native.takeText(stored[2]),
+        Native.takeText(stored[3]));
+  }
+
+  static void flatLogFree(long log) {
+    Jni.flatLogFree(log, null);
+  }
+
+  static long flatReadNode(long node, ByteBuffer buffer) {
+    var result = Jni.flatReadNode(node, buffer, null);
+    return result;
+  }
+
+  static long flatReadNodes(long nodes, ByteBuffer buffer) {
+    var result = Jni.flatReadNodes(nodes, buffer, null);
+    return result;
+  }
+
+  static long flatServeBegin(Handle group, long requests, long bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatServeBegin(raw, requests, bytes, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeRespond(Handle group, long id, byte[] bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeRespond(raw, id, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static String flatServeFail(Handle group, String kind, String origin, long id, String reason) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatServeFail(
+          raw,
+          Native.text("kind", kind),
+          Native.text("origin", origin),
+          id,
+          Native.text("reason", reason),
+          stored);
+      Native.check((int) result, stored[1]);
+      return Native.takeText(stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeReject(Handle group, long id) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeReject(raw, id, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeLagged(Handle group, long missed) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeLagged(raw, missed, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeCancel(Handle group) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeCancel(raw, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeEnd(Handle group, boolean hasFailed) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeEnd(raw, hasFailed ? 1 : 0, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatSharedConfig(long config) {
+    var stored = new long[1];
+    var result = Jni.flatSharedConfig(config, stored);
+    Native.check((int) result, stored[0]);
+  }
+
+  static void flatSharedCheck(Handle cluster, long config) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatSharedCheck(raw, config, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long flatReadableAsync(Handle events) {
+    var raw = events.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatReadableAsync(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      events.release();
+    }
+  }
+
+  static void flatLeave(Handle cluster, long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatLeave(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static void flatWorkReturned(Handle cluster, String job, long term) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatWorkReturned(raw, Native.text("job", job), term, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static void flatLeaveUnconfirmed(Handle group, boolean hasStopped) {
+    var raw = group.acquire();
+    try {
+      Jni.flatLeaveUnconfirmed(raw, hasStopped ? 1 : 0, null);
+    } finally {
+      group.release();
+    }
+  }
+
   static void clusterJobLeadershipLost(Handle cluster, String job, long term, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
@@ -2373,318 +2686,5 @@ final class C {
 
   static void flushLog(long timeoutMillis) {
     Jni.flushLog(timeoutMillis, null);
-  }
-
-  static long flatReadNode(long node, ByteBuffer buffer) {
-    var result = Jni.flatReadNode(node, buffer, null);
-    return result;
-  }
-
-  static long flatReadNodes(long nodes, ByteBuffer buffer) {
-    var result = Jni.flatReadNodes(nodes, buffer, null);
-    return result;
-  }
-
-  static long flatLogOfCluster(Handle cluster) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.flatLogOfCluster(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      cluster.release();
-    }
-  }
-
-  record FlatLogNextOfClusterResult(
-      boolean result,
-      int level,
-      String cluster,
-      String node,
-      String line) {}
-
-  static FlatLogNextOfClusterResult flatLogNextOfCluster(long log) {
-    var stored = new long[4];
-    var result = Jni.flatLogNextOfCluster(log, stored);
-    return new FlatLogNextOfClusterResult(
-        result != 0,
-        (int) stored[0],
-        Native.takeText(stored[1]),
-        Native.takeText(stored[2]),
-        Native.takeText(stored[3]));
-  }
-
-  static void flatLogFree(long log) {
-    Jni.flatLogFree(log, null);
-  }
-
-  record FlatDriverPrepareResult(long cluster, long driver) {}
-
-  static FlatDriverPrepareResult flatDriverPrepare(long config, boolean isBorrowing) {
-    var stored = new long[3];
-    var result = Jni.flatDriverPrepare(config, isBorrowing ? 1 : 0, stored);
-    Native.check((int) result, stored[2]);
-    return new FlatDriverPrepareResult(stored[0], stored[1]);
-  }
-
-  static long flatDriverNext(long driver) {
-    var result = Jni.flatDriverNext(driver, null);
-    return result;
-  }
-
-  static void flatDriverFree(long driver) {
-    Jni.flatDriverFree(driver, null);
-  }
-
-  static byte[] flatCommandWords(long command) {
-    var stored = new long[1];
-    var result = Jni.flatCommandWords(command, stored);
-    return Jni.readBytes(result, stored[0]);
-  }
-
-  static void flatCommandSucceed(long command, long columns, List<String> values) {
-    var stored = new long[1];
-    var result = Jni.flatCommandSucceed(
-        command,
-        Arguments.notNegative("columns", columns),
-        Native.texts("values", values),
-        stored);
-    Native.check((int) result, stored[0]);
-  }
-
-  static void flatCommandFail(long command, String state, String message) {
-    var stored = new long[1];
-    var result = Jni.flatCommandFail(
-        command,
-        Native.text("state", state),
-        Native.text("message", message),
-        stored);
-    Native.check((int) result, stored[0]);
-  }
-
-  static void flatLeave(Handle cluster, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatLeave(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static long flatReadableAsync(Handle events) {
-    var raw = events.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.flatReadableAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      events.release();
-    }
-  }
-
-  static long flatServeBegin(Handle group, long requests, long bytes) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.flatServeBegin(raw, requests, bytes, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      group.release();
-    }
-  }
-
-  static void flatServeRespond(Handle group, long id, byte[] bytes) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatServeRespond(raw, id, Objects.requireNonNull(bytes, "bytes"), stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static String flatServeFail(Handle group, String kind, String origin, long id, String reason) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.flatServeFail(
-          raw,
-          Native.text("kind", kind),
-          Native.text("origin", origin),
-          id,
-          Native.text("reason", reason),
-          stored);
-      Native.check((int) result, stored[1]);
-      return Native.takeText(stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static void flatServeReject(Handle group, long id) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatServeReject(raw, id, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static void flatServeLagged(Handle group, long missed) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatServeLagged(raw, missed, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static void flatServeCancel(Handle group) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatServeCancel(raw, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static void flatServeEnd(Handle group, boolean hasFailed) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatServeEnd(raw, hasFailed ? 1 : 0, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static void flatSharedConfig(long config) {
-    var stored = new long[1];
-    var result = Jni.flatSharedConfig(config, stored);
-    Native.check((int) result, stored[0]);
-  }
-
-  static void flatSharedCheck(Handle cluster, long config) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatSharedCheck(raw, config, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static void flatWorkReturned(Handle cluster, String job, long term) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatWorkReturned(raw, Native.text("job", job), term, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static void flatLeaveUnconfirmed(Handle group, boolean hasStopped) {
-    var raw = group.acquire();
-    try {
-      Jni.flatLeaveUnconfirmed(raw, hasStopped ? 1 : 0, null);
-    } finally {
-      group.release();
-    }
-  }
-
-  static long flatCacheOpen(Handle cluster, String name) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.flatCacheOpen(raw, Native.text("name", name), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static void flatCacheSend(Handle cache, boolean hasKey, byte[] key) {
-    var raw = cache.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatCacheSend(
-          raw,
-          hasKey ? 1 : 0,
-          Objects.requireNonNull(key, "key"),
-          stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cache.release();
-    }
-  }
-
-  static long flatCacheFlushAsync(Handle cache) {
-    var raw = cache.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.flatCacheFlushAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      cache.release();
-    }
-  }
-
-  static long flatCacheReadableAsync(Handle cache) {
-    var raw = cache.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.flatCacheReadableAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      cache.release();
-    }
-  }
-
-  record FlatCacheTakeResult(boolean found, boolean hasKey) {}
-
-  static FlatCacheTakeResult flatCacheTake(Handle cache) {
-    var raw = cache.acquire();
-    try {
-      var stored = new long[3];
-      var result = Jni.flatCacheTake(raw, stored);
-      Native.check((int) result, stored[2]);
-      return new FlatCacheTakeResult(stored[0] != 0, stored[1] != 0);
-    } finally {
-      cache.release();
-    }
-  }
-
-  static byte[] flatCacheKey(Handle cache) {
-    var raw = cache.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatCacheKey(raw, stored);
-      return Jni.readBytes(result, stored[0]);
-    } finally {
-      cache.release();
-    }
-  }
-
-  static void flatCacheFree(long cache) {
-    Jni.flatCacheFree(cache, null);
   }
 }

@@ -313,6 +313,74 @@ final class Jni {
       ByteBuffer buffer,
       long[] stored);
 
+  static native long flatCacheOpen(long cluster, byte[] name, long[] stored);
+
+  static native long flatCacheSend(long cache, long hasKey, byte[] key, long[] stored);
+
+  static native long flatCacheFlushAsync(long cache, long[] stored);
+
+  static native long flatCacheReadableAsync(long cache, long[] stored);
+
+  static native long flatCacheTake(long cache, long[] stored);
+
+  static native long flatCacheKey(long cache, long[] stored);
+
+  static native long flatCacheFree(long cache, long[] stored);
+
+  static native long flatDriverPrepare(long config, long isBorrowing, long[] stored);
+
+  static native long flatDriverNext(long driver, long[] stored);
+
+  static native long flatDriverFree(long driver, long[] stored);
+
+  static native long flatCommandWords(long command, long[] stored);
+
+  static native long flatCommandSucceed(long command, long columns, byte[] values, long[] stored);
+
+  static native long flatCommandFail(long command, byte[] state, byte[] message, long[] stored);
+
+  static native long flatLogOfCluster(long cluster, long[] stored);
+
+  static native long flatLogNextOfCluster(long log, long[] stored);
+
+  static native long flatLogFree(long log, long[] stored);
+
+  static native long flatReadNode(long node, ByteBuffer buffer, long[] stored);
+
+  static native long flatReadNodes(long nodes, ByteBuffer buffer, long[] stored);
+
+  static native long flatServeBegin(long group, long requests, long bytes, long[] stored);
+
+  static native long flatServeRespond(long group, long id, byte[] bytes, long[] stored);
+
+  static native long flatServeFail(
+      long group,
+      byte[] kind,
+      byte[] origin,
+      long id,
+      byte[] reason,
+      long[] stored);
+
+  static native long flatServeReject(long group, long id, long[] stored);
+
+  static native long flatServeLagged(long group, long missed, long[] stored);
+
+  static native long flatServeCancel(long group, long[] stored);
+
+  static native long flatServeEnd(long group, long hasFailed, long[] stored);
+
+  static native long flatSharedConfig(long config, long[] stored);
+
+  static native long flatSharedCheck(long cluster, long config, long[] stored);
+
+  static native long flatReadableAsync(long events, long[] stored);
+
+  static native long flatLeave(long cluster, long timeoutMillis, long[] stored);
+
+  static native long flatWorkReturned(long cluster, byte[] job, long term, long[] stored);
+
+  static native long flatLeaveUnconfirmed(long group, long hasStopped, long[] stored);
+
   static native long clusterJobLeadershipLost(
       long cluster,
       byte[] job,
@@ -693,72 +761,4 @@ final class Jni {
   static native long logLevel(long[] stored);
 
   static native long flushLog(long timeoutMillis, long[] stored);
-
-  static native long flatReadNode(long node, ByteBuffer buffer, long[] stored);
-
-  static native long flatReadNodes(long nodes, ByteBuffer buffer, long[] stored);
-
-  static native long flatLogOfCluster(long cluster, long[] stored);
-
-  static native long flatLogNextOfCluster(long log, long[] stored);
-
-  static native long flatLogFree(long log, long[] stored);
-
-  static native long flatDriverPrepare(long config, long isBorrowing, long[] stored);
-
-  static native long flatDriverNext(long driver, long[] stored);
-
-  static native long flatDriverFree(long driver, long[] stored);
-
-  static native long flatCommandWords(long command, long[] stored);
-
-  static native long flatCommandSucceed(long command, long columns, byte[] values, long[] stored);
-
-  static native long flatCommandFail(long command, byte[] state, byte[] message, long[] stored);
-
-  static native long flatLeave(long cluster, long timeoutMillis, long[] stored);
-
-  static native long flatReadableAsync(long events, long[] stored);
-
-  static native long flatServeBegin(long group, long requests, long bytes, long[] stored);
-
-  static native long flatServeRespond(long group, long id, byte[] bytes, long[] stored);
-
-  static native long flatServeFail(
-      long group,
-      byte[] kind,
-      byte[] origin,
-      long id,
-      byte[] reason,
-      long[] stored);
-
-  static native long flatServeReject(long group, long id, long[] stored);
-
-  static native long flatServeLagged(long group, long missed, long[] stored);
-
-  static native long flatServeCancel(long group, long[] stored);
-
-  static native long flatServeEnd(long group, long hasFailed, long[] stored);
-
-  static native long flatSharedConfig(long config, long[] stored);
-
-  static native long flatSharedCheck(long cluster, long config, long[] stored);
-
-  static native long flatWorkReturned(long cluster, byte[] job, long term, long[] stored);
-
-  static native long flatLeaveUnconfirmed(long group, long hasStopped, long[] stored);
-
-  static native long flatCacheOpen(long cluster, byte[] name, long[] stored);
-
-  static native long flatCacheSend(long cache, long hasKey, byte[] key, long[] stored);
-
-  static native long flatCacheFlushAsync(long cache, long[] stored);
-
-  static native long flatCacheReadableAsync(long cache, long[] stored);
-
-  static native long flatCacheTake(long cache, long[] stored);
-
-  static native long flatCacheKey(long cache, long[] stored);
-
-  static native long flatCacheFree(long cache, long[] stored);
 }
