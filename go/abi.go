@@ -1,7 +1,6 @@
 package seafoam
 
 import (
-	"runtime"
 	"strings"
 	"unsafe"
 )
@@ -45,22 +44,11 @@ func (f *function) callWithMemory(arguments ...uintptr) uintptr {
 	return invoke(f.address, &all)
 }
 
-// between is callWithMemory with arguments before and after the others.
-//
-//go:uintptrescapes
-func (f *function) between(first uintptr, others []uintptr, last uintptr) uintptr {
-	all := [maxArguments]uintptr{first}
-	all[1+copy(all[1:], others)] = last
-	return invoke(f.address, &all)
-}
-
 // try is callWithMemory for a function that can fail. It adds the last argument, which receives the error.
 //
 //go:uintptrescapes
 func (f *function) try(first uintptr, others ...uintptr) error {
-	var failure uintptr
-	code := f.between(first, others, uintptr(unsafe.Pointer(&failure)))
-	return toError(code, failure)
+	return pass().word(others...).call(f, first)
 }
 
 // truth converts a bool for C.
@@ -88,20 +76,6 @@ func printable(text string) *byte {
 	return &append([]byte(strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "?"), "?")), 0)[0]
 }
 
-// pinTexts copies texts to memory that C can use until unpin is called.
-func pinTexts(name string, texts []string) (pinned []*byte, unpin func(), err error) {
-	var pinner runtime.Pinner
-	pinned = make([]*byte, len(texts))
-	for index, text := range texts {
-		if pinned[index], err = terminated(name, text); err != nil {
-			pinner.Unpin()
-			return nil, nil, err
-		}
-		pinner.Pin(pinned[index])
-	}
-	return pinned, pinner.Unpin, nil
-}
-
 // pointer converts an address outside of Go's memory, which the garbage collector does not move.
 func pointer(address uintptr) unsafe.Pointer {
 	return *(*unsafe.Pointer)(unsafe.Pointer(&address))
@@ -127,11 +101,21 @@ func readBytes(address, length uintptr) []byte {
 
 // readTexts copies the strings of a list that a C object contains.
 func readTexts(object uintptr, length, text *function) []string {
-	texts := make([]string, length.call(object))
-	for index := range texts {
-		texts[index] = readText(text.call(object, uintptr(index)))
+	return readList(object, length, func(index uintptr) string { return readText(text.call(object, index)) })
+}
+
+// readNodes copies the nodes of a list that a C object contains.
+func readNodes(object uintptr, length, node *function) []*Node {
+	return readList(object, length, func(index uintptr) *Node { return readNode(node.call(object, index)) })
+}
+
+// readList copies the items of a list that a C object contains. The result is never nil.
+func readList[T any](object uintptr, length *function, read func(index uintptr) T) []T {
+	items := make([]T, length.call(object))
+	for index := range items {
+		items[index] = read(uintptr(index))
 	}
-	return texts
+	return items
 }
 
 // takeText copies a string that the caller of C owns, and frees the original.

@@ -2,6 +2,7 @@ package seafoam
 
 import (
 	"cmp"
+	"slices"
 	"sync"
 	"unsafe"
 )
@@ -9,7 +10,7 @@ import (
 // keptTextBytes is the maximum size of the texts whose memory is reused.
 const keptTextBytes = 16 << 10
 
-// arguments collects the arguments of one call of a group or map, in memory that is reused, so that sending a
+// arguments collects the arguments of one call, in memory that is reused, so that sending a
 // message allocates nothing. Everything whose address C gets is reachable from here until the call
 // returns. It is therefore on the heap, where the garbage collector does not move it.
 type arguments struct {
@@ -28,7 +29,7 @@ type arguments struct {
 
 var spareArguments = sync.Pool{New: func() any { return new(arguments) }}
 
-// pass begins a list of arguments, which must be given to Group.callWith or Map.call.
+// pass begins a list of arguments, which must be given to handle.callWith, handle.get or Map.call.
 func pass() *arguments {
 	a, _ := spareArguments.Get().(*arguments)
 	a.count = 1
@@ -50,6 +51,22 @@ func (a *arguments) texts(name string, texts []string) *arguments {
 		a.list = append(a.list, a.store(name, text))
 	}
 	return a.word(uintptr(unsafe.Pointer(unsafe.SliceData(a.list))), uintptr(len(texts)))
+}
+
+// tags adds an array of names, an array of values and their length. A call cannot have texts as well.
+func (a *arguments) tags(tags map[string]string) *arguments {
+	a.list = slices.Grow(a.list, 2*len(tags))
+	names, values := a.list[:0], a.list[len(tags):len(tags)]
+	for name, value := range tags {
+		a.problem = cmp.Or(a.problem, checkText("tags", name+"="+value))
+		names, values = append(names, a.store("tags", name)), append(values, a.store("tags", value))
+	}
+	return a.word(uintptr(unsafe.Pointer(unsafe.SliceData(names))), uintptr(unsafe.Pointer(unsafe.SliceData(values))), uintptr(len(tags)))
+}
+
+// key adds a text that can contain any bytes, as bytes adds a payload.
+func (a *arguments) key(key string) *arguments {
+	return a.bytes(unsafe.Slice(unsafe.StringData(key), len(key)))
 }
 
 // bytes adds a payload and its length, without a copy. A call can have one.
@@ -77,15 +94,6 @@ func (a *arguments) recycle() {
 		*a = arguments{buffer: a.buffer[:0], list: a.list[:0]}
 		spareArguments.Put(a)
 	}
-}
-
-// callWith calls a C function that can fail, as call does. The arguments must not be used afterwards.
-func (g *Group) callWith(f *function, a *arguments) error {
-	if !g.uses.acquire() {
-		return cmp.Or(a.problem, errClosed())
-	}
-	defer g.release()
-	return a.call(f, g.raw)
 }
 
 // call passes the arguments between a handle and the place for the error, and recycles them.

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -107,28 +109,18 @@ func (c *Cluster) OnEvent(call func(Event), kinds ...EventKind) (remove func(), 
 
 // install calls a function for the events of a subscription, on a new goroutine.
 func (c *Cluster) install(events *Subscription, call func(Event), kinds []EventKind) (remove func(), err error) {
-	wanted := func(Event) bool { return true }
-	if len(kinds) > 0 {
-		// A subscription always receives lagged and closed events. The function receives only the kinds
-		// that it was installed for.
-		wanted = func(event Event) bool {
-			for _, kind := range kinds {
-				if event.Kind() == kind {
-					return true
-				}
-			}
-			return false
-		}
-	}
+	// A subscription always receives lagged and closed events. The function receives only the kinds
+	// that it was installed for.
+	wants := func(kind EventKind) bool { return len(kinds) == 0 || slices.Contains(kinds, kind) }
 	installed := &callback{events: events, call: call, onPanic: c.callbacks.onPanic, ended: make(chan struct{})}
-	installed.getsStatus = len(kinds) == 0 || slices.Contains(kinds, KindStatus)
+	installed.getsStatus = wants(KindStatus)
 	if !c.callbacks.add(installed) {
 		events.Close()
 		return func() {}, errClosed()
 	}
 	go func() {
 		defer c.callbacks.forget(installed)
-		installed.run(wanted)
+		installed.run(wants)
 	}()
 	return installed.remove, nil
 }
@@ -158,19 +150,13 @@ func (a *callbacks) forget(installed *callback) {
 func (a *callbacks) finish() {
 	a.lock.Lock()
 	a.over = true
-	installed := make([]*callback, 0, len(a.all))
-	for each := range a.all {
-		installed = append(installed, each)
-	}
+	installed := slices.Collect(maps.Keys(a.all))
 	a.lock.Unlock()
 	if len(installed) == 0 {
 		return
 	}
-	self, inside := goroutine(), false
-	for _, each := range installed {
-		inside = inside || each.runsOn(self)
-	}
-	if !inside {
+	self := goroutine()
+	if !slices.ContainsFunc(installed, func(each *callback) bool { return each.runsOn(self) }) {
 		timer := time.NewTimer(callbackWait)
 		defer timer.Stop()
 		for _, each := range installed {
@@ -191,13 +177,13 @@ func (a *callbacks) finish() {
 
 // run calls the function until its subscription ends. If the function ends its goroutine
 // (runtime.Goexit), it is removed.
-func (b *callback) run(wanted func(Event) bool) {
+func (b *callback) run(wants func(EventKind) bool) {
 	defer close(b.ended)
 	defer b.events.Close()
 	self := goroutine()
 	stays := true
 	handle := func(event Event) bool {
-		stays = !wanted(event) || b.invoke(event, self)
+		stays = !wants(event.Kind()) || b.invoke(event, self)
 		return stays
 	}
 	for stays {
@@ -249,7 +235,7 @@ func (b *callback) report(event Event, problem any) {
 	}
 	text := fmt.Sprintf("a callback panicked on a %s event; it stays installed: %v\n%s",
 		event.Kind(), problem, debug.Stack())
-	_ = Log(LevelError, string(bytes.ReplaceAll([]byte(text), []byte{0}, []byte("?"))))
+	_ = Log(LevelError, strings.ReplaceAll(text, "\x00", "?"))
 }
 
 func (b *callback) runsOn(goroutine string) bool {
@@ -271,11 +257,9 @@ func (b *callback) remove() {
 	b.lock.Unlock()
 	b.events.Close()
 	if returned != nil {
-		timer := time.NewTimer(callbackWait)
-		defer timer.Stop()
 		select {
 		case <-returned:
-		case <-timer.C:
+		case <-time.After(callbackWait):
 		}
 	}
 }

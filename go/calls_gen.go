@@ -5,7 +5,6 @@ package seafoam
 import (
 	"context"
 	"time"
-	"unsafe"
 )
 
 // AllNodes returns every node in the member table, sorted by name.
@@ -15,18 +14,16 @@ import (
 //
 // Errors: ErrClosed.
 func (c *Cluster) AllNodes() ([]*Node, error) {
-	var result uintptr
-	failure := c.call(seafoamClusterAllNodes, uintptr(unsafe.Pointer(&result)))
-	return takeNodes(result), failure
+	result, err := c.get(seafoamClusterAllNodes, pass())
+	return takeNodes(result), err
 }
 
 // HealthyNodes returns the alive and suspected nodes, including this one, sorted by name.
 //
 // Errors: ErrClosed.
 func (c *Cluster) HealthyNodes() ([]*Node, error) {
-	var result uintptr
-	failure := c.call(seafoamClusterHealthyNodes, uintptr(unsafe.Pointer(&result)))
-	return takeNodes(result), failure
+	result, err := c.get(seafoamClusterHealthyNodes, pass())
+	return takeNodes(result), err
 }
 
 // AddNode adds a node by its address, and contacts it until it responds.
@@ -39,13 +36,8 @@ func (c *Cluster) HealthyNodes() ([]*Node, error) {
 //
 // Errors: ErrInvalidAddress; ErrBusy if the table is full; ErrClosed.
 func (c *Cluster) AddNode(address string) (*Node, error) {
-	addressText, err := terminated("address", address)
-	if err != nil {
-		return nil, err
-	}
-	var result uintptr
-	failure := c.call(seafoamClusterAddNode, uintptr(unsafe.Pointer(addressText)), uintptr(unsafe.Pointer(&result)))
-	return takeNode(result), failure
+	result, err := c.get(seafoamClusterAddNode, pass().text("address", address))
+	return takeNode(result), err
 }
 
 // RemoveNode removes a node from this node's member table only, and returns it.
@@ -57,13 +49,8 @@ func (c *Cluster) AddNode(address string) (*Node, error) {
 //
 // Errors: ErrUnknownNode; ErrInvalidAddress for the local node; ErrClosed.
 func (c *Cluster) RemoveNode(node string) (*Node, error) {
-	nodeText, err := terminated("node", node)
-	if err != nil {
-		return nil, err
-	}
-	var result uintptr
-	failure := c.call(seafoamClusterRemoveNode, uintptr(unsafe.Pointer(nodeText)), uintptr(unsafe.Pointer(&result)))
-	return takeNode(result), failure
+	result, err := c.get(seafoamClusterRemoveNode, pass().text("node", node))
+	return takeNode(result), err
 }
 
 // Forget removes a member that is dead or has left from all tables, and returns it.
@@ -75,13 +62,8 @@ func (c *Cluster) RemoveNode(node string) (*Node, error) {
 //
 // Errors: ErrUnknownNode; ErrInvalidConfig if the member is alive or suspected; ErrClosed.
 func (c *Cluster) Forget(node string) (*Node, error) {
-	nodeText, err := terminated("node", node)
-	if err != nil {
-		return nil, err
-	}
-	var result uintptr
-	failure := c.call(seafoamClusterForget, uintptr(unsafe.Pointer(nodeText)), uintptr(unsafe.Pointer(&result)))
-	return takeNode(result), failure
+	result, err := c.get(seafoamClusterForget, pass().text("node", node))
+	return takeNode(result), err
 }
 
 // PingNode pings a node and returns the round-trip time.
@@ -94,11 +76,7 @@ func (c *Cluster) Forget(node string) (*Node, error) {
 // an address; ErrResolveFailed, ErrBusy, ErrClosed, the context's error.
 func (c *Cluster) PingNode(ctx context.Context, node string) (time.Duration, error) {
 	start := func(call uintptr) error {
-		nodeText, err := terminated("node", node)
-		if err != nil {
-			return err
-		}
-		return c.call(seafoamClusterPingNodeAsync, uintptr(unsafe.Pointer(nodeText)), call)
+		return c.callWith(seafoamClusterPingNodeAsync, pass().text("node", node).word(call))
 	}
 	return await(ctx, "ping_node", start, finishDuration)
 }
@@ -109,11 +87,7 @@ func (c *Cluster) PingNode(ctx context.Context, node string) (time.Duration, err
 //
 // Errors: ErrUnknownNode, ErrClosed.
 func (c *Cluster) TouchNode(node string) error {
-	nodeText, err := terminated("node", node)
-	if err != nil {
-		return err
-	}
-	return c.call(seafoamClusterTouchNode, uintptr(unsafe.Pointer(nodeText)))
+	return c.callWith(seafoamClusterTouchNode, pass().text("node", node))
 }
 
 // Resign gives up the lead.
@@ -128,7 +102,7 @@ func (c *Cluster) TouchNode(node string) error {
 // Errors: ErrNotLeader, ErrClosed, the context's error.
 func (c *Cluster) Resign(ctx context.Context) error {
 	start := func(call uintptr) error {
-		return c.call(seafoamClusterResignAsync, call)
+		return c.callWith(seafoamClusterResignAsync, pass().word(call))
 	}
 	return wait(ctx, "resign", start)
 }
@@ -144,11 +118,7 @@ func (c *Cluster) Resign(ctx context.Context) error {
 // After a timeout, this node no longer leads either, and a new election follows.
 func (c *Cluster) TransferLeadership(ctx context.Context, node string) error {
 	start := func(call uintptr) error {
-		nodeText, err := terminated("node", node)
-		if err != nil {
-			return err
-		}
-		return c.call(seafoamClusterTransferLeadershipAsync, uintptr(unsafe.Pointer(nodeText)), call)
+		return c.callWith(seafoamClusterTransferLeadershipAsync, pass().text("node", node).word(call))
 	}
 	return wait(ctx, "transfer_leadership", start)
 }
@@ -160,26 +130,14 @@ func (c *Cluster) TransferLeadership(ctx context.Context, node string) error {
 // Errors: ErrInvalidConfig if the tag is not accepted, or if all tags together are too long (see
 // [Cluster.SetTags]); ErrClosed. On failure, the tags are unchanged.
 func (c *Cluster) SetTag(name string, value string) error {
-	nameText, err := terminated("name", name)
-	if err != nil {
-		return err
-	}
-	valueText, err := terminated("value", value)
-	if err != nil {
-		return err
-	}
-	return c.call(seafoamClusterSetTag, uintptr(unsafe.Pointer(nameText)), uintptr(unsafe.Pointer(valueText)))
+	return c.callWith(seafoamClusterSetTag, pass().text("name", name).text("value", value))
 }
 
 // RemoveTag removes one tag of this node, if it has one with this name.
 //
 // Errors: ErrInvalidConfig if no tag can have this name; ErrClosed.
 func (c *Cluster) RemoveTag(name string) error {
-	nameText, err := terminated("name", name)
-	if err != nil {
-		return err
-	}
-	return c.call(seafoamClusterRemoveTag, uintptr(unsafe.Pointer(nameText)))
+	return c.callWith(seafoamClusterRemoveTag, pass().text("name", name))
 }
 
 // SetMeta sets the metadata of this node: up to 512 bytes, which all members see.
@@ -194,7 +152,7 @@ func (c *Cluster) RemoveTag(name string) error {
 //
 // Errors: ErrPayloadTooLarge, ErrClosed. On failure, the metadata is unchanged.
 func (c *Cluster) SetMeta(payload []byte) error {
-	return c.call(seafoamClusterSetMeta, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
+	return c.callWith(seafoamClusterSetMeta, pass().bytes(payload))
 }
 
 // Send sends up to 64 KiB to one node, and waits for its acknowledgement.
@@ -213,11 +171,7 @@ func (c *Cluster) SetMeta(payload []byte) error {
 // ErrClosed, the context's error.
 func (c *Cluster) Send(ctx context.Context, node string, payload []byte) error {
 	start := func(call uintptr) error {
-		nodeText, err := terminated("node", node)
-		if err != nil {
-			return err
-		}
-		return c.call(seafoamClusterSendAsync, uintptr(unsafe.Pointer(nodeText)), uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)), call)
+		return c.callWith(seafoamClusterSendAsync, pass().text("node", node).bytes(payload).word(call))
 	}
 	return wait(ctx, "send", start)
 }

@@ -7,47 +7,15 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-	"unsafe"
 )
 
 // leaveTimeout is how long Leave waits for acknowledgements if the context has no deadline.
 const leaveTimeout = 5 * time.Second
 
-// references counts the users of a C handle, so that no call uses a handle after it was freed.
-type references struct {
-	count   atomic.Int64
-	dropped atomic.Bool
-}
-
-// acquire adds a user. It returns false if the handle was already freed.
-func (r *references) acquire() bool {
-	for {
-		count := r.count.Load()
-		if count == 0 {
-			return false
-		}
-		if r.count.CompareAndSwap(count, count+1) {
-			return true
-		}
-	}
-}
-
-// release removes a user. It returns true for the last one, which must free the handle.
-func (r *references) release() bool { return r.count.Add(-1) == 0 }
-
-// drop removes the owner's reference, once. The caller must hold another reference.
-func (r *references) drop() {
-	if r.dropped.CompareAndSwap(false, true) {
-		r.release()
-	}
-}
-
 // Cluster is this node's membership in a cluster. A process can have any number of them. Start
 // returns a Cluster, and Close ends it.
 type Cluster struct {
-	uses references
-	// The C handle.
-	raw       uintptr
+	handle
 	callbacks callbacks
 	work      runningWork
 	// What LocalNode returns after the end.
@@ -120,35 +88,9 @@ func withConfig(options []Option, use func(config uintptr) error) error {
 	return use(config)
 }
 
-// call calls a C function that can fail. It adds the first argument, the handle, which cannot be freed
-// during the call, and the last one, which receives the error.
-//
-//go:uintptrescapes
-func (c *Cluster) call(f *function, arguments ...uintptr) error {
-	if !c.uses.acquire() {
-		return errClosed()
-	}
-	defer c.release()
-	var failure uintptr
-	code := f.between(c.raw, arguments, uintptr(unsafe.Pointer(&failure)))
-	return toError(code, failure)
-}
-
-// is calls a C function that answers a question about the cluster. It returns closed if the handle was
-// freed.
-func (c *Cluster) is(f *function, closed bool) bool {
-	if !c.uses.acquire() {
-		return closed
-	}
-	defer c.release()
-	return isTrue(f.call(c.raw))
-}
-
-func (c *Cluster) release() {
-	if c.uses.release() {
-		seafoamClusterFree.call(c.raw)
-		completions.release()
-	}
+func freeCluster(raw uintptr) {
+	seafoamClusterFree.call(raw)
+	completions.release()
 }
 
 // Ready waits until the cluster has minMembers healthy members, including this node.
@@ -253,7 +195,7 @@ func (c *Cluster) Leave(ctx context.Context) error {
 // have up to 1 s to handle the waiting events, and are not called afterwards. It is safe to call it
 // again, and from a callback.
 func (c *Cluster) Close() error {
-	if !c.uses.acquire() {
+	if !c.acquire() {
 		return nil
 	}
 	defer c.release()
@@ -265,7 +207,7 @@ func (c *Cluster) Close() error {
 	}
 	c.callbacks.finish()
 	c.work.forgetGroups()
-	c.uses.drop()
+	c.drop()
 	return err
 }
 

@@ -1,9 +1,6 @@
 package seafoam
 
-import (
-	"context"
-	"unsafe"
-)
+import "context"
 
 // Owner returns the member that owns a key, among those of the group that read.
 //
@@ -11,9 +8,7 @@ import (
 //
 // Errors: ErrNotFound if no member reads; ErrClosed.
 func (g *Group) Owner(key string) (*Node, error) {
-	var owner uintptr
-	err := g.call(seafoamGroupOwner, uintptr(unsafe.Pointer(unsafe.StringData(key))), uintptr(len(key)),
-		uintptr(unsafe.Pointer(&owner)))
+	owner, err := g.get(seafoamGroupOwner, pass().key(key))
 	return orNotFound(takeNode(owner), err, "no member of the group reads")
 }
 

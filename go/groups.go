@@ -20,8 +20,7 @@ import (
 // read for too long misses messages, and gets a LaggedEvent. A Group can be used from several
 // goroutines. Leave ends the membership.
 type Group struct {
-	uses   references
-	raw    uintptr
+	handle
 	name   string
 	events *Subscription
 	// Frees the descriptors of events when they have ended. Only the first call counts.
@@ -62,24 +61,24 @@ func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 		option(&chosen)
 	}
 	group := &Group{name: name, work: &c.work}
-	var events uintptr
+	var raw, events uintptr
 	var err error
 	switch {
 	case chosen.onlySends && chosen.sharesState:
 		err = badArgument("options", "has OnlySends and SharesState, but a member must read to share state")
 	case chosen.onlySends:
 		err = c.callWithText(seafoamClusterGroupForSending, "name", name,
-			uintptr(unsafe.Pointer(&group.raw)), uintptr(unsafe.Pointer(&events)))
+			uintptr(unsafe.Pointer(&raw)), uintptr(unsafe.Pointer(&events)))
 	default:
 		err = c.callWithText(seafoamClusterGroup, "name", name, truth(chosen.sharesState),
-			uintptr(unsafe.Pointer(&group.raw)), uintptr(unsafe.Pointer(&events)))
+			uintptr(unsafe.Pointer(&raw)), uintptr(unsafe.Pointer(&events)))
 	}
 	if err != nil {
 		return nil, err
 	}
-	group.uses.count.Store(1)
+	group.own(raw, func(raw uintptr) { seafoamGroupFree.call(raw) })
 	if group.events, err = newSubscription(events); err != nil {
-		seafoamGroupFree.call(group.raw)
+		group.drop()
 		return nil, err
 	}
 	group.retire = c.watch(group.events)
@@ -90,43 +89,18 @@ func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 // Name returns the name of the group.
 func (g *Group) Name() string { return g.name }
 
-// call calls a C function that can fail, as Cluster.call does. Its first argument is the group.
-//
-//go:uintptrescapes
-func (g *Group) call(f *function, arguments ...uintptr) error {
-	if !g.uses.acquire() {
-		return errClosed()
-	}
-	defer g.release()
-	var failure uintptr
-	code := f.between(g.raw, arguments, uintptr(unsafe.Pointer(&failure)))
-	return toError(code, failure)
-}
-
 // free leaves the group and releases the handle.
 func (g *Group) free() {
-	if g.uses.acquire() {
-		g.uses.drop()
-		g.release()
-		g.retire()
-	}
-}
-
-func (g *Group) release() {
-	if g.uses.release() {
-		seafoamGroupFree.call(g.raw)
-	}
+	g.drop()
+	g.retire()
 }
 
 // Members returns the members of the group, including this node, sorted by name.
 //
 // Errors: ErrClosed.
 func (g *Group) Members() ([]*Node, error) {
-	var members uintptr
-	if err := g.call(seafoamGroupMembers, uintptr(unsafe.Pointer(&members))); err != nil {
-		return nil, err
-	}
-	return takeNodes(members), nil
+	members, err := g.get(seafoamGroupMembers, pass())
+	return takeNodes(members), err
 }
 
 // Ready waits until the group has minMembers members, including this node.
@@ -237,9 +211,7 @@ func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byt
 // takePayload copies the payload of a C event, and frees the event.
 func takePayload(event uintptr) []byte {
 	defer seafoamEventFree.call(event)
-	var length uintptr
-	bytes := seafoamEventBytes.callWithMemory(event, uintptr(unsafe.Pointer(&length)))
-	return readBytes(bytes, length)
+	return lentBytes(seafoamEventBytes, event)
 }
 
 // Ask sends a request to all other members, and yields their responses.
@@ -252,10 +224,7 @@ func takePayload(event uintptr) []byte {
 //
 // Errors: ErrPayloadTooLarge, ErrBusy, ErrClosed.
 func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent], error) {
-	limit := millis(remaining(ctx, 5*time.Second))
-	var raw uintptr
-	err := g.call(seafoamGroupAsk, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)),
-		uintptr(limit), uintptr(unsafe.Pointer(&raw)))
+	raw, err := g.get(seafoamGroupAsk, pass().bytes(payload).word(timeoutOf(ctx, 5*time.Second)))
 	if err != nil {
 		return nil, err
 	}
@@ -307,7 +276,7 @@ func (g *Group) Refuse(id uint64, reason string) error {
 //
 // Note: [Group.Serve] does this for each function that fails.
 func (g *Group) CountFailure() {
-	if g.uses.acquire() {
+	if g.acquire() {
 		defer g.release()
 		seafoamGroupCountFailure.call(g.raw)
 	}
@@ -381,12 +350,8 @@ func (g *Group) Fence(key string) (uint64, error) { return g.numberOf(seafoamGro
 
 // numberOf calls a C function that takes a key and gives a number.
 func (g *Group) numberOf(f *function, key string) (uint64, error) {
-	if err := checkText("key", key); err != nil {
-		return 0, err
-	}
-	text, number := append([]byte(key), 0), new(uint64)
-	err := g.call(f, uintptr(unsafe.Pointer(unsafe.SliceData(text))), uintptr(unsafe.Pointer(number)))
-	return *number, err
+	number, err := g.get(f, pass().text("key", key))
+	return uint64(number), err
 }
 
 // Leave leaves the group, without waiting.
@@ -398,7 +363,7 @@ func (g *Group) numberOf(f *function, key string) (uint64, error) {
 //
 // Note: [Group.Serve] returns when it has handled the last events and answered the requests.
 func (g *Group) Leave() {
-	if g.uses.acquire() {
+	if g.acquire() {
 		defer g.release()
 		g.hasLeft.Store(true)
 		seafoamGroupLeave.call(g.raw) // the handle is still needed for answers

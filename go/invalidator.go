@@ -10,8 +10,7 @@ import (
 // Invalidator removes entries from a cache of which each process has its own copy. Invalidators with the same
 // name work together, in all languages. It can be used from several goroutines.
 type Invalidator struct {
-	uses    references
-	raw     uintptr
+	handle
 	name    string
 	evict   func(key string)
 	clear   func()
@@ -31,11 +30,12 @@ func NewInvalidator(cluster *Cluster, name string, evict func(key string), clear
 	if evict == nil || clear == nil {
 		return nil, badArgument("evict or clear", "is nil")
 	}
-	i := &Invalidator{name: name, evict: evict, clear: clear}
-	if err := cluster.callWithText(seafoamFlatCacheOpen, "name", name, uintptr(unsafe.Pointer(&i.raw))); err != nil {
+	raw, err := cluster.get(seafoamFlatCacheOpen, pass().text("name", name))
+	if err != nil {
 		return nil, err
 	}
-	i.uses.count.Store(1)
+	i := &Invalidator{name: name, evict: evict, clear: clear}
+	i.own(raw, func(raw uintptr) { seafoamFlatCacheFree.call(raw) })
 	go i.serve()
 	return i, nil
 }
@@ -60,17 +60,11 @@ func (i *Invalidator) InvalidateAll(ctx context.Context) error { return i.invali
 func (i *Invalidator) Version() uint64 { return i.version.Load() }
 
 // Close ends the invalidator, without waiting for its last call of clear. It is safe to call it again.
-func (i *Invalidator) Close() {
-	if i.uses.acquire() {
-		i.uses.drop()
-		i.release()
-	}
-}
+func (i *Invalidator) Close() { i.drop() }
 
 func (i *Invalidator) invalidate(ctx context.Context, key string, hasKey bool) error {
 	i.apply(key, hasKey)
-	err := i.call(seafoamFlatCacheSend, truth(hasKey), uintptr(unsafe.Pointer(unsafe.StringData(key))), uintptr(len(key)))
-	if err != nil {
+	if err := i.callWith(seafoamFlatCacheSend, pass().word(truth(hasKey)).key(key)); err != nil {
 		return err
 	}
 	return wait(ctx, "invalidate", func(call uintptr) error { return i.call(seafoamFlatCacheFlushAsync, call) })
@@ -94,14 +88,10 @@ func (i *Invalidator) receive() error {
 		_, err := await(context.Background(), "invalidations", start, finishBool)
 		return err
 	}
-	if !i.uses.acquire() {
+	if !i.acquire() {
 		return errClosed()
 	}
-	var length uintptr
-	var key string
-	if address := seafoamFlatCacheKey.callWithMemory(i.raw, uintptr(unsafe.Pointer(&length))); length > 0 {
-		key = string(readBytes(address, length))
-	}
+	key := string(lentBytes(seafoamFlatCacheKey, i.raw))
 	i.release()
 	i.apply(key, hasKey)
 	return nil
@@ -121,22 +111,5 @@ func (i *Invalidator) apply(key string, hasKey bool) {
 		i.evict(key)
 	} else {
 		i.clear()
-	}
-}
-
-//go:uintptrescapes
-func (i *Invalidator) call(f *function, arguments ...uintptr) error {
-	if !i.uses.acquire() {
-		return errClosed()
-	}
-	defer i.release()
-	var failure uintptr
-	code := f.between(i.raw, arguments, uintptr(unsafe.Pointer(&failure)))
-	return toError(code, failure)
-}
-
-func (i *Invalidator) release() {
-	if i.uses.release() {
-		seafoamFlatCacheFree.call(i.raw)
 	}
 }

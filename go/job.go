@@ -51,7 +51,7 @@ func (j *Job) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return
 // Each call reads the clock. The result is false if the cluster is not running.
 func (j *Job) IsLeader() bool {
 	name, err := terminated("job", j.name)
-	if err != nil || !j.cluster.uses.acquire() {
+	if err != nil || !j.cluster.acquire() {
 		return false
 	}
 	defer j.cluster.release()
@@ -65,17 +65,7 @@ func (j *Job) IsLeader() bool {
 //
 // Errors: ErrNotFound if this node does not lead the job; ErrClosed.
 func (j *Job) Lease() (*Lease, error) {
-	var lease Lease
-	var quality int32
-	var held bool
-	err := j.cluster.callWithText(seafoamClusterJobLease, "job", j.name, uintptr(unsafe.Pointer(&held)),
-		uintptr(unsafe.Pointer(&lease.Term)), uintptr(unsafe.Pointer(&lease.RemainingMillis)),
-		uintptr(unsafe.Pointer(&quality)))
-	if err != nil || !held {
-		return orNotFound[Lease](nil, err, "this node does not lead the job "+j.name)
-	}
-	lease.TermQuality = TermQuality(quality)
-	return &lease, nil
+	return j.cluster.lease(seafoamClusterJobLease, pass().text("job", j.name), "this node does not lead the job "+j.name)
 }
 
 func (j *Job) elected(ctx context.Context, after uint64) (*Tenure, error) {

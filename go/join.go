@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unsafe"
 )
 
 // joinTimeout is how long Join waits for answers if the context has no deadline.
@@ -50,13 +49,7 @@ type JoinFailure struct {
 // error. No address was contacted in these cases.
 func (c *Cluster) Join(ctx context.Context, addresses ...string) (*Joined, error) {
 	joined, err := await(ctx, "join", func(call uintptr) error {
-		texts, unpin, err := pinTexts("addresses", addresses)
-		if err != nil {
-			return err
-		}
-		defer unpin()
-		return c.call(seafoamClusterJoinAsync, uintptr(unsafe.Pointer(unsafe.SliceData(texts))), uintptr(len(texts)),
-			timeoutOf(ctx, joinTimeout), call)
+		return c.callWith(seafoamClusterJoinAsync, pass().texts("addresses", addresses).word(timeoutOf(ctx, joinTimeout), call))
 	}, finishHandle(seafoamCallFinishJoined, takeJoined))
 	if err != nil {
 		return nil, err
@@ -82,16 +75,12 @@ func (j *Joined) err() error {
 // takeJoined copies the C result of a join, and frees the original.
 func takeJoined(raw uintptr) *Joined {
 	defer seafoamJoinedFree.call(raw)
-	joined := &Joined{Members: []*Node{}, Failures: []JoinFailure{}}
-	for index := range seafoamJoinedMembersLength.call(raw) {
-		joined.Members = append(joined.Members, readNode(seafoamJoinedMembers.call(raw, index)))
-	}
-	for index := range seafoamJoinedFailuresLength.call(raw) {
-		joined.Failures = append(joined.Failures, JoinFailure{
+	failures := readList(raw, seafoamJoinedFailuresLength, func(index uintptr) JoinFailure {
+		return JoinFailure{
 			Address: readText(seafoamJoinedFailureAddress.call(raw, index)),
 			Reason:  JoinReason(int32(seafoamJoinedFailureReason.call(raw, index))),
 			Message: readText(seafoamJoinedFailureMessage.call(raw, index)),
-		})
-	}
-	return joined
+		}
+	})
+	return &Joined{readNodes(raw, seafoamJoinedMembersLength, seafoamJoinedMembers), failures}
 }

@@ -67,12 +67,8 @@ func (k Keyring) List() ([]KeyInfo, error) {
 // Errors: ErrBadKey if the key is malformed, another key has its id, the keyring is full, or the
 // cluster was started without keys; ErrClosed. On failure, the keyring is unchanged.
 func (k Keyring) Install(key string) (string, error) {
-	var id uintptr
-	err := k.cluster.callWithText(seafoamClusterKeyringInstall, "key", key, uintptr(unsafe.Pointer(&id)))
-	if err != nil {
-		return "", err
-	}
-	return takeText(id), nil
+	id, err := k.cluster.get(seafoamClusterKeyringInstall, pass().text("key", key))
+	return takeText(id), err
 }
 
 // Use makes this node, and no other, encrypt with an installed key.
@@ -136,29 +132,23 @@ func (k Keyring) Rotate(ctx context.Context, keyID string) ([]MemberKeys, error)
 }
 
 func (k Keyring) keys(list *function) ([]KeyInfo, error) {
-	var keys uintptr
-	if err := k.cluster.call(list, uintptr(unsafe.Pointer(&keys))); err != nil {
+	keys, err := k.cluster.get(list, pass())
+	if err != nil {
 		return nil, err
 	}
 	defer seafoamKeysFree.call(keys)
-	all := make([]KeyInfo, seafoamKeysLength.call(keys))
-	for index := range all {
-		at := uintptr(index)
-		all[index] = KeyInfo{readText(seafoamKeysID.call(keys, at)), isTrue(seafoamKeysSeals.call(keys, at))}
-	}
-	return all, nil
+	return readList(keys, seafoamKeysLength, func(at uintptr) KeyInfo {
+		return KeyInfo{readText(seafoamKeysID.call(keys, at)), isTrue(seafoamKeysSeals.call(keys, at))}
+	}), nil
 }
 
 func takeKeyReport(report uintptr) []MemberKeys {
 	defer seafoamKeyReportFree.call(report)
-	all := make([]MemberKeys, seafoamKeyReportLength.call(report))
-	for index := range all {
-		at := uintptr(index)
-		all[index] = MemberKeys{
+	return readList(report, seafoamKeyReportLength, func(at uintptr) MemberKeys {
+		return MemberKeys{
 			Name:     readText(seafoamKeyReportName.call(report, at)),
 			Answered: isTrue(seafoamKeyReportAnswered.call(report, at)),
 			Keys:     readTexts(seafoamKeyReportKeys.call(report, at), seafoamKeysLength, seafoamKeysID),
 		}
-	}
-	return all
+	})
 }

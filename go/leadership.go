@@ -35,8 +35,7 @@ type Validity struct {
 //
 // Errors: ErrNotFound if no leader is known; ErrClosed.
 func (c *Cluster) Leader() (*Node, error) {
-	var leader uintptr
-	err := c.call(seafoamClusterLeader, uintptr(unsafe.Pointer(&leader)))
+	leader, err := c.get(seafoamClusterLeader, pass())
 	return orNotFound(takeNode(leader), err, "nobody leads")
 }
 
@@ -51,15 +50,20 @@ func (c *Cluster) IsLeader() bool { return c.is(seafoamClusterIsLeader, false) }
 //
 // Errors: ErrNotFound if this node does not lead; ErrClosed.
 func (c *Cluster) Lease() (*Lease, error) {
+	return c.lease(seafoamClusterLease, pass(), "this node does not lead")
+}
+
+// lease calls a C function that gets a lease. nothing is the message if there is none.
+func (c *Cluster) lease(f *function, a *arguments, nothing string) (*Lease, error) {
 	var lease struct {
 		term, remaining uint64
 		quality         int32
 		held            bool
 	}
-	err := c.call(seafoamClusterLease, uintptr(unsafe.Pointer(&lease.held)), uintptr(unsafe.Pointer(&lease.term)),
+	err := c.callWithResults(f, a, uintptr(unsafe.Pointer(&lease.held)), uintptr(unsafe.Pointer(&lease.term)),
 		uintptr(unsafe.Pointer(&lease.remaining)), uintptr(unsafe.Pointer(&lease.quality)))
 	if err != nil || !lease.held {
-		return orNotFound[Lease](nil, err, "this node does not lead")
+		return orNotFound[Lease](nil, err, nothing)
 	}
 	return &Lease{lease.term, lease.remaining, TermQuality(lease.quality)}, nil
 }
@@ -71,8 +75,8 @@ func (c *Cluster) Lease() (*Lease, error) {
 //
 // Errors: ErrClosed.
 func (c *Cluster) Validity() (*Validity, error) {
-	var raw uintptr
-	if err := c.call(seafoamClusterValidity, uintptr(unsafe.Pointer(&raw))); err != nil {
+	raw, err := c.get(seafoamClusterValidity, pass())
+	if err != nil {
 		return nil, err
 	}
 	defer seafoamValidityFree.call(raw)

@@ -93,7 +93,7 @@ func (l *Lock) unlock() error {
 // many open calls; ErrNotValid if the members that store the lock are too old, or a container needs
 // arbiter; the context's error.
 func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, function func(context.Context, *Lock) error) error {
-	lock, err := c.acquire(ctx, "lock", seafoamClusterLockAsync, name, options, -1)
+	lock, err := c.requestLock(ctx, "lock", seafoamClusterLockAsync, name, options, -1)
 	if err != nil {
 		return err
 	}
@@ -123,11 +123,11 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 // the members that store the lock are too old, or a container needs arbiter; ErrClosed, the
 // context's error. In these cases the lock was not acquired.
 func (c *Cluster) TryLock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
-	return c.acquire(ctx, "try_lock", seafoamClusterTryLockWithLeaseAsync, name, options, lockTimeout)
+	return c.requestLock(ctx, "try_lock", seafoamClusterTryLockWithLeaseAsync, name, options, lockTimeout)
 }
 
-// acquire calls a C function that starts a request for a lock. A negative fallback means no timeout.
-func (c *Cluster) acquire(ctx context.Context, title string, start *function, name string, options LockOptions, fallback time.Duration) (*Lock, error) {
+// requestLock calls a C function that starts a request for a lock. A negative fallback means no timeout.
+func (c *Cluster) requestLock(ctx context.Context, title string, start *function, name string, options LockOptions, fallback time.Duration) (*Lock, error) {
 	if err := errors.Join(notNegative("AtLeast", options.AtLeast), notNegative("AtMost", options.AtMost),
 		notNegative("Lease", options.Lease), notNegative("Timeout", options.Timeout)); err != nil {
 		return nil, err

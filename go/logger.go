@@ -79,8 +79,8 @@ func (c *Cluster) SetLogger(logger *slog.Logger) error {
 	if logger == nil {
 		return c.call(seafoamClusterSetLogger, 0, 0, 0)
 	}
-	var log uintptr
-	if err := c.call(seafoamFlatLogOfCluster, uintptr(unsafe.Pointer(&log))); err != nil {
+	log, err := c.get(seafoamFlatLogOfCluster, pass())
+	if err != nil {
 		return err
 	}
 	go readLog(log, func(line logLine) {

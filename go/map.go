@@ -47,13 +47,12 @@ func (c *Cluster) Map(name string, options MapOptions) (*Map, error) {
 	if err := cmp.Or(notNegative("Lease", options.Lease), notNegative("Timeout", options.Timeout)); err != nil {
 		return nil, err
 	}
-	opened := &Map{name: name}
-	err := c.callWithText(seafoamClusterMap, "name", name,
-		uintptr(options.MaxBytes), truth(options.Evict), truth(!options.NoCopy),
-		uintptr(millis(options.Lease)), uintptr(millis(options.Timeout)), uintptr(unsafe.Pointer(&opened.raw)))
+	raw, err := c.get(seafoamClusterMap, pass().text("name", name).word(uintptr(options.MaxBytes),
+		truth(options.Evict), truth(!options.NoCopy), uintptr(millis(options.Lease)), uintptr(millis(options.Timeout))))
 	if err != nil {
 		return nil, err
 	}
+	opened := &Map{raw, name}
 	runtime.SetFinalizer(opened, func(m *Map) { seafoamMapFree.call(m.raw) })
 	return opened, nil
 }
@@ -62,8 +61,8 @@ func (c *Cluster) Map(name string, options MapOptions) (*Map, error) {
 //
 // Errors: ErrClosed.
 func (c *Cluster) Maps() ([]MapInfo, error) {
-	var list uintptr
-	if err := c.call(seafoamClusterMaps, uintptr(unsafe.Pointer(&list))); err != nil {
+	list, err := c.get(seafoamClusterMaps, pass())
+	if err != nil {
 		return nil, err
 	}
 	return takeMapInfos(list), nil

@@ -115,34 +115,30 @@ func finishCounter(call uintptr) (MapCounter, error) {
 
 func takeEntries(list uintptr) []MapEntry {
 	defer seafoamEntriesFree.call(list)
-	entries := make([]MapEntry, seafoamEntriesLength.call(list))
-	for index := range uintptr(len(entries)) {
-		entries[index] = readEntry(seafoamEntriesGet.call(list, index))
-	}
-	return entries
+	return readList(list, seafoamEntriesLength, func(index uintptr) MapEntry {
+		return readEntry(seafoamEntriesGet.call(list, index))
+	})
 }
 
 func takeChanges(changes uintptr) mapChanges {
 	defer seafoamChangesFree.call(changes)
-	events := make([]MapEvent, seafoamChangesLength.call(changes))
-	for index := range uintptr(len(events)) {
-		events[index] = MapEvent{
+	events := readList(changes, seafoamChangesLength, func(index uintptr) MapEvent {
+		return MapEvent{
 			Kind:  MapEventKind(int32(seafoamChangesKind.call(changes, index))),
 			Entry: readEntry(seafoamChangesEntry.call(changes, index)),
 		}
-	}
+	})
 	return mapChanges{events, lentBytes(seafoamChangesCursor, changes)}
 }
 
 func takeMapInfos(list uintptr) []MapInfo {
 	defer seafoamMapsFree.call(list)
-	infos := make([]MapInfo, seafoamMapsLength.call(list))
-	for index := range uintptr(len(infos)) {
+	return readList(list, seafoamMapsLength, func(index uintptr) MapInfo {
 		copies := make([]string, seafoamMapsCopiesLength.call(list, index))
 		for place := range uintptr(len(copies)) {
 			copies[place] = readText(seafoamMapsCopy.call(list, index, place))
 		}
-		infos[index] = MapInfo{
+		return MapInfo{
 			Name:     readText(seafoamMapsName.call(list, index)),
 			Entries:  uint64(seafoamMapsEntries.call(list, index)),
 			Bytes:    uint64(seafoamMapsBytes.call(list, index)),
@@ -152,6 +148,5 @@ func takeMapInfos(list uintptr) []MapInfo {
 			Resets:   uint64(seafoamMapsResets.call(list, index)),
 			Problem:  readText(seafoamMapsProblem.call(list, index)),
 		}
-	}
-	return infos
+	})
 }

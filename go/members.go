@@ -1,10 +1,6 @@
 package seafoam
 
-import (
-	"runtime"
-	"slices"
-	"unsafe"
-)
+import "slices"
 
 // LocalNode returns this node.
 //
@@ -13,8 +9,8 @@ import (
 //
 // Errors: ErrClosed.
 func (c *Cluster) LocalNode() (*Node, error) {
-	var node uintptr
-	if err := c.call(seafoamClusterLocalNode, uintptr(unsafe.Pointer(&node))); err != nil {
+	node, err := c.get(seafoamClusterLocalNode, pass())
+	if err != nil {
 		return c.lastLocal.Load(), err
 	}
 	local := takeNode(node)
@@ -39,7 +35,7 @@ func (c *Cluster) Members() []*Node { return slices.Clone(c.cachedMembers()) }
 func (c *Cluster) NumMembers() int { return len(c.cachedMembers()) }
 
 func (c *Cluster) cachedMembers() []*Node {
-	if !c.uses.acquire() {
+	if !c.acquire() {
 		return nil
 	}
 	defer c.release()
@@ -59,22 +55,8 @@ func (c *Cluster) cachedMembers() []*Node {
 //
 // Errors: ErrNotFound if the table does not contain it; ErrClosed.
 func (c *Cluster) Node(name string) (*Node, error) {
-	var node uintptr
-	err := c.callWithText(seafoamClusterNode, "name", name, uintptr(unsafe.Pointer(&node)))
+	node, err := c.get(seafoamClusterNode, pass().text("name", name))
 	return orNotFound(takeNode(node), err, "the table contains no such node")
-}
-
-// callWithText calls a C function whose argument after the handle is a text. The name of the argument
-// is for the error if the text contains a NUL byte.
-//
-//go:uintptrescapes
-func (c *Cluster) callWithText(f *function, name, text string, arguments ...uintptr) error {
-	copied, err := terminated(name, text)
-	if err != nil {
-		return err
-	}
-	defer runtime.KeepAlive(copied)
-	return c.call(f, append([]uintptr{uintptr(unsafe.Pointer(copied))}, arguments...)...)
 }
 
 // Claim is a property that only the node itself can report. See UpdateNodeStatus.
@@ -157,12 +139,14 @@ type Why struct {
 //
 // Errors: ErrUnknownNode, ErrClosed.
 func (c *Cluster) Why(node string) (*Why, error) {
-	var raw uintptr
-	if err := c.callWithText(seafoamClusterWhy, "node", node, uintptr(unsafe.Pointer(&raw))); err != nil {
+	raw, err := c.get(seafoamClusterWhy, pass().text("node", node))
+	if err != nil {
 		return nil, err
 	}
 	defer seafoamWhyFree.call(raw)
-	why := &Why{
+	hint := func(index uintptr) Hint { return Hint(int32(seafoamWhyWitnessHint.call(raw, index))) }
+	millis := func(index uintptr) uint64 { return uint64(seafoamWhyWitnessMillis.call(raw, index)) }
+	return &Why{
 		Node:            readNode(seafoamWhyNode.call(raw)),
 		SinceMillis:     uint64(seafoamWhySinceMillis.call(raw)),
 		Source:          readText(seafoamWhySource.call(raw)),
@@ -172,16 +156,11 @@ func (c *Cluster) Why(node string) (*Why, error) {
 		Accuser:         readText(seafoamWhyAccuser.call(raw)),
 		SuspectedMillis: uint64(seafoamWhySuspectedMillis.call(raw)),
 		HeardMillis:     uint64(seafoamWhyHeardMillis.call(raw)),
-		WitnessHints:    []Hint{},
-		WitnessMillis:   []uint64{},
+		WitnessHints:    readList(raw, seafoamWhyWitnessesLength, hint),
+		WitnessMillis:   readList(raw, seafoamWhyWitnessesLength, millis),
 		OwnHint:         Hint(int32(seafoamWhyOwnHint.call(raw))),
 		HelpersFailed:   readTexts(raw, seafoamWhyHelpersFailedLength, seafoamWhyHelpersFailed),
 		HelpersSilent:   readTexts(raw, seafoamWhyHelpersSilentLength, seafoamWhyHelpersSilent),
 		StuckGroups:     readTexts(raw, seafoamWhyStuckGroupsLength, seafoamWhyStuckGroups),
-	}
-	for index := range why.Witnesses {
-		why.WitnessHints = append(why.WitnessHints, Hint(int32(seafoamWhyWitnessHint.call(raw, uintptr(index)))))
-		why.WitnessMillis = append(why.WitnessMillis, uint64(seafoamWhyWitnessMillis.call(raw, uintptr(index))))
-	}
-	return why, nil
+	}, nil
 }

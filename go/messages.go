@@ -3,9 +3,7 @@ package seafoam
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"time"
-	"unsafe"
 )
 
 // Broadcast sends a short payload to every other healthy member, and returns its label.
@@ -25,9 +23,7 @@ import (
 // Errors: ErrPayloadTooLarge if the payload exceeds max_broadcast_bytes (256 by default, 1024 at
 // most); ErrBusy if the queue is full; ErrClosed. On failure, nothing was sent.
 func (c *Cluster) Broadcast(payload []byte) (label string, err error) {
-	var made uintptr
-	err = c.call(seafoamClusterBroadcast, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)),
-		uintptr(unsafe.Pointer(&made)))
+	made, err := c.get(seafoamClusterBroadcast, pass().bytes(payload))
 	if err != nil {
 		return "", err
 	}
@@ -67,8 +63,7 @@ func (c *Cluster) BroadcastWithReceipt(ctx context.Context, payload []byte, time
 	}
 	limit := millis(min(timeout, remaining(ctx, timeout)))
 	return await(ctx, "broadcast_with_receipt", func(call uintptr) error {
-		return c.call(seafoamClusterBroadcastWithReceiptAsync, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)),
-			uintptr(limit), call)
+		return c.callWith(seafoamClusterBroadcastWithReceiptAsync, pass().bytes(payload).word(uintptr(limit), call))
 	}, finishReceipt)
 }
 
@@ -77,40 +72,12 @@ var finishReceipt = finishHandle(seafoamCallFinishReceipt, takeReceipt)
 // takeReceipt copies a C receipt that the caller owns, and frees the original.
 func takeReceipt(raw uintptr) *Receipt {
 	defer seafoamReceiptFree.call(raw)
-	receipt := &Receipt{Label: readText(seafoamReceiptLabel.call(raw)), Confirmed: []*Node{}, Missing: []*Node{}}
-	for index := range seafoamReceiptConfirmedLength.call(raw) {
-		receipt.Confirmed = append(receipt.Confirmed, readNode(seafoamReceiptConfirmed.call(raw, index)))
+	return &Receipt{
+		Label:     readText(seafoamReceiptLabel.call(raw)),
+		Confirmed: readNodes(raw, seafoamReceiptConfirmedLength, seafoamReceiptConfirmed),
+		Missing:   readNodes(raw, seafoamReceiptMissingLength, seafoamReceiptMissing),
 	}
-	for index := range seafoamReceiptMissingLength.call(raw) {
-		receipt.Missing = append(receipt.Missing, readNode(seafoamReceiptMissing.call(raw, index)))
-	}
-	return receipt
 }
-
-// pairs contains tags as two arrays of C strings.
-type pairs struct {
-	names, values []*byte
-	pinner        runtime.Pinner
-}
-
-// newPairs copies tags to memory that C can use until unpin is called.
-func newPairs(tags map[string]string) (*pairs, error) {
-	made := &pairs{}
-	for name, value := range tags {
-		if err := checkText("tags", name+"="+value); err != nil {
-			return nil, err
-		}
-		made.names = append(made.names, &append([]byte(name), 0)[0])
-		made.values = append(made.values, &append([]byte(value), 0)[0])
-	}
-	for index := range made.names {
-		made.pinner.Pin(made.names[index])
-		made.pinner.Pin(made.values[index])
-	}
-	return made, nil
-}
-
-func (p *pairs) unpin() { p.pinner.Unpin() }
 
 // SetTags replaces the tags of this node, which all members see.
 //
@@ -120,13 +87,7 @@ func (p *pairs) unpin() { p.pinner.Unpin() }
 // Errors: ErrInvalidConfig if the tags are not accepted; ErrClosed. On failure, the tags are
 // unchanged.
 func (c *Cluster) SetTags(tags map[string]string) error {
-	pairs, err := newPairs(tags)
-	if err != nil {
-		return err
-	}
-	defer pairs.unpin()
-	return c.call(seafoamClusterSetTags, uintptr(unsafe.Pointer(unsafe.SliceData(pairs.names))),
-		uintptr(unsafe.Pointer(unsafe.SliceData(pairs.values))), uintptr(len(tags)))
+	return c.callWith(seafoamClusterSetTags, pass().tags(tags))
 }
 
 // Owner returns the healthy member that owns a key, by rendezvous hashing.
@@ -138,15 +99,7 @@ func (c *Cluster) SetTags(tags map[string]string) error {
 //
 // Errors: ErrNotFound if there is no such member; ErrClosed.
 func (c *Cluster) Owner(key string, tags map[string]string) (*Node, error) {
-	pairs, err := newPairs(tags)
-	if err != nil {
-		return nil, err
-	}
-	defer pairs.unpin()
-	var owner uintptr
-	err = c.call(seafoamClusterOwner, uintptr(unsafe.Pointer(unsafe.StringData(key))), uintptr(len(key)),
-		uintptr(unsafe.Pointer(unsafe.SliceData(pairs.names))), uintptr(unsafe.Pointer(unsafe.SliceData(pairs.values))),
-		uintptr(len(tags)), uintptr(unsafe.Pointer(&owner)))
+	owner, err := c.get(seafoamClusterOwner, pass().key(key).tags(tags))
 	return orNotFound(takeNode(owner), err, "no healthy member has these tags")
 }
 
@@ -160,14 +113,6 @@ func (c *Cluster) Owners(key string, count int, tags map[string]string) ([]*Node
 	if count < 0 {
 		return nil, badArgument("count", fmt.Sprintf("= %d is negative", count))
 	}
-	pairs, err := newPairs(tags)
-	if err != nil {
-		return nil, err
-	}
-	defer pairs.unpin()
-	var owners uintptr
-	err = c.call(seafoamClusterOwners, uintptr(unsafe.Pointer(unsafe.StringData(key))), uintptr(len(key)), uintptr(count),
-		uintptr(unsafe.Pointer(unsafe.SliceData(pairs.names))), uintptr(unsafe.Pointer(unsafe.SliceData(pairs.values))),
-		uintptr(len(tags)), uintptr(unsafe.Pointer(&owners)))
+	owners, err := c.get(seafoamClusterOwners, pass().key(key).word(uintptr(count)).tags(tags))
 	return takeNodes(owners), err
 }

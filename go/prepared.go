@@ -47,10 +47,11 @@ func WithPanicHandler(handle func(problem any)) Option {
 // start starts a cluster with the subscriptions of its options. The returned functions pass the
 // subscriptions to the program.
 func (c *Cluster) start(config uintptr, options []Option) (started []func(), err error) {
-	if err := seafoamClusterPrepare.try(config, uintptr(unsafe.Pointer(&c.raw))); err != nil {
+	var raw uintptr
+	if err := seafoamClusterPrepare.try(config, uintptr(unsafe.Pointer(&raw))); err != nil {
 		return nil, err
 	}
-	c.uses.count.Store(1)
+	c.own(raw, freeCluster)
 	completions.acquire()
 	for _, option := range options {
 		if option.onPanic != nil {

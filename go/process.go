@@ -59,11 +59,7 @@ func Log(level LogLevel, text string) error {
 	if err := load(); err != nil {
 		return err
 	}
-	line, err := terminated("text", text)
-	if err != nil {
-		return err
-	}
-	return seafoamLog.try(uintptr(level), uintptr(unsafe.Pointer(line)))
+	return pass().text("text", text).call(seafoamLog, uintptr(level))
 }
 
 // GetLogLevel returns the threshold of the log.

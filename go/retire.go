@@ -34,7 +34,7 @@ func (s *Subscription) retire() bool {
 		pulled, err := pull(s.raw, &s.last)
 		switch {
 		case err != nil:
-			s.free()
+			s.free(s.raw)
 		case pulled == nil:
 			return false
 		default:

@@ -47,8 +47,8 @@ type Handlers struct {
 // returns the error of ctx, after 10 s at most. Serve always leaves the group before it returns. If the
 // cluster closes itself, for example because its name is taken, Serve returns the reason.
 func (g *Group) Serve(ctx context.Context, handlers Handlers) error {
-	var raw uintptr
-	if err := g.call(seafoamFlatServeBegin, 0, 0, uintptr(unsafe.Pointer(&raw))); err != nil {
+	raw, err := g.get(seafoamFlatServeBegin, pass().word(0, 0))
+	if err != nil {
 		return err
 	}
 	defer g.Leave()

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"unicode"
-	"unsafe"
 )
 
 // Option is a configuration value or another option of Start. If a key is given more than once, the
@@ -71,17 +70,9 @@ func configure(config uintptr, options []Option) error {
 
 func (o Option) set(config uintptr) error {
 	if o.key == KeyMeta { // any bytes, also NUL
-		return seafoamConfigSetMeta.try(config, uintptr(unsafe.Pointer(unsafe.StringData(o.value))), uintptr(len(o.value)))
+		return pass().key(o.value).call(seafoamConfigSetMeta, config)
 	}
-	key, err := terminated("key", o.key)
-	if err != nil {
-		return err
-	}
-	value, err := terminated(o.key, o.value)
-	if err != nil {
-		return err
-	}
-	return seafoamConfigSet.try(config, uintptr(unsafe.Pointer(key)), uintptr(unsafe.Pointer(value)))
+	return pass().text("key", o.key).text(o.key, o.value).call(seafoamConfigSet, config)
 }
 
 func joinTexts(values []string) string { return strings.Join(values, ",") }
@@ -95,7 +86,7 @@ func joinNumbers(values []int) string {
 }
 
 func joinPairs(values map[string]string) string {
-	pairs := make([]string, 0, len(values))
+	var pairs []string
 	for name, value := range values {
 		pairs = append(pairs, name+"="+kept(value))
 	}
@@ -145,11 +136,8 @@ func ConfigKeys() []ConfigKey { return slices.Clone(configKeys) }
 //
 // Errors: ErrInvalidConfig if there is no such key; ErrClosed.
 func (c *Cluster) Get(key string) (string, error) {
-	var value uintptr
-	if err := c.callWithText(seafoamClusterGet, "key", key, uintptr(unsafe.Pointer(&value))); err != nil {
-		return "", err
-	}
-	return takeText(value), nil
+	value, err := c.get(seafoamClusterGet, pass().text("key", key))
+	return takeText(value), err
 }
 
 // Set changes a configuration key that is not fixed at start.
@@ -157,11 +145,7 @@ func (c *Cluster) Get(key string) (string, error) {
 // Errors: ErrInvalidConfig if the key is unknown or fixed at start, or if the value is not
 // accepted; ErrClosed. On failure, the configuration is unchanged.
 func (c *Cluster) Set(key, value string) error {
-	text, err := terminated("value", value)
-	if err != nil {
-		return err
-	}
-	return c.callWithText(seafoamClusterSet, "key", key, uintptr(unsafe.Pointer(text)))
+	return c.callWith(seafoamClusterSet, pass().text("key", key).text("value", value))
 }
 
 // StatsRow describes a counter or gauge of Stats.
@@ -198,8 +182,8 @@ func (s *Stats) All() iter.Seq2[StatsRow, uint64] {
 //
 // Errors: ErrClosed.
 func (c *Cluster) Stats() (*Stats, error) {
-	var raw uintptr
-	if err := c.call(seafoamClusterStats, uintptr(unsafe.Pointer(&raw))); err != nil {
+	raw, err := c.get(seafoamClusterStats, pass())
+	if err != nil {
 		return nil, err
 	}
 	defer seafoamStatsFree.call(raw)

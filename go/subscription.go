@@ -6,7 +6,6 @@ import (
 	"iter"
 	"runtime"
 	"sync/atomic"
-	"unsafe"
 )
 
 // EventOption is an option of Subscribe and Events.
@@ -73,9 +72,8 @@ type Subscription struct {
 
 // stream is the C handle of a subscription.
 type stream struct {
-	uses references
-	// 0 after retire.
-	raw uintptr
+	// Its object is 0 after retire.
+	handle
 	// Wakes the reader that waits for events.
 	waiter waiter
 }
@@ -109,9 +107,7 @@ func (c *Cluster) Subscribe(options ...EventOption) (*Subscription, error) {
 	if chosen.problem != nil {
 		return nil, chosen.problem
 	}
-	var raw uintptr
-	err := c.call(seafoamClusterEvents, uintptr(chosen.kinds), uintptr(chosen.capacity), truth(chosen.initial),
-		uintptr(unsafe.Pointer(&raw)))
+	raw, err := c.get(seafoamClusterEvents, pass().word(uintptr(chosen.kinds), uintptr(chosen.capacity), truth(chosen.initial)))
 	if err != nil {
 		return nil, err
 	}
@@ -120,8 +116,8 @@ func (c *Cluster) Subscribe(options ...EventOption) (*Subscription, error) {
 
 // newSubscription takes over a C handle.
 func newSubscription(raw uintptr) (*Subscription, error) {
-	s := &Subscription{stream: &stream{raw: raw}, turn: make(chan struct{}, 1), last: &noNode}
-	s.uses.count.Store(1)
+	s := &Subscription{stream: &stream{}, turn: make(chan struct{}, 1), last: &noNode}
+	s.own(raw, s.stream.free)
 	var err error
 	if s.waiter, err = newPoller(seafoamFlatEventsFd, raw); err != nil {
 		seafoamEventsFree.call(s.raw)
@@ -134,16 +130,10 @@ func newSubscription(raw uintptr) (*Subscription, error) {
 	return s, nil
 }
 
-func (s *stream) release() {
-	if s.uses.release() {
-		s.free()
-	}
-}
-
-func (s *stream) free() {
-	if s.raw != 0 {
+func (s *stream) free(raw uintptr) {
+	if raw != 0 {
 		s.waiter.close()
-		seafoamEventsFree.call(s.raw)
+		seafoamEventsFree.call(raw)
 		s.raw = 0
 	}
 }
@@ -152,12 +142,12 @@ func (s *stream) free() {
 // ClosedEvent. Close can be called more than once and from any goroutine. The garbage collector
 // closes a subscription that the program no longer refers to.
 func (s *Subscription) Close() {
-	if !s.uses.acquire() {
+	if !s.acquire() {
 		return
 	}
 	defer s.release()
 	seafoamEventsClose.call(s.raw)
-	s.uses.drop()
+	s.drop()
 }
 
 // Next waits for the next event. After it has returned the context's error, it can be called again,
@@ -172,7 +162,7 @@ func (s *Subscription) Next(ctx context.Context) (Event, error) {
 	if event := s.batch.Load().take(); event != nil {
 		return event, nil
 	}
-	if !s.uses.acquire() {
+	if !s.acquire() {
 		return nil, errClosed()
 	}
 	defer s.release()
@@ -232,7 +222,7 @@ func (s *Subscription) wait(ctx context.Context) (*batch, error) {
 // the second case, the last event is a ClosedEvent. A second loop continues with the next event.
 func (s *Subscription) All(ctx context.Context) iter.Seq[Event] {
 	return func(yield func(Event) bool) {
-		if s.uses.acquire() { // for the whole loop, which can read what is left after Close
+		if s.acquire() { // for the whole loop, which can read what is left after Close
 			defer s.release()
 			s.each(ctx, false, yield)
 		}
@@ -268,7 +258,7 @@ func (s *Subscription) each(ctx context.Context, closes bool, yield func(Event) 
 // eachWaiting passes events to yield until none is waiting. The caller must be the only reader of a
 // cluster's subscription.
 func (s *Subscription) eachWaiting(yield func(Event) bool) {
-	if !s.uses.acquire() {
+	if !s.acquire() {
 		return
 	}
 	defer s.release()
@@ -302,7 +292,7 @@ func (c *Cluster) Events(ctx context.Context, options ...EventOption) iter.Seq[E
 	// One registration serves the whole loop: closing the subscription wakes the reader.
 	stop := context.AfterFunc(ctx, s.Close)
 	return func(yield func(Event) bool) {
-		if !s.uses.acquire() {
+		if !s.acquire() {
 			return
 		}
 		defer s.release()

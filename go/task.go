@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"runtime"
 	"time"
-	"unsafe"
 )
 
 // Overlap determines what happens to an occurrence while an earlier run of its task is in progress.
@@ -71,24 +69,20 @@ func notNegative(name string, span time.Duration) error {
 // the members that store the task are too old, or a container needs arbiter; ErrClosed, the
 // context's error.
 func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time, options TaskOptions, function func(context.Context, *Run) error) (bool, error) {
-	overlap, err := terminated("Overlap", string(options.Overlap))
-	if err = errors.Join(err, notNegative("Grace", options.Grace), notNegative("Lease", options.Lease)); err != nil {
+	if err := errors.Join(checkText("Overlap", string(options.Overlap)), notNegative("Grace", options.Grace), notNegative("Lease", options.Lease)); err != nil {
 		return false, err
 	}
 	var at int64 // in C, 0 means an extra run
 	if !scheduled.IsZero() {
 		at = max(scheduled.UnixMilli(), 1)
 	}
-	var pinner runtime.Pinner
-	defer pinner.Unpin()
-	runs := &runner{}
-	pinner.Pin(overlap)
-	pinner.Pin(runs)
-	if err := c.callWithText(seafoamClusterRunTaskWithLease, "name", name, uintptr(at), uintptr(millis(options.Grace)),
-		uintptr(min(options.Retries, math.MaxUint32)), uintptr(unsafe.Pointer(overlap)), uintptr(millis(options.Lease)),
-		uintptr(unsafe.Pointer(&runs.raw))); err != nil {
+	raw, err := c.get(seafoamClusterRunTaskWithLease, pass().text("name", name).
+		word(uintptr(at), uintptr(millis(options.Grace)), uintptr(min(options.Retries, math.MaxUint32))).
+		text("Overlap", string(options.Overlap)).word(uintptr(millis(options.Lease))))
+	if err != nil {
 		return false, err
 	}
+	runs := &runner{raw: raw}
 	ran, last, err := runs.drive(ctx, function)
 	if !ran && err == nil && ctx.Err() != nil {
 		err = contextError(ctx, "run_task")
@@ -116,16 +110,14 @@ func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time,
 // Errors: ErrNotValid, immediately, if this node can never lead; ErrInvalidConfig for an argument
 // that is not accepted.
 func (c *Cluster) RunAsLeader(ctx context.Context, options LeaderOptions, function func(context.Context, *Run) error) error {
-	err := notNegative("ProgressTimeout", options.ProgressTimeout)
-	runs, timeout := &runner{}, uintptr(millis(options.ProgressTimeout))
-	if err == nil && options.Job == "" {
-		err = c.call(seafoamClusterRunAsLeader, 0, timeout, uintptr(unsafe.Pointer(&runs.raw)))
-	} else if err == nil {
-		err = c.callWithText(seafoamClusterRunAsLeader, "Job", options.Job, timeout, uintptr(unsafe.Pointer(&runs.raw)))
+	if err := notNegative("ProgressTimeout", options.ProgressTimeout); err != nil {
+		return err
 	}
+	raw, err := c.get(seafoamClusterRunAsLeader, pass().text("Job", options.Job).word(uintptr(millis(options.ProgressTimeout))))
 	if err != nil {
 		return err
 	}
+	runs := &runner{raw: raw}
 	_, _, err = runs.drive(ctx, func(inside context.Context, run *Run) error {
 		if err := function(inside, run); inside.Err() == nil || !errors.Is(err, context.Canceled) {
 			return err

@@ -60,10 +60,8 @@ func (c *Cluster) Tasks(ctx context.Context) ([]TaskRecord, error) {
 
 func takeTasks(tasks uintptr) []TaskRecord {
 	defer seafoamTasksFree.call(tasks)
-	all := make([]TaskRecord, seafoamTasksLength.call(tasks))
-	for index := range all {
-		at := uintptr(index)
-		all[index] = TaskRecord{
+	return readList(tasks, seafoamTasksLength, func(at uintptr) TaskRecord {
+		return TaskRecord{
 			Name:        readText(seafoamTasksName.call(tasks, at)),
 			LastRun:     readLastRun(tasks, at),
 			LastSuccess: timeOrZero(seafoamTasksLastSuccessMillis.call(tasks, at)),
@@ -71,8 +69,7 @@ func takeTasks(tasks uintptr) []TaskRecord {
 			LastMissed:  timeOrZero(seafoamTasksLastMissedMillis.call(tasks, at)),
 			Missed:      int(uint32(seafoamTasksMissed.call(tasks, at))),
 		}
-	}
-	return all
+	})
 }
 
 func readLastRun(tasks, at uintptr) *RunRecord {

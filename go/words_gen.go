@@ -530,3 +530,103 @@ func (v ValidityState) MarshalText() ([]byte, error) { return []byte(v.String())
 func (v *ValidityState) UnmarshalText(text []byte) error {
 	return valueOf("ValidityState", validityStateWords, text, v)
 }
+
+// Kind returns KindStatus.
+func (*StatusEvent) Kind() EventKind {
+	return KindStatus
+}
+
+// Kind returns KindBroadcast.
+func (*BroadcastEvent) Kind() EventKind {
+	return KindBroadcast
+}
+
+// Kind returns KindMessage.
+func (*MessageEvent) Kind() EventKind {
+	return KindMessage
+}
+
+// Kind returns KindLeader.
+func (*LeaderEvent) Kind() EventKind {
+	return KindLeader
+}
+
+// Kind returns KindValidity.
+func (*ValidityEvent) Kind() EventKind {
+	return KindValidity
+}
+
+// Kind returns KindNode.
+func (*NodeEvent) Kind() EventKind {
+	return KindNode
+}
+
+// Kind returns KindConflict.
+func (*ConflictEvent) Kind() EventKind {
+	return KindConflict
+}
+
+// Kind returns KindLink.
+func (*LinkEvent) Kind() EventKind {
+	return KindLink
+}
+
+// Kind returns KindMerged.
+func (*MergedEvent) Kind() EventKind {
+	return KindMerged
+}
+
+// Kind returns KindDatacenter.
+func (*DatacenterEvent) Kind() EventKind {
+	return KindDatacenter
+}
+
+// Kind returns KindLagged.
+func (*LaggedEvent) Kind() EventKind {
+	return KindLagged
+}
+
+// Kind returns KindClosed.
+func (*ClosedEvent) Kind() EventKind {
+	return KindClosed
+}
+
+// Kind returns KindMember.
+func (*MemberEvent) Kind() EventKind {
+	return KindMember
+}
+
+// Kind returns KindRequest.
+func (*RequestEvent) Kind() EventKind {
+	return KindRequest
+}
+
+// Kind returns KindAnswer.
+func (*AnswerEvent) Kind() EventKind {
+	return KindAnswer
+}
+
+// Kind returns KindState.
+func (*StateEvent) Kind() EventKind {
+	return KindState
+}
+
+// Kind returns KindWork.
+func (*WorkEvent) Kind() EventKind {
+	return KindWork
+}
+
+// Kind returns KindSubjectMessage.
+func (*SubjectMessageEvent) Kind() EventKind {
+	return KindSubjectMessage
+}
+
+// Kind returns KindSubjectRequest.
+func (*SubjectRequestEvent) Kind() EventKind {
+	return KindSubjectRequest
+}
+
+// Kind returns KindPresence.
+func (*PresenceEvent) Kind() EventKind {
+	return KindPresence
+}

@@ -171,7 +171,7 @@ func (g *Group) noteReader(event Event) {
 // leaveUnconfirmed leaves a group whose events nothing can read. With hasStopped, its exclusive keys move
 // immediately, and otherwise when the permit expires.
 func (g *Group) leaveUnconfirmed(hasStopped bool) {
-	if g.uses.acquire() {
+	if g.acquire() {
 		defer g.release()
 		seafoamFlatLeaveUnconfirmed.call(g.raw, truth(hasStopped))
 	}

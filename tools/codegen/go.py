@@ -125,6 +125,14 @@ def _vocabulary(vocabulary: Vocabulary, rows: list[Row]) -> str:
     return text + "}\n" + _WORD_METHODS.format(name=name, words=words, unmarshal=unmarshal)
 
 
+def _kinds(rows: list[Row]) -> str:
+    text = ""
+    for name in (go_name(row["name"]) for row in rows):
+        text += f"\n// Kind returns Kind{name}.\n"
+        text += _function(f"func (*{name}Event) Kind() EventKind", f"Kind{name}")
+    return text
+
+
 def _value(key: Row) -> tuple[str, str]:
     if key["name"] == "meta":
         return "value []byte", "string(value)"
@@ -210,10 +218,10 @@ def write(sources: Sources, calls: list[Call]) -> None:
     """Write all generated files."""
     api, head = sources.api, f"{_HEAD}package seafoam\n"
     words = (_vocabulary(each, api[each.table]) for each in sorted(VOCABULARIES))
-    sources.write("go/words_gen.go", head + "".join(words))
+    sources.write("go/words_gen.go", head + "".join(words) + _kinds(api["event_kinds"]))
     sources.write("go/config_gen.go", head + _config(api))
     sources.write("go/stats_gen.go", head + _stats(api["stats"]))
-    imports = 'import (\n\t"context"\n\t"time"\n\t"unsafe"\n)'
+    imports = 'import (\n\t"context"\n\t"time"\n)'
     sources.write("go/calls_gen.go", f"{head}\n{imports}\n\n{go_methods(calls)}")
     functions = _functions(sources)
     variables = {variable: f'declare("{name}")' for variable, name in functions.items()}

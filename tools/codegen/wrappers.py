@@ -28,7 +28,7 @@ _ARGUMENTS = {
         "cpp": _Form(
             "std::string_view {0}", "{0}_text.c_str()", 'const detail::Text {0}_text("{0}", {0});'
         ),
-        "go": _Form("{0} string", "uintptr(unsafe.Pointer({0}Text))", "{0}Text, err := "),
+        "go": _Form("{0} string", '.text("{0}", {0})'),
         "java": _Form("String {0}"),
         "napi": _Form("{0}: String", "&{0}"),
         "js": _Form("{0}", "args.text('{0}', {0})"),
@@ -38,10 +38,7 @@ _ARGUMENTS = {
     },
     "bytes or text": {
         "cpp": _Form("std::string_view {0}", "payload({0}.data()), {0}.size()"),
-        "go": _Form(
-            "payload []byte",
-            "uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload))",
-        ),
+        "go": _Form("payload []byte", ".bytes(payload)"),
         "java": _Form("byte[] {0}"),
         "napi": _Form("{0}: &[u8]"),
         "js": _Form("payload", "args.bytes('payload', payload)"),
@@ -72,7 +69,7 @@ _RESULTS = {
     },
     "bool": {
         "cpp": _Form("bool", "detail::must({0}, &result);\nreturn result;", "bool result = false;"),
-        "go": _Form("(bool, error)", "result", "var result bool"),
+        "go": _Form("(bool, error)", "result != 0"),
         "java": _Form("boolean", "return {0};"),
         "napi": _Form("bool"),
         "js": _Form("", "return {0}"),
@@ -82,7 +79,7 @@ _RESULTS = {
     },
     "Node": {
         "cpp": _Form("Node", "return Node(detail::obtain<detail::OwnedNode>(\n    {0}));"),
-        "go": _Form("(*Node, error)", "takeNode(result)", "var result uintptr"),
+        "go": _Form("(*Node, error)", "takeNode(result)"),
         "java": _Form("Node", "return Results.node({0});"),
         "napi": _Form("Buffer", "Ok(nodes(&[{0}?]))"),
         "js": _Form("", "return decodeNode({0})"),
@@ -95,7 +92,7 @@ _RESULTS = {
             "std::vector<Node>",
             "return detail::list_of(detail::obtain<detail::OwnedNodes>(\n    {0}));",
         ),
-        "go": _Form("([]*Node, error)", "takeNodes(result)", "var result uintptr"),
+        "go": _Form("([]*Node, error)", "takeNodes(result)"),
         "java": _Form("List<Node>", "return Results.nodes({0});"),
         "napi": _Form("Buffer", "Ok(nodes(&{0}?))"),
         "js": _Form("", "return decodeNodes({0})"),
@@ -168,24 +165,20 @@ def _cpp(call: Call) -> str:
 
 
 def _go(call: Call) -> str:
-    parameters, arguments, statements, result = _parts(call, "go", camel)
-    zero = "" if not result.prepared else "false, " if call.returns == "bool" else "nil, "
-    body = []
-    for statement in statements:
-        name = statement.partition("Text, ")[0]
-        body += [f'{statement}terminated("{name}", {name})']
-        body += ["if err != nil {", f"\treturn {zero}err", "}"]
-    passed = ", ".join([f"seafoamCluster{go_name(call.name)}{'Async' * call.waits}", *arguments])
+    parameters, arguments, _, result = _parts(call, "go", camel)
+    passed = f"seafoamCluster{go_name(call.name)}{'Async' * call.waits}, pass(){''.join(arguments)}"
     if call.waits:
         parameters.insert(0, "ctx context.Context")
-        body += [f"return c.call({passed}, call)"]
-        body = ["start := func(call uintptr) error {", *(f"\t{line}" for line in body), "}"]
+        body = [
+            "start := func(call uintptr) error {",
+            f"\treturn c.callWith({passed}.word(call))",
+            "}",
+        ]
         body += ["return " + result.converted.format(f'ctx, "{call.name}", start')]
-    elif result.prepared:
-        body += [result.prepared, f"failure := c.call({passed}, uintptr(unsafe.Pointer(&result)))"]
-        body += [f"return {result.converted}, failure"]
+    elif call.returns == "nothing":
+        body = [f"return c.callWith({passed})"]
     else:
-        body += [f"return c.call({passed})"]
+        body = [f"result, err := c.get({passed})", f"return {result.converted}, err"]
     head = f"func (c *Cluster) {go_name(call.name)}({', '.join(parameters)}) {result.declared} {{\n"
     return head + prefixed("\t", body) + "}\n"
 
