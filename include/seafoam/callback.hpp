@@ -110,25 +110,20 @@ template <class Call> void guarded_callback(const char* kind, const Call& call) 
 
 inline void call_status(void* function, const seafoam_node* borrowed, seafoam_status status) {
   guarded_callback("status", [&] {
-    const Node node{OwnedNode(seafoam_node_clone(borrowed))};
-    (*static_cast<StatusFunction*>(function))(node, static_cast<NodeStatus>(status));
+    (*static_cast<StatusFunction*>(function))(copy_of(borrowed), static_cast<NodeStatus>(status));
   });
 }
 
 inline void call_broadcast(void* function, const seafoam_node* borrowed, const std::uint8_t* bytes,
                            std::size_t length) {
   guarded_callback("broadcast", [&] {
-    const Node origin{OwnedNode(seafoam_node_clone(borrowed))};
     const std::string_view payload(reinterpret_cast<const char*>(bytes), length);
-    (*static_cast<BroadcastFunction*>(function))(origin, payload);
+    (*static_cast<BroadcastFunction*>(function))(copy_of(borrowed), payload);
   });
 }
 
 inline void call_event(void* function, const seafoam_event* borrowed) {
-  guarded_callback("event", [&] {
-    const Event event(Handle<seafoam_event, seafoam_event_free>(seafoam_event_clone(borrowed)));
-    (*static_cast<EventFunction*>(function))(event);
-  });
+  guarded_callback("event", [&] { (*static_cast<EventFunction*>(function))(copy_of(borrowed)); });
 }
 
 /// Calls a logger. Its exceptions are written to standard error, because a log line about them

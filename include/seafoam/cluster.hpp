@@ -428,10 +428,9 @@ public:
   /// Throws `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
   /// is full or 64 receipts are pending. On failure, nothing was sent.
   Receipt broadcast_with_receipt(std::string_view bytes, Millis timeout) const {
-    using OwnedReceipt = detail::Handle<seafoam_receipt, seafoam_receipt_free>;
-    const auto receipt =
-        detail::obtain<OwnedReceipt>(seafoam_cluster_broadcast_with_receipt, raw(),
-                                     payload(bytes.data()), bytes.size(), detail::millis(timeout));
+    const auto receipt = detail::obtain<detail::OwnedReceipt>(
+        seafoam_cluster_broadcast_with_receipt, raw(), payload(bytes.data()), bytes.size(),
+        detail::millis(timeout));
     return detail::receipt_of(receipt.get());
   }
 
@@ -454,15 +453,7 @@ public:
   /// Returns the lease of this node at this instant, with its term.
   ///
   /// Returns `nullopt` if this node does not lead.
-  std::optional<Lease> lease() const {
-    bool held = false;
-    Lease lease{};
-    seafoam_quality quality = -1;
-    detail::must(seafoam_cluster_lease, raw(), &held, &lease.term, &lease.remaining_millis,
-                 &quality);
-    lease.term_quality = static_cast<TermQuality>(quality);
-    return held ? std::optional<Lease>(lease) : std::nullopt;
-  }
+  std::optional<Lease> lease() const { return detail::lease_of(seafoam_cluster_lease, raw()); }
   /// Returns the tenures of this node, the periods in which it leads, one by one.
   ///
   /// If the node already leads, the current tenure is the first. Nodes whose applications wait for
@@ -485,12 +476,8 @@ public:
   /// logged and both stay installed. Throws `not_valid` if this node can never lead, `busy` if 64
   /// pairs are installed, and `invalid_config` for an empty function.
   CallbackHandle on_leadership(ElectedFunction elected, LostFunction lost) const {
-    const bool both = elected && lost;
-    auto* owned = new detail::LeadershipFunctions{std::move(elected), std::move(lost)};
-    return CallbackHandle(detail::obtain<CallbackHandle::Owned>(
-        seafoam_cluster_on_leadership, raw(), both ? detail::call_elected : nullptr,
-        both ? detail::call_lost : nullptr, static_cast<void*>(owned),
-        &detail::drop<detail::LeadershipFunctions>));
+    return detail::on_leadership(std::move(elected), std::move(lost), seafoam_cluster_on_leadership,
+                                 raw());
   }
   /// Returns a job: a named leadership, independent of all others.
   ///
@@ -578,11 +565,7 @@ public:
   ///
   /// Throws `busy` if too many subscriptions and callbacks are open.
   CallbackHandle on_event(EventKinds kinds, EventFunction callback) const {
-    EventFunction* owned = detail::handed_over(std::move(callback));
-    return CallbackHandle(detail::obtain<CallbackHandle::Owned>(
-        seafoam_cluster_on_event, raw(), kinds.bits(),
-        owned == nullptr ? nullptr : detail::call_event, static_cast<void*>(owned),
-        &detail::drop<EventFunction>));
+    return install(seafoam_cluster_on_event, detail::call_event, std::move(callback), kinds.bits());
   }
   /// Calls a function at each change of a node's status.
   ///
@@ -728,7 +711,7 @@ public:
                           : options.overlap == Overlap::skip ? "skip"
                                                              : "allow";
     const auto grace = detail::positive("grace", options.grace);
-    const auto lease = options.lease ? detail::positive("lease", *options.lease) : 0;
+    const auto lease = detail::positive_or_zero("lease", options.lease);
     const Run run(detail::obtain<Run::Owned>(seafoam_cluster_run_task_with_lease, raw(),
                                              text.c_str(), at, grace, options.retries, overlap,
                                              lease));
@@ -803,8 +786,7 @@ public:
   void run_as_leader(const RunFunction& function, std::string_view job = {},
                      std::optional<Millis> progress_timeout = std::nullopt) const {
     const detail::Text text("job", job);
-    const auto timeout =
-        progress_timeout ? detail::positive("progress_timeout", *progress_timeout) : 0;
+    const auto timeout = detail::positive_or_zero("progress_timeout", progress_timeout);
     const Run run(
         detail::obtain<Run::Owned>(seafoam_cluster_run_as_leader, raw(), text.c_str(), timeout));
     std::exception_ptr logged;
@@ -856,12 +838,12 @@ private:
   /// Returns a non-null address for an empty payload, as the library requires.
   static const void* payload(const void* bytes) noexcept { return bytes == nullptr ? "" : bytes; }
 
-  template <class Install, class Call, class Function>
-  CallbackHandle install(Install function, Call call, Function callback) const {
+  template <class Install, class Call, class Function, class... Options>
+  CallbackHandle install(Install function, Call call, Function callback, Options... options) const {
     Function* owned = detail::handed_over(std::move(callback));
-    return CallbackHandle(
-        detail::obtain<CallbackHandle::Owned>(function, raw(), owned == nullptr ? nullptr : call,
-                                              static_cast<void*>(owned), &detail::drop<Function>));
+    return CallbackHandle(detail::obtain<CallbackHandle::Owned>(
+        function, raw(), options..., owned == nullptr ? nullptr : call, static_cast<void*>(owned),
+        &detail::drop<Function>));
   }
 
   Owned handle_;

@@ -6,6 +6,12 @@
 
 namespace seafoam {
 
+namespace detail {
+
+using OwnedEvent = Handle<seafoam_event, seafoam_event_free>;
+
+} // namespace detail
+
 /// An event of the cluster. `kind` determines which functions return a value. All others return
 /// `nullopt`. Ignore kinds that you do not know, because later versions may add some.
 ///
@@ -125,8 +131,7 @@ public:
   }
   /// Returns the id of a request, state or work event, for `Group::reply`.
   std::optional<std::uint64_t> id() const noexcept {
-    const std::uint64_t id = seafoam_event_id(raw());
-    return id == 0 ? std::nullopt : std::optional<std::uint64_t>(id);
+    return detail::unless_zero(seafoam_event_id(raw()));
   }
   /// Returns whether the reply to a state event must contain the state of this program.
   std::optional<bool> wanted() const noexcept {
@@ -176,11 +181,7 @@ private:
     if (kind() != EventKind::work) {
       return std::nullopt;
     }
-    std::vector<std::string> all;
-    for (std::size_t i = 0; i < length(raw()); i++) {
-      all.emplace_back(at(raw(), i));
-    }
-    return all;
+    return detail::texts(raw(), length, at);
   }
 
   /// Converts a number of the C library. Negative numbers mean that there is no value.
@@ -194,8 +195,17 @@ private:
     return kind() == wanted ? std::optional<Value>(value) : std::nullopt;
   }
 
-  detail::Handle<seafoam_event, seafoam_event_free> handle_;
+  detail::OwnedEvent handle_;
 };
+
+namespace detail {
+
+/// Returns an event of its own for a borrowed one.
+inline Event copy_of(const seafoam_event* borrowed) {
+  return Event(OwnedEvent(seafoam_event_clone(borrowed)));
+}
+
+} // namespace detail
 
 } // namespace seafoam
 

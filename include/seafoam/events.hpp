@@ -31,9 +31,7 @@ public:
   std::optional<Event> next(Millis timeout = forever) {
     Error error;
     std::optional<Event> event = try_next(error, timeout);
-    if (error && error.code() != ErrorCode::timeout && error.code() != ErrorCode::closed) {
-      throw error;
-    }
+    check(error);
     return event;
   }
 
@@ -44,7 +42,7 @@ public:
     if (!detail::attempt(error, seafoam_events_next, raw(), detail::millis(timeout), &borrowed)) {
       return std::nullopt;
     }
-    return own(borrowed);
+    return detail::copy_of(borrowed);
   }
 
   /// Waits for the next event, as `next` does, and returns up to `most` waiting events. One call
@@ -56,15 +54,8 @@ public:
     Error error;
     detail::attempt(error, seafoam_events_next_batch, raw(), detail::millis(timeout),
                     borrowed.data(), borrowed.size(), &count);
-    if (error && error.code() != ErrorCode::timeout && error.code() != ErrorCode::closed) {
-      throw error;
-    }
-    std::vector<Event> events;
-    events.reserve(count);
-    for (std::size_t i = 0; i < count; i++) {
-      events.push_back(own(borrowed[i]));
-    }
-    return events;
+    check(error);
+    return detail::collect(count, [&](std::size_t i) { return detail::copy_of(borrowed[i]); });
   }
 
   /// Returns a file descriptor for poll, epoll and event loops. It is readable while events are
@@ -141,8 +132,11 @@ public:
   seafoam_events* raw() const noexcept { return handle_.get(); }
 
 private:
-  static Event own(const seafoam_event* borrowed) {
-    return Event(detail::Handle<seafoam_event, seafoam_event_free>(seafoam_event_clone(borrowed)));
+  /// Throws an error, unless it only means that there is no event.
+  static void check(const Error& error) {
+    if (error && error.code() != ErrorCode::timeout && error.code() != ErrorCode::closed) {
+      throw error;
+    }
   }
 
   Owned handle_;

@@ -401,10 +401,7 @@ public:
   ///
   /// Returns `nullopt` if this application must not work on the key at this moment.
   std::optional<std::uint64_t> token(std::string_view key) const {
-    const detail::Text text("key", key);
-    std::uint64_t number = 0;
-    detail::must(seafoam_group_token, raw(), text.c_str(), &number);
-    return number == 0 ? std::nullopt : std::optional(number);
+    return number_of(seafoam_group_token, key);
   }
 
   /// Returns a fencing token of 63 bits, for stores that already have such numbers.
@@ -415,10 +412,7 @@ public:
   ///
   /// Returns `nullopt` if this application must not work on the key at this moment.
   std::optional<std::uint64_t> fence(std::string_view key) const {
-    const detail::Text text("key", key);
-    std::uint64_t number = 0;
-    detail::must(seafoam_group_fence, raw(), text.c_str(), &number);
-    return number == 0 ? std::nullopt : std::optional(number);
+    return number_of(seafoam_group_fence, key);
   }
 
   /// Leaves the group, without waiting.
@@ -446,16 +440,22 @@ private:
 
   template <class Publish, class... Arguments>
   Receipt receipt(Publish call, Arguments... arguments) const {
-    using Result = detail::Handle<seafoam_receipt, seafoam_receipt_free>;
-    return detail::receipt_of(detail::obtain<Result>(call, raw(), arguments...).get());
+    return detail::receipt_of(
+        detail::obtain<detail::OwnedReceipt>(call, raw(), arguments...).get());
   }
 
   template <class Request>
   std::string response(Request call, const char* to, std::string_view bytes, Millis timeout) const {
-    using OwnedEvent = detail::Handle<seafoam_event, seafoam_event_free>;
-    const Event answer(detail::obtain<OwnedEvent>(call, raw(), to, payload(bytes), bytes.size(),
-                                                  detail::millis(timeout)));
+    const Event answer(detail::obtain<detail::OwnedEvent>(call, raw(), to, payload(bytes),
+                                                          bytes.size(), detail::millis(timeout)));
     return std::string(answer.bytes().value_or(""));
+  }
+
+  template <class Get>
+  std::optional<std::uint64_t> number_of(Get call, std::string_view key) const {
+    std::uint64_t number = 0;
+    detail::must(call, raw(), detail::Text("key", key).c_str(), &number);
+    return detail::unless_zero(number);
   }
 
   template <class Share>

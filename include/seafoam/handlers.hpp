@@ -73,7 +73,7 @@ inline std::optional<std::string> handle(const Handlers& handlers, const Event& 
 
 inline void call_handler(void* handlers, const seafoam_event* borrowed, seafoam_outcome* outcome) {
   const auto respond = [&] {
-    const Event event(Handle<seafoam_event, seafoam_event_free>(seafoam_event_clone(borrowed)));
+    const Event event = copy_of(borrowed);
     if (const auto response = handle(*static_cast<const Handlers*>(handlers), event)) {
       seafoam_outcome_respond(outcome, response->data(), response->size());
     }

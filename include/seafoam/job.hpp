@@ -26,12 +26,8 @@ public:
   /// Calls `elected` when this node gets the job, and `lost` with the term when that tenure ends.
   /// Otherwise like `Cluster::on_leadership`.
   CallbackHandle on_leadership(ElectedFunction elected, LostFunction lost) const {
-    const bool both = elected && lost;
-    auto* owned = new detail::LeadershipFunctions{std::move(elected), std::move(lost)};
-    return CallbackHandle(detail::obtain<CallbackHandle::Owned>(
-        seafoam_cluster_job_on_leadership, cluster_, name_.c_str(),
-        both ? detail::call_elected : nullptr, both ? detail::call_lost : nullptr,
-        static_cast<void*>(owned), &detail::drop<detail::LeadershipFunctions>));
+    return detail::on_leadership(std::move(elected), std::move(lost),
+                                 seafoam_cluster_job_on_leadership, cluster_, name_.c_str());
   }
 
   /// Returns whether this node leads the job at this instant.
@@ -46,13 +42,7 @@ public:
   ///
   /// Returns `nullopt` if this node does not lead the job.
   std::optional<Lease> lease() const {
-    bool held = false;
-    Lease lease{};
-    seafoam_quality quality = -1;
-    detail::must(seafoam_cluster_job_lease, cluster_, name_.c_str(), &held, &lease.term,
-                 &lease.remaining_millis, &quality);
-    lease.term_quality = static_cast<TermQuality>(quality);
-    return held ? std::optional<Lease>(lease) : std::nullopt;
+    return detail::lease_of(seafoam_cluster_job_lease, cluster_, name_.c_str());
   }
 
 private:

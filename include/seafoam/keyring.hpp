@@ -33,24 +33,17 @@ using OwnedKeys = Handle<seafoam_keys, seafoam_keys_free>;
 using OwnedKeyReport = Handle<seafoam_key_report, seafoam_key_report_free>;
 
 inline std::vector<KeyInfo> key_infos(const seafoam_keys* keys) {
-  std::vector<KeyInfo> all;
-  for (std::size_t i = 0; i < seafoam_keys_length(keys); i++) {
-    all.push_back({seafoam_keys_id(keys, i), seafoam_keys_seals(keys, i)});
-  }
-  return all;
+  return collect(seafoam_keys_length(keys), [&](std::size_t i) {
+    return KeyInfo{seafoam_keys_id(keys, i), seafoam_keys_seals(keys, i)};
+  });
 }
 
 inline std::vector<MemberKeys> member_keys(const seafoam_key_report* report) {
-  std::vector<MemberKeys> all;
-  for (std::size_t i = 0; i < seafoam_key_report_length(report); i++) {
-    std::vector<std::string> ids;
-    for (const KeyInfo& key : key_infos(seafoam_key_report_keys(report, i))) {
-      ids.push_back(key.id);
-    }
-    all.push_back({seafoam_key_report_name(report, i), seafoam_key_report_answered(report, i),
-                   std::move(ids)});
-  }
-  return all;
+  return collect(seafoam_key_report_length(report), [&](std::size_t i) {
+    return MemberKeys{
+        seafoam_key_report_name(report, i), seafoam_key_report_answered(report, i),
+        texts(seafoam_key_report_keys(report, i), seafoam_keys_length, seafoam_keys_id)};
+  });
 }
 
 } // namespace detail

@@ -159,6 +159,18 @@ inline void call_lost(void* functions, std::uint64_t term) {
   guarded_callback("leadership", [&] { static_cast<LeadershipFunctions*>(functions)->lost(term); });
 }
 
+/// Calls a function that installs a pair of callbacks. The library rejects the pair unless it has
+/// both.
+template <class Install, class... Arguments>
+CallbackHandle on_leadership(ElectedFunction elected, LostFunction lost, Install install,
+                             Arguments... arguments) {
+  const bool both = elected && lost;
+  void* owned = new LeadershipFunctions{std::move(elected), std::move(lost)};
+  return CallbackHandle(
+      obtain<CallbackHandle::Owned>(install, arguments..., both ? call_elected : nullptr,
+                                    both ? call_lost : nullptr, owned, &drop<LeadershipFunctions>));
+}
+
 } // namespace detail
 } // namespace seafoam
 

@@ -34,8 +34,7 @@ public:
   explicit operator bool() const noexcept { return token() != 0; }
   /// Returns the name of the member that holds the lock, or an empty string if it was acquired.
   std::string holder() const {
-    using Text = detail::Handle<char, seafoam_string_free>;
-    return detail::obtain<Text>(seafoam_run_holder, raw()).get();
+    return detail::obtain<detail::OwnedText>(seafoam_run_holder, raw()).get();
   }
   /// Replaces the hold times of a lock that has a maximum. They count from now. Returns false if
   /// the lock has expired or nobody can decide in time. It then counts as lost.
@@ -59,8 +58,8 @@ inline Lock acquire(decltype(&seafoam_cluster_lock) function, const seafoam_clus
                     std::string_view name, const LockOptions& options,
                     std::int64_t timeout_millis) {
   const Text text("name", name);
-  const auto at_most = options.at_most ? positive("at_most", *options.at_most) : 0;
-  const auto lease = options.lease ? positive("lease", *options.lease) : 0;
+  const auto at_most = positive_or_zero("at_most", options.at_most);
+  const auto lease = positive_or_zero("lease", options.lease);
   return Lock(obtain<Run::Owned>(function, cluster, text.c_str(), minimum_hold(options.at_least),
                                  at_most, lease, timeout_millis));
 }

@@ -64,10 +64,6 @@ struct MapInfo {
 };
 
 namespace detail {
-inline std::uint64_t positive_or_zero(const char* name, std::optional<Millis> time) {
-  return time ? positive(name, *time) : 0;
-}
-
 inline std::optional<Millis> ttl_of(std::uint64_t ttl_millis) {
   return ttl_millis == 0 ? std::nullopt
                          : std::make_optional<Millis>(static_cast<Millis::rep>(ttl_millis));
@@ -197,7 +193,7 @@ public:
     detail::must(seafoam_map_set, raw(), detail::Text("key", key).c_str(), value.data(),
                  value.size(), detail::positive_or_zero("ttl", ttl),
                  if_version.value_or(SEAFOAM_ANY_VERSION), &version);
-    return version == 0 ? std::nullopt : std::make_optional(version);
+    return detail::unless_zero(version);
   }
 
   /// Removes an entry and returns it, to one caller only.
@@ -242,7 +238,7 @@ public:
     std::uint64_t version = 0;
     detail::must(seafoam_map_touch, raw(), detail::Text("key", key).c_str(),
                  detail::positive_or_zero("ttl", ttl), &version);
-    return version == 0 ? std::nullopt : std::make_optional(version);
+    return detail::unless_zero(version);
   }
 
   /// Returns the entries whose keys begin with a prefix, sorted by key.

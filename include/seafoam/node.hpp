@@ -11,6 +11,7 @@ namespace seafoam {
 namespace detail {
 using OwnedNode = Handle<seafoam_node, seafoam_node_free>;
 using OwnedNodes = Handle<seafoam_nodes, seafoam_nodes_free>;
+using OwnedReceipt = Handle<seafoam_receipt, seafoam_receipt_free>;
 
 inline std::string_view view(const char* text) noexcept {
   return text == nullptr ? "" : text;
@@ -210,29 +211,31 @@ struct Joined {
 
 namespace detail {
 
+/// Returns a node of its own for a borrowed one.
+inline Node copy_of(const seafoam_node* borrowed) {
+  return Node(OwnedNode(seafoam_node_clone(borrowed)));
+}
+
 /// Returns the node of a handle, or `nullopt` for null.
 inline std::optional<Node> maybe_node(OwnedNode handle) {
   return handle == nullptr ? std::nullopt : std::optional<Node>(std::in_place, std::move(handle));
 }
 
-inline std::vector<Node> list_of(const OwnedNodes& nodes) {
-  std::vector<Node> list;
-  const std::size_t length = seafoam_nodes_length(nodes.get());
-  list.reserve(length);
-  for (std::size_t i = 0; i < length; i++) {
-    list.emplace_back(OwnedNode(seafoam_node_clone(seafoam_nodes_get(nodes.get(), i))));
-  }
-  return list;
-}
-
 template <class Raw>
 std::vector<std::string> texts(const Raw* raw, std::size_t (*length)(const Raw*),
                                const char* (*at)(const Raw*, std::size_t)) {
-  std::vector<std::string> list;
-  for (std::size_t i = 0; i < length(raw); i++) {
-    list.emplace_back(view(at(raw, i)));
-  }
-  return list;
+  return collect(length(raw), [&](std::size_t i) { return std::string(view(at(raw, i))); });
+}
+
+/// Calls a function that gets a lease.
+template <class Call, class... Arguments>
+std::optional<Lease> lease_of(Call call, Arguments... arguments) {
+  bool held = false;
+  Lease lease{};
+  seafoam_quality quality = -1;
+  must(call, arguments..., &held, &lease.term, &lease.remaining_millis, &quality);
+  lease.term_quality = static_cast<TermQuality>(quality);
+  return held ? std::optional<Lease>(lease) : std::nullopt;
 }
 
 inline Validity validity_of(const seafoam_validity* raw) {
@@ -250,7 +253,7 @@ inline Why why_of(const seafoam_why* raw) {
     hints.push_back(static_cast<Hint>(seafoam_why_witness_hint(raw, i)));
     millis.push_back(seafoam_why_witness_millis(raw, i));
   }
-  return Why{Node(OwnedNode(seafoam_node_clone(seafoam_why_node(raw)))),
+  return Why{copy_of(seafoam_why_node(raw)),
              seafoam_why_since_millis(raw),
              std::string(view(seafoam_why_source(raw))),
              texts(raw, seafoam_why_witnesses_length, seafoam_why_witness),
@@ -270,11 +273,11 @@ inline Why why_of(const seafoam_why* raw) {
 template <class Raw>
 std::vector<Node> nodes_of(const Raw* raw, std::size_t (*length)(const Raw*),
                            const seafoam_node* (*at)(const Raw*, std::size_t)) {
-  std::vector<Node> list;
-  for (std::size_t i = 0; i < length(raw); i++) {
-    list.emplace_back(OwnedNode(seafoam_node_clone(at(raw, i))));
-  }
-  return list;
+  return collect(length(raw), [&](std::size_t i) { return copy_of(at(raw, i)); });
+}
+
+inline std::vector<Node> list_of(const OwnedNodes& nodes) {
+  return nodes_of(nodes.get(), seafoam_nodes_length, seafoam_nodes_get);
 }
 
 inline Receipt receipt_of(const seafoam_receipt* raw) {

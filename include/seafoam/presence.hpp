@@ -21,16 +21,13 @@ struct PresenceEntry {
 namespace detail {
 
 inline std::vector<PresenceEntry> entries_of(const seafoam_presence* list) {
-  std::vector<PresenceEntry> entries;
-  entries.reserve(seafoam_presence_length(list));
-  for (std::size_t i = 0; i < seafoam_presence_length(list); i++) {
+  return collect(seafoam_presence_length(list), [&](std::size_t i) {
     std::size_t length = 0;
     const std::uint8_t* value = seafoam_presence_value(list, i, &length);
-    entries.push_back({Node(OwnedNode(seafoam_node_clone(seafoam_presence_node(list, i)))),
-                       seafoam_presence_subject(list, i), seafoam_presence_key(list, i),
-                       std::string(reinterpret_cast<const char*>(value), length)});
-  }
-  return entries;
+    return PresenceEntry{copy_of(seafoam_presence_node(list, i)), seafoam_presence_subject(list, i),
+                         seafoam_presence_key(list, i),
+                         std::string(reinterpret_cast<const char*>(value), length)};
+  });
 }
 
 } // namespace detail

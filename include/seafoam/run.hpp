@@ -35,6 +35,10 @@ inline std::uint64_t positive(const char* name, Millis time) {
   }
   return static_cast<std::uint64_t>(time.count());
 }
+
+inline std::uint64_t positive_or_zero(const char* name, std::optional<Millis> time) {
+  return time ? positive(name, *time) : 0;
+}
 } // namespace detail
 
 /// A run of a task or of a leader's function. A thread cannot be interrupted, so the work must

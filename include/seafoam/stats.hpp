@@ -34,15 +34,11 @@ public:
 
   /// Returns all counters and gauges. Their strings are static.
   std::vector<StatsRow> rows() const {
-    std::vector<StatsRow> rows;
-    const std::size_t length = seafoam_stats_length(handle_.get());
-    rows.reserve(length);
-    for (std::size_t i = 0; i < length; i++) {
-      rows.push_back({seafoam_stats_name(handle_.get(), i), seafoam_stats_doc(handle_.get(), i),
-                      seafoam_stats_is_counter(handle_.get(), i),
-                      seafoam_stats_value(handle_.get(), i)});
-    }
-    return rows;
+    const seafoam_stats* all = handle_.get();
+    return detail::collect(seafoam_stats_length(all), [&](std::size_t i) {
+      return StatsRow{seafoam_stats_name(all, i), seafoam_stats_doc(all, i),
+                      seafoam_stats_is_counter(all, i), seafoam_stats_value(all, i)};
+    });
   }
 
 private:

@@ -53,18 +53,14 @@ inline std::optional<RunRecord> last_run(const seafoam_tasks* tasks, std::size_t
 }
 
 inline std::vector<TaskRecord> task_records(const seafoam_tasks* tasks) {
-  const auto if_any = [](std::uint64_t time) {
-    return time == 0 ? std::nullopt : std::make_optional(time);
-  };
-  std::vector<TaskRecord> all;
-  for (std::size_t index = 0; index < seafoam_tasks_length(tasks); index++) {
-    all.push_back({seafoam_tasks_name(tasks, index), last_run(tasks, index),
-                   if_any(seafoam_tasks_last_success_millis(tasks, index)),
-                   if_any(seafoam_tasks_last_failure_millis(tasks, index)),
-                   if_any(seafoam_tasks_last_missed_millis(tasks, index)),
-                   seafoam_tasks_missed(tasks, index)});
-  }
-  return all;
+  return collect(seafoam_tasks_length(tasks), [&](std::size_t index) {
+    return TaskRecord{seafoam_tasks_name(tasks, index),
+                      last_run(tasks, index),
+                      unless_zero(seafoam_tasks_last_success_millis(tasks, index)),
+                      unless_zero(seafoam_tasks_last_failure_millis(tasks, index)),
+                      unless_zero(seafoam_tasks_last_missed_millis(tasks, index)),
+                      seafoam_tasks_missed(tasks, index)};
+  });
 }
 } // namespace detail
 

@@ -7,6 +7,7 @@
 #include <initializer_list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -85,13 +86,23 @@ Owned try_obtain(Error& error, Call call, Arguments... arguments) {
 template <class Owned, class Call, class... Arguments>
 Owned obtain(Call call, Arguments... arguments) {
   typename Owned::pointer raw = nullptr;
-  Failure failure;
-  const seafoam_code code = call(arguments..., &raw, failure.out());
-  Owned owned(raw);
-  if (code != SEAFOAM_OK) {
-    throw failure.error(code);
+  must(call, arguments..., &raw);
+  return Owned(raw);
+}
+
+/// Returns the results of `read` for all indexes of a list of the C library.
+template <class Read> auto collect(std::size_t length, Read read) {
+  std::vector<decltype(read(length))> list;
+  list.reserve(length);
+  for (std::size_t index = 0; index < length; index++) {
+    list.push_back(read(index));
   }
-  return owned;
+  return list;
+}
+
+/// Converts a number for which 0 stands for none.
+inline std::optional<std::uint64_t> unless_zero(std::uint64_t number) noexcept {
+  return number == 0 ? std::nullopt : std::optional(number);
 }
 
 /// Converts a timeout for the C library. A negative value becomes 0, because it would wait without
