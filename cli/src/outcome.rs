@@ -1,8 +1,7 @@
 //! How a command ends: the exit codes, and errors that carry one.
 
 use std::ffi::OsStr;
-use std::fmt;
-use std::io;
+use std::{fmt, io};
 
 use seafoam::ErrorCode;
 

@@ -16,10 +16,8 @@ use std::net::IpAddr;
 use std::ptr;
 use std::sync::Arc;
 
-use crate::api::event::{Event, GroupEvent};
 use crate::api::field::{FlatEvent, FlatText};
-use crate::api::label::Label;
-use crate::api::node::Node;
+use crate::{Event, GroupEvent, Label, Node};
 
 /// Version of the layout. It stays the same when records get more fields at their ends.
 pub const VERSION: u32 = 1;

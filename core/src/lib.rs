@@ -118,37 +118,23 @@ pub mod unstable;
 use seafoam_os::sync;
 
 #[doc(inline)]
-pub use api::about::About;
-#[doc(inline)]
-pub use api::config::{AllSettings, Config, Settings};
-#[doc(inline)]
-pub use api::error::{Error, ErrorCode, Result};
-#[doc(inline)]
-pub use api::event::{Event, EventKind, EventKinds, GroupEvent, LinkDirection};
-#[doc(inline)]
-pub use api::joined::{JoinFailure, JoinReason, Joined};
-#[doc(inline)]
-pub use api::keys::{KeyInfo, MemberKeys};
-#[doc(inline)]
-pub use api::label::Label;
-#[doc(inline)]
-pub use api::level::LogLevel;
-#[doc(inline)]
-pub use api::map::{MapChanges, MapCounter, MapEntry, MapEvent, MapEventKind, MapInfo, MapOptions};
-#[doc(inline)]
-pub use api::node::{DATACENTER_NONE, Node, NodeRank, NodeStatus, PING_NO_DATA, PING_TIMED_OUT};
-#[doc(inline)]
-pub use api::receipt::Receipt;
-#[doc(inline)]
-pub use api::stats::{AllStats, Stats};
-#[doc(inline)]
-pub use api::task::{
-    LockOptions, LockRecord, Overlap, RunOutcome, RunRecord, TaskOptions, TaskRecord,
+pub use api::{
+    about::About,
+    config::{AllSettings, Config, Settings},
+    error::{Error, ErrorCode, Result},
+    event::{Event, EventKind, EventKinds, GroupEvent, LinkDirection},
+    joined::{JoinFailure, JoinReason, Joined},
+    keys::{KeyInfo, MemberKeys},
+    label::Label,
+    level::LogLevel,
+    map::{MapChanges, MapCounter, MapEntry, MapEvent, MapEventKind, MapInfo, MapOptions},
+    node::{DATACENTER_NONE, Node, NodeRank, NodeStatus, PING_NO_DATA, PING_TIMED_OUT},
+    receipt::Receipt,
+    stats::{AllStats, Stats},
+    task::{LockOptions, LockRecord, Overlap, RunOutcome, RunRecord, TaskOptions, TaskRecord},
+    validity::{Hint, Lease, TermQuality, Validity, ValidityBasis, ValidityState, Why},
+    value::{LeaderScope, Profile},
 };
-#[doc(inline)]
-pub use api::validity::{Hint, Lease, TermQuality, Validity, ValidityBasis, ValidityState, Why};
-#[doc(inline)]
-pub use api::value::{LeaderScope, Profile};
 
 /// Tables of the public API, which tests compare with the bindings of other languages.
 #[doc(hidden)]
@@ -159,56 +145,37 @@ pub use seafoam_proto::{
     MEMBER_KEYS_FIELDS, NODE_FIELDS, PROCESS_CALLS, VALIDITY_FIELDS, WHY_FIELDS,
 };
 
-/// For the command `seafoam`.
+/// For the command `seafoam` and the bindings of other languages.
 #[cfg(feature = "runtime")]
 #[doc(hidden)]
-pub use admin::{event_json, play};
-#[cfg(feature = "runtime")]
-pub use cluster::prepared::Prepared;
-#[cfg(feature = "runtime")]
-pub use cluster::process_cluster::shared;
-#[cfg(feature = "runtime")]
-pub use cluster::{Cluster, local_ip, now_millis};
-#[cfg(feature = "runtime")]
-pub use coordination::leadership::{Job, Leadership, LeadershipHandle, Tenure};
-/// For the bindings of other languages.
-#[cfg(feature = "runtime")]
-#[doc(hidden)]
-pub use coordination::tasks::Runner;
-#[cfg(feature = "runtime")]
-pub use coordination::tasks::{Lock, Run, TryLock};
-/// For the bindings of other languages.
-#[cfg(feature = "runtime")]
-#[doc(hidden)]
-pub use events::any_event::{AnyEvent, AnyEvents};
-#[cfg(feature = "runtime")]
-pub use events::callbacks::{Callback, CallbackHandle};
-#[cfg(feature = "runtime")]
-#[doc(hidden)]
-pub use events::queue::EventType;
-#[cfg(feature = "runtime")]
-pub use events::{EventOptions, Events, Wake};
-#[cfg(feature = "runtime")]
-pub use log::{
-    ClusterLogger, LogLine, LogLines, LogRecord, Logger, flush_log, log, log_level, set_log_level,
-    set_logger,
+pub use self::{
+    admin::{event_json, play},
+    coordination::tasks::Runner,
+    events::any_event::{AnyEvent, AnyEvents},
+    events::queue::EventType,
 };
 #[cfg(feature = "runtime")]
-pub use maps::{Map, MapWatch};
-#[cfg(feature = "runtime")]
-pub use membership::about::set_language;
-#[cfg(feature = "runtime")]
-pub use membership::keyring::{Keyring, generate_key};
-#[cfg(feature = "runtime")]
-pub use messaging::caches::Invalidator;
-#[cfg(feature = "runtime")]
-pub use messaging::group::{Group, GroupOptions};
-#[cfg(feature = "runtime")]
-pub use messaging::presence::PresenceEntry;
-#[cfg(feature = "runtime")]
-pub use messaging::serve::{AsyncHandlerResult, AsyncHandlers, HandlerResult, Handlers};
-#[cfg(feature = "runtime")]
-pub use shared::pending::{Pending, WakeOnce};
+pub use self::{
+    cluster::prepared::Prepared,
+    cluster::process_cluster::shared,
+    cluster::{Cluster, local_ip, now_millis},
+    coordination::leadership::{Job, Leadership, LeadershipHandle, Tenure},
+    coordination::tasks::{Lock, Run, TryLock},
+    events::callbacks::{Callback, CallbackHandle},
+    events::{EventOptions, Events, Wake},
+    log::{
+        ClusterLogger, LogLine, LogLines, LogRecord, Logger, flush_log, log, log_level,
+        set_log_level, set_logger,
+    },
+    maps::{Map, MapWatch},
+    membership::about::set_language,
+    membership::keyring::{Keyring, generate_key},
+    messaging::caches::Invalidator,
+    messaging::group::{Group, GroupOptions},
+    messaging::presence::PresenceEntry,
+    messaging::serve::{AsyncHandlerResult, AsyncHandlers, HandlerResult, Handlers},
+    shared::pending::{Pending, WakeOnce},
+};
 
 /// Version of the library.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

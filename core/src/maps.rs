@@ -5,15 +5,15 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::Result;
-use crate::api::map::{MapChanges, MapCounter, MapEntry, MapEvent, MapInfo, MapOptions};
+use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation, MapPage};
+
 use crate::cluster::Cluster;
 use crate::cluster::handle::Handle;
 use crate::runtime::spawn;
 use crate::shared::calls::Call;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::system::host::machine_id;
-use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation, MapPage};
+use crate::{MapChanges, MapCounter, MapEntry, MapEvent, MapInfo, MapOptions, Result};
 
 /// A map from text to bytes in the memory of the members, for caches, rate limits and one-time tokens.
 ///

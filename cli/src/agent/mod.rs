@@ -17,12 +17,11 @@ use clap::Args;
 use futures_core::Stream;
 use seafoam::{Cluster, Event, EventOptions, Events, LogLevel, Prepared, log};
 
-use crate::client;
 use crate::config::{ENDPOINT_KEY, Loaded, Reaction, Source};
-use crate::member;
 use crate::outcome::{Failure, Outcome, REFUSED};
 use crate::query::seconds;
 use crate::signals::{HUP, INT, Signals, TERM};
+use crate::{client, member};
 use reactions::Reactions;
 use reload::Applied;
 

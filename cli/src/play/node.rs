@@ -5,8 +5,10 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use seafoam::play::{Feed, Leader, Links, Member};
-use seafoam::{AllSettings, Node, NodeStatus, Result, Validity, Why};
-use seafoam::{Cluster, Error, ErrorCode, Event, EventKind, EventKinds, EventOptions};
+use seafoam::{
+    AllSettings, Cluster, Error, ErrorCode, Event, EventKind, EventKinds, EventOptions, Node,
+    NodeStatus, Result, Validity, Why,
+};
 use tokio::sync::mpsc::Receiver;
 
 use super::game::Game;

@@ -1,6 +1,5 @@
 //! The alarm of the systems whose own timers the runtime cannot wait for: a timer of Tokio.
 
-use std::future::Future;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};

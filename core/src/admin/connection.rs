@@ -1,7 +1,7 @@
 //! Connections of clients, each with limits on its number, size and time.
 
 use std::convert::Infallible;
-use std::future::{Future, poll_fn};
+use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;

@@ -12,7 +12,7 @@ use tokio::time::{Interval, MissedTickBehavior, interval};
 use super::json;
 use super::source::Feed;
 use super::value::ToJson;
-use crate::api::event::Event;
+use crate::Event;
 
 /// Interval of the comments that keep a connection open and show whether the client still reads.
 const KEEP_ALIVE: Duration = Duration::from_secs(10);

@@ -17,9 +17,8 @@ use super::key_access::{Realm, needs_key};
 use super::query::Query;
 use super::routes::Route;
 use super::source::Member;
-use crate::api::config::Settings;
 use crate::api::endpoint::Address;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::{Error, ErrorCode, Result, Settings};
 
 /// Shortest token, in bytes.
 const TOKEN_BYTES: usize = 16;
@@ -64,7 +63,7 @@ impl Guard {
     }
 
     /// Rejects requests that a browser sends for another site.
-    pub(super) fn check<B>(&self, request: &Request<B>) -> std::result::Result<(), Failure> {
+    pub(super) fn check<B>(&self, request: &Request<B>) -> Result<(), Failure> {
         let forbidden = |why: String| Failure::new(StatusCode::FORBIDDEN, "forbidden", why);
         let host = text(request, &HOST);
         match host {
@@ -110,7 +109,7 @@ impl Guard {
     }
 
     /// Rejects requests without the token, if there is one.
-    pub(super) fn check_token<B>(&self, request: &Request<B>) -> std::result::Result<(), Failure> {
+    pub(super) fn check_token<B>(&self, request: &Request<B>) -> Result<(), Failure> {
         let Some(token) = &self.token else { return Ok(()) };
         match bearer(request) {
             Some(given) if is_equal(given.as_bytes(), token) => Ok(()),
@@ -126,7 +125,7 @@ impl Guard {
         route: &Route,
         query: &Query,
         member: &dyn Member,
-    ) -> std::result::Result<(), Failure> {
+    ) -> Result<(), Failure> {
         let Some(realm) = &self.realm else { return Ok(()) };
         if !needs_key(route, query)? {
             return Ok(());
@@ -154,7 +153,7 @@ fn bearer<B>(request: &Request<B>) -> Option<&str> {
 }
 
 /// Rejects a request with several headers `Host` (RFC 9112, 3.2).
-pub(super) fn check_one_host<B>(request: &Request<B>) -> std::result::Result<(), Failure> {
+pub(super) fn check_one_host<B>(request: &Request<B>) -> Result<(), Failure> {
     match request.headers().get_all(HOST).iter().count() {
         0 | 1 => Ok(()),
         count => {

@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 use seafoam_proto::unstable::CompactSort;
 
 use super::wording::{count, list};
-use crate::api::node::{DATACENTER_NONE, NodeStatus};
-use crate::api::validity::{Validity, ValidityBasis, ValidityState};
+use crate::{DATACENTER_NONE, NodeStatus, Validity, ValidityBasis, ValidityState};
 
 /// How serious a finding is, worst first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -15,8 +15,7 @@ use zeroize::Zeroizing;
 use super::answer::Failure;
 use super::query::Query;
 use super::routes::Route;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::EventKind;
+use crate::{Error, ErrorCode, EventKind, Result};
 
 /// The scope of the tokens of one endpoint.
 #[derive(Clone, Debug)]
@@ -104,7 +103,7 @@ impl KeySource {
 }
 
 /// Returns whether a request sends, changes something, or reads payloads or presence entries.
-pub(super) fn needs_key(route: &Route, query: &Query) -> std::result::Result<bool, Failure> {
+pub(super) fn needs_key(route: &Route, query: &Query) -> Result<bool, Failure> {
     if route.returns != "Events" {
         return Ok(route.method != Method::GET || route.returns == "Presence");
     }

@@ -19,8 +19,7 @@ use super::query::Query;
 use super::source::{Member, Reopen};
 use super::value::{Object, ToJson, object};
 use super::{json, problems, status};
-use crate::api::error::Result;
-use crate::api::node::{Node, NodeStatus};
+use crate::{Node, NodeStatus, Result};
 
 /// Maximum number of members in a list that is written at once.
 const WHOLE: usize = 300;
@@ -59,7 +58,7 @@ struct Selection {
 }
 
 impl Selection {
-    fn read(query: &Query) -> std::result::Result<Self, Failure> {
+    fn read(query: &Query) -> Result<Self, Failure> {
         let tag = |tag: &str| match tag.split_once('=') {
             Some((key, value)) => Ok((key.to_owned(), value.to_owned())),
             None => Err(Failure::bad_request(format!("tag = {tag:?}: accepted is key=value"))),
@@ -68,7 +67,7 @@ impl Selection {
         Ok(Self {
             statuses: query.words("status", NodeStatus::ALL)?,
             datacenter: query.value("datacenter", "a number from 0 to 255", number)?,
-            tags: query.all("tag").map(tag).collect::<std::result::Result<_, _>>()?,
+            tags: query.all("tag").map(tag).collect::<Result<_, _>>()?,
         })
     }
 
@@ -160,7 +159,7 @@ impl Body for Pieces {
     fn poll_frame(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
-    ) -> Poll<Option<std::result::Result<Frame<Bytes>, Infallible>>> {
+    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         self.has_yielded = !self.has_yielded;
         if self.has_yielded {
             context.waker().wake_by_ref();

@@ -2,17 +2,12 @@
 
 use std::fmt::Display;
 
-use seafoam_proto::unstable::VoterReport;
-use seafoam_proto::unstable::{CompactSort, EngineExt};
+use seafoam_proto::unstable::{CompactSort, EngineExt, VoterReport};
 
 use super::tasks::Records;
 use super::voters;
-use crate::api::error::Result;
-use crate::api::map::MapInfo;
-use crate::api::stats::AllStats;
-use crate::api::task::{LockRecord, TaskRecord};
-use crate::api::validity::ValidityState;
 use crate::cluster::{Cluster, now_millis};
+use crate::{AllStats, LockRecord, MapInfo, Result, TaskRecord, ValidityState};
 
 /// Media type of the format.
 pub(super) const KIND: &str = "text/plain; version=0.0.4; charset=utf-8";

@@ -31,23 +31,20 @@ mod value;
 mod voters;
 pub(crate) mod wording;
 
-use std::io;
 use std::sync::{Arc, Weak};
-use std::thread;
+use std::{io, thread};
 
+use seafoam_os::leave_signals;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 
-use crate::api::config::AllSettings;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::Event;
 use crate::cluster::handle::Handle;
 use crate::log::logged;
+use crate::{AllSettings, Error, ErrorCode, Event, Result};
 use connection::State;
 use guard::Guard;
 use key_access::Realm;
 use listener::Listener;
-use seafoam_os::leave_signals;
 use source::Running;
 use value::ToJson;
 

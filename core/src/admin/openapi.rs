@@ -5,15 +5,15 @@ use std::fmt::Display;
 
 use super::routes::{ROUTES, Route};
 use super::value::{Object, object};
-use crate::api::event::{AnyEventKind, EVENT_FIELDS, EventKind, LinkDirection};
+use crate::api::event::{AnyEventKind, EVENT_FIELDS};
 use crate::api::keys::{KEY_INFO_FIELDS, MEMBER_KEYS_FIELDS};
-use crate::api::node::{NODE_FIELDS, NodeRank, NodeStatus};
-use crate::api::stats::AllStats;
-use crate::api::task::RunOutcome;
-use crate::api::validity::{
-    Hint, TermQuality, VALIDITY_FIELDS, ValidityBasis, ValidityState, WHY_FIELDS,
-};
+use crate::api::node::NODE_FIELDS;
+use crate::api::validity::{VALIDITY_FIELDS, WHY_FIELDS};
 use crate::api::work::{IdleReason, WORK_RECORDS, WorkerState};
+use crate::{
+    AllStats, EventKind, Hint, LinkDirection, NodeRank, NodeStatus, RunOutcome, TermQuality,
+    ValidityBasis, ValidityState,
+};
 
 /// Names and types of the fields of a record.
 type Fields = &'static [(&'static str, &'static str)];

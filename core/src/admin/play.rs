@@ -14,8 +14,8 @@ pub use crate::membership::links::Links;
 use super::connection::{State, accept};
 use super::guard::Guard;
 use super::listener::{Listener, refused};
+use crate::Result;
 use crate::api::endpoint::Address;
-use crate::api::error::Result;
 
 /// An endpoint that has its address.
 pub struct Endpoint(Listener);

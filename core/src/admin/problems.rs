@@ -3,19 +3,17 @@
 
 use std::sync::Arc;
 
-use seafoam_proto::unstable::CompactSort;
 use seafoam_proto::unstable::{
-    ArbiterTrouble, EngineExt, Fill, LinkFault, OtherList, VoteState, VoterReport, VoterStatus,
+    ArbiterTrouble, CompactSort, EngineExt, Fill, LinkFault, OtherList, VoteState, VoterReport,
+    VoterStatus,
 };
 
 use super::health::Headline;
 use super::value::{ToJson, fields};
 use super::voters;
 use super::wording::list;
-use crate::api::error::Result;
-use crate::api::map::MapInfo;
-use crate::api::validity::{Validity, ValidityState};
 use crate::cluster::Cluster;
+use crate::{MapInfo, Result, Validity, ValidityState};
 
 /// Maximum number of other voter lists, and of members for each, that are named.
 const NAMED: usize = 3;

@@ -2,34 +2,30 @@
 //! well.
 
 use std::collections::BTreeMap;
-use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use http_body_util::BodyExt;
 use hyper::{Method, StatusCode};
+use seafoam_proto::WorkQuery;
+use seafoam_proto::unstable::EngineExt;
 
 use super::answer::{Failure, JSON, Outcome, respond, stream, whole};
 use super::asked::{Asked, USUAL_TIMEOUT};
 use super::events::EventBody;
 use super::query::Parameter;
 use super::source::Leader;
-use super::tasks::RecordRequest;
+use super::tasks::{self, RecordRequest};
 use super::value::{Object, object, read_texts};
-use super::{groups, json, listing, metrics, openapi, page, status, tasks, voters};
+use super::{groups, json, listing, metrics, openapi, page, status, voters};
 use crate::api::config::ALL_CONFIG_KEYS;
-use crate::api::event::{EventKind, EventKinds};
-use crate::api::node::NodeStatus;
-use crate::api::stats::AllStats;
 use crate::cluster::now_millis;
 use crate::coordination::leadership::Resigner;
 use crate::events::EventOptions;
-use crate::limits;
 use crate::runtime::preview_defaults;
 use crate::shared::calls::Call;
-use seafoam_proto::WorkQuery;
-use seafoam_proto::unstable::EngineExt;
+use crate::{AllStats, EventKind, EventKinds, NodeStatus, limits};
 const PLAIN: &str = "text/plain; charset=utf-8";
 /// Start of 2020. A lower term was not derived from a clock.
 const EARLIEST_MILLIS: u64 = 1_577_836_800_000;
@@ -348,7 +344,7 @@ async fn leader(asked: Asked) -> Outcome {
     let Leader { node, term, lease } = asked.member.leader()?;
     // A term that does not follow the clock comes from a cluster whose clocks were set back.
     // After quick changes of the leader, a term is a little ahead of the clock.
-    let (start, now) = (term / crate::limits::TERMS_PER_MILLI, now_millis());
+    let (start, now) = (term / limits::TERMS_PER_MILLI, now_millis());
     let is_time = node.is_some() && (EARLIEST_MILLIS..=now + 1000).contains(&start);
     respond(object!({
         "leader": node,

@@ -7,15 +7,11 @@ use std::task::{Context, Poll};
 
 use futures_core::Stream;
 
-use crate::api::config::AllSettings;
-use crate::api::error::{Error, Result};
-use crate::api::event::Event;
-use crate::api::node::Node;
-use crate::api::validity::{Lease, Validity, Why};
 use crate::cluster::Cluster;
 use crate::cluster::handle::Handle;
 use crate::events::{EventOptions, Events};
 use crate::membership::links::Links;
+use crate::{AllSettings, Error, Event, Lease, Node, Result, Validity, Why};
 
 /// The leader that a member knows.
 pub struct Leader {

@@ -9,7 +9,7 @@ use super::problems::{self, Problem};
 use super::source::Member;
 use super::value::{Object, fields, object};
 use super::voters;
-use crate::api::error::Result;
+use crate::Result;
 use crate::cluster::Cluster;
 use crate::coordination::container::CONTAINER_ADVICE;
 

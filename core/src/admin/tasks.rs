@@ -7,11 +7,9 @@ use seafoam_proto::unstable::EngineExt;
 use tokio::time::{Instant, timeout_at};
 
 use super::value::{ToJson, object};
-use crate::Pending;
-use crate::api::error::Result;
-use crate::api::task::{LockRecord, TaskRecord};
 use crate::cluster::Cluster;
 use crate::shared::calls::Call;
+use crate::{LockRecord, Pending, Result, TaskRecord};
 
 /// Maximum time for which a scrape of the metrics waits for the arbiter.
 const SCRAPE_TIME: Duration = Duration::from_secs(3);

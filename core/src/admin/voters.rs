@@ -8,7 +8,7 @@ use tokio::time::sleep;
 use super::answer::{Failure, Outcome, respond};
 use super::asked::Asked;
 use super::value::object;
-use crate::api::error::Result;
+use crate::Result;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::cluster::Cluster;
 

@@ -6,10 +6,8 @@ use seafoam_stores::unstable::{Clients, Host, Readiness, StoreFactory};
 
 use super::in_process::InProcess;
 use super::{ArbiterAddress, ArbiterKind, Store};
-use crate::api::config::AllSettings;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::log;
 use crate::system::executor::{waiting_for_disk, waiting_for_names};
+use crate::{AllSettings, Error, ErrorCode, Result, log};
 
 pub(crate) fn clients() -> Clients {
     Clients::new(Host {
@@ -39,10 +37,7 @@ pub(crate) fn open_store(
     store.map(Some).map_err(|why| Error::new(ErrorCode::InvalidConfig, format!("arbiter: {why}")))
 }
 
-fn built_in(
-    settings: &AllSettings,
-    address: &ArbiterAddress,
-) -> std::result::Result<Arc<dyn Store>, String> {
+fn built_in(settings: &AllSettings, address: &ArbiterAddress) -> Result<Arc<dyn Store>, String> {
     let cluster = &settings.cluster_name;
     match address.kind() {
         ArbiterKind::InProcess => Ok(Arc::new(InProcess::of(cluster))),
@@ -58,6 +53,6 @@ fn built_in(
 ///
 /// # Errors
 /// The reason why it could not, without credentials.
-pub async fn check_arbiter(settings: &AllSettings) -> std::result::Result<Readiness, String> {
+pub async fn check_arbiter(settings: &AllSettings) -> Result<Readiness, String> {
     clients().check(settings).await
 }

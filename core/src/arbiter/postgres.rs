@@ -5,7 +5,7 @@ use std::sync::mpsc;
 use seafoam_stores::unstable::{DriverCommand, StoreFormat, StoreSurvey};
 
 use super::open::clients;
-use crate::api::config::AllSettings;
+use crate::AllSettings;
 use crate::cluster::prepared::Prepared;
 
 /// Makes a cluster reach PostgreSQL through a driver. The URL in `arbiter` then only names the schema, and the

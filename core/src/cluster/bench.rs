@@ -4,11 +4,9 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
-use crate::Cluster;
-use crate::api::error::Result;
-use crate::api::event::Event;
-use crate::api::label::Label;
 use seafoam_proto::wire::MemberRecord;
+
+use crate::{Cluster, Event, Label, Result};
 
 /// Number of broadcasts that are published together: one datagram holds that many of 64 bytes.
 const PER_DATAGRAM: u32 = 12;

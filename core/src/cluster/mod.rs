@@ -13,15 +13,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::config::AllSettings;
-use crate::api::config::Settings;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::EventKinds;
-use crate::api::joined::Joined;
-use crate::api::node::{META_TAG, Node, NodeRank, NodeStatus};
-use crate::api::receipt::Receipt;
-use crate::api::stats::{AllStats, Stats};
-use crate::api::validity::{Validity, Why};
+use seafoam_proto::unstable::EngineExt;
+
+use crate::api::node::META_TAG;
 use crate::api::value::Arg;
 use crate::cluster::handle::Handle;
 use crate::events::callbacks::{Callback, CallbackHandle, broadcast_call, status_call};
@@ -29,7 +23,10 @@ use crate::events::{EventOptions, Events};
 use crate::log::{ClusterLogger, LogLines};
 use crate::shared::pending::Pending;
 use crate::shared::waiters::Wanted;
-use seafoam_proto::unstable::EngineExt;
+use crate::{
+    AllSettings, AllStats, Error, ErrorCode, EventKinds, Joined, Node, NodeRank, NodeStatus,
+    Receipt, Result, Settings, Stats, Validity, Why,
+};
 
 /// This node's membership in a cluster.
 ///
@@ -797,7 +794,7 @@ live_setters! {
     set_lighthouses lighthouses: Vec<String>, "Adds one voter to the list of the whole cluster, or removes one. Only the leader can do this (see `docs/reference/operations.md`).";
     set_leader_eligible leader_eligible: bool, "Changes whether this node may become the leader.";
     set_leader_priority leader_priority: u8, "Changes the priority of this node in elections. Candidates with a higher priority campaign first.";
-    set_log_level log_level: crate::api::level::LogLevel, "Changes the threshold of the log for the whole process.";
+    set_log_level log_level: crate::LogLevel, "Changes the threshold of the log for the whole process.";
 }
 
 impl fmt::Debug for Cluster {

@@ -7,10 +7,6 @@ use std::sync::Arc;
 
 use seafoam_stores::unstable::StoreFactory;
 
-use crate::api::config::{AllSettings, Config};
-use crate::api::error::Result;
-use crate::api::event::EventKinds;
-use crate::api::node::{Node, NodeStatus};
 use crate::arbiter::{ArbiterKind, Store};
 use crate::cluster::Cluster;
 use crate::cluster::start::{Listeners, start};
@@ -18,6 +14,7 @@ use crate::events::callbacks::{Callback, CallbackHandle, broadcast_call, status_
 use crate::events::{EventOptions, Events};
 use crate::log::{ClusterLogger, LogLines};
 use crate::shared::pending::Pending;
+use crate::{AllSettings, Config, EventKinds, Node, NodeStatus, Result};
 
 /// A cluster that has not started yet, as [`Cluster::prepare`] returns it.
 ///

@@ -6,11 +6,11 @@
 
 use seafoam_proto::unstable::CompactSort;
 
-use crate::api::config::{Config, find};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::config::find;
 use crate::cluster::Cluster;
 use crate::sync::Mutex;
 use crate::system::fork::ForkLocal;
+use crate::{Config, Error, ErrorCode, Result};
 
 static LAST: ForkLocal<Mutex<Option<(Config, Cluster)>>> = ForkLocal::new(Mutex::default);
 

@@ -4,9 +4,7 @@ use std::sync::Arc;
 
 use seafoam_stores::unstable::StoreFactory;
 
-use crate::admin;
-use crate::api::config::{ALL_CONFIG_KEYS, AllSettings, Config};
-use crate::api::error::Result;
+use crate::api::config::ALL_CONFIG_KEYS;
 use crate::arbiter::Store;
 use crate::arbiter::open::open_store;
 use crate::cluster::Cluster;
@@ -19,6 +17,7 @@ use crate::shared::pending::{Pending, pending};
 use crate::shared::{Outlets, Shared};
 use crate::system::executor::{EngineThread, Tasks};
 use crate::system::fork::Home;
+use crate::{AllSettings, Config, Result, admin};
 
 /// The outlets of a cluster that has not started yet.
 pub(crate) struct Listeners {

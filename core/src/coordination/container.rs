@@ -3,9 +3,9 @@
 
 use std::sync::atomic::Ordering;
 
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::log::logged;
 use crate::shared::Shared;
+use crate::{Error, ErrorCode, Result};
 
 /// The consequence for the application, and its fix.
 pub(crate) const CONTAINER_ADVICE: &str = "Replicas in other containers would get the same leads, \

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::Result;
-use crate::api::event::{Event, EventKinds, GroupEvent};
 use crate::api::field::FlatEvent;
 use crate::batch::Flat;
 use crate::events::{Events, Wake};
 use crate::shared::pending::Pending;
+use crate::{Event, EventKinds, GroupEvent, Result};
 
 /// An event of a cluster or of a group.
 #[derive(Clone, PartialEq, Debug)]

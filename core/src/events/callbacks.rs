@@ -10,15 +10,12 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::{Event, EventKind, EventKinds};
-use crate::api::node::{Node, NodeStatus};
 use crate::events::{EventOptions, Events};
-use crate::limits;
 use crate::log::{ClusterLog, logged};
 use crate::sync::Mutex;
 use crate::system::fork::Home;
 use crate::system::thread_mark::ThreadMark;
+use crate::{Error, ErrorCode, Event, EventKind, EventKinds, Node, NodeStatus, Result, limits};
 
 /// Function that is called for each event of the selected kinds.
 pub type Callback = Box<dyn FnMut(&Event) + Send>;

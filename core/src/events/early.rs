@@ -7,9 +7,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::api::event::{Event, EventKind, EventKinds};
 use crate::events::queue::EventType;
-use crate::limits;
+use crate::{Event, EventKind, EventKinds, limits};
 
 /// Payloads of kinds that never had a subscription.
 pub(crate) struct Early {
@@ -89,7 +88,7 @@ impl Early {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::node::NodeStatus;
+    use crate::NodeStatus;
     use crate::events::hub::Hub;
     use crate::events::tests::{all, broadcast, node, open};
 

@@ -3,13 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::{Event, EventKinds};
 use crate::events::early::Early;
 use crate::events::queue::Queue;
 use crate::events::{EventOptions, Events};
-use crate::limits;
 use crate::sync::Mutex;
+use crate::{Error, ErrorCode, Event, EventKinds, Result, limits};
 
 #[derive(Default)]
 struct Queues {

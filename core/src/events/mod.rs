@@ -14,8 +14,6 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-use crate::api::error::Result;
-use crate::api::event::{Event, EventKinds};
 pub use crate::events::hook::Wake;
 use crate::events::hub::{Hub, is_recyclable};
 use crate::events::queue::{EventType, Inner, Queue};
@@ -23,6 +21,7 @@ use crate::limits;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::{Mutex, MutexGuard};
 use crate::system::thread_mark::ThreadMark;
+use crate::{Event, EventKinds, Result};
 
 /// Options of a subscription.
 #[derive(Clone, Copy, Debug, Default)]
@@ -330,8 +329,8 @@ pub(crate) mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use super::*;
-    use crate::api::error::ErrorCode;
-    use crate::api::event::EventKind;
+    use crate::ErrorCode;
+    use crate::EventKind;
     use crate::api::node::{DATACENTER_NONE, Node, NodeRank, NodeStatus, PING_NO_DATA};
 
     pub(crate) fn node(name: &str, status: NodeStatus) -> Arc<Node> {

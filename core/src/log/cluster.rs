@@ -1,14 +1,14 @@
 //! The log of one cluster. Each line that its tasks and calls write is marked with its names.
 
 use std::cell::RefCell;
-use std::future::{Future, poll_fn};
+use std::future::poll_fn;
 use std::mem::ManuallyDrop;
 use std::sync::{Arc, Weak};
 use std::time::SystemTime;
 
 use super::lines::Lines;
 use super::{ClusterLogger, LogLines, LogRecord, process};
-use crate::api::level::LogLevel;
+use crate::LogLevel;
 use crate::sync::Mutex;
 use crate::system::fork::{ForkLocal, Home};
 

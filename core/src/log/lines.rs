@@ -203,7 +203,7 @@ mod tests {
     use std::sync::mpsc;
 
     use super::*;
-    use crate::api::level::LogLevel;
+    use crate::LogLevel;
 
     #[test]
     fn a_slow_logger_loses_the_oldest_lines_which_are_counted() {

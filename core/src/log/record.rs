@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use crate::api::level::LogLevel;
+use crate::LogLevel;
 
 /// One line of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,10 +1,7 @@
 //! The lines about members that join, die, leave or return.
 
-use crate::api::event::Event;
-use crate::api::level::LogLevel;
-use crate::api::node::NodeStatus;
-
 use super::{is_logged, logged};
+use crate::{Event, LogLevel, NodeStatus};
 
 /// Maximum number of names in the line about new members. A node that joins a large cluster learns
 /// of all members at once.

@@ -4,7 +4,7 @@ use tracing::subscriber::NoSubscriber;
 use tracing::{Level, dispatcher, event};
 
 use super::LogRecord;
-use crate::api::level::LogLevel;
+use crate::LogLevel;
 
 /// Returns whether there is a subscriber. It may be interested in other events only.
 pub(super) fn write(line: &LogRecord) -> bool {

@@ -5,11 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
-use crate::api::about::About;
-use crate::api::config::Settings;
-use crate::api::error::Result;
 use crate::cluster::Cluster;
 use crate::shared::pending::{Pending, pending};
+use crate::{About, Result, Settings};
 
 /// Interval at which a waiting call checks whether the answers have arrived.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);

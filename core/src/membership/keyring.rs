@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::keys::{KeyInfo, MemberKeys};
-use crate::cluster::Cluster;
-use crate::shared::calls::Call;
-use crate::shared::pending::Pending;
 use seafoam_proto::secure::{Key, KeyId, KeyList};
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Engine, Goal};
+
+use crate::cluster::Cluster;
+use crate::shared::calls::Call;
+use crate::shared::pending::Pending;
+use crate::{Error, ErrorCode, KeyInfo, MemberKeys, Result};
 
 /// Creates an encryption key: 32 random bytes in base64.
 ///

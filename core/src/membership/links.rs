@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::api::event::{Event, LinkDirection};
-use crate::api::node::NodeStatus;
 use seafoam_proto::SortedMap;
+
+use crate::{Event, LinkDirection, NodeStatus};
 
 /// One-way links between a node and other members, by the name of the other member.
 #[derive(Clone, Debug, Default)]

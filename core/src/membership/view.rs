@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::api::event::Event;
-use crate::api::node::{Node, NodeStatus};
-use crate::api::validity::Validity;
-use crate::membership::links::Links;
 use seafoam_proto::unstable::owner_indexes;
 use seafoam_proto::{Change, Time};
+
+use crate::membership::links::Links;
+use crate::{Event, Node, NodeStatus, Validity};
 
 /// Copy of the engine's table, and of the quorum and the leader.
 pub(crate) struct View {

@@ -5,23 +5,20 @@ use std::fmt;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use crate::api::error::Result;
-use crate::api::event::GroupEvent;
-use crate::api::node::Node;
-use crate::api::receipt::Receipt;
+use seafoam_proto::unstable::{EngineExt, SubjectCall};
+use seafoam_proto::{Engine, Time};
+
 use crate::cluster::Cluster;
 use crate::cluster::handle::Handle;
 use crate::events::Events;
 use crate::events::any_event::AnyEvents;
 use crate::events::queue::Queue;
-use crate::limits;
 use crate::messaging::serve::Serving;
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::pending::{Pending, Promise};
 use crate::shared::waiters::Wanted;
-use seafoam_proto::unstable::{EngineExt, SubjectCall};
-use seafoam_proto::{Engine, Time};
+use crate::{GroupEvent, Node, Receipt, Result, limits};
 
 /// This program's membership in a group: processes that run the same service, for example.
 ///

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::api::event::GroupEvent;
-use crate::api::node::Node;
+use crate::{GroupEvent, Node};
 
 /// What a member has [announced](crate::Group::announce).
 #[derive(Clone, PartialEq, Debug)]

@@ -3,16 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::Result;
-use crate::api::event::GroupEvent;
-use crate::api::receipt::Receipt;
+use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+
 use crate::events::Events;
-use crate::limits;
 use crate::messaging::group::{Group, results_as_events};
 use crate::messaging::presence::PresenceEntry;
 use crate::shared::calls::Call;
 use crate::shared::pending::{Pending, Promise};
-use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+use crate::{GroupEvent, Receipt, Result, limits};
 
 /// **Subjects and presence**
 impl Group {

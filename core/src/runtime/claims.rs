@@ -18,17 +18,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use base64ct::{Base64Unpadded, Encoding};
-
-use super::state::StateDir;
-use crate::LogLevel;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::log::{LogLimiter, logged};
-use crate::shared::Shared;
-use crate::system::wall_millis;
 use seafoam_proto::claims::{ClaimWrite, Memory, StoredClaims};
 use seafoam_proto::hash::checksum;
 use seafoam_proto::unstable::{EngineExt, RegisterRow};
 use seafoam_proto::wire::{ClaimRow, RowId};
+
+use super::state::StateDir;
+use crate::log::{LogLimiter, logged};
+use crate::shared::Shared;
+use crate::system::wall_millis;
+use crate::{Error, ErrorCode, LogLevel, Result};
 
 const NAME: &str = "claims";
 const TITLE: &str = "seafoam claims 1";
@@ -204,7 +203,7 @@ fn parse_registers(text: &str, now_millis: u64) -> Vec<RegisterRow> {
 
 /// Reads what is intact. An incomplete last line is a write that a crash has cut, and no vote
 /// depends on it. Any other bad line means that the memory is lost.
-fn parse(text: &str, cluster: &str, now_millis: u64) -> std::result::Result<StoredClaims, Refusal> {
+fn parse(text: &str, cluster: &str, now_millis: u64) -> Result<StoredClaims, Refusal> {
     let mut lines = checked_lines(text);
     let [title, of, memory] = [(); 3].map(|()| lines.next().flatten());
     if title.is_some_and(|title| title != TITLE) {

@@ -1,7 +1,7 @@
 //! The task that connects an engine with its sockets and its clock.
 
 use std::cell::Cell;
-use std::future::{Future, poll_fn};
+use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -11,6 +11,10 @@ use std::task::Poll;
 use std::time::Duration;
 
 use seafoam_os::{Alarm, Datagrams, Inbox, NamedSocket, TIMER_DELAY, is_truncated};
+use seafoam_proto::election::{ListFile, TermFile};
+use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::will::WillAction;
+use seafoam_proto::{Engine, StreamKind, Time, Transmit, WatchAction};
 use tokio::sync::futures::Notified;
 
 use super::dial::Dialer;
@@ -27,10 +31,6 @@ use crate::limits;
 use crate::log::LogLimiter;
 use crate::shared::Shared;
 use crate::system::address::{Scope, plain, scoped};
-use seafoam_proto::election::{ListFile, TermFile};
-use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::will::WillAction;
-use seafoam_proto::{Engine, StreamKind, Time, Transmit, WatchAction};
 
 /// Number of received datagrams after which the resulting packets are sent.
 const BATCH: usize = 32;

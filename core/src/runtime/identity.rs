@@ -2,14 +2,14 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use seafoam_proto::LocalNode;
+
 use super::resolve::Target;
 use super::{seeds, store_route};
-use crate::api::config::{AllSettings, Settings};
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::log::logged;
 use crate::system::address::{self, Choice, Reach};
 use crate::system::{generation, host, random};
-use seafoam_proto::LocalNode;
+use crate::{AllSettings, Error, ErrorCode, Result, Settings};
 
 /// Determines the identity of the local node, and how it chose its address if none is configured.
 pub(super) async fn identity(

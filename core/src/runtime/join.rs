@@ -10,17 +10,13 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::hosts::{Host, Seed};
-use super::ports::exchange_with;
-use super::ports::is_own;
+use super::ports::{exchange_with, is_own};
 use super::resolve::short;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::joined::{JoinFailure, JoinReason, Joined};
-use crate::api::node::{Node, NodeStatus};
-use crate::limits;
 use crate::shared::Shared;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::shared::seeds::{Failure, loopback_hint};
 use crate::system::host::is_elsewhere;
+use crate::{Error, ErrorCode, JoinFailure, JoinReason, Joined, Node, NodeStatus, Result, limits};
 
 /// Delay before an address is contacted again that gave no answer.
 const PAUSE: Duration = Duration::from_millis(250);

@@ -3,14 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use seafoam_os::read_into;
-use seafoam_os::{check_private, is_pipe, open_at_once};
+use seafoam_os::{check_private, is_pipe, open_at_once, read_into};
 use seafoam_proto::secure::{Key, KeyList};
 use zeroize::Zeroizing;
 
-use crate::api::config::Settings;
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::system::System;
+use crate::{Error, ErrorCode, Result, Settings};
 
 /// Maximum size of a key file. It has room for eight keys with long comments.
 const FILE_BYTES: u64 = 64 << 10;

@@ -7,6 +7,11 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use seafoam_proto::claims::StoredClaims;
+use seafoam_proto::election::ListFile;
+use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::{Engine, LocalNode, Time};
+
 use super::dial::Dialer;
 use super::driver::{Driver, Endpoint};
 use super::follow::Follower;
@@ -16,24 +21,17 @@ use super::multicast::Multicast;
 use super::ports::PortSearch;
 use super::state::StateDir;
 use super::stream::Acceptor;
-use super::udp::Sockets;
+use super::udp::{self, Sockets};
 use super::{
     aes, arbiter, claims, keys, learned, list, machine, peers, second_port, seeds, spawn, term,
-    udp, will,
+    will,
 };
-use crate::api::about::About;
-use crate::api::config::{AllSettings, Settings};
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::arbiter::Store;
-use crate::limits;
 use crate::log::{ClusterLog, logged};
 use crate::shared::{Outlets, Shared, defect};
 use crate::system::executor::{Tasks, waiting_for_disk};
 use crate::system::{System, host, wall_millis};
-use seafoam_proto::claims::StoredClaims;
-use seafoam_proto::election::ListFile;
-use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::{Engine, LocalNode, Time};
+use crate::{About, AllSettings, Error, ErrorCode, Result, Settings, limits};
 
 /// Port of addresses without one if this node listens on any free port.
 const DEFAULT_PORT: u16 = 9999;

@@ -4,13 +4,13 @@
 
 use std::io;
 
-use super::state::StateDir;
-use crate::api::config::Settings;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::rules::check_own_lighthouse;
-use crate::log::logged;
 use seafoam_proto::LocalNode;
 use seafoam_proto::election::ListFile;
+
+use super::state::StateDir;
+use crate::api::rules::check_own_lighthouse;
+use crate::log::logged;
+use crate::{Error, ErrorCode, Result, Settings};
 
 pub(super) const NAME: &str = "list";
 

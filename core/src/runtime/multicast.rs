@@ -16,12 +16,11 @@ use tokio::net::UdpSocket;
 use tokio::sync::Notify;
 
 use super::udp::{CloseOnFork, new_socket};
-use crate::api::config::Settings;
-use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::sync::Mutex;
 use crate::system::address::{interfaces_of, plain};
+use crate::{Settings, limits};
 
 /// Time after which the group is joined again on interfaces that have refused it.
 const RETRY_AFTER: Duration = Duration::from_secs(30);

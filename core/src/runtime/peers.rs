@@ -5,9 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::state::{self, StateDir, Stored};
-use crate::api::node::NodeStatus;
-use crate::limits;
 use crate::shared::Shared;
+use crate::{NodeStatus, limits};
 
 pub(super) const PEERS: Stored = Stored { name: "peers", title: "seafoam peers 1" };
 /// Interval at which the addresses are saved if they have changed.

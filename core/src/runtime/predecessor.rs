@@ -8,11 +8,10 @@ use std::time::Duration;
 use seafoam_proto::unstable::EngineExt;
 use tokio::time::{Instant, sleep};
 
-use super::ports::exchange_with;
-use super::ports::is_own;
+use super::ports::{exchange_with, is_own};
 use super::resolve::Target;
 use super::seeds::{FIRST_PAUSE, LONGEST_PAUSE};
-use crate::api::value::LeaderScope;
+use crate::LeaderScope;
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::shared::seeds::Failure;

@@ -8,14 +8,12 @@ use seafoam_proto::unstable::CompactSort;
 
 use super::hosts::Seed;
 use super::seeds::{FIRST_PAUSE, LONGEST_PAUSE, SeedLog};
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::node::{Node, NodeStatus};
 use crate::api::value::split_host;
-use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::system::address::plain;
 use crate::system::executor::waiting_for_names;
+use crate::{Error, ErrorCode, Node, NodeStatus, Result, limits};
 
 /// A host and a port, as a user specified them.
 #[derive(Clone, PartialEq, Eq, Debug)]

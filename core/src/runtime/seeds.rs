@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::hosts::{self, Addresses, Seed};
 use super::ports::{PortSearch, is_own, visit};
 use super::resolve::Target;
-use crate::api::config::Settings;
+use crate::Settings;
 use crate::api::value::split_host;
 use crate::log::logged;
 use crate::shared::Shared;

@@ -8,11 +8,11 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::config::{Config, Settings};
-use crate::api::error::Result;
+use seafoam_proto::unstable::EngineExt;
+
 use crate::log::logged;
 use crate::shared::Shared;
-use seafoam_proto::unstable::EngineExt;
+use crate::{Config, Result, Settings};
 
 /// Interval between two checks of the voters on this host.
 const INTERVAL: Duration = Duration::from_secs(1);

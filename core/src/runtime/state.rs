@@ -216,7 +216,7 @@ fn parse<T>(
     title: &str,
     cluster: &str,
     entry: impl Fn(&str) -> Option<T>,
-) -> std::result::Result<Vec<T>, &'static str> {
+) -> Result<Vec<T>, &'static str> {
     const DAMAGED: &str = "the file is damaged";
     let end = text.rfind("end ").ok_or(DAMAGED)?;
     let (body, sum) = text.split_at_checked(end).ok_or(DAMAGED)?;

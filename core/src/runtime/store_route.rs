@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv6Addr};
 
 use super::resolve::Target;
 use super::seeds;
-use crate::api::config::AllSettings;
+use crate::AllSettings;
 use crate::system::address::Host;
 use crate::system::{container, host};
 

@@ -1,6 +1,5 @@
 //! TCP exchanges that other nodes start.
 
-use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;

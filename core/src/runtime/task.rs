@@ -1,6 +1,6 @@
 //! The tasks of a cluster on the engine thread.
 
-use std::future::{Future, poll_fn};
+use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;

@@ -2,11 +2,11 @@
 
 use std::io;
 
-use super::state::StateDir;
-use crate::api::config::Settings;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::log::logged;
 use seafoam_proto::election::{StoredTerm, TermFile};
+
+use super::state::StateDir;
+use crate::log::logged;
+use crate::{Error, ErrorCode, Result, Settings};
 
 pub(super) const NAME: &str = "term";
 
@@ -16,7 +16,7 @@ impl StateDir {
         self.replace_durably(NAME, &file.render())
     }
 
-    fn load_term(&self) -> std::result::Result<StoredTerm, String> {
+    fn load_term(&self) -> Result<StoredTerm, String> {
         let path = self.path().join(NAME);
         match self.read(NAME) {
             Ok(text) => TermFile::parse(&text)

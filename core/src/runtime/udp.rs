@@ -15,11 +15,11 @@ use seafoam_os::{
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
 
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::sync::Mutex;
 use crate::system::address::{Scope, plain, scoped};
 use crate::system::fork::ForkLocal;
 use crate::system::host::interface_of;
+use crate::{Error, ErrorCode, Result};
 
 /// Maximum number of connections that wait to be accepted. It is large enough for all members of a
 /// cluster that starts at once to join at the first attempt.

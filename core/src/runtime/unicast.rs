@@ -3,15 +3,14 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use seafoam_proto::{Engine, Time};
+
 use super::resolve::{Target, short};
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::node::NodeStatus;
 use crate::api::value::split_host;
-use crate::limits;
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::pending::{Pending, Promise, pending};
-use seafoam_proto::{Engine, Time};
+use crate::{Error, ErrorCode, NodeStatus, Result, limits};
 
 /// The node that a name or an address refers to.
 enum Recipient {

@@ -12,9 +12,9 @@ use std::task::{Context, Poll};
 use seafoam_os::will::{Children, Listener, Sender, place};
 use seafoam_proto::will::{DROP_NOTE, REVOKE, WillAction};
 
-use crate::api::error::{Error, ErrorCode};
 use crate::log::logged;
 use crate::shared::Shared;
+use crate::{Error, ErrorCode};
 
 /// Enables wills if the configuration and the system allow them, and makes this node a custodian.
 pub(super) fn start(shared: &Arc<Shared>) -> OwnWill {

@@ -8,22 +8,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::GroupEvent;
-use crate::api::keys::MemberKeys;
-use crate::api::label::Label;
-use crate::api::map::{MapChanges, MapCounter, MapEntry};
-use crate::api::receipt::Receipt;
-use crate::api::task::{LockRecord, TaskRecord};
+use seafoam_proto::Ordered;
+use seafoam_proto::unstable::{Finding, MapReply};
+
 use crate::api::work::WorkReport;
 use crate::events::queue::Queue;
-use crate::limits;
 use crate::messaging::presence::PresenceEntry;
 use crate::shared::cancellation::{Cancellations, Canceller};
 use crate::shared::pending::Promise;
 use crate::sync::Mutex;
-use seafoam_proto::Ordered;
-use seafoam_proto::unstable::{Finding, MapReply};
+use crate::{
+    Error, ErrorCode, GroupEvent, Label, LockRecord, MapChanges, MapCounter, MapEntry, MemberKeys,
+    Receipt, Result, TaskRecord, limits,
+};
 
 /// A waiting call, with the destination of its result.
 pub(crate) enum Call {

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::api::stats::Stats;
+use crate::Stats;
 
 macro_rules! counters {
     ($($field:ident),* $(,)?) => {

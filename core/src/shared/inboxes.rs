@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::api::error::Error;
-use crate::api::event::GroupEvent;
+use seafoam_proto::SortedMap;
+
 use crate::events::queue::{Batch, Queue};
 use crate::sync::Mutex;
 use crate::system::thread_mark::ThreadMark;
-use seafoam_proto::SortedMap;
+use crate::{Error, GroupEvent};
 
 struct Inbox {
     queue: Arc<Queue<GroupEvent>>,

@@ -30,18 +30,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use seafoam_proto::secure::KeyList;
+use seafoam_proto::unstable::{EngineExt, FramePath, HoldKey};
+use seafoam_proto::{Engine, LocalNode, Time};
 use tokio::sync::{Notify, Semaphore};
 
-use crate::api::config::AllSettings;
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::lighthouses::ValidityRule;
-use crate::api::node::Node;
-use crate::api::receipt::Receipt;
-use crate::api::stats::Stats;
 use crate::events::callbacks::Callbacks;
 use crate::events::hub::Hub;
 use crate::events::{EventOptions, Events};
-use crate::limits;
 use crate::log::{ClusterLog, is_logged, logged};
 use crate::membership::view::View;
 use crate::shared::pending::{Pending, Promise, pending};
@@ -49,6 +46,7 @@ use crate::sync::{Mutex, RwLock};
 use crate::system::clock::Clock;
 use crate::system::executor::Tasks;
 use crate::system::fork::Home;
+use crate::{AllSettings, Error, ErrorCode, Node, Receipt, Result, Stats, limits};
 use batching::Batching;
 use calls::{Call, Calls, Reply};
 use connections::GroupConnections;
@@ -59,9 +57,6 @@ use leaving::Leaving;
 use machine::MachineSockets;
 use outbox::{Burst, Outbox};
 use peers::PeerAddresses;
-use seafoam_proto::secure::KeyList;
-use seafoam_proto::unstable::{EngineExt, FramePath, HoldKey};
-use seafoam_proto::{Engine, LocalNode, Time};
 use search::{Found, Search};
 use seeds::Seeds;
 use waiters::{Deliveries, Met, Readiness, Waiters, Wanted};
@@ -584,8 +579,8 @@ pub(crate) fn defect() -> Error {
 mod tests {
     use std::time::Duration;
 
-    use crate::api::error::ErrorCode;
-    use crate::api::event::Event;
+    use crate::ErrorCode;
+    use crate::Event;
     use crate::{Cluster, Config, EventOptions};
 
     const LONG: Duration = Duration::from_secs(20);

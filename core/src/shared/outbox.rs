@@ -10,11 +10,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::sync::Notify;
 
-use crate::api::error::Error;
-use crate::api::receipt::Receipt;
-use crate::limits;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::Mutex;
+use crate::{Error, Receipt, limits};
 
 #[derive(Default)]
 pub(crate) struct Outbox {

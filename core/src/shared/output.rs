@@ -5,17 +5,16 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::{Engine, GroupAction, Notice, Time, WorkNotice};
+
 use super::batching::DIRECT_WRITES;
 use super::calls::Reply;
 use super::holds::Due;
 use super::{Shared, defect};
-use crate::api::event::{Event, GroupEvent};
-use crate::api::label::Label;
-use crate::api::receipt::Receipt;
 use crate::log::is_logged;
 use crate::system::executor::is_engine_thread;
-use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::{Engine, GroupAction, Notice, Time, WorkNotice};
+use crate::{Event, GroupEvent, Label, Receipt};
 
 /// Time for which a member continues after another process has taken its name.
 const CONFLICT_GRACE: Duration = Duration::from_secs(5);

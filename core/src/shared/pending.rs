@@ -2,19 +2,17 @@
 //! thread.
 
 use std::fmt;
-use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::events::hook::call_hook;
-use crate::limits;
 use crate::shared::cancellation::Canceller;
 use crate::sync::{Condvar, Mutex, MutexGuard};
 use crate::system::fork::Home;
 use crate::system::thread_mark::ThreadMark;
+use crate::{Error, ErrorCode, Result, limits};
 
 /// Function that is called once when a result arrives. It runs on the engine's thread, so it must
 /// only set a flag or write to an eventfd.

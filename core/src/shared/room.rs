@@ -8,7 +8,7 @@
 //! therefore reserve all that they still need elsewhere, in turn. The reserve is larger than the
 //! largest message, so a turn never waits for a message that waits itself.
 
-use std::future::{Future, poll_fn};
+use std::future::poll_fn;
 use std::pin::pin;
 use std::task::Poll;
 

@@ -9,16 +9,15 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
+use seafoam_proto::unstable::SeedEvidence;
+use seafoam_proto::{SortedMap, StreamFailure};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::timeout;
 
-use crate::api::joined::JoinReason;
-use crate::limits;
 use crate::sync::Mutex;
 use crate::system::host::is_elsewhere;
+use crate::{JoinReason, limits};
 use first_contact::FirstContact;
-use seafoam_proto::unstable::SeedEvidence;
-use seafoam_proto::{SortedMap, StreamFailure};
 
 /// Maximum number of seeds that an error describes.
 const EXPLAINED: usize = 8;

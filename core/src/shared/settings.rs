@@ -6,12 +6,12 @@
 
 use std::collections::BTreeMap;
 
-use super::Shared;
-use crate::api::config::AllSettings;
-use crate::api::error::Result;
-use crate::api::rules::{check_meta, tags_text};
 use seafoam_proto::Engine;
 use seafoam_proto::secure::KeyList;
+
+use super::Shared;
+use crate::api::rules::{check_meta, tags_text};
+use crate::{AllSettings, Result};
 
 impl Shared {
     /// Returns the current value of every configuration key.

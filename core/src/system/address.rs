@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use seafoam_proto::unstable::CompactSort;
 
 use super::host;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::{Error, ErrorCode, Result};
 
 /// Number of the interface on which this node reaches link-local IPv6 addresses, or 0 if there is
 /// none. It changes when the node advertises an address of another interface.

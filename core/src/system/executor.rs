@@ -1,7 +1,6 @@
 //! The engine thread of the process. It starts with the first cluster and ends with the last one.
 
 use std::cell::Cell;
-use std::future::Future;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -11,11 +10,11 @@ use tokio::runtime::{Builder, Handle};
 use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::task::JoinSet;
 
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::events::wakeups;
 use crate::log::{LogLimiter, carried};
 use crate::sync::Mutex;
 use crate::system::fork::{ForkLocal, Home};
+use crate::{Error, ErrorCode, Result};
 
 /// Maximum number of threads that wait for the system's resolver.
 const LOOKUP_THREADS: usize = 16;

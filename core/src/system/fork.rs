@@ -14,7 +14,7 @@ use std::sync::OnceLock;
 
 use seafoam_os::forks;
 
-use crate::api::error::{Error, Result};
+use crate::{Error, Result};
 
 /// The process that created an object.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

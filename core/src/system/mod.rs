@@ -11,8 +11,9 @@ pub(crate) mod thread_mark;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::api::error::{Error, ErrorCode, Result};
 use seafoam_proto::secure::Entropy;
+
+use crate::{Error, ErrorCode, Result};
 
 /// The system's random number generator.
 pub(crate) struct System;
@@ -25,7 +26,7 @@ impl Entropy for System {
 
 /// Fills a buffer with random bytes. In a static program with glibc, the crate `getrandom` always
 /// opens `/dev/random`, which a chroot lacks, so it is only the second choice.
-fn fill_random(bytes: &mut [u8]) -> std::result::Result<(), getrandom::Error> {
+fn fill_random(bytes: &mut [u8]) -> Result<(), getrandom::Error> {
     if seafoam_os::fill_random(bytes) { Ok(()) } else { getrandom::fill(bytes) }
 }
 

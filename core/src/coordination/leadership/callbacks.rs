@@ -6,10 +6,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::validity::Lease;
+use seafoam_proto::unstable::HoldKey;
+
 use crate::events::callbacks::spawn_for_callbacks;
-use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::shared::holders::Sign;
@@ -17,7 +16,7 @@ use crate::shared::pending::Pending;
 use crate::sync::{Condvar, Mutex};
 use crate::system::fork::Home;
 use crate::system::thread_mark::ThreadMark;
-use seafoam_proto::unstable::HoldKey;
+use crate::{Error, ErrorCode, Lease, Result, limits};
 
 type Elected = Box<dyn FnMut(&Lease) + Send>;
 type Lost = Box<dyn FnMut(u64) + Send>;

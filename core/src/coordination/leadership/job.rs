@@ -3,12 +3,12 @@
 use std::fmt;
 use std::sync::Arc;
 
+use seafoam_proto::unstable::HoldKey;
+
 use super::{Leadership, LeadershipHandle};
-use crate::api::error::Result;
-use crate::api::validity::Lease;
 use crate::cluster::Cluster;
 use crate::shared::pending::Pending;
-use seafoam_proto::unstable::HoldKey;
+use crate::{Lease, Result};
 
 impl Cluster {
     /// Returns a job: a named leadership, independent of all others.

@@ -8,18 +8,16 @@ mod tenures;
 mod until_lost;
 
 use std::fmt;
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::node::Node;
-use crate::api::validity::Lease;
+use seafoam_proto::unstable::{EngineExt, HoldKey};
+
 use crate::cluster::Cluster;
 use crate::shared::Shared;
 use crate::shared::holders::Sign;
 use crate::shared::pending::Pending;
-use seafoam_proto::unstable::{EngineExt, HoldKey};
+use crate::{Error, ErrorCode, Lease, Node, Result};
 
 pub(crate) use callbacks::LeadershipCallbacks;
 pub use callbacks::LeadershipHandle;

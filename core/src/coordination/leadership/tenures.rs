@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use crate::api::validity::Lease;
+use seafoam_proto::unstable::{EngineExt, HoldKey, WorkState};
+
+use crate::Lease;
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::holders::{Holders, Sign};
 use crate::shared::holds::Waiter;
 use crate::shared::pending::{Pending, pending};
-use seafoam_proto::unstable::{EngineExt, HoldKey, WorkState};
 
 /// Returns the key of a job, or that of the lead.
 pub(crate) fn key_of(job: Option<&str>) -> HoldKey {

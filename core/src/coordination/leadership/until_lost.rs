@@ -1,10 +1,9 @@
 //! Runs a future only while its tenure, run or lock is held.
 
-use std::future::Future;
 use std::pin::pin;
 use std::task::Poll;
 
-use crate::api::error::Result;
+use crate::Result;
 use crate::shared::pending::Pending;
 
 /// Returns the result of `work`, or drops it and returns `None` if the hold ends first. `is_held` runs

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::unstable::EngineExt;
+
 use super::{Closing, Run, Runner, while_held};
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::task::LockOptions;
 use crate::cluster::Cluster;
 use crate::shared::pending::{Pending, pending};
-use seafoam_proto::unstable::EngineExt;
+use crate::{Error, ErrorCode, LockOptions, Result};
 
 /// The result of an attempt to acquire a lock.
 #[derive(Debug)]

@@ -8,12 +8,11 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::task::{TaskOptions, TaskRecord};
 use crate::cluster::Cluster;
 use crate::coordination::leadership::{key_of, run_until_lost};
 use crate::shared::calls::Call;
 use crate::shared::pending::Pending;
+use crate::{Error, ErrorCode, Result, TaskOptions, TaskRecord};
 pub use lock::{Lock, TryLock};
 use runner::Source;
 pub use runner::{Run, Runner};

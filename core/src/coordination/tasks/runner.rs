@@ -5,15 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use seafoam_proto::unstable::{EngineExt, HoldKey, RunId, RunStatus};
+
 use super::lock::lost_lock;
 use super::supervisor::Supervisor;
-use crate::api::error::{ErrorCode, Result};
 use crate::cluster::Cluster;
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::shared::holds::{Until, Waiter};
 use crate::shared::pending::Pending;
-use seafoam_proto::unstable::{EngineExt, HoldKey, RunId, RunStatus};
+use crate::{ErrorCode, Result};
 
 /// Hands out the runs that this process gets. A binding repeats `ready`, `start`, the application's function
 /// and `end` until `ready` gives false, and then calls `close`.

@@ -3,18 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::Time;
+use seafoam_proto::unstable::HoldKey;
 use tokio::time::{sleep, timeout};
 
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::validity::Lease;
-use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::shared::holders::Sign;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::Mutex;
-use seafoam_proto::Time;
-use seafoam_proto::unstable::HoldKey;
+use crate::{Error, ErrorCode, Lease, Result, limits};
 
 /// Bounds of the pause between two runs. It doubles with each failure in a row.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);

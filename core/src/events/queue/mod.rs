@@ -8,16 +8,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::Waker;
 
-use crate::api::error::{Error, Result};
-use crate::api::event::{Event, EventKind, EventKinds, GroupEvent, StateKey};
-use crate::api::node::NodeStatus;
+use crate::api::event::StateKey;
 use crate::events::hook::{Wake, call_hook};
 use crate::events::wakeups::wake_soon;
-use crate::limits;
 use crate::shared::cancellation::Canceller;
 use crate::sync::{Condvar, Mutex, MutexGuard};
 use crate::system::fork::Home;
 use crate::system::thread_mark::ThreadMark;
+use crate::{Error, Event, EventKind, EventKinds, GroupEvent, NodeStatus, Result, limits};
 pub(crate) use encoded::Batch;
 use encoded::Batches;
 pub(crate) use requests::Scheduler;
@@ -572,7 +570,7 @@ impl<E: EventType> Queue<E> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::validity::Validity;
+    use crate::Validity;
 
     #[test]
     fn batches_keep_their_place_among_other_events_and_are_reported_as_read() {

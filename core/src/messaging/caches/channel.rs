@@ -5,12 +5,9 @@ use std::time::Duration;
 
 use super::format::{Entries, Format};
 use super::history::Histories;
-use crate::api::error::{ErrorCode, Result};
-use crate::api::event::GroupEvent;
-use crate::api::node::NodeStatus;
-use crate::api::receipt::Receipt;
 use crate::messaging::group::Group;
 use crate::shared::pending::Pending;
+use crate::{ErrorCode, GroupEvent, NodeStatus, Receipt, Result};
 
 /// Maximum time that a caller waits for a member, which may be paused or dead.
 const CONFIRM_TIME: Duration = Duration::from_millis(500);

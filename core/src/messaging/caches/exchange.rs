@@ -13,15 +13,12 @@ use super::channel::Channel;
 use super::format::{COMMON_GROUP, Entries, Format};
 use super::history::{Histories, History};
 use super::inbox::Inbox;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::{EventKind, EventKinds, GroupEvent};
-use crate::api::receipt::Receipt;
 use crate::cluster::Cluster;
 use crate::events::{EventOptions, Events};
-use crate::limits;
 use crate::log::logged;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::Mutex;
+use crate::{Error, ErrorCode, EventKind, EventKinds, GroupEvent, Receipt, Result, limits};
 
 /// Interval between retries, and between checks whether a bridge is needed.
 pub(super) const TICK: Duration = Duration::from_millis(500);

@@ -4,9 +4,8 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use super::format::Entries;
-use crate::api::error::{Error, ErrorCode, Result};
-use crate::limits;
 use crate::shared::pending::{Pending, Promise, pending};
+use crate::{Error, ErrorCode, Result, limits};
 
 /// An entry that the application must remove.
 #[derive(Debug)]

@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::{self, JoinHandle};
 
 use super::link::CacheLink;
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::cluster::Cluster;
 use crate::log::logged;
 use crate::shared::pending::Pending;
 use crate::system::fork::Home;
+use crate::{Error, ErrorCode, Result};
 
 type Remove = Box<dyn Fn(Option<&str>) + Send + Sync>;
 

@@ -8,12 +8,12 @@ use tokio::time::timeout;
 
 use super::exchange::{Exchange, SharedInbox, TICK};
 use super::inbox::Invalidation;
-use crate::api::error::{Error, ErrorCode, Result};
 use crate::cluster::Cluster;
 use crate::runtime::spawn;
 use crate::shared::pending::Pending;
 use crate::shared::{Shared, defect};
 use crate::sync::Mutex;
+use crate::{Error, ErrorCode, Result};
 
 /// Maximum length of the name of a cache. With its prefix, it is also the name of a group.
 const NAME_BYTES: usize = 58;

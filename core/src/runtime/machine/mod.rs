@@ -3,7 +3,7 @@
 mod host;
 mod seeds;
 
-use std::future::{Future, poll_fn};
+use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
 use std::sync::atomic::Ordering;

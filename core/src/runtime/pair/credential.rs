@@ -21,10 +21,10 @@ use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, DistinguishedName, Error,
     InconsistentKeys, PeerIncompatible, ServerConfig, SignatureScheme,
 };
+use seafoam_proto::secure::Key;
 use zeroize::Zeroizing;
 
 use crate::runtime::aes;
-use seafoam_proto::secure::Key;
 
 /// The bytes in front of the seed in the PKCS #8 form of an Ed25519 key (RFC 8410, section 7).
 const PKCS8_PREFIX: &[u8] = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20";
