@@ -75,10 +75,10 @@ pub(super) struct CallHead {
 
 impl CallHead {
     pub(super) fn encode(self, out: &mut Vec<u8>) {
-        out.put(&self.caller.to_le_bytes());
-        [self.number, self.oldest_open, self.deadline.0]
-            .into_iter()
-            .for_each(|number| out.put_varint(number));
+        out.put_u32(self.caller);
+        out.put_varint(self.number);
+        out.put_varint(self.oldest_open);
+        out.put_varint(self.deadline.0);
     }
 
     pub(super) fn decode(fields: &mut Reader<'_>) -> Result<Self, DecodeError> {
@@ -177,7 +177,7 @@ impl Change {
     }
 
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
-        out.put(&self.epoch.to_le_bytes());
+        out.put_u64(self.epoch);
         out.push(self.effect.as_ref().map_or(0, |effect| 1 + u8::from(effect.is_removal)));
         self.effect.iter().for_each(|effect| effect.row.encode(out));
         out.push(self.result.is_some().into());

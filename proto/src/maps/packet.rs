@@ -110,7 +110,7 @@ pub(super) enum Packet<'a> {
 fn put_fields(out: &mut Vec<u8>, kind: u8, numbers: &[u64], flags: &[bool]) {
     out.push(kind);
     numbers.iter().for_each(|number| out.put_varint(*number));
-    out.push(flags.iter().rfold(0, |bits, flag| bits << 1 | u8::from(*flag)));
+    out.put_flags(flags);
 }
 
 fn take_numbers<const N: usize>(fields: &mut Reader<'_>) -> Result<[u64; N], DecodeError> {
@@ -121,20 +121,15 @@ fn take_numbers<const N: usize>(fields: &mut Reader<'_>) -> Result<[u64; N], Dec
     Ok(numbers)
 }
 
-fn take_flags<const N: usize>(fields: &mut Reader<'_>) -> Result<[bool; N], DecodeError> {
-    let bits = fields.u8()?;
-    Ok(std::array::from_fn(|place| bits >> place & 1 == 1))
-}
-
 impl<'a> Packet<'a> {
     pub(super) fn encode(&self, map: u64) -> Vec<u8> {
         let mut out = Vec::with_capacity(256);
-        out.put(&map.to_le_bytes());
+        out.put_u64(map);
         match self {
             Self::Status { is_request, abilities, machine, record } => {
                 let flags = [*is_request, abilities.can_relay, abilities.has_final_log];
                 put_fields(&mut out, 1, &[], &flags);
-                out.put(&machine.to_le_bytes());
+                out.put_u64(*machine);
                 record.encode(&mut out);
             }
             Self::ToPrimary(head, calls) => {
@@ -190,8 +185,8 @@ impl<'a> Packet<'a> {
             }
             Self::Relayed { from, to, packet } => {
                 out.push(5);
-                out.put(&from.to_le_bytes());
-                out.put(&to.to_le_bytes());
+                out.put_u32(*from);
+                out.put_u32(*to);
                 out.put(packet);
             }
         }
@@ -204,7 +199,7 @@ impl<'a> Packet<'a> {
         let map = fields.u64()?;
         let packet = match fields.u8()? {
             1 => {
-                let [is_request, can_relay, has_final_log] = take_flags(fields)?;
+                let [is_request, can_relay, has_final_log] = fields.flags()?;
                 let (abilities, machine) = (Abilities { can_relay, has_final_log }, fields.u64()?);
                 Self::Status { is_request, abilities, machine, record: MapRecord::decode(fields)? }
             }
@@ -212,7 +207,7 @@ impl<'a> Packet<'a> {
                 let [session, epoch, index, received_bytes, round, matched, first_epoch] =
                     take_numbers(fields)?;
                 let [wants_copy, is_leaving, is_lasting, has_called_ready, has_resigned] =
-                    take_flags(fields)?;
+                    fields.flags()?;
                 let head = ToPrimary {
                     session,
                     epoch,
@@ -233,7 +228,7 @@ impl<'a> Packet<'a> {
                 let [session, offset, clock, round, entries, bytes, max_bytes, lease_end] =
                     take_numbers(fields)?;
                 let [wants_ack, is_serving, is_ready, wants_successor, has_diverged, has_resigned] =
-                    take_flags(fields)?;
+                    fields.flags()?;
                 let (clock, standing) = (
                     Time(clock),
                     Standing { is_serving, is_ready, wants_successor, has_diverged, has_resigned },

@@ -35,8 +35,8 @@ struct Cursor {
 impl Cursor {
     fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
-        out.put(&self.generation.to_le_bytes());
-        out.put(&self.version.to_le_bytes());
+        out.put_u64(self.generation);
+        out.put_u64(self.version);
         self.listed.iter().for_each(|key| out.put_prefixed(key));
         out
     }

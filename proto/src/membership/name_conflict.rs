@@ -26,9 +26,7 @@ use crate::membership::members::SELF;
 use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
-use crate::wire::{
-    Carrier, FrameReader, FrameStep, Identity, MemberRecord, Packet, Record, Status,
-};
+use crate::wire::{Identity, MemberRecord, Record, Status, packets};
 
 /// Age up to which a node without contact to others counts as new.
 const NEWCOMER: Duration = Duration::from_secs(3);
@@ -191,20 +189,12 @@ impl Membership {
 
     /// Applies the records of a table that have this node's name before all others, so that a node that
     /// must wait does not begin to probe members.
-    pub(super) fn check_name_first(
-        &mut self,
-        layers: &mut impl Layers,
-        now: Time,
-        mut table: &[u8],
-    ) {
+    pub(super) fn check_name_first(&mut self, layers: &mut impl Layers, now: Time, table: &[u8]) {
         if !self.own_name.waits || !self.is_newcomer(now) {
             return;
         }
-        let (mut reader, name) = (FrameReader::new(), self.ctx.me().identity.name);
-        while let Ok(FrameStep::Frame(frame)) = reader.step(&mut table) {
-            let Ok(packet) = Packet::decode(frame, self.ctx.cluster_tag, Carrier::Stream) else {
-                return;
-            };
+        let name = self.ctx.me().identity.name;
+        for packet in packets(table, self.ctx.cluster_tag).map_while(Result::ok) {
             let speaker = packet.message.sender().unwrap_or(0);
             for record in packet.records.map_while(Result::ok) {
                 if let Record::Member(record) = record

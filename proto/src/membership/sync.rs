@@ -7,16 +7,13 @@ use std::time::Duration;
 use super::Membership;
 use super::layers::{Admission, Layers, MembershipEvent};
 use super::merge::UpdateSource;
+use crate::limits;
 use crate::membership::members::SELF;
 use crate::output::{StreamFailure, StreamKind, Transmit};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::wire::{
-    Carrier, DecodeError, FrameReader, FrameStep, FrameWriter, MAX_FRAME_BYTES, Message, Packet,
-    Record,
-};
-use crate::{hash, limits};
+use crate::wire::{DecodeError, FrameWriter, Message, Record, first_packet, packets, write_stream};
 
 /// Minimum interval between exchanges caused by different digests, for each member in the table,
 /// because a whole table travels in both directions.
@@ -42,7 +39,7 @@ fn pause_of(members: usize) -> Duration {
     PAUSE_A_MEMBER.saturating_mul(members).clamp(LEAST_PAUSE, FULL_PAUSE)
 }
 
-/// What a node sends when it begins an exchange.
+/// What a node sends in an exchange.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Offer {
     Table,
@@ -91,13 +88,8 @@ impl Syncs {
 }
 
 /// Returns the first message of a TCP stream.
-pub(crate) fn first_message(mut bytes: &[u8], cluster_tag: u32) -> Option<Message> {
-    let mut reader = FrameReader::new();
-    let Ok(FrameStep::Frame(frame)) = reader.step(&mut bytes) else {
-        return None;
-    };
-    let packet = Packet::decode(frame, cluster_tag, Carrier::Stream).ok()?;
-    Some(packet.message)
+pub(crate) fn first_message(bytes: &[u8], cluster_tag: u32) -> Option<Message> {
+    Some(first_packet(bytes, cluster_tag).ok()?.message)
 }
 
 impl Membership {
@@ -166,11 +158,7 @@ impl Membership {
         self.ctx.stats.syncs_started += 1;
         let flags = self.room_flag_at(to) | self.seed_flag();
         let message = Message::SyncRequest { from: self.ctx.short_id(), flags };
-        let request = match offer {
-            Offer::Table => self.full_state(admission, now, &message),
-            Offer::OwnRecord => self.own_state(admission, now, &message),
-            Offer::Credential => self.credential_only(admission, now, &message),
-        };
+        let request = self.encode_offer(admission, now, &message, offer);
         self.ctx.transmits.push_back(Transmit::Stream {
             to,
             token,
@@ -179,14 +167,29 @@ impl Membership {
         });
     }
 
-    fn full_state(&self, admission: &dyn Admission, now: Time, message: &Message) -> Vec<u8> {
+    /// Returns this node's side of an exchange.
+    fn encode_offer(
+        &self,
+        admission: &dyn Admission,
+        now: Time,
+        message: &Message,
+        offer: Offer,
+    ) -> Vec<u8> {
+        write_stream(self.ctx.cluster_tag, message, 0, |frames| {
+            if let Some(record) = admission.credential(now) {
+                frames.push(&record);
+            }
+            match offer {
+                Offer::Table => self.write_table(now, message, frames),
+                Offer::OwnRecord => _ = frames.push_member(&self.ctx.me()),
+                Offer::Credential => return,
+            }
+            self.write_departures(now, frames);
+        })
+    }
+
+    fn write_table(&self, now: Time, message: &Message, frames: &mut FrameWriter<'_>) {
         let hides_self = self.hides_name(now);
-        let mut bytes = Vec::new();
-        let mut frames =
-            FrameWriter::new(&mut bytes, self.ctx.cluster_tag, message, MAX_FRAME_BYTES);
-        if let Some(record) = admission.credential(now) {
-            frames.push(&record);
-        }
         // Before the members, which are judged by it.
         for word in self.datacenters.reports_about(self.ctx.settings.datacenter) {
             frames.push(&Record::Datacenter(word));
@@ -201,23 +204,6 @@ impl Membership {
                 frames.push(&Record::Newcomer(member.record()));
             }
         }
-        self.write_departures(now, &mut frames);
-        frames.finish();
-        bytes
-    }
-
-    /// Returns a message with this node's own record only.
-    fn own_state(&self, admission: &dyn Admission, now: Time, message: &Message) -> Vec<u8> {
-        let mut bytes = Vec::new();
-        let mut frames =
-            FrameWriter::new(&mut bytes, self.ctx.cluster_tag, message, MAX_FRAME_BYTES);
-        if let Some(record) = admission.credential(now) {
-            frames.push(&record);
-        }
-        frames.push_member(&self.ctx.me());
-        self.write_departures(now, &mut frames);
-        frames.finish();
-        bytes
     }
 
     /// Responds to the first side of a table exchange. `asker` is the short id of its sender.
@@ -237,13 +223,13 @@ impl Membership {
             return None;
         }
         if layers.admission().admits(&mut self.ctx, now, from, request) == Some(false) {
-            return Some(self.credential_only(layers.admission(), now, &message));
+            return Some(self.encode_offer(layers.admission(), now, &message, Offer::Credential));
         }
         if asker.is_some_and(|short_id| self.ctx.members.by_short_id(short_id).is_none()) {
             self.join_wave.note_newcomer(now);
         }
         let was_hidden = self.hides_name(now);
-        let mut answer = self.full_state(layers.admission(), now, &message);
+        let mut answer = self.encode_offer(layers.admission(), now, &message, Offer::Table);
         match self.take_frames(layers, now, request, true, None) {
             Ok((speaker, said)) => {
                 self.ctx.stats.syncs_served += 1;
@@ -253,13 +239,14 @@ impl Membership {
                 if no_room != 0 {
                     let flags = flags | no_room;
                     let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
-                    answer = self.full_state(layers.admission(), now, &message);
+                    answer = self.encode_offer(layers.admission(), now, &message, Offer::Table);
                 }
                 if asker != Some(self.ctx.short_id()) {
                     self.establish(layers, now, None);
                 }
                 if was_hidden && !self.hides_name(now) {
-                    answer = self.own_state(layers.admission(), now, &message); // it knew nobody else
+                    // It knew nobody else.
+                    answer = self.encode_offer(layers.admission(), now, &message, Offer::OwnRecord);
                 }
                 Some(answer)
             }
@@ -357,59 +344,42 @@ impl Membership {
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        mut bytes: &[u8],
+        bytes: &[u8],
         gossips: bool,
         mut listed: Option<&mut PagedSet<u32>>,
     ) -> Result<(u32, u8), DecodeError> {
         self.check_name_first(layers, now, bytes);
-        let mut reader = FrameReader::new();
         let was_alone = self.ctx.members.len() == 1;
         let mut said = 0;
         let mut source = UpdateSource { reply_to: None, speaker: 0, gossips };
         let mut heard = true; // nobody speaks yet
-        loop {
-            match reader.step(&mut bytes)? {
-                FrameStep::Frame(frame) => {
-                    let packet = Packet::decode(frame, self.ctx.cluster_tag, Carrier::Stream)?;
-                    if let Message::SyncRequest { from, flags }
-                    | Message::SyncResponse { from, flags } = packet.message
-                    {
-                        (source.speaker, said) = (from, flags);
-                        self.departures.note_exchange(now, from);
-                        heard = self.note_stream_sender(layers, now, from);
+        for packet in packets(bytes, self.ctx.cluster_tag) {
+            let packet = packet?;
+            if let Message::SyncRequest { from, flags } | Message::SyncResponse { from, flags } =
+                packet.message
+            {
+                (source.speaker, said) = (from, flags);
+                self.departures.note_exchange(now, from);
+                heard = self.note_stream_sender(layers, now, from);
+            }
+            for record in packet.records {
+                #[expect(clippy::wildcard_enum_match_arm, reason = "a table has no other records")]
+                match record? {
+                    Record::Newcomer(member) if self.is_name_in_use(&member) => {}
+                    Record::Member(member) | Record::Newcomer(member) => {
+                        if let Some(listed) = &mut listed {
+                            listed.insert(member.identity.short_id());
+                        }
+                        self.apply_update(layers, now, &member, source);
+                        // An unknown sender becomes known by its own record.
+                        heard = heard || self.note_stream_sender(layers, now, source.speaker);
                     }
-                    for record in packet.records {
-                        let record = record?;
-                        let member = if let Record::Member(member) = &record {
-                            Some(member)
-                        } else if let Record::Newcomer(member) = &record {
-                            Some(member).filter(|member| !self.is_name_in_use(member))
-                        } else {
-                            None
-                        };
-                        if let Some(member) = member {
-                            if let Some(listed) = &mut listed {
-                                listed.insert(hash::short_id(&member.identity));
-                            }
-                            self.apply_update(layers, now, member, source);
-                            // An unknown sender becomes known by its own record.
-                            heard = heard || self.note_stream_sender(layers, now, source.speaker);
-                        }
-                        if let Record::Datacenter(word) = &record {
-                            self.apply_datacenter_record(layers, now, word);
-                        }
-                        if let Record::Heard { peer, millis } = record {
-                            self.read_departure(now, source.speaker, peer, millis);
-                        }
-                        if let Record::Tombstone(tombstone) = record {
-                            self.apply_tombstone(layers, now, tombstone, source);
-                        }
+                    Record::Datacenter(word) => self.apply_datacenter_record(layers, now, &word),
+                    Record::Heard { peer, millis } => {
+                        self.read_departure(now, source.speaker, peer, millis);
                     }
-                }
-                FrameStep::End => break,
-                FrameStep::More => {
-                    reader.finish()?;
-                    break;
+                    Record::Tombstone(it) => self.apply_tombstone(layers, now, it, source),
+                    _ => {}
                 }
             }
         }
@@ -455,18 +425,6 @@ impl Membership {
         if due && now >= self.syncs.not_before && !self.waits_for_wave(now) {
             self.sync_with(admission, now, address);
         }
-    }
-
-    /// Returns one side of an exchange without any member.
-    fn credential_only(&self, admission: &dyn Admission, now: Time, message: &Message) -> Vec<u8> {
-        let mut bytes = Vec::new();
-        let mut frames =
-            FrameWriter::new(&mut bytes, self.ctx.cluster_tag, message, MAX_FRAME_BYTES);
-        if let Some(record) = admission.credential(now) {
-            frames.push(&record);
-        }
-        frames.finish();
-        bytes
     }
 
     /// Returns whether the records of a packet count, outside of a table exchange. A node that addresses

@@ -13,15 +13,10 @@ pub(crate) fn encode(about: &About) -> Vec<u8> {
     let mut bytes = Vec::new();
     bytes.put_varint(about.pid.into());
     bytes.put_varint(about.started_millis);
-    for (text, most) in [
-        (&about.program, limits::PROGRAM_BYTES),
-        (&about.language, limits::LANGUAGE_BYTES),
-        (&about.version, limits::LANGUAGE_BYTES),
-        (&about.host, limits::PROGRAM_BYTES),
-    ] {
-        let end = (0..=most).rev().find(|end| text.is_char_boundary(*end)).unwrap_or(0);
-        bytes.put_prefixed(text.get(..end).unwrap_or_default().as_bytes());
-    }
+    bytes.put_text(&about.program, limits::PROGRAM_BYTES);
+    bytes.put_text(&about.language, limits::LANGUAGE_BYTES);
+    bytes.put_text(&about.version, limits::LANGUAGE_BYTES);
+    bytes.put_text(&about.host, limits::PROGRAM_BYTES);
     bytes
 }
 
@@ -29,10 +24,7 @@ pub(crate) fn encode(about: &About) -> Vec<u8> {
 pub(crate) fn decode(bytes: &[u8]) -> Result<About, DecodeError> {
     let mut reader = Reader::new(bytes);
     let (pid, started_millis) = (reader.varint_u32()?, reader.varint()?);
-    let mut text = || {
-        let text = std::str::from_utf8(reader.prefixed()?);
-        text.map(str::to_owned).map_err(|_| DecodeError::BadField("about"))
-    };
+    let mut text = || reader.text(MAX_BYTES).map(str::to_owned);
     Ok(About {
         program: text()?,
         language: text()?,

@@ -34,7 +34,7 @@
 use std::time::Duration;
 
 use crate::wire::DecodeError;
-use crate::wire::fields::{Reader, Sink};
+use crate::wire::fields::{Reader, Sink, millis};
 use crate::wire::kinds::message as kind;
 use crate::wire::registers::RegisterRow;
 
@@ -174,16 +174,6 @@ const COPYING: u8 = 4;
 const OTHER_VOTERS: u8 = 5;
 const ENDED: u8 = 6;
 
-// Flag of a CLAIM_END.
-const WON: u8 = 1;
-
-// Flags of a CLAIM_PAGE.
-const HAS_NEXT: u8 = 1;
-const BLANK: u8 = 2;
-const FOUNDER: u8 = 4;
-/// Only on a stream.
-const REGISTERS_FOLLOW: u8 = 8;
-
 /// Flags that follow the rows of a CLAIM_PAGE, except in version 0.1.0.
 pub(crate) const SERVES_STREAMS: u8 = 1;
 pub(crate) const HAS_REGISTERS: u8 = 2;
@@ -199,45 +189,45 @@ const RELEASE: u8 = 5;
 impl ClaimMessage {
     /// Writes all fields and returns the kind.
     pub(super) fn put(&self, out: &mut impl Sink, from: u32) -> u8 {
-        out.put(&from.to_le_bytes());
+        out.put_u32(from);
         match *self {
             Self::Ask { key, bid, voters, sent, remember } => {
                 out.put(&key);
                 put_bid(out, bid);
-                out.put(&voters.to_le_bytes());
-                out.put(&sent.to_le_bytes());
-                put_millis(out, remember);
+                out.put_u64(voters);
+                out.put_u64(sent);
+                out.put_u64(millis(remember));
                 kind::CLAIM_ASK
             }
             Self::Vote { bid, sent, answer } => {
                 put_bid(out, bid);
-                out.put(&sent.to_le_bytes());
+                out.put_u64(sent);
                 put_answer(out, answer);
                 kind::CLAIM_VOTE
             }
             Self::End { key, bid, taken, won } => {
                 out.put(&key);
                 put_bid(out, bid);
-                put_millis(out, taken);
-                out.put(&[flag(won, WON)]);
+                out.put_u64(millis(taken));
+                out.put_flags(&[won]);
                 kind::CLAIM_END
             }
             Self::Offer { voters, round } => {
-                out.put(&voters.to_le_bytes());
-                out.put(&round.to_le_bytes());
+                out.put_u64(voters);
+                out.put_u32(round);
                 kind::CLAIM_OFFER
             }
             Self::Pull { voters, round, nonce, start } => {
-                out.put(&voters.to_le_bytes());
-                out.put(&round.to_le_bytes());
-                out.put(&nonce.to_le_bytes());
+                out.put_u64(voters);
+                out.put_u32(round);
+                out.put_u64(nonce);
                 put_row_id(out, start);
                 kind::CLAIM_PULL
             }
             Self::Page { nonce, rows, next, blank, founder } => {
-                out.put(&nonce.to_le_bytes());
+                out.put_u64(nonce);
                 out.put(&[rows]);
-                put_page_flags(out, next, blank, founder);
+                Page { next, blank, founder, ..Page::default() }.put_head(out);
                 kind::CLAIM_PAGE
             }
         }
@@ -258,12 +248,11 @@ impl ClaimMessage {
                 sent: fields.u64()?,
                 answer: take_answer(fields)?,
             },
-            kind::CLAIM_END => Self::End {
-                key: fields.array()?,
-                bid: take_bid(fields)?,
-                taken: take_millis(fields)?,
-                won: fields.u8()? & WON != 0,
-            },
+            kind::CLAIM_END => {
+                let (key, bid, taken) = (fields.array()?, take_bid(fields)?, take_millis(fields)?);
+                let [won] = fields.flags()?;
+                Self::End { key, bid, taken, won }
+            }
             kind::CLAIM_OFFER => Self::Offer { voters: fields.u64()?, round: fields.u32()? },
             kind::CLAIM_PULL => Self::Pull {
                 voters: fields.u64()?,
@@ -273,7 +262,7 @@ impl ClaimMessage {
             },
             kind::CLAIM_PAGE => {
                 let (nonce, rows) = (fields.u64()?, fields.u8()?);
-                let (next, blank, founder) = take_page_flags(fields)?;
+                let Page { next, blank, founder, .. } = Page::take_head(fields)?;
                 Self::Page { nonce, rows, next, blank, founder }
             }
             unknown => return Err(DecodeError::UnknownKind(unknown)),
@@ -288,8 +277,8 @@ impl ClaimRow {
     /// Appends the row to a page.
     pub(crate) fn put(&self, page: &mut Vec<u8>) {
         put_row_id(page, self.id);
-        page.put(&self.attempt.to_le_bytes());
-        put_millis(page, self.remaining);
+        page.put_u32(self.attempt);
+        page.put_u64(millis(self.remaining));
     }
 
     /// Reads the first `count` rows of a page.
@@ -320,17 +309,30 @@ impl Page {
     /// Encodes the response to a [`RowsRequest::Pull`].
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
-        put_page_flags(&mut out, self.next, self.blank, self.founder);
-        out[0] |= flag(self.has_registers, REGISTERS_FOLLOW);
+        self.put_head(&mut out);
         put_rows(&mut out, &self.rows);
         out
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut fields = Reader::new(bytes);
-        let (next, blank, founder) = take_page_flags(&mut fields)?;
-        let has_registers = bytes.first().is_some_and(|flags| flags & REGISTERS_FOLLOW != 0);
-        Ok(Self { rows: take_rows(&mut fields)?, next, blank, founder, has_registers })
+        let head = Self::take_head(&mut fields)?;
+        Ok(Self { rows: take_rows(&mut fields)?, ..head })
+    }
+
+    /// Writes the flags and the start of the next page. Only a stream uses `has_registers`.
+    fn put_head(&self, out: &mut impl Sink) {
+        out.put_flags(&[self.next.is_some(), self.blank, self.founder, self.has_registers]);
+        if let Some(next) = self.next {
+            put_row_id(out, next);
+        }
+    }
+
+    /// Reads all fields but the rows.
+    fn take_head(fields: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let [has_next, blank, founder, has_registers] = fields.flags()?;
+        let next = has_next.then(|| take_row_id(fields)).transpose()?;
+        Ok(Self { rows: Vec::new(), next, blank, founder, has_registers })
     }
 }
 
@@ -353,8 +355,8 @@ impl RowsRequest {
         match self {
             Self::Pull { voters, round, start } => {
                 out.put(&[PULL]);
-                out.put(&voters.to_le_bytes());
-                out.put(&round.to_le_bytes());
+                out.put_u64(*voters);
+                out.put_u32(*round);
                 put_row_id(&mut out, *start);
             }
             Self::Push(rows, registers) => {
@@ -396,7 +398,7 @@ impl RowsRequest {
 }
 
 fn put_rows(out: &mut Vec<u8>, rows: &[ClaimRow]) {
-    out.put(&u32::try_from(rows.len()).unwrap_or(u32::MAX).to_le_bytes());
+    out.put_u32(rows.len() as u32); // the tables are far smaller
     rows.iter().for_each(|row| row.put(out));
 }
 
@@ -405,37 +407,13 @@ fn take_rows(fields: &mut Reader<'_>) -> Result<Vec<ClaimRow>, DecodeError> {
     ClaimRow::take_all(fields.bytes(ClaimRow::BYTES.saturating_mul(count as usize))?, count)
 }
 
-fn put_page_flags(out: &mut impl Sink, next: Option<RowId>, blank: bool, founder: bool) {
-    out.put(&[flag(next.is_some(), HAS_NEXT) | flag(blank, BLANK) | flag(founder, FOUNDER)]);
-    if let Some(next) = next {
-        put_row_id(out, next);
-    }
-}
-
-/// Returns the start of the next page, and whether the sender is blank and a founder.
-fn take_page_flags(fields: &mut Reader<'_>) -> Result<(Option<RowId>, bool, bool), DecodeError> {
-    let flags = fields.u8()?;
-    let next = (flags & HAS_NEXT != 0).then(|| take_row_id(fields)).transpose()?;
-    Ok((next, flags & BLANK != 0, flags & FOUNDER != 0))
-}
-
-const fn flag(is_set: bool, flag: u8) -> u8 {
-    if is_set { flag } else { 0 }
-}
-
-/// Rounds up, so that no receiver forgets a claim early.
-fn put_millis(out: &mut impl Sink, span: Duration) {
-    let millis = span.as_micros().div_ceil(1000);
-    out.put(&u64::try_from(millis).unwrap_or(u64::MAX).to_le_bytes());
-}
-
 fn take_millis(fields: &mut Reader<'_>) -> Result<Duration, DecodeError> {
     fields.u64().map(Duration::from_millis)
 }
 
 fn put_bid(out: &mut impl Sink, bid: Bid) {
-    out.put(&bid.caller.to_le_bytes());
-    out.put(&bid.attempt.to_le_bytes());
+    out.put_u64(bid.caller);
+    out.put_u32(bid.attempt);
 }
 
 fn take_bid(fields: &mut Reader<'_>) -> Result<Bid, DecodeError> {
@@ -447,7 +425,7 @@ fn take_bid(fields: &mut Reader<'_>) -> Result<Bid, DecodeError> {
 
 fn put_row_id(out: &mut impl Sink, id: RowId) {
     out.put(&id.key);
-    out.put(&id.caller.to_le_bytes());
+    out.put_u64(id.caller);
 }
 
 fn take_row_id(fields: &mut Reader<'_>) -> Result<RowId, DecodeError> {
@@ -463,7 +441,7 @@ fn put_answer(out: &mut impl Sink, answer: ClaimAnswer) {
         }
         ClaimAnswer::Taken(remaining) => {
             out.put(&[TAKEN]);
-            put_millis(out, remaining);
+            out.put_u64(millis(remaining));
         }
         ClaimAnswer::Full => out.put(&[FULL]),
         ClaimAnswer::Copying => out.put(&[COPYING]),

@@ -5,14 +5,14 @@ use super::{
     BroadcastRecord, Candidacy, Carrier, DatacenterRecord, DecodeError, Evidence, Header, IndexSet,
     KeyIds, LeaderAnnouncement, MAX_BROADCAST_BYTES, MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES,
     MAX_NAME_BYTES, MAX_PIECE_BYTES, MAX_TAGS_BYTES, MemberRecord, Message, NO_DATACENTER, Record,
-    SHORT_NAME_BYTES, Status, VERSION, WitnessSet,
+    SHORT_NAME_BYTES, Status, Tally, Tombstone, VERSION, WitnessSet,
 };
 use crate::wire::claims::ClaimMessage;
 use crate::wire::election::{ElectionMessage, take_owner};
 use crate::wire::fields::Reader;
 use crate::wire::kinds::{
-    ELIGIBLE, HAS_CANDIDACY, HAS_DATACENTER, HAS_SOURCE, HAS_TAGS, LIGHTHOUSE, RECEIPT_WANTED,
-    SEEKS, STATUS_MASK, WITNESS_MASK, WITNESS_SHIFT, message as kind, record,
+    HAS_CANDIDACY, HAS_DATACENTER, HAS_SOURCE, HAS_TAGS, LIGHTHOUSE, RECEIPT_WANTED, STATUS_MASK,
+    WITNESS_MASK, WITNESS_SHIFT, message as kind, record,
 };
 
 /// A datagram or frame with a decoded message. Its records are decoded on demand.
@@ -58,6 +58,35 @@ impl<'a> Packet<'a> {
         let records = RecordIter { rest: reader.rest(), skipped: 0 };
         Ok(Self { header, message, records })
     }
+}
+
+/// Decodes the frames of a stream that has arrived completely. Returns `Truncated` where the sequence breaks off.
+/// Do not use it after an error.
+pub(crate) fn packets(
+    mut stream: &[u8],
+    cluster_tag: u32,
+) -> impl Iterator<Item = Result<Packet<'_>, DecodeError>> {
+    std::iter::from_fn(move || {
+        let frame = take_frame(&mut stream).transpose()?;
+        Some(frame.and_then(|frame| Packet::decode(frame, cluster_tag, Carrier::Stream)))
+    })
+}
+
+/// Decodes the first frame of a stream.
+pub(crate) fn first_packet(stream: &[u8], cluster_tag: u32) -> Result<Packet<'_>, DecodeError> {
+    packets(stream, cluster_tag).next().unwrap_or(Err(DecodeError::Truncated))
+}
+
+/// Returns `None` at the end of the sequence.
+fn take_frame<'a>(stream: &mut &'a [u8]) -> Result<Option<&'a [u8]>, DecodeError> {
+    let mut reader = Reader::new(stream);
+    let frame = match reader.u32()? as usize {
+        0 => return Ok(None),
+        length @ ..=MAX_FRAME_BYTES => reader.bytes(length)?,
+        _ => return Err(DecodeError::Oversized),
+    };
+    *stream = reader.rest();
+    Ok(Some(frame))
 }
 
 /// Checks the version before the length, so that short input of another protocol counts as
@@ -172,12 +201,11 @@ fn decode_message(kind: u8, mut fields: Reader<'_>) -> Result<Message, DecodeErr
             epoch: fields.u64()?,
             delivered: fields.u64()?,
         },
-        kind::PREPARE..=kind::LIST_NEWS => {
-            let (from, configuration) = (fields.u32()?, fields.u64()?);
-            let word =
-                ElectionMessage::take(kind, &mut fields)?.ok_or(DecodeError::UnknownKind(kind))?;
-            Message::Elect { from, configuration, word }
-        }
+        kind::PREPARE..=kind::LIST_NEWS => Message::Elect {
+            from: fields.u32()?,
+            configuration: fields.u64()?,
+            word: ElectionMessage::take(kind, &mut fields)?,
+        },
         unknown => return Err(DecodeError::UnknownKind(unknown)),
     })
 }
@@ -185,8 +213,8 @@ fn decode_message(kind: u8, mut fields: Reader<'_>) -> Result<Message, DecodeErr
 /// Ignores ids beyond the capacity, because later versions may send more.
 fn decode_key_ids(fields: &mut Reader<'_>) -> Result<KeyIds, DecodeError> {
     let count = usize::from(fields.u8()?);
-    let ids = fields.bytes(2 * count)?.chunks_exact(2);
-    Ok(ids.filter_map(|id| <[u8; 2]>::try_from(id).ok()).map(u16::from_le_bytes).collect())
+    let (ids, _) = fields.bytes(2 * count)?.as_chunks();
+    Ok(ids.iter().copied().map(u16::from_le_bytes).collect())
 }
 
 /// Iterator over the records of a packet.
@@ -213,19 +241,11 @@ impl Iterator for RecordIter<'_> {
     fn next(&mut self) -> Option<Self::Item> {
         while !self.rest.is_empty() {
             let mut reader = Reader::new(self.rest);
-            match decode_record(&mut reader) {
-                Ok(Some(record)) => {
-                    self.rest = reader.rest();
-                    return Some(Ok(record));
-                }
-                Ok(None) => {
-                    self.rest = reader.rest();
-                    self.skipped += 1;
-                }
-                Err(error) => {
-                    self.rest = &[];
-                    return Some(Err(error));
-                }
+            let record = decode_record(&mut reader);
+            self.rest = if record.is_ok() { reader.rest() } else { &[] };
+            match record.transpose() {
+                None => self.skipped += 1,
+                known => return known,
             }
         }
         None
@@ -257,7 +277,7 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
         record::NEWCOMER => Record::Newcomer(decode_member(&mut body, SHORT_NAME_BYTES)?),
         record::LONG_NEWCOMER => Record::Newcomer(decode_member(&mut body, MAX_NAME_BYTES)?),
         record::WORK_DETAILS => Record::WorkDetails(body.shared(MAX_PIECE_BYTES)?),
-        record::TALLY => Record::Tally(super::Tally {
+        record::TALLY => Record::Tally(Tally {
             origin: body.u32()?,
             member: body.u32()?,
             after: body.varint_u32()?,
@@ -290,11 +310,11 @@ fn decode_announcement(body: &mut Reader<'_>) -> Result<Record, DecodeError> {
     })
 }
 
-fn decode_tombstone(body: &mut Reader<'_>) -> Result<super::Tombstone, DecodeError> {
+fn decode_tombstone(body: &mut Reader<'_>) -> Result<Tombstone, DecodeError> {
     let flags = body.u8()?;
     let (address, identity) = body.addressed_identity(flags, MAX_NAME_BYTES)?;
     let (incarnation, age_millis) = (body.varint_u32()?, body.varint_u32()?);
-    Ok(super::Tombstone { identity, address, incarnation, age_millis })
+    Ok(Tombstone { identity, address, incarnation, age_millis })
 }
 
 fn decode_indexes(body: &mut Reader<'_>) -> Result<IndexSet, DecodeError> {
@@ -318,8 +338,7 @@ fn decode_member(body: &mut Reader<'_>, name_bytes: usize) -> Result<MemberRecor
     let has = |flag: u8| flags & flag != 0;
     let datacenter = if has(HAS_DATACENTER) { body.u8()? } else { NO_DATACENTER };
     let candidacy = if has(HAS_CANDIDACY) {
-        let flags = body.u8()?;
-        let (eligible, seeks) = (flags & ELIGIBLE != 0, flags & SEEKS != 0);
+        let [eligible, seeks] = body.flags()?;
         Candidacy { eligible, priority: body.u8()?, seeks }
     } else {
         Candidacy::default()

@@ -48,7 +48,7 @@
 use std::time::Duration;
 
 use crate::wire::DecodeError;
-use crate::wire::fields::{Reader, Sink};
+use crate::wire::fields::{Reader, Sink, millis};
 use crate::wire::kinds::message as kind;
 use crate::wire::votes::{
     Accept, Accepted, Answer, Ballot, HighestTerm, Owner, Prepare, Promise, Verdict,
@@ -144,10 +144,6 @@ pub enum ElectionMessage {
     },
 }
 
-// Flags of PREPARE and PROMISE.
-const PRE_VOTE: u8 = 1;
-const TERM_IS_YOURS: u8 = 2;
-
 // Answers in a PROMISE.
 const FREE: u8 = 0;
 const OWN: u8 = 1;
@@ -158,14 +154,6 @@ const REJECTED: u8 = 3;
 const VERDICT_ACCEPTED: u8 = 0;
 const VERDICT_REFUSED: u8 = 1;
 const VERDICT_ACCEPTED_DURABLY: u8 = 2;
-
-// Flags of a TERM_TELL.
-const HAS_TERM: u8 = 1;
-const HAS_OWNER: u8 = 2;
-
-// Flags of a LIST_TELL.
-const DURABLE: u8 = 1;
-const WRITTEN: u8 = 2;
 
 impl ElectionMessage {
     /// The ballot of the message.
@@ -191,85 +179,84 @@ impl ElectionMessage {
 
     /// Writes all fields and returns the kind.
     pub(super) fn put(&self, out: &mut impl Sink, from: u32, configuration: u64) -> u8 {
-        out.put(&from.to_le_bytes());
-        out.put(&configuration.to_le_bytes());
+        out.put_u32(from);
+        out.put_u64(configuration);
         let Ballot { counter, owner } = self.ballot();
-        out.put(&counter.to_le_bytes());
+        out.put_u32(counter);
         put_owner(out, &owner);
-        match self {
+        match *self {
             Self::Prepare(prepare) => {
-                out.put(&[if prepare.pre_vote { PRE_VOTE } else { 0 }]);
+                out.put_flags(&[prepare.pre_vote]);
                 kind::PREPARE
             }
             Self::Promise { place, vote } => {
-                let pre_vote = if vote.pre_vote { PRE_VOTE } else { 0 };
-                let term_is_yours = if vote.term_is_yours { TERM_IS_YOURS } else { 0 };
-                out.put(&[*place, pre_vote | term_is_yours]);
-                out.put(&vote.term.to_le_bytes());
-                put_answer(out, &vote.answer);
+                out.put(&[place]);
+                out.put_flags(&[vote.pre_vote, vote.term_is_yours]);
+                out.put_u64(vote.term);
+                put_answer(out, vote.answer);
                 kind::PROMISE
             }
             Self::Accept(accept) => {
-                out.put(&accept.term.to_le_bytes());
+                out.put_u64(accept.term);
                 kind::ACCEPT
             }
             Self::Accepted { place, grant, durable } => {
                 match grant.verdict {
-                    Verdict::Granted if *durable => out.put(&[*place, VERDICT_ACCEPTED_DURABLY]),
-                    Verdict::Granted => out.put(&[*place, VERDICT_ACCEPTED]),
+                    Verdict::Granted if durable => out.put(&[place, VERDICT_ACCEPTED_DURABLY]),
+                    Verdict::Granted => out.put(&[place, VERDICT_ACCEPTED]),
                     Verdict::Refused { promised, term } => {
-                        out.put(&[*place, VERDICT_REFUSED]);
-                        out.put(&promised.to_le_bytes());
-                        out.put(&term.to_le_bytes());
+                        out.put(&[place, VERDICT_REFUSED]);
+                        out.put_u32(promised);
+                        out.put_u64(term);
                     }
                 }
                 kind::ACCEPTED
             }
             Self::Release { successor, .. } => {
-                out.put(&successor.to_le_bytes());
+                out.put_u32(successor);
                 kind::RELEASE
             }
             Self::Released { place, .. } => {
-                out.put(&[*place]);
+                out.put(&[place]);
                 kind::RELEASED
             }
             Self::Free(_) => kind::FREE,
             Self::Handoff(_) => kind::HANDOFF,
             Self::TermAsk(_) => kind::TERM_ASK,
             Self::TermTell { place, floor, .. } => {
-                out.put(&[*place]);
-                put_highest_term(out, *floor);
+                out.put(&[place]);
+                put_highest_term(out, floor);
                 kind::TERM_TELL
             }
             Self::ListAsk(_) => kind::LIST_ASK,
             Self::ListTell { place, durable, written, term, .. } => {
-                let flags = if *durable { DURABLE } else { 0 } | if *written { WRITTEN } else { 0 };
-                out.put(&[*place, flags]);
-                out.put(&term.to_le_bytes());
+                out.put(&[place]);
+                out.put_flags(&[durable, written]);
+                out.put_u64(term);
                 kind::LIST_TELL
             }
             Self::ListSet { term, .. } => {
-                out.put(&term.to_le_bytes());
+                out.put_u64(term);
                 kind::LIST_SET
             }
             Self::ListNews { version, .. } => {
-                out.put(&version.to_le_bytes());
+                out.put_u32(version);
                 kind::LIST_NEWS
             }
         }
     }
 
-    /// Returns `None` for a kind that is not an election message.
-    pub(super) fn take(kind: u8, fields: &mut Reader<'_>) -> Result<Option<Self>, DecodeError> {
+    /// Reads the fields after the sender's short id and the configuration.
+    pub(super) fn take(kind: u8, fields: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let ballot = Ballot { counter: fields.u32()?, owner: take_owner(fields)? };
-        Ok(Some(match kind {
+        Ok(match kind {
             kind::PREPARE => {
-                Self::Prepare(Prepare { ballot, pre_vote: fields.u8()? & PRE_VOTE != 0 })
+                let [pre_vote] = fields.flags()?;
+                Self::Prepare(Prepare { ballot, pre_vote })
             }
             kind::PROMISE => {
-                let (place, flags, term) = (fields.u8()?, fields.u8()?, fields.u64()?);
-                let answer = take_answer(fields)?;
-                let (pre_vote, term_is_yours) = (flags & PRE_VOTE != 0, flags & TERM_IS_YOURS != 0);
+                let (place, [pre_vote, term_is_yours]) = (fields.u8()?, fields.flags()?);
+                let (term, answer) = (fields.u64()?, take_answer(fields)?);
                 Self::Promise {
                     place,
                     vote: Promise { ballot, pre_vote, answer, term, term_is_yours },
@@ -299,20 +286,19 @@ impl ElectionMessage {
             }
             kind::LIST_ASK => Self::ListAsk(ballot),
             kind::LIST_TELL => {
-                let (place, flags, term) = (fields.u8()?, fields.u8()?, fields.u64()?);
-                let (durable, written) = (flags & DURABLE != 0, flags & WRITTEN != 0);
-                Self::ListTell { place, ballot, durable, written, term }
+                let (place, [durable, written]) = (fields.u8()?, fields.flags()?);
+                Self::ListTell { place, ballot, durable, written, term: fields.u64()? }
             }
             kind::LIST_SET => Self::ListSet { ballot, term: fields.u64()? },
             kind::LIST_NEWS => Self::ListNews { ballot, version: fields.u32()? },
-            _ => return Ok(None),
-        }))
+            unknown => return Err(DecodeError::UnknownKind(unknown)),
+        })
     }
 }
 
 pub(super) fn put_owner(out: &mut impl Sink, owner: &Owner) {
     for number in [owner.generation, owner.instance, owner.name] {
-        out.put(&number.to_le_bytes());
+        out.put_u64(number);
     }
 }
 
@@ -322,37 +308,34 @@ pub(super) fn take_owner(fields: &mut Reader<'_>) -> Result<Owner, DecodeError> 
 
 fn put_highest_term(out: &mut impl Sink, highest: Option<HighestTerm>) {
     let HighestTerm { term, owner } = highest.unwrap_or_default();
-    let has_term = if highest.is_some() { HAS_TERM } else { 0 };
-    let has_owner = if owner.is_some() { HAS_OWNER } else { 0 };
-    out.put(&[has_term | has_owner]);
-    out.put(&term.to_le_bytes());
+    out.put_flags(&[highest.is_some(), owner.is_some()]);
+    out.put_u64(term);
     if let Some(owner) = owner {
         put_owner(out, &owner);
     }
 }
 
 fn take_highest_term(fields: &mut Reader<'_>) -> Result<Option<HighestTerm>, DecodeError> {
-    let (flags, term) = (fields.u8()?, fields.u64()?);
-    let owner = if flags & HAS_OWNER == 0 { None } else { Some(take_owner(fields)?) };
-    Ok((flags & HAS_TERM != 0).then_some(HighestTerm { term, owner }))
+    let ([has_term, has_owner], term) = (fields.flags()?, fields.u64()?);
+    let owner = has_owner.then(|| take_owner(fields)).transpose()?;
+    Ok(has_term.then_some(HighestTerm { term, owner }))
 }
 
-fn put_answer(out: &mut impl Sink, answer: &Answer) {
+fn put_answer(out: &mut impl Sink, answer: Answer) {
     match answer {
         Answer::Free { own: None } => out.put(&[FREE]),
         Answer::Free { own: Some(counter) } => {
             out.put(&[OWN]);
-            out.put(&counter.to_le_bytes());
+            out.put_u32(counter);
         }
         Answer::Held { owner, remaining } => {
             out.put(&[HELD]);
-            put_owner(out, owner);
-            let millis = remaining.as_micros().div_ceil(1000);
-            out.put(&u32::try_from(millis).unwrap_or(u32::MAX).to_le_bytes());
+            put_owner(out, &owner);
+            out.put_u32(u32::try_from(millis(remaining)).unwrap_or(u32::MAX));
         }
         Answer::Rejected { promised } => {
             out.put(&[REJECTED]);
-            out.put(&promised.to_le_bytes());
+            out.put_u32(promised);
         }
     }
 }
@@ -363,7 +346,7 @@ fn take_answer(fields: &mut Reader<'_>) -> Result<Answer, DecodeError> {
         OWN => Answer::Free { own: Some(fields.u32()?) },
         HELD => Answer::Held {
             owner: take_owner(fields)?,
-            remaining: Duration::from_millis(u64::from(fields.u32()?)),
+            remaining: Duration::from_millis(fields.u32()?.into()),
         },
         REJECTED => Answer::Rejected { promised: fields.u32()? },
         // An unknown answer must not be guessed: that could elect two leaders.

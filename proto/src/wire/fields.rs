@@ -2,8 +2,9 @@
 
 use super::{DecodeError, Identity, is_valid_name};
 use std::fmt::{self, Write};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6};
+use std::net::{IpAddr, SocketAddr, SocketAddrV4, SocketAddrV6};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Address flag: IPv6, 16 bytes instead of 4.
 pub(super) const IPV6: u8 = 1;
@@ -56,6 +57,12 @@ impl<'a> Reader<'a> {
         self.array().map(u64::from_le_bytes)
     }
 
+    /// Reads a byte of flags, the lowest bit first. Further bits are ignored.
+    pub fn flags<const N: usize>(&mut self) -> Result<[bool; N], DecodeError> {
+        let bits = self.u8()?;
+        Ok(std::array::from_fn(|place| bits >> place & 1 == 1))
+    }
+
     /// Reads an unsigned LEB128 number of at most 10 bytes. Longer forms than needed are accepted.
     pub fn varint(&mut self) -> Result<u64, DecodeError> {
         let mut value = 0_u64;
@@ -91,6 +98,12 @@ impl<'a> Reader<'a> {
         self.bytes(length)
     }
 
+    /// Reads a varint length and that many bytes of UTF-8, at most `limit`.
+    pub fn text(&mut self, limit: usize) -> Result<&'a str, DecodeError> {
+        let text = str::from_utf8(self.prefixed()?).ok().filter(|text| text.len() <= limit);
+        text.ok_or(DecodeError::BadField("text"))
+    }
+
     /// Copies the bytes of [`prefixed`](Self::prefixed). Input longer than `limit` is refused
     /// before it is copied.
     pub fn shared(&mut self, limit: usize) -> Result<Arc<[u8]>, DecodeError> {
@@ -100,9 +113,9 @@ impl<'a> Reader<'a> {
 
     pub fn address(&mut self, flags: u8) -> Result<SocketAddr, DecodeError> {
         let ip = if flags & IPV6 == 0 {
-            IpAddr::V4(Ipv4Addr::from(self.array::<4>()?))
+            IpAddr::from(self.array::<4>()?)
         } else {
-            IpAddr::V6(Ipv6Addr::from(self.array::<16>()?))
+            IpAddr::from(self.array::<16>()?)
         };
         Ok(SocketAddr::new(ip, self.u16()?))
     }
@@ -128,10 +141,8 @@ impl<'a> Reader<'a> {
         if !(1..=most).contains(&length) {
             return Err(DecodeError::BadField("name"));
         }
-        match std::str::from_utf8(self.bytes(length)?) {
-            Ok(name) if is_valid_name(name) => Ok(name.into()),
-            Ok(_) | Err(_) => Err(DecodeError::BadField("name")),
-        }
+        let name = str::from_utf8(self.bytes(length)?).ok().filter(|name| is_valid_name(name));
+        name.map(Arc::from).ok_or(DecodeError::BadField("name"))
     }
 }
 
@@ -139,6 +150,19 @@ impl<'a> Reader<'a> {
 /// computes its length.
 pub(crate) trait Sink {
     fn put(&mut self, bytes: &[u8]);
+
+    fn put_u32(&mut self, value: u32) {
+        self.put(&value.to_le_bytes());
+    }
+
+    fn put_u64(&mut self, value: u64) {
+        self.put(&value.to_le_bytes());
+    }
+
+    /// Writes what [`Reader::flags`] reads.
+    fn put_flags(&mut self, flags: &[bool]) {
+        self.put(&[flags.iter().rfold(0, |bits, flag| bits << 1 | u8::from(*flag))]);
+    }
 
     fn put_varint(&mut self, mut value: u64) {
         while value >= 0x80 {
@@ -152,6 +176,12 @@ pub(crate) trait Sink {
     fn put_prefixed(&mut self, bytes: &[u8]) {
         self.put_varint(bytes.len() as u64);
         self.put(bytes);
+    }
+
+    /// Writes what [`Reader::text`] reads. A text that exceeds `limit` is cut.
+    fn put_text(&mut self, text: &str, limit: usize) {
+        let end = (0..=limit.min(text.len())).rfind(|end| text.is_char_boundary(*end));
+        self.put_prefixed(&text.as_bytes()[..end.unwrap_or(0)]);
     }
 
     fn put_address(&mut self, address: &SocketAddr) {
@@ -171,7 +201,7 @@ pub(crate) trait Sink {
             self.put(identity.name.as_bytes());
         }
         self.put_varint(identity.generation);
-        self.put(&identity.instance.to_le_bytes());
+        self.put_u64(identity.instance);
     }
 }
 
@@ -186,6 +216,11 @@ impl Sink for usize {
     fn put(&mut self, bytes: &[u8]) {
         *self += bytes.len();
     }
+}
+
+/// Returns a span in milliseconds. It rounds up, so that nothing expires early at a receiver.
+pub(super) fn millis(span: Duration) -> u64 {
+    u64::try_from(span.as_micros().div_ceil(1000)).unwrap_or(u64::MAX)
 }
 
 pub(super) fn address_flags(address: &SocketAddr) -> u8 {

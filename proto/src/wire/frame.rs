@@ -1,7 +1,7 @@
 //! Framing of TCP streams: each packet follows its length as u32, and length 0 ends a sequence.
 
 use super::{DecodeError, MAX_FRAME_BYTES, MemberRecord, Message, Record};
-use crate::wire::encode::{Body, body_of, put_start};
+use crate::wire::encode::{Body, put_start};
 
 /// Size of a frame that holds any record.
 const MIN_FRAME_BYTES: usize = 2048;
@@ -39,7 +39,7 @@ impl<'a> FrameWriter<'a> {
     /// Appends a record, in a new frame if the current one is full. Returns `false` and writes
     /// nothing if the record cannot be encoded (see [`record_len`](crate::wire::record_len)).
     pub fn push(&mut self, record: &Record) -> bool {
-        self.push_body(body_of(record))
+        self.push_body(Body::record(record))
     }
 
     /// Appends a member record, as [`push`](Self::push) does.
@@ -76,10 +76,22 @@ impl<'a> FrameWriter<'a> {
     fn close_frame(&mut self) {
         // At most `MAX_FRAME_BYTES`.
         let length = self.frame_len() as u32;
-        if let Some(prefix) = self.out.get_mut(self.prefix..self.prefix + PREFIX_BYTES) {
-            prefix.copy_from_slice(&length.to_le_bytes());
-        }
+        self.out[self.prefix..][..PREFIX_BYTES].copy_from_slice(&length.to_le_bytes());
     }
+}
+
+/// Returns a whole sequence with the records that `fill` adds.
+pub(crate) fn write_stream(
+    cluster_tag: u32,
+    message: &Message,
+    capacity: usize,
+    fill: impl FnOnce(&mut FrameWriter<'_>),
+) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(capacity);
+    let mut frames = FrameWriter::new(&mut bytes, cluster_tag, message, MAX_FRAME_BYTES);
+    fill(&mut frames);
+    frames.finish();
+    bytes
 }
 
 /// Result of [`FrameReader::step`].
@@ -139,7 +151,7 @@ impl FrameReader {
         let Some((prefix, _)) = self.buffer.split_first_chunk::<PREFIX_BYTES>() else {
             return Ok(FrameStep::More);
         };
-        let length = usize::try_from(u32::from_le_bytes(*prefix)).unwrap_or(usize::MAX);
+        let length = u32::from_le_bytes(*prefix) as usize;
         if length == 0 {
             self.buffer = Vec::new();
             self.state = State::Ended;
@@ -198,7 +210,7 @@ impl SequenceEnd {
     pub fn find(&mut self, bytes: &[u8]) -> Option<usize> {
         loop {
             let (prefix, _) = bytes.get(self.next..)?.split_first_chunk::<PREFIX_BYTES>()?;
-            let length = usize::try_from(u32::from_le_bytes(*prefix)).ok()?;
+            let length = u32::from_le_bytes(*prefix) as usize;
             if length == 0 && self.next == 0 {
                 return None;
             }

@@ -10,7 +10,7 @@
 
 use crate::time::Time;
 use crate::wire::DecodeError;
-use crate::wire::fields::Reader;
+use crate::wire::fields::{Reader, Sink};
 
 /// Number of rows that fit into the smallest datagram that can be configured.
 pub(crate) const JOB_LEASE_ROWS: usize = 24;
@@ -19,11 +19,11 @@ pub(crate) const JOB_LEASE_ROWS: usize = 24;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Intent {
     /// It has been nominated, and wants to begin.
-    Begin,
+    Begin = 0,
     /// It has begun under this version.
-    Renew,
+    Renew = 1,
     /// Its work under this version has stopped, or will never begin.
-    Release,
+    Release = 2,
 }
 
 /// A request about one job.
@@ -45,15 +45,11 @@ pub(crate) struct JobLeaseMessage {
 impl JobLeaseMessage {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut bytes = vec![u8::from(self.is_response)];
-        bytes.extend(self.sent.0.to_le_bytes());
+        bytes.put_u64(self.sent.0);
         for row in &self.rows {
-            bytes.extend(row.job.to_le_bytes());
-            bytes.extend(row.version.to_le_bytes());
-            bytes.push(match row.intent {
-                Intent::Begin => 0,
-                Intent::Renew => 1,
-                Intent::Release => 2,
-            });
+            bytes.put_u64(row.job);
+            bytes.put_u64(row.version);
+            bytes.push(row.intent as u8);
         }
         bytes
     }

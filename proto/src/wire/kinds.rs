@@ -94,10 +94,6 @@ pub(super) const HAS_DATACENTER: u8 = 1 << 4;
 pub(super) const HAS_SOURCE: u8 = 1 << 5;
 pub(super) const HAS_TAGS: u8 = 1 << 6;
 
-// Flags of a candidacy.
-pub(super) const ELIGIBLE: u8 = 1;
-pub(super) const SEEKS: u8 = 1 << 1;
-
 // Parts of the second byte of a member record: the status, and the number of witnesses.
 pub(super) const STATUS_MASK: u8 = 0b111;
 pub(super) const WITNESS_SHIFT: u8 = 3;

@@ -24,9 +24,11 @@ mod witness;
 
 pub use claims::{Bid, ClaimAnswer, ClaimKey, ClaimMessage, ClaimRow, RowId};
 pub use decode::{Packet, RecordIter};
+pub(crate) use decode::{first_packet, packets};
 pub use election::ElectionMessage;
 pub use encode::{PacketWriter, broadcast_record_len, member_record_len, record_len};
 pub use error::DecodeError;
+pub(crate) use frame::write_stream;
 pub use frame::{FrameReader, FrameStep, FrameWriter, SequenceEnd};
 pub(crate) use kinds::message as kind;
 pub use message::{Carrier, Header, KeyIds, Message};

@@ -24,7 +24,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::fields::{Reader, Sink};
+use super::fields::{Reader, Sink, millis};
 use super::{ClaimKey, DecodeError};
 use crate::limits;
 
@@ -136,11 +136,11 @@ impl RegisterMessage {
         let mut out = Vec::with_capacity(128);
         out.put(&[0]);
         out.put(&self.key);
-        out.put(&self.round.to_le_bytes());
-        out.put(&self.sent.to_le_bytes());
+        out.put_u32(self.round);
+        out.put_u64(self.sent);
         out[0] = match &self.body {
             Body::Request { voters, ballot, proposal } => {
-                out.put(&voters.to_le_bytes());
+                out.put_u64(*voters);
                 put_ballot(&mut out, *ballot);
                 match proposal {
                     Proposal::Prepare { is_forced: false } => PREPARE,
@@ -216,7 +216,7 @@ impl RegisterRow {
 
     /// Appends a count u32 and the rows.
     pub(crate) fn put_all(out: &mut Vec<u8>, rows: &[Self]) {
-        out.put(&u32::try_from(rows.len()).unwrap_or(u32::MAX).to_le_bytes());
+        out.put_u32(rows.len() as u32); // the tables are far smaller
         for row in rows {
             out.put(&row.key);
             put_state(out, &row.state);
@@ -230,8 +230,8 @@ impl RegisterRow {
 }
 
 fn put_ballot(out: &mut Vec<u8>, ballot: Ballot) {
-    out.put(&ballot.counter.to_le_bytes());
-    out.put(&ballot.proposer.to_le_bytes());
+    out.put_u64(ballot.counter);
+    out.put_u32(ballot.proposer);
 }
 
 fn take_ballot(fields: &mut Reader<'_>) -> Result<Ballot, DecodeError> {
@@ -241,11 +241,9 @@ fn take_ballot(fields: &mut Reader<'_>) -> Result<Ballot, DecodeError> {
     }
 }
 
-/// Rounds the times up, so that no receiver ends a hold early.
 fn put_content(out: &mut Vec<u8>, content: &Content) {
-    for time in [content.held, content.kept] {
-        out.put_varint(u64::try_from(time.as_micros().div_ceil(1000)).unwrap_or(u64::MAX));
-    }
+    out.put_varint(millis(content.held));
+    out.put_varint(millis(content.kept));
     out.put_prefixed(&content.value);
 }
 

@@ -37,10 +37,7 @@
 use std::sync::Arc;
 
 use super::fields::{Reader, Sink};
-use super::{
-    Carrier, DecodeError, FrameReader, FrameStep, FrameWriter, MAX_FRAME_BYTES, MAX_PIECE_BYTES,
-    Message, Packet, Record,
-};
+use super::{DecodeError, MAX_PIECE_BYTES, Message, Record, packets, write_stream};
 use crate::api::work::WorkerState;
 use crate::limits;
 
@@ -135,23 +132,21 @@ pub(crate) fn digest(hashes: &[u64]) -> u64 {
 
 /// Returns the frames of a message whose payload follows in pieces.
 pub(crate) fn to_stream(cluster_tag: u32, message: &Message, payload: &[u8]) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(payload.len() + payload.len() / 128 + 64);
-    let mut frames = FrameWriter::new(&mut bytes, cluster_tag, message, MAX_FRAME_BYTES);
-    for piece in payload.chunks(MAX_PIECE_BYTES) {
-        frames.push(&Record::Piece(piece.into()));
-    }
-    frames.finish();
-    bytes
+    write_stream(cluster_tag, message, payload.len() + payload.len() / 128 + 64, |frames| {
+        for piece in payload.chunks(MAX_PIECE_BYTES) {
+            frames.push(&Record::Piece(piece.into()));
+        }
+    })
 }
 
 /// Returns the message of a stream and its joined pieces.
 pub(crate) fn from_stream(
     cluster_tag: u32,
-    mut bytes: &[u8],
+    bytes: &[u8],
 ) -> Result<(Message, Vec<u8>), DecodeError> {
-    let (mut frames, mut message, mut payload) = (FrameReader::new(), None, Vec::new());
-    while let FrameStep::Frame(frame) = frames.step(&mut bytes)? {
-        let packet = Packet::decode(frame, cluster_tag, Carrier::Stream)?;
+    let (mut message, mut payload) = (None, Vec::new());
+    for packet in packets(bytes, cluster_tag) {
+        let packet = packet?;
         if *message.get_or_insert(packet.message) != packet.message {
             return Err(DecodeError::BadField("message kind"));
         }
@@ -161,7 +156,6 @@ pub(crate) fn from_stream(
             }
         }
     }
-    frames.finish()?;
     Ok((message.ok_or(DecodeError::Truncated)?, payload))
 }
 
@@ -183,7 +177,7 @@ impl Question {
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let (kind, name, after) = (reader.u8()?, name(&mut reader)?, name(&mut reader)?);
-        let hashes = hashes(&mut reader)?;
+        let hashes = list(&mut reader, Reader::u64)?;
         match kind {
             0 => Ok(Self::Work { name: (!name.is_empty()).then_some(name), after, known: hashes }),
             1 => Ok(Self::Keys { group: name, hashes }),
@@ -221,11 +215,11 @@ fn put_statement(out: &mut Vec<u8>, name: &str, fact: &Fact) {
     let kind = match fact {
         Fact::Share(share) => {
             body.put(&[share.is_exclusive.into(), share.state.number()]);
-            body.put(&share.digest.to_le_bytes());
+            body.put_u64(share.digest);
             put_hashes(&mut body, &share.listed);
             body.put_varint(share.held.len() as u64);
             for (hash, held) in &share.held {
-                body.put(&hash.to_le_bytes());
+                body.put_u64(*hash);
                 put_held(&mut body, *held);
             }
             1
@@ -289,7 +283,7 @@ pub(crate) fn decode_answer(bytes: &[u8]) -> Result<Vec<Statement>, DecodeError>
             3 => Fact::Leads,
             4 => Fact::Group(assigning(body)?),
             5 => Fact::Candidates(assigning(body)?),
-            6 => Fact::Key(text(body, limits::GROUP_KEY_BYTES)?),
+            6 => Fact::Key(body.text(limits::GROUP_KEY_BYTES)?.into()),
             7 => Fact::More,
             _ => continue,
         };
@@ -302,8 +296,10 @@ pub(crate) fn decode_answer(bytes: &[u8]) -> Result<Vec<Statement>, DecodeError>
 }
 
 fn share(body: &mut Reader<'_>) -> Result<Share, DecodeError> {
-    let (is_exclusive, state, digest) = (body.u8()? & 1 != 0, state(body)?, body.u64()?);
-    let listed = hashes(body)?;
+    let [is_exclusive] = body.flags()?;
+    // A state of a later version counts as a pause: it is one in which the member takes no work.
+    let state = WorkerState::from_number(body.u8()?).unwrap_or(WorkerState::Paused);
+    let (digest, listed) = (body.u64()?, list(body, Reader::u64)?);
     if !listed.is_sorted() {
         return Err(DecodeError::BadField("hashes"));
     }
@@ -315,7 +311,7 @@ fn assigning(body: &mut Reader<'_>) -> Result<Assigning, DecodeError> {
     let wait_millis = body.varint()?;
     let permits = list(body, |body| {
         Ok(Permit {
-            member: text(body, limits::NAME_BYTES)?,
+            member: body.text(limits::NAME_BYTES)?.into(),
             silent_millis: body.varint()?,
             remaining_millis: body.varint()?,
             held: body.prefixed()?.to_vec(),
@@ -327,15 +323,6 @@ fn assigning(body: &mut Reader<'_>) -> Result<Assigning, DecodeError> {
 
 fn held(body: &mut Reader<'_>) -> Result<Held, DecodeError> {
     Ok(Held { token: body.varint()?, since_millis: body.varint()? })
-}
-
-/// A state of a later version counts as a pause: it is one in which the member takes no work.
-fn state(body: &mut Reader<'_>) -> Result<WorkerState, DecodeError> {
-    Ok(WorkerState::from_number(body.u8()?).unwrap_or(WorkerState::Paused))
-}
-
-fn hashes(body: &mut Reader<'_>) -> Result<Vec<u64>, DecodeError> {
-    list(body, Reader::u64)
 }
 
 /// Reads a count and that many items.
@@ -351,12 +338,7 @@ fn list<'a, T>(
 }
 
 fn name(body: &mut Reader<'_>) -> Result<Arc<str>, DecodeError> {
-    text(body, limits::GROUP_NAME_BYTES)
-}
-
-fn text(body: &mut Reader<'_>, most_bytes: usize) -> Result<Arc<str>, DecodeError> {
-    let text = str::from_utf8(body.prefixed()?).ok().filter(|text| text.len() <= most_bytes);
-    text.map(Into::into).ok_or(DecodeError::BadField("text"))
+    body.text(limits::GROUP_NAME_BYTES).map(Arc::from)
 }
 
 #[cfg(test)]

@@ -106,8 +106,9 @@ impl RoleRecord {
                 list.is_none() && origin.is_some(),
             ];
             out.put_prefixed(name.as_bytes());
-            out.put(&[flags.iter().rfold(0, |bits, flag| bits << 1 | u8::from(*flag)), weight]);
-            out.put(&list.or(origin.map(u32::from)).unwrap_or(0).to_le_bytes());
+            out.put_flags(&flags);
+            out.put(&[weight]);
+            out.put_u32(list.or(origin.map(u32::from)).unwrap_or(0));
         }
         out
     }
@@ -119,19 +120,26 @@ impl RoleRecord {
             let name = str::from_utf8(reader.prefixed()?).ok().filter(|it| is_valid_group_name(it));
             let is_next = |name: &&str| roles.keys().next_back().is_none_or(|last| **last < **name);
             let name = name.filter(is_next).ok_or(DecodeError::BadField("group"))?;
-            let (flags, weight, list) = (reader.u8()?, reader.u8()?, reader.u32()?);
+            let [
+                shares_state,
+                lacks_state,
+                has_begun,
+                is_exclusive,
+                only_sends,
+                has_list,
+                has_origin,
+            ] = reader.flags()?;
+            let (weight, list) = (reader.u8()?, reader.u32()?);
             if weight > limits::GROUP_WEIGHT || roles.len() >= limits::GROUPS {
                 return Err(DecodeError::BadField("roles"));
             }
-            let flag = |bit: u8| flags >> bit & 1 != 0;
-            let state = match (flag(0), flag(1)) {
+            let state = match (shares_state, lacks_state) {
                 (false, _) => SharedState::None,
                 (true, true) => SharedState::Missing,
                 (true, false) => SharedState::Present,
             };
-            let (has_begun, is_exclusive, only_sends) = (flag(2), flag(3), flag(4));
-            let origin = u16::try_from(list).ok().filter(|_| flag(6));
-            let list = flag(5).then_some(list);
+            let origin = u16::try_from(list).ok().filter(|_| has_origin);
+            let list = has_list.then_some(list);
             roles.insert(
                 name.into(),
                 Role { state, origin, weight, has_begun, is_exclusive, list, only_sends },

@@ -87,17 +87,14 @@ pub(crate) fn decode_progress(bytes: &[u8]) -> Result<Result<VoterProgress>, Dec
 }
 
 fn encode(kind: u8, text: &str) -> Vec<u8> {
-    let end = (0..=TEXT_BYTES.min(text.len())).rev().find(|end| text.is_char_boundary(*end));
     let mut bytes = vec![kind];
-    bytes.put_prefixed(text.get(..end.unwrap_or(0)).unwrap_or_default().as_bytes());
+    bytes.put_text(text, TEXT_BYTES);
     bytes
 }
 
 fn decode(bytes: &[u8]) -> Result<(u8, &str), DecodeError> {
     let mut reader = Reader::new(bytes);
-    let kind = reader.u8()?;
-    let text = str::from_utf8(reader.prefixed()?).ok().filter(|text| text.len() <= TEXT_BYTES);
-    Ok((kind, text.ok_or(DecodeError::BadField("text"))?))
+    Ok((reader.u8()?, reader.text(TEXT_BYTES)?))
 }
 
 #[cfg(test)]

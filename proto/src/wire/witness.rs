@@ -138,13 +138,9 @@ impl WitnessSet {
         else {
             return;
         };
-        if let Some(tail) = self.slots.get_mut(place..) {
-            tail.rotate_left(1);
-        }
+        self.slots[place] = EMPTY;
+        self.slots[place..].rotate_left(1);
         self.count -= 1;
-        if let Some(slot) = self.slots.get_mut(usize::from(self.count)) {
-            *slot = EMPTY;
-        }
     }
 }
 

@@ -1,13 +1,8 @@
 //! The request that opens the connection of a group, and its answer.
 
-use std::sync::Arc;
-
 use crate::context::Context;
 use crate::messaging::transport::sending::Sending;
-use crate::wire::{
-    Carrier, DecodeError, FrameReader, FrameStep, FrameWriter, MAX_FRAME_BYTES, MemberRecord,
-    Message, Packet, Record,
-};
+use crate::wire::{DecodeError, MemberRecord, Message, Packet, Record, first_packet, write_stream};
 
 /// A request to open a connection.
 #[derive(PartialEq, Eq, Debug)]
@@ -29,26 +24,20 @@ pub(crate) struct Opening {
 pub(super) fn request(ctx: &Context, to: u32, sending: &Sending, group: &str) -> Vec<u8> {
     let (epoch, acknowledged) = sending.progress();
     let message = Message::GroupOpen { from: ctx.short_id(), to, epoch, acknowledged };
-    let mut bytes = Vec::with_capacity(512);
-    let mut frames = FrameWriter::new(&mut bytes, ctx.cluster_tag, &message, MAX_FRAME_BYTES);
-    frames.push_member(&ctx.me());
-    frames.push(&Record::Piece(Arc::from(group.as_bytes())));
-    finish(ctx, frames);
-    bytes
+    write(ctx, &message, &[Record::Member(ctx.me()), Record::Piece(group.as_bytes().into())])
 }
 
-fn finish(ctx: &Context, mut frames: FrameWriter<'_>) {
-    if ctx.accepts_aes {
-        frames.push(&Record::Aes);
-    }
-    frames.finish();
+fn write(ctx: &Context, message: &Message, records: &[Record]) -> Vec<u8> {
+    write_stream(ctx.cluster_tag, message, 512, |frames| {
+        for record in records.iter().chain(ctx.accepts_aes.then_some(&Record::Aes)) {
+            frames.push(record);
+        }
+    })
 }
 
 /// Returns whether the sender of a request or of its answer accepts frames that are encrypted with AES.
-pub(crate) fn offers_aes(mut sequence: &[u8], cluster_tag: u32) -> bool {
-    let mut frames = FrameReader::new();
-    let Ok(FrameStep::Frame(frame)) = frames.step(&mut sequence) else { return false };
-    Packet::decode(frame, cluster_tag, Carrier::Stream)
+pub(crate) fn offers_aes(sequence: &[u8], cluster_tag: u32) -> bool {
+    first_packet(sequence, cluster_tag)
         .is_ok_and(|mut packet| packet.records.any(|record| record == Ok(Record::Aes)))
 }
 
@@ -61,12 +50,8 @@ pub(crate) fn is_opening(first: Option<&Message>) -> bool {
 ///
 /// # Errors
 /// The reason to refuse the request.
-pub(crate) fn read(mut request: &[u8], cluster_tag: u32) -> Result<Opening, DecodeError> {
-    let mut frames = FrameReader::new();
-    let FrameStep::Frame(frame) = frames.step(&mut request)? else {
-        return Err(DecodeError::Truncated);
-    };
-    let Packet { message, records, .. } = Packet::decode(frame, cluster_tag, Carrier::Stream)?;
+pub(crate) fn read(request: &[u8], cluster_tag: u32) -> Result<Opening, DecodeError> {
+    let Packet { message, records, .. } = first_packet(request, cluster_tag)?;
     let Message::GroupOpen { from, to, epoch, acknowledged } = message else {
         return Err(DecodeError::BadField("message kind"));
     };
@@ -86,17 +71,12 @@ pub(crate) fn read(mut request: &[u8], cluster_tag: u32) -> Result<Opening, Deco
 /// Encodes the answer to a request. `delivered` is the number of the last message that the receiver
 /// has from the sender.
 pub(super) fn answer(ctx: &Context, delivered: u64) -> Vec<u8> {
-    let message = Message::GroupOpened { from: ctx.short_id(), delivered };
-    let mut bytes = Vec::new();
-    finish(ctx, FrameWriter::new(&mut bytes, ctx.cluster_tag, &message, MAX_FRAME_BYTES));
-    bytes
+    write(ctx, &Message::GroupOpened { from: ctx.short_id(), delivered }, &[])
 }
 
 /// Returns the number in the answer to a request, or `None` if it is no such answer.
-pub(super) fn read_answer(ctx: &Context, mut answer: &[u8]) -> Option<u64> {
-    let mut frames = FrameReader::new();
-    let Ok(FrameStep::Frame(frame)) = frames.step(&mut answer) else { return None };
-    let packet = Packet::decode(frame, ctx.cluster_tag, Carrier::Stream).ok()?;
+pub(super) fn read_answer(ctx: &Context, answer: &[u8]) -> Option<u64> {
+    let packet = first_packet(answer, ctx.cluster_tag).ok()?;
     let Message::GroupOpened { delivered, .. } = packet.message else { return None };
     Some(delivered)
 }
