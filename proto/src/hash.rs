@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use crate::api::node::Node;
 use crate::membership::owners::owner_indexes;
+use crate::wire::fields::Sink;
 use crate::wire::{Identity, StatusClass};
 use siphasher::{sip::SipHasher24 as Sip64, sip128::SipHasher24 as Sip128};
 
@@ -24,30 +25,29 @@ const BRIDGE_KEY: &[u8; 16] = b"seafoam bridges1";
 const ELECTOR_KEY: &[u8; 16] = b"seafoam elector1";
 const SUBJECT_KEY: &[u8; 16] = b"seafoam subject1";
 
-/// All inputs are far shorter than 4 GiB.
-fn length_prefix(bytes: &[u8]) -> [u8; 4] {
-    u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes()
+/// Appends `lp(bytes)`. All inputs are far shorter than 4 GiB.
+fn with_prefixed(mut hasher: Sip64, bytes: &[u8]) -> Sip64 {
+    hasher.write(&(bytes.len() as u32).to_le_bytes());
+    hasher.write(bytes);
+    hasher
 }
 
-/// Appends `lp(bytes)`.
-fn push_prefixed(input: &mut Vec<u8>, bytes: &[u8]) {
-    input.extend_from_slice(&length_prefix(bytes));
-    input.extend_from_slice(bytes);
+/// Hashes `start`, followed by `lp` of each text.
+fn hash_texts<'a>(key: &[u8; 16], start: &[u8], texts: impl IntoIterator<Item = &'a str>) -> u64 {
+    let mut hasher = Sip64::new_with_key(key);
+    hasher.write(start);
+    texts.into_iter().map(str::as_bytes).fold(hasher, with_prefixed).finish()
 }
 
 /// Returns `lp(name) ++ generation u64 ++ instance id u64`, with capacity for what the caller
 /// appends.
 fn identity_input(identity: &Identity) -> Vec<u8> {
     let mut input = Vec::with_capacity(identity.name.len() + 32);
-    push_prefixed(&mut input, identity.name.as_bytes());
-    input.extend_from_slice(&identity.generation.to_le_bytes());
-    input.extend_from_slice(&identity.instance.to_le_bytes());
+    input.put_u32(identity.name.len() as u32);
+    input.put(identity.name.as_bytes());
+    input.put_u64(identity.generation);
+    input.put_u64(identity.instance);
     input
-}
-
-fn low_32_bits(hash: u64) -> u32 {
-    let [a, b, c, d, ..] = hash.to_le_bytes();
-    u32::from_le_bytes([a, b, c, d])
 }
 
 /// The short id of an instance in messages and witness sets: the low 32 bits of SipHash-2-4 over
@@ -59,7 +59,7 @@ fn low_32_bits(hash: u64) -> u32 {
 #[must_use]
 pub fn short_id(identity: &Identity) -> u32 {
     let hash = Sip64::new_with_key(HANDLE_KEY).hash(&identity_input(identity));
-    low_32_bits(hash).max(1)
+    (hash as u32).max(1)
 }
 
 /// The hash of a subscription's pattern: SipHash-2-4 over its text, key `seafoam subject1`.
@@ -71,9 +71,7 @@ pub(crate) fn subject_pattern(pattern: &str) -> u64 {
 /// `seafoam cluster1`. It separates clusters on one network, but does not stop attackers.
 #[must_use]
 pub fn cluster_tag(cluster_name: &str) -> u32 {
-    let mut input = Vec::with_capacity(cluster_name.len() + 4);
-    push_prefixed(&mut input, cluster_name.as_bytes());
-    low_32_bits(Sip64::new_with_key(CLUSTER_KEY).hash(&input))
+    hash_texts(CLUSTER_KEY, &[], [cluster_name]) as u32
 }
 
 /// The hash of a candidate's name in ballots: SipHash-2-4 over `lp(name)`, key `seafoam elector1`.
@@ -81,20 +79,14 @@ pub fn cluster_tag(cluster_name: &str) -> u32 {
 /// alone does no harm.
 #[must_use]
 pub fn elector(name: &str) -> u64 {
-    let mut input = Vec::with_capacity(name.len() + 4);
-    push_prefixed(&mut input, name.as_bytes());
-    Sip64::new_with_key(ELECTOR_KEY).hash(&input)
+    configuration([name])
 }
 
 /// The hash of the election settings: SipHash-2-4 over each text with its length, key
 /// `seafoam elector1`.
 #[must_use]
 pub fn configuration<'a>(texts: impl IntoIterator<Item = &'a str>) -> u64 {
-    let mut input = Vec::new();
-    for text in texts {
-        push_prefixed(&mut input, text.as_bytes());
-    }
-    Sip64::new_with_key(ELECTOR_KEY).hash(&input)
+    hash_texts(ELECTOR_KEY, &[], texts)
 }
 
 /// The key of a claim: the first 16 bytes of SHA-256 over its name. Names can come from strangers,
@@ -118,10 +110,10 @@ pub fn checksum(bytes: &[u8]) -> u64 {
 #[must_use]
 pub fn member_digest(identity: &Identity, versions: (u32, u32), class: StatusClass) -> [u8; 16] {
     let mut input = identity_input(identity);
-    input.extend_from_slice(&versions.0.to_le_bytes());
+    input.put_u32(versions.0);
     input.push(class as u8);
     if versions.1 != 0 {
-        input.extend_from_slice(&versions.1.to_le_bytes());
+        input.put_u32(versions.1);
     }
     Sip128::new_with_key(DIGEST_KEY).hash(&input).as_bytes()
 }
@@ -173,11 +165,6 @@ pub fn score(key: &[u8], name: &str) -> u64 {
 
 /// Returns [`score`] as a function of the name. It hashes the key only once, and does not allocate.
 pub(crate) fn scorer(key: &[u8]) -> impl Fn(&str) -> u64 + use<> {
-    let with_prefixed = |mut hasher: Sip64, bytes: &[u8]| {
-        hasher.write(&length_prefix(bytes));
-        hasher.write(bytes);
-        hasher
-    };
     let after_key = with_prefixed(Sip64::new_with_key(OWNER_KEY), key);
     move |name: &str| with_prefixed(after_key, name.as_bytes()).finish()
 }
@@ -187,10 +174,7 @@ pub(crate) fn scorer(key: &[u8]) -> impl Fn(&str) -> u64 + use<> {
 /// the bridges.
 #[must_use]
 pub fn bridge(number: u8, name: &str) -> u64 {
-    let mut input = Vec::with_capacity(name.len() + 5);
-    input.push(number);
-    push_prefixed(&mut input, name.as_bytes());
-    Sip64::new_with_key(BRIDGE_KEY).hash(&input)
+    hash_texts(BRIDGE_KEY, &[number], [name])
 }
 
 /// The owner of `key`: the name with the highest [`score`], and of equal scores the first name by

@@ -200,6 +200,14 @@ impl Timers {
         }
     }
 
+    /// Sets a timer, unless it is set for any time.
+    pub(crate) fn arm_once(&mut self, at: Time, timer: impl Into<Timer>) {
+        let timer = timer.into();
+        if self.when(timer).is_none() {
+            self.arm(at, timer);
+        }
+    }
+
     /// Cancels a timer.
     pub(crate) fn disarm(&mut self, timer: impl Into<Timer>) {
         let timer = timer.into();

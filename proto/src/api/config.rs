@@ -8,8 +8,9 @@ use std::ops::{Deref, DerefMut, RangeInclusive};
 
 use crate::api::defaults;
 use crate::api::environment::{self, Environment, Variable};
-use crate::api::error::{Cause, Error, ErrorCode, Result};
+use crate::api::error::{Cause, Error, Result, invalid};
 use crate::api::level::LogLevel;
+use crate::api::rules;
 use zeroize::Zeroizing;
 
 use crate::api::arbiter::{self, ArbiterAddress, ArbiterKind};
@@ -51,6 +52,12 @@ pub struct ConfigKey {
     pub doc: &'static str,
     /// Converts a text to its canonical form. Returns `None` if the value is not accepted.
     canonical: fn(&str, &Accepts) -> Option<String>,
+}
+
+impl ConfigKey {
+    fn canonical_text(&self, text: &str) -> Option<String> {
+        (self.canonical)(text, &self.accepts)
+    }
 }
 
 /// Describes the key of one row of the table.
@@ -178,13 +185,11 @@ macro_rules! settings {
             pub fn set_live(&mut self, name: &str, text: &str) -> Result<()> {
                 let key = find(name)?;
                 if name == META {
-                    return Err(Error::new(
-                        ErrorCode::InvalidConfig,
-                        "meta is the metadata at the start; call set_meta to change it",
+                    return Err(invalid("meta is the metadata at the start; call set_meta to change it",
                     ));
                 }
                 if !key.live {
-                    return Err(Error::new(ErrorCode::InvalidConfig, format!(
+                    return Err(invalid(format!(
                         "{name} is fixed when the cluster starts; start a new cluster to change it"
                     )));
                 }
@@ -198,7 +203,7 @@ macro_rules! settings {
                     })*
                     _ => return Err(not_in_settings(name)),
                 }
-                crate::api::rules::check(&changed)?;
+                rules::check(&changed)?;
                 *self = changed;
                 Ok(())
             }
@@ -439,8 +444,7 @@ impl Config {
         let key = find(name)?;
         let text = value_of(name, value);
         check_secret(key, key.name, text)?;
-        let text = (key.canonical)(text, &key.accepts)
-            .ok_or_else(|| refused(key.name, shown(key, value), &key.accepts))?;
+        let text = key.canonical_text(text).ok_or_else(|| refused(key, key.name, value))?;
         self.insert(key.name, value);
         self.values.insert(key.name, text);
         Ok(())
@@ -478,8 +482,7 @@ impl Config {
         }
         let key = find(name)?;
         let text = Zeroizing::new(self.given_text(key)?.unwrap_or_else(|| key.default.to_owned()));
-        check(key, &text)?;
-        Ok((key.canonical)(&text, &key.accepts).unwrap_or_default().into_bytes().into())
+        Ok(check(key, &text)?.into_bytes().into())
     }
 
     fn given_text(&self, key: &ConfigKey) -> Result<Option<String>> {
@@ -541,7 +544,7 @@ impl Config {
         let overridden = |key: &'static ConfigKey| {
             let own = self.values.get(key.name).filter(|_| self.reads_environment())?;
             let Variable { name, text } = self.environment.read(key).ok()??;
-            let canonical = |text| (key.canonical)(text, &key.accepts).map(Zeroizing::new);
+            let canonical = |text| key.canonical_text(text).map(Zeroizing::new);
             (canonical(own) != canonical(bare(&text))).then_some((key.name, name))
         };
         ALL_CONFIG_KEYS.iter().filter_map(overridden).collect()
@@ -571,20 +574,19 @@ impl Config {
                 defaults::default_of(&settings, name).or(of_arbiter(name))
             })?;
             if let Some(objection) = defaults::objections(&settings).next() {
-                return Err(Error::new(ErrorCode::InvalidConfig, objection));
+                return Err(invalid(objection));
             }
         }
         if let Some(bytes) = &self.binary_meta {
             settings.meta = Meta(bytes.clone());
         }
         if !settings.peers_enabled {
-            crate::api::rules::disconnect(&mut settings)?;
+            rules::disconnect(&mut settings)?;
         }
-        crate::api::rules::check_arbiter(&settings)?;
-        crate::api::rules::check(&settings)?;
-        crate::api::rules::check_meta(&settings, &settings.meta.0).map_err(|error| {
-            Error::new(ErrorCode::InvalidConfig, format!("meta: {}", error.message()))
-        })?;
+        rules::check_arbiter(&settings)?;
+        rules::check(&settings)?;
+        rules::check_meta(&settings, &settings.meta.0)
+            .map_err(|error| invalid(format!("meta: {}", error.message())))?;
         Ok(settings)
     }
 
@@ -706,8 +708,7 @@ fn read_environment(environment: &Environment, key: &ConfigKey) -> Result<Option
     };
     let label = environment::label(key, &name);
     check_secret(key, &label, &text)?;
-    let value = (key.canonical)(bare(&text), &key.accepts);
-    value.map(Some).ok_or_else(|| refused(&label, shown(key, &text), &key.accepts))
+    key.canonical_text(bare(&text)).map(Some).ok_or_else(|| refused(key, &label, &text))
 }
 
 fn wrapped_variable(environment: &Environment, key: &ConfigKey) -> Option<Zeroizing<String>> {
@@ -721,7 +722,7 @@ fn check_secret(key: &ConfigKey, label: &str, text: &str) -> Result<()> {
     if names_store && ArbiterKind::of(bare(text)).is_none() {
         let text =
             format!("{label} is not accepted: it takes {}; or {NO_ARBITER}", arbiter::ACCEPTED);
-        return Err(Error::new(ErrorCode::InvalidConfig, text));
+        return Err(invalid(text));
     }
     if key.name != KEYS {
         return Ok(());
@@ -731,15 +732,14 @@ fn check_secret(key: &ConfigKey, label: &str, text: &str) -> Result<()> {
         .map_err(|error| Error::new(error.code(), format!("{label}: {}", error.message())))
 }
 
-fn check(key: &ConfigKey, text: &str) -> Result<()> {
+/// Returns the canonical form of a value that is accepted.
+fn check(key: &ConfigKey, text: &str) -> Result<String> {
     check_secret(key, key.name, text)?;
-    (key.canonical)(text, &key.accepts)
-        .map(drop)
-        .ok_or_else(|| refused(key.name, shown(key, text), &key.accepts))
+    key.canonical_text(text).ok_or_else(|| refused(key, key.name, text))
 }
 
 fn parsed<T: Setting>(key: &ConfigKey, text: &str) -> Result<T> {
-    T::parse(text, &key.accepts).ok_or_else(|| refused(key.name, shown(key, text), &key.accepts))
+    T::parse(text, &key.accepts).ok_or_else(|| refused(key, key.name, text))
 }
 
 fn resolved<T: Setting>(name: &str, text: impl Fn(&ConfigKey) -> Result<String>) -> Result<T> {
@@ -747,35 +747,23 @@ fn resolved<T: Setting>(name: &str, text: impl Fn(&ConfigKey) -> Result<String>)
     parsed(key, &text(key)?)
 }
 
-fn shown<'a>(key: &ConfigKey, text: &'a str) -> &'a str {
-    if key.secret { "(hidden)" } else { text }
-}
-
-fn refused(name: &str, value: &str, accepts: &Accepts) -> Error {
+fn refused(key: &ConfigKey, name: &str, text: &str) -> Error {
+    let (value, accepts) = (if key.secret { "(hidden)" } else { text }, key.accepts);
     // A value can be of any length. The message shows only its beginning.
     let short: String = value.chars().take(80).collect();
     let dots = if short.len() < value.len() { "..." } else { "" };
-    Error::new(
-        ErrorCode::InvalidConfig,
-        format!("{name} = {short:?}{dots} is refused: it takes {accepts}"),
-    )
+    invalid(format!("{name} = {short:?}{dots} is refused: it takes {accepts}"))
 }
 
 fn not_in_settings(name: &str) -> Error {
-    Error::new(
-        ErrorCode::InvalidConfig,
-        format!(
-            "{name} is not a field of `Settings`; `all_settings` and `Config::resolve_all` return it"
-        ),
-    )
+    invalid(format!(
+        "{name} is not a field of `Settings`; `all_settings` and `Config::resolve_all` return it"
+    ))
 }
 
 fn unknown(name: &str) -> Error {
     let short: String = name.chars().take(80).collect();
-    Error::new(
-        ErrorCode::InvalidConfig,
-        format!("{short:?} is not a configuration key; {}", suggest(name)),
-    )
+    invalid(format!("{short:?} is not a configuration key; {}", suggest(name)))
 }
 
 /// Returns a hint for a name that is not a configuration key: the key that was probably meant, or

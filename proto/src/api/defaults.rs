@@ -3,6 +3,7 @@
 
 use crate::api::arbiter::ArbiterKind;
 use crate::api::config::AllSettings;
+use crate::api::rules::has_keys;
 use crate::api::value::LeaderScope;
 
 /// The behaviours that the key `defaults` selects. No other code asks for a version.
@@ -90,9 +91,13 @@ enum Effect {
     Behaviour,
 }
 
+const fn behaviour(applies: fn(&AllSettings) -> bool, text: &'static str) -> Change {
+    Change { applies, effect: Effect::Behaviour, text }
+}
+
 const CHANGES: &[Change] = &[
     Change {
-        applies: has_keys,
+        applies: |settings| has_keys(settings),
         effect: Effect::Default { key: "admin_requires_key", value: "true" },
         text: "only users who can read a key control the node through an endpoint on loopback",
     },
@@ -108,21 +113,18 @@ const CHANGES: &[Change] = &[
         effect: Effect::Default { key: "forget_dead_after_seconds", value: "86400" },
         text: "dead members are removed after a day",
     },
-    Change {
-        applies: |settings| settings.environment().differences().any(|(_, text)| text.is_some()),
-        effect: Effect::Behaviour,
-        text: "the variables of process.env apply also in Bun, Jest and worker threads",
-    },
-    Change {
-        applies: |settings| settings.arbiter.is_some() || has_seeds(settings),
-        effect: Effect::Behaviour,
-        text: "`leave` fails with `timeout` if members lack messages of a group, instead of logging a warning",
-    },
-    Change {
-        applies: |settings| settings.arbiter.is_some() || has_seeds(settings),
-        effect: Effect::Behaviour,
-        text: "`send` and requests in groups fail with `timeout` after 10 s behind a broken link",
-    },
+    behaviour(
+        |settings| settings.environment().differences().any(|(_, text)| text.is_some()),
+        "the variables of process.env apply also in Bun, Jest and worker threads",
+    ),
+    behaviour(
+        has_arbiter_or_seeds,
+        "`leave` fails with `timeout` if members lack messages of a group, instead of logging a warning",
+    ),
+    behaviour(
+        has_arbiter_or_seeds,
+        "`send` and requests in groups fail with `timeout` after 10 s behind a broken link",
+    ),
     Change {
         applies: AllSettings::has_empty_arbiter,
         effect: Effect::Rejection,
@@ -140,106 +142,87 @@ const CHANGES: &[Change] = &[
                applications on this network: choose a name for a new cluster, or set \
                cluster_name = \"seafoam\" to stay in a running one",
     },
-    Change {
-        applies: |settings| settings.arbiter.is_some() || !settings.lighthouses.is_empty(),
-        effect: Effect::Behaviour,
-        text: "the leader's work has work_timeout_millis to stop after `resign`, and a fifth of the \
+    behaviour(
+        has_arbiter_or_voters,
+        "the leader's work has work_timeout_millis to stop after `resign`, and a fifth of the \
                lease before that expires",
-    },
-    Change {
-        applies: has_postgres,
-        effect: Effect::Behaviour,
-        text: "each protection that the database URL demands is obeyed, or the URL is rejected",
-    },
-    Change {
-        applies: has_postgres,
-        effect: Effect::Behaviour,
-        text: "a new table gives no other role write access through default privileges",
-    },
-    Change {
-        applies: has_postgres,
-        effect: Effect::Behaviour,
-        text: "the node does not start a second set of records in another schema",
-    },
-    Change {
-        applies: has_arbiter_or_voters,
-        effect: Effect::Behaviour,
-        text: "the run of a task outlasts an outage of 60 s, and blocks its task for 85 s longer after a crash",
-    },
-    Change {
-        applies: has_arbiter_or_voters,
-        effect: Effect::Behaviour,
-        text: "a task's call that waits for a retry fails with `closed` when its node leaves",
-    },
-    Change {
-        applies: has_arbiter_or_voters,
-        effect: Effect::Behaviour,
-        text: "during an outage, `leave` waits until the end of a task's run, or of a long lock or job, is stored",
-    },
-    Change {
-        applies: |settings| settings.arbiter.is_some() && settings.peers_enabled,
-        effect: Effect::Behaviour,
-        text: "a job is a lock in the store, which its holder keeps without a path to the leader",
-    },
-    Change {
-        applies: |settings| has_store(settings, ArbiterKind::Kubernetes),
-        effect: Effect::Behaviour,
-        text: "claims, tasks and locks slow down before their writes endanger etcd",
-    },
-    Change {
-        applies: |settings| has_store(settings, ArbiterKind::Custom),
-        effect: Effect::Behaviour,
-        text: "the store gets up to ten concurrent operations instead of three",
-    },
-    Change {
-        applies: |settings| settings.arbiter.is_some(),
-        effect: Effect::Behaviour,
-        text: "the node decides nothing while an earlier cluster with other keys uses its records",
-    },
-    Change {
-        applies: has_postgres,
-        effect: Effect::Behaviour,
-        text: "a configuration file with the database's password is rejected if others can read it",
-    },
-    Change {
-        applies: |settings| {
+    ),
+    behaviour(
+        has_postgres,
+        "each protection that the database URL demands is obeyed, or the URL is rejected",
+    ),
+    behaviour(
+        has_postgres,
+        "a new table gives no other role write access through default privileges",
+    ),
+    behaviour(has_postgres, "the node does not start a second set of records in another schema"),
+    behaviour(
+        has_arbiter_or_voters,
+        "the run of a task outlasts an outage of 60 s, and blocks its task for 85 s longer after a crash",
+    ),
+    behaviour(
+        has_arbiter_or_voters,
+        "a task's call that waits for a retry fails with `closed` when its node leaves",
+    ),
+    behaviour(
+        has_arbiter_or_voters,
+        "during an outage, `leave` waits until the end of a task's run, or of a long lock or job, is stored",
+    ),
+    behaviour(
+        |settings| settings.arbiter.is_some() && settings.peers_enabled,
+        "a job is a lock in the store, which its holder keeps without a path to the leader",
+    ),
+    behaviour(
+        |settings| has_store(settings, ArbiterKind::Kubernetes),
+        "claims, tasks and locks slow down before their writes endanger etcd",
+    ),
+    behaviour(
+        |settings| has_store(settings, ArbiterKind::Custom),
+        "the store gets up to ten concurrent operations instead of three",
+    ),
+    behaviour(
+        has_arbiter,
+        "the node decides nothing while an earlier cluster with other keys uses its records",
+    ),
+    behaviour(
+        has_postgres,
+        "a configuration file with the database's password is rejected if others can read it",
+    ),
+    behaviour(
+        |settings| {
             let chooses =
                 settings.listen_ip.is_unspecified() && !settings.is_given("advertise_address");
             settings.arbiter.is_some() && chooses
         },
-        effect: Effect::Behaviour,
-        text: "the advertised address follows the route to the store instead of the default route",
-    },
-    Change {
-        applies: |settings| settings.arbiter.is_some(),
-        effect: Effect::Behaviour,
-        text: "`seafoam doctor` writes nothing to the store",
-    },
-    Change {
-        applies: |settings| {
+        "the advertised address follows the route to the store instead of the default route",
+    ),
+    behaviour(has_arbiter, "`seafoam doctor` writes nothing to the store"),
+    behaviour(
+        |settings| {
             let has_decider = settings.is_given("arbiter") || !settings.lighthouses.is_empty();
             settings.listen_ip.is_loopback() && !has_decider
         },
-        effect: Effect::Behaviour,
-        text: "inside a container, leaders, claims, tasks and locks fail with `not_valid` unless \
+        "inside a container, leaders, claims, tasks and locks fail with `not_valid` unless \
                arbiter is set, if only to none",
-    },
-    Change {
-        applies: |settings| settings.state_dir.is_some() && !settings.lighthouses.is_empty(),
-        effect: Effect::Behaviour,
-        text: "a voter with an empty state_dir decides no claims while absent voters may store some",
-    },
-    Change {
-        applies: |settings| {
+    ),
+    behaviour(
+        |settings| settings.state_dir.is_some() && !settings.lighthouses.is_empty(),
+        "a voter with an empty state_dir decides no claims while absent voters may store some",
+    ),
+    behaviour(
+        |settings| {
             has_keys(settings) || settings.arbiter.is_some() || settings.admin_token_file.is_some()
         },
-        effect: Effect::Behaviour,
-        text: "`seafoam lead` and `seafoam once` imply --hide-keys, unless --pass-keys is given",
-    },
+        "`seafoam lead` and `seafoam once` imply --hide-keys, unless --pass-keys is given",
+    ),
 ];
 
-fn has_keys(settings: &AllSettings) -> bool {
-    !settings.keys.0.is_empty() || settings.keys_file.is_some()
+const fn has_arbiter(settings: &AllSettings) -> bool {
+    settings.arbiter.is_some()
+}
+
+fn has_arbiter_or_seeds(settings: &AllSettings) -> bool {
+    has_arbiter(settings) || has_seeds(settings)
 }
 
 fn has_seeds(settings: &AllSettings) -> bool {

@@ -6,7 +6,7 @@ use std::ffi::OsString;
 use zeroize::Zeroizing;
 
 use crate::api::config::ConfigKey;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Result, invalid};
 use crate::api::text::{bare, trimmed};
 
 /// An environment variable that is set.
@@ -104,7 +104,7 @@ impl Environment {
     /// `invalid_config` if both variables of the key are set to different values, or if the value is
     /// not UTF-8.
     pub(super) fn read(&self, key: &ConfigKey) -> Result<Option<Variable>> {
-        let refused = |text: String| Err(Error::new(ErrorCode::InvalidConfig, text));
+        let refused = |text: String| Err(invalid(text));
         let [short, long] = names(key);
         let (name, value) = match (self.value_of(&short), self.value_of(&long)) {
             (Some(one), Some(other)) if one != other => {

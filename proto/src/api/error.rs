@@ -99,6 +99,11 @@ impl Error {
     }
 }
 
+/// Returns the error for a configuration value or an argument that is not accepted.
+pub(crate) fn invalid(message: impl Into<String>) -> Error {
+    Error::new(ErrorCode::InvalidConfig, message)
+}
+
 /// Compares the code and the message.
 impl PartialEq for Error {
     fn eq(&self, other: &Self) -> bool {

@@ -6,15 +6,17 @@ use std::time::Duration;
 use crate::api::arbiter::ArbiterKind;
 use crate::api::config::{AllSettings, Settings};
 use crate::api::endpoint::Address;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, ErrorCode, Result, invalid};
 use crate::api::lighthouses::{LighthouseEntry, ValidityRule};
-use crate::api::value::{LeaderScope, Profile, split_host};
+use crate::api::node::meta_bytes;
+use crate::api::value::{Accepts, LeaderScope, Profile, Setting, split_host};
+use crate::limits::{META_BYTES, TAGS_AND_META_BYTES, TAGS_BYTES};
 use crate::secure::LONG_OVERHEAD_BYTES;
 use crate::wire::{Candidacy, SHORT_NAME_BYTES};
 
 pub(super) fn check(settings: &Settings) -> Result<()> {
     let listen = settings.listen_ip;
-    let keyless = settings.keys.0.is_empty() && settings.keys_file.is_none();
+    let keyless = !has_keys(settings);
     if !listen.is_loopback() && keyless && !settings.insecure {
         return Err(Error::new(
             ErrorCode::KeyRequired,
@@ -28,7 +30,7 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
         ));
     }
     if !settings.keys.0.is_empty() && settings.keys_file.is_some() {
-        return Err(invalid("keys and keys_file are both given: use one of them".to_owned()));
+        return Err(invalid("keys and keys_file are both given: use one of them"));
     }
     if listen.is_multicast() {
         return Err(invalid(format!("listen_ip = {listen} is a multicast address")));
@@ -41,9 +43,8 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
             "multicast_address = {group} and listen_ip = {listen} are of different address families"
         )));
     }
-    let seal = if keyless { 0 } else { SEAL_BYTES };
     let plain = BROADCAST_OVERHEAD_BYTES + long_name_bytes(settings);
-    let overhead = plain + seal;
+    let overhead = plain + seal_bytes(settings);
     if settings.max_broadcast_bytes + overhead > settings.max_datagram_bytes {
         let most = |overhead| settings.max_datagram_bytes.saturating_sub(overhead);
         let without_keys = match most(plain) {
@@ -62,8 +63,7 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
             settings.max_broadcast_bytes + overhead,
         )));
     }
-    let tags: usize = settings.tags.iter().map(|(key, value)| key.len() + value.len() + 4).sum();
-    let overhead = RECORD_OVERHEAD_BYTES + (long_name_bytes(settings) + seal) as usize;
+    let (tags, overhead) = (tags_bytes(settings), record_overhead_bytes(settings));
     if tags + overhead > settings.max_datagram_bytes as usize {
         return Err(invalid(format!(
             "tags of {tags} bytes do not fit max_datagram_bytes = {}: it takes at most {}",
@@ -102,12 +102,12 @@ pub(super) fn disconnect(settings: &mut AllSettings) -> Result<()> {
     if settings.arbiter.is_none() {
         let text = "peers_enabled = false needs an arbiter, or each replica would decide alone: set arbiter \
                     (SEAFOAM_ARBITER) to the URL of a PostgreSQL database, or to kubernetes";
-        return Err(invalid(text.to_owned()));
+        return Err(invalid(text));
     }
     // The seeds can be voters that still decide.
     if !settings.initial_hosts.is_empty() {
         return Err(invalid(
-            "peers_enabled = false and initial_hosts are both set: use one of them".to_owned(),
+            "peers_enabled = false and initial_hosts are both set: use one of them",
         ));
     }
     settings.listen_ip = Ipv4Addr::LOCALHOST.into();
@@ -235,16 +235,15 @@ const RECORD_OVERHEAD_BYTES: usize = 200;
 /// `invalid_config` if the tags are too long, or if the text form cannot represent them.
 #[doc(hidden)]
 pub fn tags_text(tags: &std::collections::BTreeMap<String, String>) -> Result<String> {
-    use crate::api::value::{Accepts, Setting};
     let text = tags.render();
-    if text.len() > crate::limits::TAGS_BYTES {
+    if text.len() > TAGS_BYTES {
         return Err(invalid(format!(
             "tags take {} bytes as k=v,k=v and {} is the most",
             text.len(),
-            crate::limits::TAGS_BYTES
+            TAGS_BYTES
         )));
     }
-    let back = Setting::parse(&text, &Accepts::Tags(crate::limits::TAGS_BYTES));
+    let back = Setting::parse(&text, &Accepts::Tags(TAGS_BYTES));
     if back.as_ref() != Some(tags) {
         return Err(invalid(format!(
             "tags {text:?}: keys must not be empty, contain = or a comma, or begin or end with \
@@ -260,18 +259,15 @@ pub fn tags_text(tags: &std::collections::BTreeMap<String, String>) -> Result<St
 /// `payload_too_large`. The message contains the sizes.
 #[doc(hidden)]
 pub fn check_meta(settings: &Settings, meta: &[u8]) -> Result<()> {
-    let (most, length) = (crate::limits::META_BYTES, meta.len());
+    let (most, length) = (META_BYTES, meta.len());
     let too_large = |text| Err(Error::new(ErrorCode::PayloadTooLarge, text));
     if length > most {
         return too_large(format!("metadata has {length} bytes and {most} is the most"));
     }
-    let seal =
-        if settings.keys.0.is_empty() && settings.keys_file.is_none() { 0 } else { SEAL_BYTES };
-    let overhead = RECORD_OVERHEAD_BYTES + (long_name_bytes(settings) + seal) as usize;
-    let datagram = (settings.max_datagram_bytes as usize).saturating_sub(overhead);
-    let room = datagram.min(crate::limits::TAGS_AND_META_BYTES);
-    let tags: usize = settings.tags.iter().map(|(key, value)| key.len() + value.len() + 4).sum();
-    let sent = crate::api::node::meta_bytes(meta);
+    let datagram =
+        (settings.max_datagram_bytes as usize).saturating_sub(record_overhead_bytes(settings));
+    let room = datagram.min(TAGS_AND_META_BYTES);
+    let (tags, sent) = (tags_bytes(settings), meta_bytes(meta));
     if sent > 0 && tags + sent > room {
         return too_large(format!(
             "tags and metadata take {} bytes as they are sent ({tags} and {sent}) and {room} is the \
@@ -280,6 +276,23 @@ pub fn check_meta(settings: &Settings, meta: &[u8]) -> Result<()> {
         ));
     }
     Ok(())
+}
+
+pub(super) fn has_keys(settings: &Settings) -> bool {
+    !settings.keys.0.is_empty() || settings.keys_file.is_some()
+}
+
+fn seal_bytes(settings: &Settings) -> u32 {
+    if has_keys(settings) { SEAL_BYTES } else { 0 }
+}
+
+/// Returns the size of the encoded tags.
+fn tags_bytes(settings: &Settings) -> usize {
+    settings.tags.iter().map(|(key, value)| key.len() + value.len() + 4).sum()
+}
+
+fn record_overhead_bytes(settings: &Settings) -> usize {
+    RECORD_OVERHEAD_BYTES + (long_name_bytes(settings) + seal_bytes(settings)) as usize
 }
 
 /// Returns by how much the name of this node exceeds the room for names in the constants below. Only
@@ -294,10 +307,6 @@ fn long_name_bytes(settings: &Settings) -> u32 {
 const BROADCAST_OVERHEAD_BYTES: u32 = 160;
 /// Maximum overhead of encryption per datagram.
 const SEAL_BYTES: u32 = LONG_OVERHEAD_BYTES as u32;
-
-fn invalid(text: String) -> Error {
-    Error::new(ErrorCode::InvalidConfig, text)
-}
 
 impl Settings {
     /// Returns the configured lighthouses, sorted by name.

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::ops::RangeInclusive;
 
 use crate::api::arbiter::ArbiterAddress;
 use crate::api::endpoint::Address;
 use crate::api::level::LogLevel;
-use crate::api::lighthouses::LighthouseEntry;
+use crate::api::lighthouses::{LighthouseEntry, ValidityRule};
 use crate::api::seed::SeedSource;
 use crate::api::text::{bare, quoted, trimmed};
 use crate::api::words::words;
@@ -176,10 +176,7 @@ impl Setting for String {
             Accepts::Bytes(low, high) => (low..=high).contains(&text.len()),
             Accepts::NodeName => is_node_name(text),
             Accepts::HostPort => split_host(text).is_some(),
-            Accepts::Rule => {
-                ["majority", "all", "any"].contains(&text)
-                    || text.parse::<u8>().is_ok_and(|number| (1..=15).contains(&number))
-            }
+            Accepts::Rule => ValidityRule::parse(text).is_some(),
             Accepts::Path | Accepts::Keys => !text.is_empty(),
             Accepts::Endpoint => Address::parse(text).is_some(),
             Accepts::OneOf(words) => words.contains(&text),
@@ -338,8 +335,7 @@ fn list_items(text: &str) -> impl Iterator<Item = &str> {
 /// Returns whether a text is a valid node name.
 #[must_use]
 pub fn is_node_name(text: &str) -> bool {
-    (1..=crate::limits::NAME_BYTES).contains(&text.len())
-        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._:%[]-".contains(&byte))
+    crate::wire::is_valid_name(text)
 }
 
 /// Splits `host`, `host:port`, `v6`, `[v6]` or `[v6]:port` into host and port. Returns `None` for
@@ -350,13 +346,13 @@ pub fn split_host(text: &str) -> Option<(&str, Option<u16>)> {
     let port_of = |port: &str| port.parse::<u16>().ok().filter(|port| *port != 0);
     if let Some(rest) = text.strip_prefix('[') {
         let (inside, after) = rest.split_once(']')?;
-        inside.split('%').next()?.parse::<std::net::Ipv6Addr>().ok()?;
+        inside.split('%').next()?.parse::<Ipv6Addr>().ok()?;
         return match after {
             "" => Some((inside, None)),
             _ => Some((inside, Some(port_of(after.strip_prefix(':')?)?))),
         };
     }
-    if text.parse::<std::net::Ipv6Addr>().is_ok() {
+    if text.parse::<Ipv6Addr>().is_ok() {
         return Some((text, None));
     }
     let (host, port) = match text.split_once(':') {
@@ -366,7 +362,7 @@ pub fn split_host(text: &str) -> Option<(&str, Option<u16>)> {
     let all_numeric = host.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
     let named = (1..=253).contains(&host.len())
         && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
-        && (!all_numeric || host.parse::<std::net::Ipv4Addr>().is_ok());
+        && (!all_numeric || host.parse::<Ipv4Addr>().is_ok());
     named.then_some((host, port))
 }
 
@@ -399,13 +395,8 @@ args!(u8 => u8, u16 => u16, u32 => u32, u64 => u64, bool => bool, IpAddr => IpAd
       IpAddr => Option<IpAddr>, u64 => Option<u64>, String => String, String => Option<String>,
       Vec<String> => Vec<String>, Vec<u8> => Vec<u8>, KeyList => KeyList,
       BTreeMap<String, String> => BTreeMap<String, String>,
-      RangeInclusive<u16> => RangeInclusive<u16>, Profile => Profile, LeaderScope => LeaderScope, LogLevel => LogLevel);
-
-impl From<u16> for Arg<RangeInclusive<u16>> {
-    fn from(port: u16) -> Self {
-        Self::new(port.to_string())
-    }
-}
+      RangeInclusive<u16> => RangeInclusive<u16>,
+    u16 => RangeInclusive<u16>, String => Meta, Profile => Profile, LeaderScope => LeaderScope, LogLevel => LogLevel);
 
 impl From<String> for Arg<KeyList> {
     fn from(value: String) -> Self {
@@ -437,12 +428,6 @@ impl From<&[u8]> for Arg<Meta> {
 impl<const N: usize> From<&[u8; N]> for Arg<Meta> {
     fn from(value: &[u8; N]) -> Self {
         value.to_vec().into()
-    }
-}
-
-impl From<String> for Arg<Meta> {
-    fn from(value: String) -> Self {
-        Self::new(value)
     }
 }
 

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::change::MapOperation;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, ErrorCode, Result, invalid};
 use crate::api::map::MapOptions;
 use crate::limits::{self, map};
 use crate::membership::roles::is_valid_group_name;
@@ -42,7 +42,7 @@ fn check_range<T: PartialOrd + Debug>(
         return Ok(());
     }
     let text = format!("{what} is {value:?}; it must be {:?} to {:?}", range.start(), range.end());
-    Err(Error::new(ErrorCode::InvalidConfig, text))
+    Err(invalid(text))
 }
 
 pub(crate) fn check_options(name: &str, options: &MapOptions) -> Result<()> {
@@ -50,7 +50,7 @@ pub(crate) fn check_options(name: &str, options: &MapOptions) -> Result<()> {
     if !is_valid_group_name(name) {
         let text =
             format!("the name of a map must have only letters, digits and ._:/@-, but is {name:?}");
-        return Err(Error::new(ErrorCode::InvalidConfig, text));
+        return Err(invalid(text));
     }
     check_range("max_bytes", &options.max_bytes, &map::BYTES)?;
     check_range("the lease", &options.lease, &limits::OWN_LEASE_RANGE)?;
@@ -72,10 +72,7 @@ pub(super) fn check_key(key: &str) -> Result<()> {
 pub(super) fn check_prefix(prefix: &str) -> Result<()> {
     check_range("the length of the prefix in bytes", &prefix.len(), &(0..=map::KEY_BYTES))?;
     prefix.find('\0').map_or(Ok(()), |place| {
-        Err(Error::new(
-            ErrorCode::InvalidConfig,
-            format!("a key must have no NUL, but byte {place} is one"),
-        ))
+        Err(invalid(format!("a key must have no NUL, but byte {place} is one")))
     })
 }
 

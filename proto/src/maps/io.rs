@@ -106,7 +106,7 @@ impl Io<'_> {
 }
 
 pub(super) fn member(ctx: &Context, id: u32) -> Option<&Member> {
-    ctx.members.get(ctx.members.by_short_id(id)?)
+    ctx.members.with_short_id(id)
 }
 
 pub(super) fn is_healthy(ctx: &Context, id: u32) -> bool {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::io::{Io, MapReply};
 use super::replica::Replica;
 use super::row::Row;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Result, invalid};
 use crate::api::map::{MapChanges, MapEvent, MapEventKind};
 use crate::limits::map::{KEY_BYTES, SLICE, WINDOW_BYTES};
 use crate::support::paged::PagedMap;
@@ -157,7 +157,7 @@ impl Watches {
     pub(super) fn add_watch(&mut self, ticket: u64, prefix: &str, reported: &[u8]) -> Result<()> {
         let Some(cursor) = Cursor::decode(reported) else {
             let text = "the cursor must be empty, or the result of an earlier call";
-            return Err(Error::new(ErrorCode::InvalidConfig, text));
+            return Err(invalid(text));
         };
         let (prefix, reported) = (prefix.as_bytes().to_vec(), reported.to_vec());
         let place = self

@@ -14,9 +14,9 @@ use std::time::Duration;
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
 use crate::limits;
-use crate::membership::members::MemberId;
+use crate::membership::members::{Member, MemberId};
 use crate::time::Time;
-use crate::wire::{Evidence, Status};
+use crate::wire::Evidence;
 
 /// Duration of an absence after which broadcasts may be missing for good. Other members keep them for
 /// [`limits::BROADCAST_KEPT`], and the repair takes up to two seconds.
@@ -115,10 +115,11 @@ impl Membership {
     /// Returns since when a SUSPECTED or DEAD member has been separated from this node. Returns `None`
     /// for other members, and if its process was only paused.
     pub(super) fn separated_since(&self, id: MemberId) -> Option<Time> {
-        let member = self.ctx.members.get(id).filter(|_| !self.was_paused(id))?;
-        if !matches!(member.status, Status::Suspected | Status::Dead) {
-            return None;
-        }
+        let member = self
+            .ctx
+            .members
+            .get(id)
+            .filter(|it| it.status.is_accusation() && !self.was_paused(id))?;
         let since = if member.lost { member.since - LOSS_TIME } else { member.since };
         Some(member.suspicion().map_or(since, |held| held.since))
     }
@@ -126,7 +127,7 @@ impl Membership {
     /// Whether a TCP probe found that the host of a member answers, but not its process. Others have
     /// missed nothing then.
     fn was_paused(&self, id: MemberId) -> bool {
-        let held = self.ctx.members.get(id).and_then(|member| member.suspicion());
+        let held = self.ctx.members.get(id).and_then(Member::suspicion);
         held.is_some_and(|held| held.witnesses.count(Evidence::Hung) > 0)
     }
 

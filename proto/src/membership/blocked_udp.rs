@@ -32,7 +32,7 @@ struct Silence {
 }
 
 impl Blocked {
-    /// Removes a member that is no longer listed or has a new instance.
+    /// Removes a member that has responded to a ping, is no longer listed or has a new instance.
     pub(super) fn forget(&mut self, id: MemberId) {
         self.members.remove(&id);
     }
@@ -107,12 +107,5 @@ impl Membership {
             self.ctx.log(LogLevel::Warn, text);
         }
         true
-    }
-
-    /// Records that a member answered a ping.
-    pub(super) fn note_answered(&mut self, id: MemberId) {
-        if !self.probing.blocked.members.is_empty() {
-            self.probing.blocked.forget(id);
-        }
     }
 }

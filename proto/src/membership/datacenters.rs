@@ -44,10 +44,8 @@
 //!   both, neither is lost.
 
 use std::cmp::Reverse;
-use std::time::Duration;
 
 use super::Membership;
-use super::gossip::Attachments;
 use super::layers::Layers;
 use super::probe::{Probe, ProbeKind};
 use crate::api::event::Event;
@@ -60,7 +58,7 @@ use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::{
-    DatacenterRecord, Evidence, Message, NO_DATACENTER, PacketWriter, Record, Status, WitnessSet,
+    DatacenterRecord, Evidence, NO_DATACENTER, PacketWriter, Record, Status, WitnessSet,
 };
 
 /// Number of bridges from one datacenter to another.
@@ -89,6 +87,13 @@ pub(super) struct View {
     pub(super) lost: bool,
     /// Whether the `datacenter` event was published.
     pub(super) told: bool,
+}
+
+impl View {
+    /// Whether the witnesses hear no member there.
+    const fn is_silent(&self) -> bool {
+        self.version % 2 == 1
+    }
 }
 
 /// State of all other datacenters, at most 255.
@@ -135,11 +140,6 @@ impl Datacenters {
             witnesses: view.witnesses,
         })
     }
-
-    /// Returns the report about one datacenter.
-    pub(super) fn word(&self, observer: u8, number: u8) -> Option<DatacenterRecord> {
-        self.reports_about(observer).find(|word| word.number == number)
-    }
 }
 
 impl Membership {
@@ -161,9 +161,8 @@ impl Membership {
     /// Returns the healthy other members of this datacenter. Does not search the table if there are
     /// none.
     pub(crate) fn near_others(&self) -> impl Iterator<Item = (MemberId, &Member)> {
-        let alone = self.ctx.members.is_alone_in(self.ctx.settings.datacenter);
-        let others = (!alone).then(|| self.ctx.members.healthy_others()).into_iter().flatten();
-        others.filter(|(_, member)| self.is_near(member))
+        let (members, mine) = (&self.ctx.members, self.ctx.settings.datacenter);
+        (!members.is_alone_in(mine)).then(|| members.healthy_in(mine)).into_iter().flatten()
     }
 
     /// Returns the number of healthy members in this datacenter, including the local node.
@@ -179,14 +178,14 @@ impl Membership {
     /// reach each.
     pub(crate) fn far_retransmits(&self, home: u8) -> u16 {
         let groups = &self.ctx.members.groups;
-        let ways = u16::try_from(self.datacenters.bridged.len()).unwrap_or(u16::MAX);
+        let ways = self.datacenters.bridged.len() as u16; // at most 255
         let crosses = home == self.ctx.settings.datacenter
             || groups.len() >= SMALL
             || groups.healthy(home) < SMALL;
         if ways == 0 || !crosses || !self.is_split() {
             return 0;
         }
-        ways.saturating_mul(3).min(retransmit_limit(groups.len()))
+        (ways * 3).min(retransmit_limit(groups.len()))
     }
 
     /// Updates the datacenters for which this node is a bridge, and the bridges there.
@@ -209,7 +208,7 @@ impl Membership {
             if view.bridge_since.is_none() {
                 (view.bridge_since, view.failed) = (Some(now), 0);
             }
-            let there = self.ctx.members.healthy_others().filter(|(_, m)| m.datacenter == number);
+            let there = self.ctx.members.healthy_in(number);
             let score = |member: &Member| Reverse(hash::bridge(mine, &member.identity.name));
             let mut there: Vec<_> = there.map(|(id, member)| (score(member), id)).collect();
             there.sort_unstable();
@@ -266,8 +265,7 @@ impl Membership {
         let there: Vec<MemberId> = if view.failed == 0 {
             self.datacenters.peers.get(&number).cloned().unwrap_or_default()
         } else {
-            let others = self.ctx.members.healthy_others();
-            others.filter(|(_, m)| m.datacenter == number).map(|(id, _)| id).collect()
+            self.ctx.members.healthy_in(number).map(|(id, _)| id).collect()
         };
         let healthy = |id: &MemberId| self.ctx.members.get(*id).is_some_and(Member::is_healthy);
         let mut there: Vec<_> = there.into_iter().filter(healthy).collect();
@@ -275,22 +273,20 @@ impl Membership {
         if there.iter().any(|id| !busy.contains(id)) {
             there.retain(|id| !busy.contains(id));
         }
-        let place = usize::try_from(self.ctx.below(there.len() as u64)).unwrap_or(0);
-        there.get(place).copied()
+        there.get(self.ctx.below(there.len() as u64) as usize).copied()
     }
 
     /// Returns the addresses to which the next updates go in other datacenters.
-    fn targets_across(&mut self, most: usize) -> Vec<std::net::SocketAddr> {
+    fn targets_across(&mut self) -> Vec<std::net::SocketAddr> {
         let mut ways = self.datacenters.bridged.clone();
         self.ctx.shuffle(&mut ways);
         let mut targets = Vec::new();
         for (number, _) in ways {
-            if targets.len() >= most {
+            if targets.len() >= FANOUT {
                 break;
             }
             let id = self.target_across(number);
-            targets
-                .extend(id.and_then(|id| self.ctx.members.get(id)).map(|member| member.address()));
+            targets.extend(id.and_then(|id| self.ctx.members.address_of(id)));
         }
         targets
     }
@@ -324,7 +320,7 @@ impl Membership {
             return;
         }
         (view.heard, view.failed) = (now, 0);
-        if view.version % 2 == 1 {
+        if view.is_silent() {
             self.raise_datacenter_version(now, number);
         }
         let Some(member) = self.ctx.members.get(id).filter(|member| member.lost) else { return };
@@ -338,9 +334,8 @@ impl Membership {
     /// members there, ordered by a hash of the datacenters.
     pub(super) fn far_rank(&self, suspect: &Member) -> usize {
         let weight = |number: u8| {
-            let mut key = [number, 0, 0, 0, 0];
-            key.iter_mut().skip(1).zip(suspect.short_id.to_le_bytes()).for_each(|(k, b)| *k = b);
-            hash::score(&key, &suspect.identity.name)
+            let [a, b, c, d] = suspect.short_id.to_le_bytes();
+            hash::score(&[number, a, b, c, d], &suspect.identity.name)
         };
         let (mine, number) = (self.ctx.settings.datacenter, suspect.datacenter);
         let groups = &self.ctx.members.groups;
@@ -366,9 +361,7 @@ impl Membership {
         if self.ctx.members.groups.healthy(number) < 2 {
             return;
         }
-        let heartbeat = Duration::from_millis(u64::from(self.ctx.settings.heartbeat_millis));
-        let floor = self.ctx.settings.suspicion_floor();
-        let patience = (heartbeat * 2 + floor) * 2;
+        let patience = (self.probe_interval() * 2 + self.ctx.settings.suspicion_floor()) * 2;
         // This node may itself be isolated.
         let patience = if self.is_isolated(now) {
             self.isolation_timeout(SELF).max(patience)
@@ -384,7 +377,7 @@ impl Membership {
             return;
         }
         let view = self.datacenters.view(number);
-        if view.version.is_multiple_of(2) {
+        if !view.is_silent() {
             if now.since(view.changed) < patience {
                 return; // somebody else heard them a moment ago
             }
@@ -398,7 +391,7 @@ impl Membership {
 
     /// Returns when the newest member of a datacenter joined. It was not silent before that.
     fn newest_of(&self, number: u8) -> Time {
-        let there = self.ctx.members.healthy_others().filter(|(_, m)| m.datacenter == number);
+        let there = self.ctx.members.healthy_in(number);
         there.map(|(_, member)| member.healthy_since).max().unwrap_or(Time::ZERO)
     }
 
@@ -407,7 +400,7 @@ impl Membership {
         view.version = view.version.wrapping_add(1);
         view.changed = now;
         view.witnesses = WitnessSet::new();
-        view.lost &= view.version % 2 == 1;
+        view.lost &= view.is_silent();
         self.enqueue_datacenter_record(now, number);
     }
 
@@ -428,15 +421,16 @@ impl Membership {
         if word.observer != mine || word.number == mine {
             return;
         }
+        let heartbeat = self.probe_interval();
         let view = self.datacenters.view(word.number);
         // Version numbers wrap around, so a forged version cannot block later ones.
         let ahead = word.version.wrapping_sub(view.version);
         let grew = match ahead {
-            0 => word.version % 2 == 1 && view.witnesses.merge(&word.witnesses),
+            0 => view.is_silent() && view.witnesses.merge(&word.witnesses),
             1..0x8000_0000 => {
                 (view.version, view.changed) = (word.version, now);
                 view.witnesses = word.witnesses;
-                view.lost &= word.version % 2 == 1;
+                view.lost &= view.is_silent();
                 true
             }
             _ => false,
@@ -444,10 +438,8 @@ impl Membership {
         if !grew {
             return;
         }
-        let heartbeat = Duration::from_millis(u64::from(self.ctx.settings.heartbeat_millis));
-        let view = self.datacenters.view(word.number);
-        let heard = view.heard != Time::ZERO && now.since(view.heard) < heartbeat * 2;
-        if word.version % 2 == 1 && heard {
+        let is_heard = view.heard != Time::ZERO && now.since(view.heard) < heartbeat * 2;
+        if view.is_silent() && is_heard {
             self.raise_datacenter_version(now, word.number); // this node does hear them
         } else {
             self.enqueue_datacenter_record(now, word.number);
@@ -468,7 +460,7 @@ impl Membership {
 
     /// Returns whether enough members report that a datacenter is silent, or `None` if none does.
     fn silence_of(&self, number: u8) -> Option<bool> {
-        let view = self.datacenters.views.get(&number).filter(|view| view.version % 2 == 1)?;
+        let view = self.datacenters.views.get(&number).filter(|view| view.is_silent())?;
         Some(view.witnesses.len() >= self.near().min(BRIDGES))
     }
 
@@ -476,17 +468,14 @@ impl Membership {
     /// not among them.
     fn accused(&self, number: u8) -> impl Iterator<Item = (MemberId, &Member)> {
         let said = self.datacenters.views.get(&number).map_or(Time::ZERO, |view| view.changed);
-        self.ctx
-            .members
-            .healthy_others()
-            .filter(move |(_, member)| member.datacenter == number && member.healthy_since <= said)
+        self.ctx.members.healthy_in(number).filter(move |(_, member)| member.healthy_since <= said)
     }
 
     /// Checks all datacenters again, because the table has changed and the reports may now be
     /// enough.
     fn weigh_all(&mut self, layers: &mut impl Layers, now: Time) {
         let views = self.datacenters.views.iter();
-        let open = views.filter(|(_, view)| view.version % 2 == 1 && !view.lost);
+        let open = views.filter(|(_, view)| view.is_silent() && !view.lost);
         let open: Vec<u8> = open.map(|(number, _)| *number).collect();
         for number in open {
             self.weigh(layers, now, number);
@@ -543,11 +532,11 @@ impl Membership {
         let Some(number) = self.far_of(id).filter(|number| *number != NO_DATACENTER) else {
             return;
         };
-        let status = self.ctx.members.get(id).map(|member| member.status);
+        let status = self.ctx.members.status_of(id);
         let group = self.ctx.members.groups.get(number);
         let view = self.datacenters.view(number);
         let lost = status == Some(Status::Dead) && group.healthy == 0 && group.dead > 1;
-        let back = matches!(status, Some(Status::Alive | Status::Suspected));
+        let back = status.is_some_and(Status::is_healthy);
         if view.told && back || !view.told && lost {
             view.told = lost;
             self.ctx.emit(Event::Datacenter { number, lost });
@@ -557,8 +546,6 @@ impl Membership {
 
 /// Number of datacenters that one round reaches.
 const FANOUT: usize = 3;
-/// Number of members that are probed because of one received table.
-const UNLISTED: usize = 3;
 
 impl Membership {
     /// Starts to send a member's record to other datacenters, if that is this node's task.
@@ -583,19 +570,17 @@ impl Membership {
             return;
         }
         self.find_bridges(now);
-        let targets = self.targets_across(FANOUT);
+        let targets = self.targets_across();
         if targets.is_empty() {
             // No member is there. A node that returns receives the whole table.
             self.datacenters.across.clear();
             layers.clear_backlog(true);
         }
-        let from = self.ctx.short_id();
         for to in targets {
             if !self.has_news_across(layers) {
                 break;
             }
-            let attached = Attachments { piggyback: true, ..Attachments::default() };
-            self.send_with(layers, now, to, &Message::Gossip { from }, attached);
+            self.send_gossip(layers, now, to);
         }
     }
 
@@ -614,11 +599,7 @@ impl Membership {
                 && self.silence_of(member.datacenter) != Some(false)
                 && !listed.contains(&member.short_id)
         });
-        let mut unlisted: Vec<_> = unlisted.map(|(id, _)| id).collect();
-        self.ctx.shuffle(&mut unlisted);
-        for id in unlisted.into_iter().take(UNLISTED) {
-            self.probe(layers, now, id, ProbeKind::Confirm);
-        }
+        self.probe_some(layers, now, unlisted.map(|(id, _)| id).collect());
     }
 
     /// Repeats the probe of a suspected member in another datacenter until its suspicion ends. A
@@ -626,9 +607,7 @@ impl Membership {
     /// the member itself; each ping tells the member that it is suspected. If its host refuses the
     /// connection at once, the next probe still waits as long as a timeout would take.
     pub(super) fn probe_again(&mut self, now: Time, probe: &Probe) {
-        let suspected = |id: &MemberId| {
-            self.ctx.members.get(*id).is_some_and(|member| member.status == Status::Suspected)
-        };
+        let suspected = |id: &MemberId| self.ctx.members.status_of(*id) == Some(Status::Suspected);
         if let Some(id) = probe.target.filter(suspected).filter(|id| !self.monitors(*id)) {
             let silent = probe.sent + probe.timeout * 2;
             self.ctx.timers.arm(silent.max(now), MembershipTimer::Confirm(id));
@@ -638,12 +617,14 @@ impl Membership {
     /// Adds reports about other datacenters to a datagram within this datacenter.
     pub(super) fn write_datacenter_records(&mut self, packet: &mut PacketWriter<'_>) {
         let observer = self.ctx.settings.datacenter;
-        let numbers = self.datacenters.reports.keys();
-        let numbers: Vec<_> = numbers.filter_map(|number| u8::try_from(number).ok()).collect();
+        let numbers: Vec<_> = self.datacenters.reports.keys().collect();
         for number in numbers {
-            let word = self.datacenters.word(observer, number);
+            let word = self
+                .datacenters
+                .reports_about(observer)
+                .find(|word| usize::from(word.number) == number);
             if word.is_some_and(|word| packet.push(&Record::Datacenter(word))) {
-                self.datacenters.reports.sent(usize::from(number));
+                self.datacenters.reports.sent(number);
             }
         }
     }

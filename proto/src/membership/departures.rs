@@ -19,7 +19,7 @@ use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
-use crate::wire::{FrameWriter, Record, Status};
+use crate::wire::{FrameWriter, Record};
 
 /// Time for which a cut waits for the statements of the other side.
 const REPORT_DELAY: Duration = Duration::from_millis(500);
@@ -81,7 +81,7 @@ impl Membership {
         for (id, member) in self.ctx.members.iter() {
             if id == SELF {
                 write(member.short_id, member.healthy_since);
-            } else if matches!(member.status, Status::Suspected | Status::Dead) {
+            } else if member.status.is_accusation() {
                 write(member.short_id, member.since);
             }
         }
@@ -155,9 +155,7 @@ impl Membership {
         let began = noticed.map_or(Time::ZERO, |noticed| noticed - UNNOTICED);
         let is_missing = |member: &Member| {
             let had_exited = member.has_exited() && member.since < began;
-            matches!(member.status, Status::Suspected | Status::Dead)
-                && member.since >= began - SAME_CUT
-                && !had_exited
+            member.status.is_accusation() && member.since >= began - SAME_CUT && !had_exited
         };
         let lacks_member = self.ctx.members.iter().any(|(_, member)| is_missing(member));
         let departure = returned

@@ -84,8 +84,8 @@ impl Descriptions {
     /// Asks a new instance for its description, if this node collects them.
     pub(crate) fn on_new_member(&self, ctx: &mut Context, now: Time) {
         let shows = ctx.settings.admin_address.is_some() && ctx.members.len() <= SMALL_TABLE;
-        if (self.is_wanted || shows) && ctx.timers.when(MembershipTimer::About).is_none() {
-            ctx.timers.arm(now + ROUND, MembershipTimer::About);
+        if self.is_wanted || shows {
+            ctx.timers.arm_once(now + ROUND, MembershipTimer::About);
         }
     }
 
@@ -104,7 +104,7 @@ impl Descriptions {
     /// Returns the name of a healthy member that has stated version 0.2.
     pub(crate) fn legacy_member(&self, ctx: &Context) -> Option<Arc<str>> {
         self.legacy.iter().find_map(|(id, short_id)| {
-            let member = ctx.members.get(*id).filter(|member| member.short_id == *short_id)?;
+            let member = ctx.members.instance(*id, *short_id)?;
             member.is_healthy().then(|| Arc::clone(&member.identity.name))
         })
     }

@@ -90,7 +90,7 @@ impl Membership {
     /// Names both keys if a member encrypts with another key than this node. That is normal during a
     /// rotation, but explains the silence of a member whose process runs.
     pub(crate) fn key_mismatch(&self, now: Time, name: &str) -> Option<String> {
-        let member = self.ctx.members.get(self.ctx.members.by_name(name)?)?;
+        let member = self.ctx.members.with_name(name)?;
         let theirs = self.channel.as_ref()?.other_key(now, member.address())?;
         let own = self.ring().first()?.id();
         Some(if self.ring().get(theirs).is_some() {

@@ -10,14 +10,13 @@
 use std::time::Duration;
 
 use super::Membership;
-use super::gossip::Attachments;
 use super::layers::Layers;
 use crate::api::validity::Hint;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::wire::{Evidence, Message};
+use crate::wire::Evidence;
 
 /// Maximum number of members to which an exit is reported directly.
 const REPORTS: usize = 64;
@@ -95,7 +94,7 @@ impl Membership {
         if !self.exit_marks.is_enabled || id == SELF {
             return;
         }
-        let own = self.ctx.members.get(SELF).map(|me| me.address().ip());
+        let own = self.ctx.members.address_of(SELF).map(|me| me.ip());
         let is_local =
             |it: &Member| it.address().ip().is_loopback() || Some(it.address().ip()) == own;
         let member = self.ctx.members.get(id).filter(|it| it.is_healthy() && is_local(it));
@@ -193,11 +192,9 @@ impl Membership {
     fn report_exit(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         let local = self.exit_marks.known.values().filter(|it| it.was_seen).take(REPORTS);
         let addresses: Vec<_> =
-            local.filter_map(|it| self.ctx.members.get(it.member)).map(Member::address).collect();
-        let message = Message::Gossip { from: self.ctx.short_id() };
+            local.filter_map(|it| self.ctx.members.address_of(it.member)).collect();
         for to in addresses {
-            let attached = Attachments { first: Some(id), ..Attachments::default() };
-            self.send_with(layers, now, to, &message, attached);
+            self.send_update(layers, now, to, id);
         }
     }
 

@@ -9,10 +9,10 @@ use std::time::Duration;
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
 use super::merge::{UpdateSource, instance_rank};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Result, invalid};
 use crate::api::node::Node;
 use crate::limits;
-use crate::membership::members::{Member, MemberId};
+use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
@@ -147,12 +147,12 @@ impl Membership {
         let found =
             self.ctx.members.get(id).map(Member::record).zip(self.ctx.members.snapshot(id, 0));
         let (record, snapshot) = found.ok_or_else(|| self.unknown(node))?;
-        if snapshot.is_healthy() || id == crate::membership::members::SELF {
+        if snapshot.is_healthy() || id == SELF {
             let Node { name, status, .. } = snapshot;
             let text = format!(
                 "{name} is {status}: only another member that is dead or has left can be forgotten"
             );
-            return Err(Error::new(ErrorCode::InvalidConfig, text));
+            return Err(invalid(text));
         }
         let MemberRecord { identity, address, incarnation, .. } = record;
         let incarnation = incarnation.saturating_add(INCARNATION_MARGIN);
@@ -194,8 +194,7 @@ impl Membership {
         {
             return;
         }
-        let member =
-            self.ctx.members.by_name(&identity.name).and_then(|id| self.ctx.members.get(id));
+        let member = self.ctx.members.with_name(&identity.name);
         if member.is_some_and(|it| !overrides(&tombstone, &it.identity, it.incarnation)) {
             return;
         }

@@ -9,19 +9,20 @@ use std::time::Duration;
 use super::Membership;
 use crate::api::level::LogLevel;
 use crate::membership::members::SELF;
+use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::wire::MemberRecord;
 
 /// Flag of SYNC_REQUEST and SYNC_RESPONSE: the sender's table has no room for the receiver.
 pub(super) const NO_ROOM: u8 = 2;
-/// Interval between two warnings.
+/// Minimum interval between two warnings that another node rejects this one.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// What was logged about full tables.
 #[derive(Default)]
 pub(super) struct FullTable {
-    /// Earliest time of the next warning about a refused member.
-    warns_next: Time,
+    /// The warning about a rejected member.
+    warning: WarningLimit,
     /// When another node last refused this one, and the reason.
     refusal: Option<(Time, Arc<str>)>,
 }
@@ -36,10 +37,9 @@ impl Membership {
 
     /// Warns that a new member was refused, because the table is full.
     pub(super) fn warn_of_full_table(&mut self, now: Time, refused: &MemberRecord) {
-        if now < self.full_table.warns_next {
+        if !self.full_table.warning.take(now) {
             return;
         }
-        self.full_table.warns_next = now + WARNING_INTERVAL;
         let text = format!(
             "the member table is full with max_members = {}, so {} at {} is refused: raise max_members \
              on all nodes",
@@ -69,8 +69,7 @@ impl Membership {
         if last.is_some_and(|at| now.since(at) < WARNING_INTERVAL) {
             return;
         }
-        let id = self.ctx.members.by_short_id(speaker);
-        let member = id.and_then(|id| self.ctx.members.get(id));
+        let member = self.ctx.members.with_short_id(speaker);
         let name =
             member.map_or_else(|| from.ip().to_string(), |member| member.identity.name.to_string());
         let reason = format!(

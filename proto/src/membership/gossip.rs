@@ -84,7 +84,6 @@ impl Membership {
         self.ctx.last_gossip = now;
         let fanout = if self.gossip.refuting { REFUTATION_FANOUT } else { FANOUT };
         self.gossip.refuting = false;
-        let from = self.ctx.short_id();
         let targets = self.gossip_targets(fanout);
         // No member is there. A node that joins receives the whole table. But one that answers this
         // node now does not know what has changed since the request.
@@ -99,8 +98,7 @@ impl Membership {
                 if !self.has_updates(layers) {
                     break;
                 }
-                let attached = Attachments { piggyback: true, ..Attachments::default() };
-                self.send_with(layers, now, to, &Message::Gossip { from }, attached);
+                self.send_gossip(layers, now, to);
                 if layers.backlog().total <= CROWD {
                     break;
                 }
@@ -126,6 +124,14 @@ impl Membership {
             || layers.backlog().has_announcement
     }
 
+    /// Returns the other members of this datacenter in random order.
+    pub(super) fn new_round(&mut self) -> Turns {
+        let mut order = Turns::default();
+        order.extend(self.near_others().map(|(id, _)| id));
+        order.shuffle(&mut self.ctx);
+        order
+    }
+
     /// Returns the next members in shuffled order. Every member is chosen once before any is chosen
     /// again.
     fn gossip_targets(&mut self, fanout: usize) -> Vec<SocketAddr> {
@@ -137,10 +143,7 @@ impl Membership {
                     break;
                 }
                 refilled = true;
-                let mut order = Turns::default();
-                order.extend(self.near_others().map(|(id, _)| id));
-                order.shuffle(&mut self.ctx);
-                self.gossip.order = order;
+                self.gossip.order = self.new_round();
                 continue;
             };
             let member = self
@@ -148,13 +151,20 @@ impl Membership {
                 .members
                 .get(id)
                 .filter(|member| id != SELF && member.is_healthy() && self.is_near(member));
-            if let Some(address) = member.map(|member| member.address())
+            if let Some(address) = member.map(Member::address)
                 && !targets.contains(&address)
             {
                 targets.push(address);
             }
         }
         targets
+    }
+
+    /// Sends a datagram with as many waiting records as fit.
+    pub(super) fn send_gossip(&mut self, layers: &mut impl Layers, now: Time, to: SocketAddr) {
+        let message = Message::Gossip { from: self.ctx.short_id() };
+        let attached = Attachments { piggyback: true, ..Attachments::default() };
+        self.send_with(layers, now, to, &message, attached);
     }
 
     /// Sends one member's record to a node at once.
@@ -183,7 +193,7 @@ impl Membership {
         let receiver = self.ctx.members.by_address(to);
         let living = receiver.and_then(|id| self.ctx.members.get(id));
         let living = living.filter(|member| member.is_healthy());
-        let since = living.map_or(Time::ZERO, |member| member.joined());
+        let since = living.map_or(Time::ZERO, Member::joined);
 
         let most = self.ctx.settings.max_datagram_bytes as usize;
         let mut bytes = self.ctx.spare.take();
@@ -233,7 +243,7 @@ impl Membership {
     /// Returns the record of a member that fits into a datagram, without its tags if they are too
     /// long. The status must spread at once; the tags follow by a table exchange.
     pub(crate) fn update_about(&self, id: MemberId) -> Option<MemberRecord> {
-        let mut record = self.ctx.members.get(id).map(Member::record)?;
+        let mut record = self.ctx.members.get(id)?.record();
         let most = self.ctx.settings.max_datagram_bytes as usize;
         let room = most.saturating_sub(MIN_PACKET_BYTES);
         let fits = |record| member_record_len(record).is_some_and(|length| length <= room);

@@ -114,8 +114,7 @@ impl Membership {
     pub(super) fn is_watched(&self, now: Time, id: MemberId) -> bool {
         let watched = self.heartbeats.watched.filter(|watched| watched.id == id);
         watched.is_some_and(|watched| {
-            let member = self.ctx.members.get(id);
-            member.is_some_and(|member| member.short_id == watched.short_id)
+            self.ctx.members.instance(id, watched.short_id).is_some()
                 && now + watched.interval * RENEWED_AT < watched.until
         })
     }
@@ -146,9 +145,10 @@ impl Membership {
         sequence: u32,
         short_id: u32,
     ) -> Option<MemberId> {
-        let expected = |watched: &Watched| (watched.sequence, watched.short_id);
-        let watched = self.heartbeats.watched;
-        let watched = watched.filter(|watched| expected(watched) == (sequence, short_id))?;
+        let watched = self
+            .heartbeats
+            .watched
+            .filter(|it| it.sequence == sequence && it.short_id == short_id)?;
         self.ctx.stats.acks_received += 1;
         self.expect_heartbeat(now, watched.interval);
         Some(watched.id)
@@ -157,10 +157,8 @@ impl Membership {
     /// Probes the watched member, because its heartbeat is late.
     pub(super) fn watch_timer(&mut self, layers: &mut impl Layers, now: Time) {
         let Some(watched) = self.heartbeats.watched.take() else { return };
-        let member = self.ctx.members.get(watched.id);
-        let is_alive = member.is_some_and(|member| {
-            member.short_id == watched.short_id && member.status == Status::Alive
-        });
+        let member = self.ctx.members.instance(watched.id, watched.short_id);
+        let is_alive = member.is_some_and(|member| member.status == Status::Alive);
         if is_alive && self.leaving.is_none() {
             self.probe_overdue(layers, now, watched.id, self.probe_interval() / LATE_PART);
         }
@@ -217,10 +215,9 @@ impl Membership {
         let Some(watcher) = watcher.filter(|watcher| now + next_interval > watcher.due) else {
             return;
         };
-        let member = self.ctx.members.get(watcher.id);
-        let is_there =
-            |member: &&Member| member.short_id == watcher.short_id && member.is_healthy();
-        let to = member.filter(is_there).map(Member::address).filter(|_| watcher.left > 0);
+        let member = self.ctx.members.instance(watcher.id, watcher.short_id);
+        let to =
+            member.filter(|member| member.is_healthy() && watcher.left > 0).map(Member::address);
         self.heartbeats.watcher = to.map(|to| {
             self.send_ack(
                 layers,

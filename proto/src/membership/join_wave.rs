@@ -93,7 +93,7 @@ impl JoinWave {
     }
 
     fn count(&mut self, now: Time, generation: u64, members: usize) {
-        let joins = u32::try_from(MIN_JOINS.max(members / 2)).unwrap_or(u32::MAX);
+        let joins = MIN_JOINS.max(members / 2) as u32;
         self.fades = (self.fades.max(now) + FADING / joins).min(now + FADING * 2);
         self.youngest = self.youngest.max(generation);
     }
@@ -140,9 +140,9 @@ impl Membership {
     }
 
     fn schedule_table_request(&mut self, now: Time) {
-        let members = u32::try_from(self.ctx.members.len()).unwrap_or(u32::MAX);
         let least = if now < self.join_wave.late_until { MAX_INTERVAL } else { MIN_INTERVAL };
-        let interval = INTERVAL_PER_MEMBER.saturating_mul(members).clamp(least, MAX_INTERVAL);
+        let interval =
+            (INTERVAL_PER_MEMBER * self.ctx.members.len() as u32).clamp(least, MAX_INTERVAL);
         self.ctx.timers.arm(now + interval, MembershipTimer::JoinWave);
     }
 

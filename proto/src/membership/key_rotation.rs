@@ -16,7 +16,6 @@ use crate::membership::members::{Member, MemberId, SELF};
 use crate::output::Notice;
 use crate::secure::{KeyId, KeyRing};
 use crate::support::compact_sort::CompactSort;
-use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
@@ -60,7 +59,8 @@ struct Survey {
 }
 
 struct Asked {
-    resend: Retransmit,
+    /// When the member is asked again.
+    due: Time,
     /// The last answer.
     ids: Option<KeyIds>,
 }
@@ -165,7 +165,7 @@ impl KeyRotation {
         member: Option<MemberId>,
         ids: KeyIds,
     ) -> Option<Ticket> {
-        let short_id = member.and_then(|id| ctx.members.get(id))?.short_id;
+        let short_id = ctx.members.get(member?)?.short_id;
         let mut surveys = self.surveys.iter_mut();
         let (ticket, survey) = surveys.find(|(_, survey)| survey.sequence == sequence)?;
         survey.asked.get_mut(&short_id)?.ids = Some(ids);
@@ -184,9 +184,8 @@ impl Survey {
     /// This includes SUSPECTED members. Such a member may recover at any time, and it could not
     /// read the packets of the others if they had switched to a key that it does not have.
     fn missing(&self, ctx: &Context) -> Vec<MemberId> {
-        let members = ctx.members.iter().filter(|(id, member)| {
-            *id != SELF && member.is_healthy() && !self.is_satisfied_by(member)
-        });
+        let members =
+            ctx.members.healthy_others().filter(|(_, member)| !self.is_satisfied_by(member));
         members.map(|(id, _)| id).collect()
     }
 
@@ -199,7 +198,7 @@ impl Survey {
     }
 
     fn answer_of(&self, member: &Member) -> Option<KeyIds> {
-        self.asked.get(&member.short_id).and_then(|asked| asked.ids)
+        self.asked.get(&member.short_id)?.ids
     }
 
     /// Sends queries to the next batch of these members.
@@ -214,12 +213,11 @@ impl Survey {
             let Some(member) = ctx.members.existing(*id) else { continue };
             let (short_id, to) = (member.short_id, member.address());
             let asked = self.asked.get(&short_id);
-            if asked.is_some_and(|asked| !asked.resend.is_due(now)) {
+            if asked.is_some_and(|asked| now < asked.due) {
                 continue;
             }
             let ids = asked.and_then(|asked| asked.ids);
-            let resend = Retransmit::every(RESEND).starting_at(now + RESEND);
-            self.asked.insert(short_id, Asked { resend, ids });
+            self.asked.insert(short_id, Asked { due: now + RESEND, ids });
             ctx.send(to, &message);
             count += 1;
             if count == BATCH {

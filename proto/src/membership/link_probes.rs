@@ -37,7 +37,7 @@ impl Membership {
     ) {
         if self.is_direct(id, from) {
             self.links.on_direct_answer(&mut self.ctx, now, id);
-        } else if matches!(probe.kind, ProbeKind::Periodic | ProbeKind::CrossDatacenter) {
+        } else if probe.kind.is_routine() {
             self.links.watch(&mut self.ctx, now, id);
         } else if probe.kind == ProbeKind::Link
             && self.links.on_relayed_answer(&mut self.ctx, now, id)
@@ -66,19 +66,12 @@ impl Membership {
             if was_broken
                 && self.is_connected_without_tunnel(layers, id)
                 && self.links.begins_series(id)
-                && let Some(address) = self.ctx.members.get(id).map(|member| member.address())
+                && let Some(address) = self.ctx.members.address_of(id)
             {
                 self.request_table(layers.admission(), now, address);
             }
         } else if was_failing {
             layers.on_event(self, now, MembershipEvent::ExitBehindBrokenLink);
-        }
-    }
-
-    /// A round without any answer says nothing about the link, but a late answer still can.
-    pub(super) fn link_unanswered(&mut self, sequence: u32, probe: &Probe) {
-        if let Some(target) = probe.target {
-            self.keep_late(sequence, target, probe);
         }
     }
 }

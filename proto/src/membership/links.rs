@@ -87,7 +87,7 @@ impl From<LinkRecord> for Record {
 ///
 /// Rounds that only relays answered form a series. A round with a direct answer, a process pause
 /// and a result each end the series.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Link {
     /// Short id of the member's instance. A new instance ends the monitoring.
     short_id: u32,
@@ -108,19 +108,6 @@ struct Link {
 }
 
 impl Link {
-    const fn new(short_id: u32, now: Time) -> Self {
-        Self {
-            short_id,
-            series_start: now,
-            failed: 0,
-            good: 0,
-            rounds: 0,
-            reached: Time::ZERO,
-            reported: None,
-            is_cut: false,
-        }
-    }
-
     const fn is_broken(&self) -> bool {
         self.reported.is_some() || self.is_cut
     }
@@ -218,7 +205,7 @@ impl LinkMonitor {
             ctx.stats.links_unwatched += 1;
             return;
         }
-        self.links.insert(id, Link::new(short_id, now));
+        self.links.insert(id, Link { short_id, series_start: now, ..Link::default() });
         ctx.timers.arm(now, MembershipTimer::Link(id));
     }
 
@@ -242,7 +229,7 @@ impl LinkMonitor {
         leaving: bool,
     ) -> bool {
         let Some(link) = self.links.get_mut(&id) else { return false };
-        let member = ctx.members.get(id).filter(|member| member.short_id == link.short_id);
+        let member = ctx.members.instance(id, link.short_id);
         // If a member died or left, only its status is reported.
         if leaving || !member.is_some_and(Member::is_healthy) {
             self.unwatch(ctx, id);

@@ -16,7 +16,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use super::Membership;
 use super::layers::Layers;
-use super::merge::{Applied, UpdateSource};
+use super::merge::UpdateSource;
 use crate::api::node::{META_TAG, with_meta};
 use crate::membership::members::tags::{Tags, version_of};
 use crate::membership::members::{Member, MemberId, SELF};
@@ -35,14 +35,10 @@ pub struct Others {
 impl Membership {
     /// Changes this node's tags. Its metadata stays.
     pub(super) fn set_tags(&mut self, now: Time, map: &BTreeMap<String, String>) {
-        self.update_self(now, |me| {
-            let mut map = map.clone();
-            if let Some(meta) = me.tags.map().get(META_TAG) {
-                map.insert(META_TAG.to_owned(), meta.clone());
-            }
-            me.tags = Tags::own(me.tags.version(), &map, &me.tags.groups().text);
-        });
-        self.emit_node(SELF);
+        let meta = self.ctx.members.get(SELF).and_then(|me| me.tags.map().get_key_value(META_TAG));
+        let mut map = map.clone();
+        map.extend(meta.map(|(name, meta)| (name.clone(), meta.clone())));
+        self.publish_tags(now, &map);
     }
 
     /// Changes this node's metadata.
@@ -51,11 +47,14 @@ impl Membership {
         let mut map = BTreeMap::clone(me.tags.map());
         map.remove(META_TAG);
         let map = with_meta(map, meta);
-        if map == *me.tags.map() {
-            return;
+        if map != *me.tags.map() {
+            self.publish_tags(now, &map);
         }
+    }
+
+    fn publish_tags(&mut self, now: Time, map: &BTreeMap<String, String>) {
         self.update_self(now, |me| {
-            me.tags = Tags::own(me.tags.version(), &map, &me.tags.groups().text);
+            me.tags = Tags::own(me.tags.version(), map, &me.tags.groups().text);
         });
         self.emit_node(SELF);
     }
@@ -75,7 +74,7 @@ impl Membership {
     /// Overrides a record with a later version than this node ever published. Only a damaged or
     /// forged packet has one, and it would never be replaced.
     fn supersede(&mut self, now: Time, record: &MemberRecord) {
-        let said = record.tags.as_ref().and_then(|bytes| version_of(bytes)).unwrap_or(0);
+        let said = version_of(record.tags.as_deref());
         let is_later =
             |me: &Member| record.incarnation > me.incarnation || said > me.tags.version();
         if !self.ctx.members.get(SELF).is_some_and(is_later) {
@@ -91,7 +90,7 @@ impl Membership {
     /// Returns whether `record` has an older tags version than the table. This happens when a
     /// member learns a new incarnation from an acknowledgement and gossips it with outdated fields.
     pub(super) fn is_behind(&self, id: MemberId, record: &MemberRecord) -> bool {
-        let said = record.tags.as_ref().and_then(|bytes| version_of(bytes)).unwrap_or(0);
+        let said = version_of(record.tags.as_deref());
         self.ctx.members.get(id).is_some_and(|member| said < member.tags.version())
     }
 
@@ -103,18 +102,18 @@ impl Membership {
         now: Time,
         id: MemberId,
         record: &MemberRecord,
-        source: UpdateSource,
-    ) -> Applied {
+        source: &mut UpdateSource,
+    ) {
         let (Some(bytes), Some(member)) = (&record.tags, self.ctx.members.get(id)) else {
-            return Applied::Silently;
+            return;
         };
-        let (theirs, ours) = (version_of(bytes).unwrap_or(0), member.tags.version());
+        let (theirs, ours) = (version_of(Some(bytes)), member.tags.version());
         if theirs < ours {
             return self.send_correction(layers, now, source, id);
         }
         let tags = Tags::of(Some(bytes));
         if theirs == ours || tags.bytes().is_none() {
-            return Applied::Silently;
+            return;
         }
         let shows = tags.map() != member.tags.map() || record.is_lighthouse != member.is_lighthouse;
         let moved = self.relocate(id, record.address);
@@ -130,7 +129,6 @@ impl Membership {
         if source.gossips {
             self.enqueue_update(now, id);
         }
-        Applied::Silently
     }
 
     /// Returns at most `most` members on other hosts.
@@ -199,15 +197,14 @@ impl Membership {
         now: Time,
         me: &MemberRecord,
         record: &MemberRecord,
-        source: UpdateSource,
-    ) -> Applied {
+        source: &mut UpdateSource,
+    ) {
         let accuses = matches!(record.status, Status::Suspected | Status::Dead | Status::Left);
         if self.leaving.is_some() {
-            return Applied::Silently;
+            return;
         }
         if !accuses {
-            self.supersede(now, record);
-            return Applied::Silently;
+            return self.supersede(now, record);
         }
         if record.status == Status::Dead {
             self.on_declared_dead(layers, now, self.ctx.members.by_short_id(source.speaker));
@@ -223,7 +220,7 @@ impl Membership {
         } else {
             self.refute(now, record.incarnation);
         }
-        self.send_correction(layers, now, source, SELF)
+        self.send_correction(layers, now, source, SELF);
     }
 
     /// Refutes a suspicion of this node that has this incarnation (SWIM, section 4.2).

@@ -5,6 +5,7 @@
 //! the member itself raises its incarnation and reports LEFT. This node checks a DEAD record of
 //! another member before it accepts it.
 
+use std::cmp::Ordering;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -16,6 +17,7 @@ use crate::limits;
 use crate::membership::members::{HeadStart, Member, MemberId, SELF, public_status};
 use crate::support::invariant::Invariant;
 use crate::time::Time;
+use crate::timers::MembershipTimer;
 use crate::wire::{Identity, MemberRecord, Status};
 
 /// How far another node's generation, a wall clock time, may be ahead of this node's clock: 139
@@ -25,7 +27,8 @@ const FARTHEST_MILLIS: u64 = 1 << 42;
 /// Where a member record came from.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct UpdateSource {
-    /// Address of the sender if a correction can be sent there.
+    /// Address of the sender if a correction can be sent there. One datagram causes at most one correction,
+    /// because its source address may be forged.
     pub(super) reply_to: Option<SocketAddr>,
     /// Short id of the sender. A record that a member sends about itself removes its tombstone.
     pub(super) speaker: u32,
@@ -39,22 +42,6 @@ impl UpdateSource {
     pub(crate) const fn stream(speaker: u32) -> Self {
         Self { reply_to: None, speaker, gossips: true }
     }
-
-    /// Returns the source of the next record of a datagram. One datagram causes at most one
-    /// correction, because its source address may be forged.
-    pub(super) const fn after(self, applied: Applied) -> Self {
-        match applied {
-            Applied::Silently => self,
-            Applied::WithCorrection => Self { reply_to: None, ..self },
-        }
-    }
-}
-
-/// Whether applying a member record sent a newer one back to the sender.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Applied {
-    Silently,
-    WithCorrection,
 }
 
 /// Orders the instances of one name: the higher one replaces the lower one.
@@ -63,9 +50,8 @@ pub(super) fn instance_rank(identity: &Identity) -> (u64, u64) {
 }
 
 /// Returns whether another member reports that an instance has ended.
-fn is_past(record: &MemberRecord, source: UpdateSource) -> bool {
-    let over = matches!(record.status, Status::Dead | Status::Left);
-    over && source.speaker != record.identity.short_id()
+fn is_past(record: &MemberRecord, speaker: u32) -> bool {
+    matches!(record.status, Status::Dead | Status::Left) && speaker != record.identity.short_id()
 }
 
 impl Membership {
@@ -75,10 +61,21 @@ impl Membership {
         layers: &mut impl Layers,
         now: Time,
         record: &MemberRecord,
-        source: UpdateSource,
-    ) -> Applied {
+        mut source: UpdateSource,
+    ) {
+        self.apply_next_update(layers, now, record, &mut source);
+    }
+
+    /// The same for one of several records of a datagram, which share their `source`.
+    pub(super) fn apply_next_update(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        record: &MemberRecord,
+        source: &mut UpdateSource,
+    ) {
         if !self.is_plausible(now, &record.identity) {
-            return Applied::Silently;
+            return;
         }
         if self.ctx.members.get(SELF).is_some_and(|me| me.identity.name == record.identity.name) {
             return self.apply_to_self(layers, now, record, source);
@@ -87,45 +84,38 @@ impl Membership {
             || !is_usable(record.address)
             || self.defers_member(record)
         {
-            return Applied::Silently;
+            return;
         }
         let Some(id) = self.ctx.members.by_name(&record.identity.name) else {
-            self.add_new_member(layers, now, record, source);
-            return Applied::Silently;
+            return self.add_new_member(layers, now, record, *source);
         };
         let Some(member) = self.ctx.members.existing(id) else {
-            return Applied::Silently;
+            return;
         };
         match instance_rank(&record.identity).cmp(&instance_rank(&member.identity)) {
-            std::cmp::Ordering::Less => {
+            Ordering::Less => {
                 // A process whose clock was set back must learn which generation it has to exceed.
                 // For a member that was lost with its datacenter, this node would send nothing.
                 if member.lost && record.status == Status::Alive {
                     self.ctx.members.update(id, |member| member.lost = false);
                 }
-                let applied = self.correct(layers, now, id, record, source);
-                if source.reply_to.is_none() && record.status == Status::Alive {
-                    self.notify_of_newer_generation(layers, now, id, record.address);
+                self.correct(layers, now, id, record, source);
+                // Such a process must also learn of a later instance that has ended. Other members ignore
+                // it, and across datacenters few probe dead members.
+                let has_ended = self.ctx.members.get(id).is_some_and(|member| !member.is_healthy());
+                if source.reply_to.is_none() && record.status == Status::Alive && has_ended {
+                    self.send_update(layers, now, record.address, id);
                 }
-                applied
             }
             // A wall clock that was set back gives a new process a lower generation than one that
             // has ended. The end of that earlier process must not end the running one, which soon
             // learns that it must raise its generation. If the running one is really the older
             // process, its own failed probes will show it.
-            std::cmp::Ordering::Greater if member.is_healthy() && is_past(record, source) => {
-                Applied::Silently
-            }
-            std::cmp::Ordering::Greater => {
-                self.replace_instance(layers, now, id, record, source);
-                Applied::Silently
-            }
-            std::cmp::Ordering::Equal => {
-                let applied = self.apply_to_known_member(layers, now, id, record, source);
-                match self.take_tags(layers, now, id, record, source.after(applied)) {
-                    Applied::Silently => applied,
-                    Applied::WithCorrection => Applied::WithCorrection,
-                }
+            Ordering::Greater if member.is_healthy() && is_past(record, source.speaker) => {}
+            Ordering::Greater => self.replace_instance(layers, now, id, record, *source),
+            Ordering::Equal => {
+                self.apply_to_known_member(layers, now, id, record, source);
+                self.take_tags(layers, now, id, record, source);
             }
         }
     }
@@ -148,7 +138,7 @@ impl Membership {
         record: &MemberRecord,
         source: UpdateSource,
     ) {
-        let healthy = matches!(record.status, Status::Alive | Status::Suspected);
+        let healthy = record.status.is_healthy();
         let speaks_itself = record.identity.short_id() == source.speaker;
         let buried = !speaks_itself
             && (self.ctx.members.has_tombstone(&record.identity, now)
@@ -228,7 +218,7 @@ impl Membership {
         now: Time,
         id: MemberId,
         record: &MemberRecord,
-        source: UpdateSource,
+        mut source: UpdateSource,
     ) {
         let Some(old) = self.ctx.members.existing(id) else {
             return;
@@ -257,8 +247,7 @@ impl Membership {
         layers.on_event(self, now, MembershipEvent::Joining(fresh.short_id));
         fresh.status = Status::Alive;
         fresh.stated_by(0, None);
-        let before =
-            self.ctx.members.get(id).map_or(NodeStatus::Dead, |old| public_status(old.status));
+        let before = self.ctx.members.status_of(id).map_or(NodeStatus::Dead, public_status);
         self.ctx.members.update(id, |member| *member = fresh);
         self.descriptions.on_new_member(&mut self.ctx, now);
         self.member_changed(layers, now, id);
@@ -274,7 +263,7 @@ impl Membership {
             self.enqueue_update(now, id);
         }
         if record.status != Status::Alive {
-            self.apply_to_known_member(layers, now, id, record, source);
+            self.apply_to_known_member(layers, now, id, record, &mut source);
         }
     }
 
@@ -285,10 +274,10 @@ impl Membership {
         now: Time,
         id: MemberId,
         record: &MemberRecord,
-        source: UpdateSource,
-    ) -> Applied {
+        source: &mut UpdateSource,
+    ) {
         let Some(member) = self.ctx.members.existing(id) else {
-            return Applied::Silently;
+            return;
         };
         let (status, incarnation) = (member.status, member.incarnation);
         if record.incarnation < incarnation {
@@ -299,18 +288,18 @@ impl Membership {
             Status::Unknown => {}
             Status::Alive => {
                 if newer && status != Status::Left {
-                    self.accept_alive(layers, now, id, record, source);
+                    self.accept_alive(layers, now, id, record, *source);
                 } else if self.is_restored_by_word(id) {
                     self.restore(layers, now, id);
                 }
             }
             Status::Suspected => {
-                if status == Status::Alive || status == Status::Suspected {
-                    self.raise_incarnation(id, record.incarnation);
+                if status.is_healthy() {
+                    self.ctx.members.update(id, |member| member.incarnation = record.incarnation);
                     self.learn_suspicion(layers, now, id, record.witnesses, record.source);
                 } else if newer && status == Status::Dead {
                     // The member has refuted its death and is suspected again.
-                    self.accept_alive(layers, now, id, record, source);
+                    self.accept_alive(layers, now, id, record, *source);
                     self.learn_suspicion(layers, now, id, record.witnesses, record.source);
                 }
             }
@@ -321,7 +310,6 @@ impl Membership {
                 }
             }
         }
-        Applied::Silently
     }
 
     /// Applies a record with which a member refutes a suspicion or its death.
@@ -372,15 +360,14 @@ impl Membership {
         id: MemberId,
         record: &MemberRecord,
     ) {
-        let before =
-            self.ctx.members.get(id).map_or(NodeStatus::Unknown, |m| public_status(m.status));
+        let before = self.ctx.members.status_of(id).map_or(NodeStatus::Unknown, public_status);
         self.set_status(layers, now, id, Status::Left, record.incarnation, 0);
         self.ctx.last_departure = now;
         if !layers.postpones_leave(self, now, id, before) {
             self.emit_status(layers, now, id, before);
         }
         self.enqueue_update(now, id);
-        self.schedule_reaping(now + limits::LEFT_LISTED);
+        self.ctx.timers.arm_once(now + limits::LEFT_LISTED, MembershipTimer::Reap);
         self.check_leave_progress(layers, now);
     }
 
@@ -392,14 +379,11 @@ impl Membership {
         now: Time,
         id: MemberId,
         record: &MemberRecord,
-        source: UpdateSource,
-    ) -> Applied {
-        let accuses = matches!(record.status, Status::Suspected | Status::Dead);
-        let known_alive = self.ctx.members.get(id).is_some_and(Member::is_healthy);
-        if accuses && known_alive {
-            self.send_correction(layers, now, source, id)
-        } else {
-            Applied::Silently
+        source: &mut UpdateSource,
+    ) {
+        if record.status.is_accusation() && self.ctx.members.get(id).is_some_and(Member::is_healthy)
+        {
+            self.send_correction(layers, now, source, id);
         }
     }
 
@@ -408,33 +392,12 @@ impl Membership {
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        source: UpdateSource,
+        source: &mut UpdateSource,
         about: MemberId,
-    ) -> Applied {
-        let Some(to) = source.reply_to else { return Applied::Silently };
-        self.send_update(layers, now, to, about);
-        Applied::WithCorrection
-    }
-
-    /// Tells a process with a lower generation about a later instance that has ended. The process
-    /// was started with its clock set back and must raise its generation, but other members ignore
-    /// it, and across datacenters few probe dead members.
-    fn notify_of_newer_generation(
-        &mut self,
-        layers: &mut impl Layers,
-        now: Time,
-        id: MemberId,
-        earlier: SocketAddr,
     ) {
-        if self.ctx.members.get(id).is_some_and(|member| !member.is_healthy()) {
-            self.send_update(layers, now, earlier, id);
+        if let Some(to) = source.reply_to.take() {
+            self.send_update(layers, now, to, about);
         }
-    }
-
-    fn raise_incarnation(&mut self, id: MemberId, incarnation: u32) {
-        self.ctx
-            .members
-            .update(id, |member| member.incarnation = member.incarnation.max(incarnation));
     }
 
     /// Sets a member's status and handles everything that follows from it, except for the event and
@@ -449,14 +412,11 @@ impl Membership {
         source: u32,
     ) {
         self.tcp_probes.refused.remove(&id);
-        if matches!(status, Status::Suspected | Status::Dead) {
+        if status.is_accusation() {
             self.absence.last_loss = Some(now);
         }
         let wall = self.ctx.wall_millis(now);
-        let source_name = match source {
-            0 => None,
-            other => Some(self.ctx.members.name_of(other)),
-        };
+        let source_name = (source != 0).then(|| self.ctx.members.name_of(source));
         self.ctx.members.update(id, |member| {
             if !member.is_healthy() {
                 (member.healthy_since, member.head_start) = (now, HeadStart::RETURNED);
@@ -467,7 +427,7 @@ impl Membership {
             member.since = now;
             member.timestamp_millis = wall;
             // A dead member keeps its witnesses: others that learn of the death check it with them.
-            if !matches!(status, Status::Suspected | Status::Dead) {
+            if !status.is_accusation() {
                 member.clear();
             }
             member.stated_by(source, source_name);

@@ -70,6 +70,7 @@ use crate::context::{Context, LocalNode};
 use crate::hash;
 use crate::secure::{Entropy, KeyRing, SecureChannel};
 use crate::support::sorted::SortedMap;
+use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::{Identity, MemberRecord, Status};
@@ -115,10 +116,9 @@ pub(crate) struct Membership {
     pub(crate) established: bool,
     pub(crate) name_taken: bool,
     own_name: name_conflict::OwnName,
-    /// Earliest time of the next warning about packets of another cluster, key and version.
-    refusals_told: [Time; 3],
-    /// Earliest time of the next warning about a shared address.
-    address_told: Option<Time>,
+    /// The warnings about packets of another cluster, key and version.
+    refusal_warnings: [WarningLimit; 3],
+    shared_address_warning: WarningLimit,
 }
 
 impl Membership {
@@ -182,8 +182,8 @@ impl Membership {
             established: false,
             name_taken: false,
             own_name: Default::default(),
-            refusals_told: [Time::ZERO; 3],
-            address_told: None,
+            refusal_warnings: Default::default(),
+            shared_address_warning: Default::default(),
         }
     }
 

@@ -17,9 +17,8 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
-use super::merge::{Applied, UpdateSource, instance_rank, is_usable};
+use super::merge::{UpdateSource, instance_rank, is_usable};
 use super::probe::ProbeKind;
-use super::shared_address::WARNING_PAUSE;
 use crate::api::event::Event;
 use crate::api::level::LogLevel;
 use crate::membership::members::SELF;
@@ -79,6 +78,13 @@ pub(super) struct OwnName {
     namesake_at: Option<SocketAddr>,
 }
 
+impl OwnName {
+    /// Returns the rival whose response is still expected.
+    fn asked_rival(&self) -> Option<&Rival> {
+        self.rival.as_ref().filter(|rival| rival.is_open)
+    }
+}
+
 /// State of a node that waits for its name.
 struct Waiting {
     reason: Arc<str>,
@@ -101,39 +107,35 @@ impl Membership {
         layers: &mut impl Layers,
         now: Time,
         record: &MemberRecord,
-        source: UpdateSource,
-    ) -> Applied {
+        source: &mut UpdateSource,
+    ) {
         let me = self.ctx.me();
         let order = instance_rank(&record.identity).cmp(&instance_rank(&me.identity));
         if order.is_eq() {
             return self.apply_to_own_instance(layers, now, &me, record, source);
         }
-        let lives = matches!(record.status, Status::Alive | Status::Suspected);
-        self.note_predecessor(layers, now, record, source);
-        let asked = self.own_name.rival.as_ref().filter(|rival| rival.is_open);
-        if !lives && asked.is_some_and(|rival| rival.identity == record.identity) {
+        let lives = record.status.is_healthy();
+        self.note_predecessor(layers, now, record, *source);
+        if !lives
+            && self.own_name.asked_rival().is_some_and(|rival| rival.identity == record.identity)
+        {
             if self.is_newcomer(now) {
-                self.rival_is_gone(layers, now);
-                return Applied::Silently;
+                return self.rival_is_gone(layers, now);
             }
             self.close_question();
         }
         let competes = lives && self.leaving.is_none() && !self.name_taken;
         let is_elsewhere = record.address != me.address && is_usable(record.address);
-        if competes && is_elsewhere && (order.is_gt() || self.is_newcomer(now)) {
-            self.ask_rival(layers, now, record, source);
-            return Applied::Silently;
-        }
         let speaks = source.speaker == record.identity.short_id();
-        if competes && !is_elsewhere && speaks {
+        if competes && is_elsewhere && (order.is_gt() || self.is_newcomer(now)) {
+            self.ask_rival(layers, now, record, *source);
+        } else if competes && !is_elsewhere && speaks {
             self.warn_of_twin(now, record);
-            return Applied::Silently;
-        }
-        if order.is_gt() {
+        } else if order.is_gt() {
             self.outrank_earlier_instance(now, record);
-            return Applied::Silently;
+        } else {
+            self.send_correction(layers, now, source, SELF); // the sender lists an earlier instance
         }
-        self.send_correction(layers, now, source, SELF) // the sender lists an earlier instance
     }
 
     /// Restarts the silence of this voter when it learns of a process with its name at another address.
@@ -270,10 +272,9 @@ impl Membership {
     /// Warns of another node that advertises this node's address. This process holds the port
     /// there, so the other one runs on another host.
     fn warn_of_twin(&mut self, now: Time, record: &MemberRecord) {
-        if self.address_told.is_some_and(|at| now < at) {
+        if !self.shared_address_warning.take(now) {
             return;
         }
-        self.address_told = Some(now + WARNING_PAUSE);
         let text = format!(
             "another machine runs a node that advertises the address of this one, {}, and both are \
              called {}: set advertise_address on each to an address that is its own",
@@ -344,8 +345,7 @@ impl Membership {
         if speaker == self.ctx.short_id() {
             return; // an address of this node's own, or of a service that it belongs to
         }
-        let rival = self.own_name.rival.as_ref().filter(|rival| rival.is_open);
-        if let Some(rival) = rival {
+        if let Some(rival) = self.own_name.asked_rival() {
             if rival.identity.short_id() == speaker {
                 if self.own_name.waiting.is_some() {
                     return;
@@ -362,7 +362,7 @@ impl Membership {
 
     /// Handles a failed exchange with this address.
     pub(super) fn note_silence(&mut self, layers: &mut impl Layers, now: Time, to: SocketAddr) {
-        if self.own_name.rival.as_ref().is_some_and(|rival| rival.is_open && rival.address == to) {
+        if self.own_name.asked_rival().is_some_and(|rival| rival.address == to) {
             self.rival_is_gone(layers, now);
         }
     }
@@ -376,7 +376,7 @@ impl Membership {
         }
         self.rival_is_gone(layers, now);
         let Some((to, short_id)) = self.own_name.joined_by.take() else { return };
-        let member = self.ctx.members.by_short_id(short_id).and_then(|id| self.ctx.members.get(id));
+        let member = self.ctx.members.with_short_id(short_id);
         if member.is_some_and(|member| member.direct == Time::ZERO) {
             self.sync_with(layers.admission(), now, to);
         }
@@ -384,7 +384,7 @@ impl Membership {
 
     /// Keeps the name: the process that had it did not answer in time, or cannot.
     fn rival_is_gone(&mut self, layers: &mut impl Layers, now: Time) {
-        let Some(rival) = self.own_name.rival.as_ref().filter(|rival| rival.is_open) else {
+        let Some(rival) = self.own_name.asked_rival() else {
             return;
         };
         let identity = rival.identity.clone();
@@ -456,7 +456,7 @@ impl Membership {
         now: Time,
         joined_by: Option<(SocketAddr, u32)>,
     ) {
-        let asks = self.own_name.rival.as_ref().is_some_and(|rival| rival.is_open);
+        let asks = self.own_name.asked_rival().is_some();
         if self.established || self.name_taken || asks && self.is_newcomer(now) {
             return;
         }
@@ -476,8 +476,7 @@ impl Membership {
 
     /// Returns whether another process that may be running has the name of a joining node.
     pub(super) fn is_name_in_use(&self, newcomer: &MemberRecord) -> bool {
-        let id = self.ctx.members.by_name(&newcomer.identity.name);
-        id.and_then(|id| self.ctx.members.get(id)).is_some_and(|member| {
+        self.ctx.members.with_name(&newcomer.identity.name).is_some_and(|member| {
             member.is_healthy()
                 && member.identity != newcomer.identity
                 && member.address() != newcomer.address

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::api::level::LogLevel;
 use crate::context::Context;
+use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 
 /// Delay of a timer that is no pause yet. It counts as running time, so that even a starved process gets some.
@@ -17,7 +18,6 @@ const KEPT: usize = 64;
 /// A process is overloaded if at least [`OVERLOAD_PAUSES`] pauses took a third of this time.
 const OVERLOAD_WINDOW: Duration = Duration::from_secs(15);
 const OVERLOAD_PAUSES: usize = 4;
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 const OVERLOADED: &str = "This node is overloaded, so other members may wrongly seem dead or unreachable. \
                           Give it more processor time";
@@ -26,7 +26,7 @@ const OVERLOADED: &str = "This node is overloaded, so other members may wrongly 
 pub(crate) struct Pauses {
     /// The start and the end of each recent pause, oldest first.
     recent: VecDeque<(Time, Time)>,
-    next_warning: Time,
+    warning: WarningLimit,
 }
 
 impl Context {
@@ -38,8 +38,7 @@ impl Context {
             self.pauses.recent.pop_front();
         }
         self.pauses.recent.push_back((now - late, now));
-        if now >= self.pauses.next_warning && self.is_overloaded(now) {
-            self.pauses.next_warning = now + WARNING_INTERVAL;
+        if self.is_overloaded(now) && self.pauses.warning.take(now) {
             self.log(
                 LogLevel::Warn,
                 format!("timers run {} ms late. {OVERLOADED}", late.as_millis()),

@@ -19,7 +19,7 @@ use crate::api::validity::Hint;
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::links::LinkRecord;
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::{Member, MemberId, SELF};
 use crate::membership::rtt::PingHistory;
 use crate::membership::turns::Turns;
 use crate::output::Notice;
@@ -27,7 +27,7 @@ use crate::support::compact_sort::CompactSort;
 use crate::support::ordered::Ordered;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
-use crate::wire::{Evidence, Message, Status};
+use crate::wire::{Evidence, MemberRecord, Message, Status};
 
 /// Maximum number of introductions in flight.
 pub(crate) const MAX_INTRODUCTIONS: usize = 64;
@@ -92,9 +92,14 @@ impl ProbeKind {
         matches!(self, Self::Periodic | Self::CrossDatacenter | Self::Confirm)
     }
 
-    /// Whether relays are asked for an indirect probe.
-    const fn asks(self) -> bool {
-        matches!(self, Self::Periodic | Self::CrossDatacenter | Self::Link)
+    /// Whether the failure detector starts it in each probe interval.
+    pub(super) const fn is_routine(self) -> bool {
+        matches!(self, Self::Periodic | Self::CrossDatacenter)
+    }
+
+    /// Whether the ping carries this node's own record, and a call waits for the result.
+    const fn delivers_record(self) -> bool {
+        matches!(self, Self::Introduction | Self::Leave)
     }
 }
 
@@ -129,6 +134,33 @@ pub(super) struct Probe {
 }
 
 impl Probe {
+    fn new(kind: ProbeKind, to: Addressee, now: Time, timeout: Duration) -> Self {
+        Self {
+            kind,
+            target: to.member,
+            short_id: to.short_id,
+            address: to.address,
+            sent: now,
+            begun: now,
+            timeout,
+            repeats: 0,
+            helpers: 0,
+            nacks: 0,
+            asked: [0; RELAYS],
+            nacked: 0,
+            evidence: Evidence::Silent,
+            hint: Hint::None,
+            refused: false,
+            again: false,
+        }
+    }
+
+    /// Returns the same probe without its progress.
+    pub(super) fn restarted(&self, now: Time) -> Self {
+        let to = Addressee { member: self.target, short_id: self.short_id, address: self.address };
+        Self { again: true, ..Self::new(self.kind, to, now, self.timeout) }
+    }
+
     /// Returns whether the answer to this probe gives no valid round-trip time.
     ///
     /// All repetitions of a ping carry the same sequence number, so an answer may belong to any of
@@ -186,6 +218,15 @@ pub(super) struct Probing {
     pub(super) successor: Option<(u64, Option<MemberId>)>,
     pub(super) flaps: FlapDamping,
     pub(super) blocked: Blocked,
+}
+
+impl Probing {
+    /// Stores a probe, and returns its sequence number.
+    pub(super) fn add(&mut self, probe: Probe) -> u32 {
+        self.sequence = self.sequence.wrapping_add(1);
+        self.waiting.insert(self.sequence, probe);
+        self.sequence
+    }
 }
 
 /// The node to which a probe goes.
@@ -283,15 +324,12 @@ impl Membership {
         for _ in 0..2 {
             while let Some(id) = self.probing.order.pop() {
                 let member = self.ctx.members.get(id).filter(|member| self.is_near(member));
-                let fits = member.is_some_and(crate::membership::members::Member::is_healthy);
+                let fits = member.is_some_and(Member::is_healthy);
                 if id != SELF && fits && !busy.contains(&id) {
                     return Some(id);
                 }
             }
-            let mut order = std::mem::take(&mut self.probing.order);
-            order.extend(self.near_others().map(|(id, _)| id));
-            order.shuffle(&mut self.ctx);
-            self.probing.order = order;
+            self.probing.order = self.new_round();
         }
         None
     }
@@ -329,10 +367,8 @@ impl Membership {
         if self.probing.order.contains(id) {
             return;
         }
-        let places = self.probing.order.len() as u64 + 1;
-        let place = self.ctx.below(places);
-        // At most the length, which is a usize.
-        self.probing.order.insert(usize::try_from(place).unwrap_or(0), id);
+        let place = self.ctx.below(self.probing.order.len() as u64 + 1);
+        self.probing.order.insert(place as usize, id);
     }
 
     /// The ping times of a datacenter.
@@ -409,7 +445,7 @@ impl Membership {
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        Addressee { member: target, short_id, address }: Addressee,
+        to: Addressee,
         timeout: Duration,
         kind: ProbeKind,
     ) {
@@ -419,27 +455,8 @@ impl Membership {
         if guest && self.probing.waiting.len() >= limits::PROBES_WAITING {
             return;
         }
-        self.probing.sequence = self.probing.sequence.wrapping_add(1);
-        let sequence = self.probing.sequence;
-        let probe = Probe {
-            kind,
-            target,
-            short_id,
-            address,
-            sent: now,
-            begun: now,
-            timeout,
-            repeats: 0,
-            helpers: 0,
-            nacks: 0,
-            asked: [0; RELAYS],
-            nacked: 0,
-            evidence: Evidence::Silent,
-            hint: Hint::None,
-            refused: false,
-            again: false,
-        };
-        self.probing.waiting.insert(sequence, probe);
+        let probe = Probe::new(kind, to, now, timeout);
+        let sequence = self.probing.add(probe);
         self.send_ping(layers, now, sequence, &probe);
         if kind == ProbeKind::Confirm {
             self.start_tcp_probe(sequence, &probe);
@@ -459,19 +476,10 @@ impl Membership {
         // A suspected or dead member learns of it from each ping, so that it can refute (Lifeguard,
         // Buddy System).
         let accused = probe.target.filter(|id| self.is_accused(*id));
-        let first = match probe.kind {
-            ProbeKind::Introduction | ProbeKind::Leave => Some(SELF),
-            ProbeKind::Periodic
-            | ProbeKind::CrossDatacenter
-            | ProbeKind::Confirm
-            | ProbeKind::Reconnect
-            | ProbeKind::User { .. }
-            | ProbeKind::Link
-            | ProbeKind::Indirect { .. } => accused,
-        };
+        let first = if probe.kind.delivers_record() { Some(SELF) } else { accused };
         let due = self.probing.digest_intervals > 0
             || self.probing.intervals.is_multiple_of(DIGEST_EVERY);
-        let digest = matches!(probe.kind, ProbeKind::Periodic | ProbeKind::CrossDatacenter) && due;
+        let digest = probe.kind.is_routine() && due;
         let member = probe.target.is_some();
         let mut attached =
             Attachments { first, digest, piggyback: member, ..Attachments::default() };
@@ -484,15 +492,13 @@ impl Membership {
     }
 
     fn is_accused(&self, id: MemberId) -> bool {
-        let status = self.ctx.members.get(id).map(|member| member.status);
-        matches!(status, Some(Status::Suspected | Status::Dead))
-            && !self.ctx.members.get(id).is_some_and(|member| member.lost)
+        self.ctx.members.get(id).is_some_and(|member| member.status.is_accusation() && !member.lost)
     }
 
     /// Continues a probe. It repeats the ping after half its timeout and after the whole timeout,
     /// then also asks relays, and ends after twice the timeout.
     pub(super) fn probe_timer(&mut self, layers: &mut impl Layers, now: Time, sequence: u32) {
-        let Some(probe) = self.probing.waiting.get(sequence).copied() else {
+        let Some(mut probe) = self.probing.waiting.get(sequence).copied() else {
             return;
         };
         let ends = match probe.kind {
@@ -512,27 +518,19 @@ impl Membership {
             self.end_probe(layers, now, sequence, &probe);
             return;
         }
-        let mut probe = probe;
         if probe.repeats < 2 {
             probe.repeats += 1;
+            let (is_last, kind) = (probe.repeats == 2, probe.kind);
             // These have no TCP probe, which otherwise starts the tunnel.
-            if probe.repeats == 2 && matches!(probe.kind, ProbeKind::Link | ProbeKind::User { .. })
-            {
+            if is_last && matches!(kind, ProbeKind::Link | ProbeKind::User { .. }) {
                 self.doubt_udp(now, probe.address);
             }
             self.send_ping(layers, now, sequence, &probe);
-            if probe.repeats == 2 && probe.kind.asks() {
+            if is_last && (kind.is_routine() || kind == ProbeKind::Link) {
                 self.ask_relays(layers, now, sequence, &mut probe);
             }
-            if probe.repeats == 2
-                && matches!(probe.kind, ProbeKind::Periodic | ProbeKind::CrossDatacenter)
-            {
-                self.start_tcp_probe(sequence, &probe);
-            }
-            // Earlier than for other probes, because a call waits for the result.
-            if probe.repeats == 1
-                && matches!(probe.kind, ProbeKind::Introduction | ProbeKind::Leave)
-            {
+            // The TCP probe starts earlier if a call waits for the result.
+            if is_last && kind.is_routine() || !is_last && kind.delivers_record() {
                 self.start_tcp_probe(sequence, &probe);
             }
         }
@@ -552,13 +550,15 @@ impl Membership {
         sequence: u32,
         probe: &mut Probe,
     ) {
-        let others = self.ctx.members.iter().filter(|(id, member)| {
-            *id != SELF && Some(*id) != probe.target && member.status == Status::Alive
-        });
+        let others = self
+            .ctx
+            .members
+            .healthy_others()
+            .filter(|(id, member)| Some(*id) != probe.target && member.status == Status::Alive);
         let there = probe.target.and_then(|id| self.far_of(id));
         // To reach another datacenter, prefer relays in a third one: they may have a route that
         // this node lacks.
-        let rank = |member: &crate::membership::members::Member| match there {
+        let rank = |member: &Member| match there {
             Some(there) if member.datacenter == there => 2,
             Some(_) => u8::from(self.is_near(member)),
             None => u8::from(!self.is_near(member)),
@@ -579,26 +579,18 @@ impl Membership {
         }
     }
 
-    /// Drops earlier probes of a member that has answered a later ping. They no longer show a
-    /// problem, and one with a long timeout could still run for many seconds.
-    fn drop_probes_before(&mut self, short_id: u32, sent: Time) {
-        let earlier =
-            |probe: &Probe| probe.short_id == short_id && probe.sent < sent && probe.kind.judges();
-        self.drop_probes(earlier);
-    }
-
     /// Drops the probes of an instance that has ended, so that reports of ever newer instances
     /// cannot pile up probes.
     pub(super) fn forget_probes(&mut self, id: MemberId) {
         self.probing.flaps.forget(id);
         self.probing.blocked.forget(id);
         self.tcp_probes.refused.remove(&id);
-        let own = |probe: &Probe| {
-            probe.kind.judges() || matches!(probe.kind, ProbeKind::Reconnect | ProbeKind::Link)
+        let is_obsolete = |probe: &Probe| {
+            probe.target == Some(id)
+                && (probe.kind.judges()
+                    || matches!(probe.kind, ProbeKind::Reconnect | ProbeKind::Link))
         };
-        let gone = |probe: &Probe| probe.target == Some(id) && own(probe);
-        let gone = self.probing.waiting.take_out(gone);
-        for (sequence, _) in gone {
+        for (sequence, _) in self.probing.waiting.take_out(is_obsolete) {
             self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
         }
     }
@@ -625,8 +617,7 @@ impl Membership {
     }
 
     pub(super) fn drop_probes(&mut self, which: impl Fn(&Probe) -> bool) {
-        let dropped = self.probing.waiting.take_out(which);
-        for (sequence, probe) in dropped {
+        for (sequence, probe) in self.probing.waiting.take_out(which) {
             self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
             if let Some(target) = probe.target {
                 self.keep_late(sequence, target, &probe);
@@ -726,7 +717,10 @@ impl Membership {
             self.send_with(layers, now, requester, &message, attached);
             return;
         }
-        self.drop_probes_before(probe.short_id, probe.sent);
+        // Earlier probes no longer show a problem, and one with a long timeout could still run for many seconds.
+        self.drop_probes(|it| {
+            it.short_id == probe.short_id && it.sent < probe.sent && it.kind.judges()
+        });
         if let Some(id) = probe.target {
             let timed = from == probe.address && !probe.is_ambiguous();
             let in_time = self.is_in_time(&probe, round_trip);
@@ -782,8 +776,7 @@ impl Membership {
         round_trip: Option<Duration>,
     ) {
         let wall = self.ctx.wall_millis(now);
-        let datacenter = self.ctx.members.get(id).filter(|member| member.short_id == short_id);
-        let Some(datacenter) = datacenter.map(|member| member.datacenter) else {
+        let Some(&Member { datacenter, .. }) = self.ctx.members.instance(id, short_id) else {
             return;
         };
         self.ctx.members.update(id, |member| {
@@ -797,7 +790,7 @@ impl Membership {
         if let Some(time) = round_trip {
             self.history_of(datacenter).record(time);
         }
-        self.note_answered(id);
+        self.probing.blocked.forget(id);
         self.on_heard_across(layers, now, id, true);
     }
 
@@ -811,21 +804,15 @@ impl Membership {
         short_id: u32,
         incarnation: u32,
     ) {
-        let Some(member) = self.ctx.members.get(id) else {
-            return;
-        };
-        if member.short_id != short_id
-            || member.incarnation >= incarnation
-            || member.status == Status::Left
+        if let Some(member) = self.ctx.members.instance(id, short_id)
+            && member.incarnation < incarnation
+            && member.status != Status::Left
         {
-            return;
+            let record =
+                MemberRecord { status: Status::Alive, incarnation, source: 0, ..member.record() };
+            let source = UpdateSource { reply_to: None, speaker: short_id, gossips: true };
+            self.apply_update(layers, now, &record, source);
         }
-        let mut record = member.record();
-        record.status = Status::Alive;
-        record.incarnation = incarnation;
-        record.source = 0;
-        let source = UpdateSource { reply_to: None, speaker: short_id, gossips: true };
-        self.apply_update(layers, now, &record, source);
     }
 
     /// Keeps a ping that timed out, so that late acknowledgements can be matched. Drops the oldest
@@ -996,9 +983,8 @@ impl Membership {
 
 /// Health score from which on this node does not confirm suspicions of others (Lifeguard).
 const SICK: u32 = 2;
-/// Number of members that are probed at once after a process was found to have ended while no other
-/// member was heard.
-const AROUND: usize = 3;
+/// Number of members that are probed together if a whole set of them may have exited.
+const SAMPLE: usize = 3;
 
 impl Membership {
     pub(super) fn end_probe(
@@ -1017,7 +1003,12 @@ impl Membership {
                 self.probe_again(now, probe);
             }
             ProbeKind::Reconnect | ProbeKind::Indirect { .. } => {}
-            ProbeKind::Link => self.link_unanswered(sequence, probe),
+            // A round without any response says nothing about the link, but a late one still can.
+            ProbeKind::Link => {
+                if let Some(id) = probe.target {
+                    self.keep_late(sequence, id, probe);
+                }
+            }
             ProbeKind::Introduction => layers.on_event(
                 self,
                 now,
@@ -1040,9 +1031,7 @@ impl Membership {
     /// meanwhile, or the target's own host answered; otherwise this node may be isolated.
     fn end_detection(&mut self, layers: &mut impl Layers, now: Time, sequence: u32, probe: &Probe) {
         let Some(id) = probe.target else { return };
-        let is_same_instance =
-            self.ctx.members.get(id).is_some_and(|member| member.short_id == probe.short_id);
-        if !is_same_instance {
+        if self.ctx.members.instance(id, probe.short_id).is_none() {
             return;
         }
         self.ctx.stats.probes_failed += 1;
@@ -1091,9 +1080,18 @@ impl Membership {
     /// others may have ended with it, and one probe per interval would find that out slowly.
     fn probe_others(&mut self, layers: &mut impl Layers, now: Time) {
         let others = self.near_others().filter(|(_, member)| member.status == Status::Alive);
-        let mut others: Vec<_> = others.map(|(id, _)| id).collect();
-        self.ctx.shuffle(&mut others);
-        for id in others.into_iter().take(AROUND) {
+        self.probe_some(layers, now, others.map(|(id, _)| id).collect());
+    }
+
+    /// Probes a few of these members, chosen at random.
+    pub(super) fn probe_some(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        mut members: Vec<MemberId>,
+    ) {
+        self.ctx.shuffle(&mut members);
+        for id in members.into_iter().take(SAMPLE) {
             self.probe(layers, now, id, ProbeKind::Confirm);
         }
     }

@@ -6,8 +6,7 @@ use std::time::Duration;
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
 use crate::limits;
-use crate::membership::members::member::Member;
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::{Member, MemberId, SELF};
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::Status;
@@ -61,15 +60,8 @@ impl Membership {
         }
     }
 
-    /// Schedules the removal of nodes that have LEFT. One timer serves all; it is set for the first
-    /// one.
-    pub(super) fn schedule_reaping(&mut self, at: Time) {
-        if self.ctx.timers.when(MembershipTimer::Reap).is_none() {
-            self.ctx.timers.arm(at, MembershipTimer::Reap);
-        }
-    }
-
-    /// Removes LEFT nodes and tombstones whose time has passed.
+    /// Removes LEFT nodes and tombstones whose time has passed. One timer serves all; it is set for the
+    /// first one.
     pub(super) fn reap_tick(&mut self, layers: &mut impl Layers, now: Time) {
         let left =
             self.ctx.members.iter().filter(|(id, m)| *id != SELF && m.status == Status::Left);
@@ -79,7 +71,7 @@ impl Membership {
             self.bury(layers, now, id);
         }
         if let Some(first) = listed.into_iter().map(|(_, until)| until).min() {
-            self.schedule_reaping(first);
+            self.ctx.timers.arm_once(first, MembershipTimer::Reap);
         }
         self.ctx.members.forget_tombstones(now);
     }

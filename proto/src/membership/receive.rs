@@ -1,7 +1,6 @@
 //! Received datagrams: decryption, decoding, and dispatch of each message and record.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use super::Membership;
 use super::layers::{ForeignMessage, Layers, MembershipEvent};
@@ -14,9 +13,6 @@ use crate::output::StreamFailure;
 use crate::time::Time;
 use crate::wire::report::from_stream;
 use crate::wire::{Carrier, DecodeError, Message, Packet, Record, RecordIter, Status};
-
-/// Interval between two warnings about packets that are refused for the same reason.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Returns the short id of the instance for which a message is meant, if it names one.
 const fn receiver_of(message: &Message) -> Option<u32> {
@@ -88,8 +84,8 @@ impl Membership {
     /// configuration.
     pub(crate) fn refuse_plain(&mut self, now: Time, from: SocketAddr, error: DecodeError) {
         self.count_refused(error);
-        let [cluster, key, version] = &mut self.refusals_told;
-        let (next, why) = match error {
+        let [cluster, key, version] = &mut self.refusal_warnings;
+        let (warning, why) = match error {
             DecodeError::ForeignCluster => (cluster, "with another cluster_name"),
             DecodeError::Sealed => (key, "with encryption, but this node has no key"),
             DecodeError::BadVersion => {
@@ -100,8 +96,7 @@ impl Membership {
             | DecodeError::Truncated
             | DecodeError::BadField(_) => return,
         };
-        if now >= *next {
-            *next = now + WARNING_INTERVAL;
+        if warning.take(now) {
             let text = format!("{from} speaks to this node {why}, so its packets are dropped");
             self.ctx.log(LogLevel::Warn, text);
         }
@@ -131,6 +126,7 @@ impl Membership {
     }
 
     /// Handles a message and its records.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the other kinds belong to other layers")]
     fn handle_message(
         &mut self,
         layers: &mut impl Layers,
@@ -143,17 +139,17 @@ impl Membership {
         match *message {
             Message::Ping { sequence, to, .. } => {
                 // The records come first, so that the acknowledgement can carry a refutation.
-                self.handle_records(layers, now, from, sender, records);
+                self.handle_records(layers, now, origin, records);
                 let is_member = known.is_some_and(|id| self.speaks_at(id, from));
                 let link = self.links.on_ping(&mut self.ctx, now, is_member);
                 self.answer_ping(layers, now, origin, sequence, to, link);
             }
             Message::Ack { sequence, from: short_id, incarnation } => {
-                self.handle_records(layers, now, from, sender, records);
+                self.handle_records(layers, now, origin, records);
                 self.handle_ack(layers, now, from, sequence, short_id, incarnation);
             }
             Message::PingReq { sequence, to, target, .. } => {
-                self.handle_records(layers, now, from, sender, records);
+                self.handle_records(layers, now, origin, records);
                 if known.is_some() {
                     let asker = self.links.relayed_query(sender);
                     let kind = ProbeKind::Indirect { requester: from, sequence, asker };
@@ -161,11 +157,11 @@ impl Membership {
                 }
             }
             Message::Nack { sequence, .. } => {
-                self.handle_records(layers, now, from, sender, records);
+                self.handle_records(layers, now, origin, records);
                 self.handle_nack(sequence, sender);
             }
             Message::Gossip { .. } => {
-                drop(self.handle_records(layers, now, from, sender, records));
+                self.handle_records(layers, now, origin, records);
                 self.on_answer_from_shared_address(layers, now, from, sender);
             }
             Message::KeysAsk { sequence, first, .. } => {
@@ -176,37 +172,14 @@ impl Membership {
             Message::KeysTell { sequence, ids, .. } => {
                 self.on_keys_answer(layers, now, sequence, known, ids);
             }
-            Message::Direct { .. }
-            | Message::DirectAck { .. }
-            | Message::Claim { .. }
-            | Message::Register { .. }
-            | Message::JobLease { .. }
-            | Message::WorkAsk { .. }
-            | Message::WorkTell { .. }
-            | Message::GroupCopy { .. }
-            | Message::GroupCopied { .. }
-            | Message::Ended { .. }
-            | Message::EndedAck { .. }
-            | Message::Elect { .. } => {
-                let payload = &self.handle_records(layers, now, from, sender, records.clone());
+            // The decoder has rejected the messages of streams.
+            _ => {
+                let payload = &self.handle_records(layers, now, origin, records.clone());
                 layers.on_message(
                     self,
                     now,
                     ForeignMessage { from, sender: known, message, records, payload },
                 );
-            }
-            Message::Announce {}
-            | Message::SyncRequest { .. }
-            | Message::SyncResponse { .. }
-            | Message::DirectStream { .. }
-            | Message::DirectStreamAck { .. }
-            | Message::ReportAsk { .. }
-            | Message::ReportTell { .. }
-            | Message::ClaimRows { .. }
-            | Message::WatchOpen { .. }
-            | Message::GroupOpen { .. }
-            | Message::GroupOpened { .. } => {
-                self.ctx.stats.dropped_malformed += 1; // the codec lets none of these through here
             }
         }
     }
@@ -217,8 +190,7 @@ impl Membership {
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        from: SocketAddr,
-        speaker: u32,
+        Origin { from, sender: speaker, .. }: Origin,
         records: RecordIter<'_>,
     ) -> Vec<u8> {
         self.links.begin_packet();
@@ -232,7 +204,7 @@ impl Membership {
                 // left.
                 Ok(Record::Member(member)) if member.status == Status::Left => left.push(member),
                 Ok(Record::Member(member)) => {
-                    source = source.after(self.apply_update(layers, now, &member, source));
+                    self.apply_next_update(layers, now, &member, &mut source);
                 }
                 Ok(Record::Digest(digest)) => {
                     self.compare_digest(layers.admission(), now, speaker, digest);
@@ -264,7 +236,7 @@ impl Membership {
         for member in left {
             let origin = member.identity.short_id();
             layers.on_event(self, now, MembershipEvent::BeforeLeaveRecord(origin));
-            source = source.after(self.apply_update(layers, now, &member, source));
+            self.apply_next_update(layers, now, &member, &mut source);
             layers.on_event(self, now, MembershipEvent::AfterLeaveRecord(origin));
         }
         layers.on_event(self, now, MembershipEvent::RecordsEnded { from, speaker });
@@ -283,17 +255,15 @@ impl Membership {
     }
 
     pub(crate) fn count_refused(&mut self, error: DecodeError) {
-        let counter = match error {
-            DecodeError::BadVersion => &mut self.ctx.stats.dropped_version,
-            DecodeError::Sealed => &mut self.ctx.stats.dropped_sealed,
-            DecodeError::ForeignCluster => &mut self.ctx.stats.dropped_foreign_cluster,
-            DecodeError::UnknownKind(_) => &mut self.ctx.stats.dropped_unknown_kind,
-            DecodeError::Oversized => &mut self.ctx.stats.dropped_oversized,
-            DecodeError::Truncated | DecodeError::BadField(_) => {
-                &mut self.ctx.stats.dropped_malformed
-            }
-        };
-        *counter += 1;
+        let stats = &mut self.ctx.stats;
+        match error {
+            DecodeError::BadVersion => stats.dropped_version += 1,
+            DecodeError::Sealed => stats.dropped_sealed += 1,
+            DecodeError::ForeignCluster => stats.dropped_foreign_cluster += 1,
+            DecodeError::UnknownKind(_) => stats.dropped_unknown_kind += 1,
+            DecodeError::Oversized => stats.dropped_oversized += 1,
+            DecodeError::Truncated | DecodeError::BadField(_) => stats.dropped_malformed += 1,
+        }
     }
 
     /// Records that a member was heard. Returns its id if it is known.

@@ -27,7 +27,6 @@ const MERGED_DELAY: Duration = Duration::from_millis(500);
 /// State of the attempts to reach dead members.
 #[derive(Default)]
 pub(super) struct Reconnection {
-    is_armed: bool,
     /// When a random dead member was last probed.
     last_random_probe: Time,
     /// Number of members that returned from death within a short time, and when the last one did.
@@ -61,15 +60,11 @@ impl Membership {
 
     /// Starts the timer of this module, unless it is running.
     pub(super) fn arm_retry(&mut self, now: Time) {
-        if !self.reconnection.is_armed {
-            self.reconnection.is_armed = true;
-            self.ctx.timers.arm(now + INTERVAL, MembershipTimer::Retry);
-        }
+        self.ctx.timers.arm_once(now + INTERVAL, MembershipTimer::Retry);
     }
 
     /// Probes the dead members that are due, and contacts added addresses without an answer.
     pub(super) fn retry_tick(&mut self, layers: &mut impl Layers, now: Time) {
-        self.reconnection.is_armed = false;
         if self.leaving.is_some() {
             return;
         }
@@ -102,7 +97,7 @@ impl Membership {
             let (far, near): (Vec<_>, Vec<_>) =
                 resting.into_iter().partition(|id| self.far_of(*id).is_some());
             for some in [near, far].into_iter().filter(|some| !some.is_empty()) {
-                let place = usize::try_from(self.ctx.below(some.len() as u64)).unwrap_or(0);
+                let place = self.ctx.below(some.len() as u64) as usize;
                 if let Some(id) = some.get(place).filter(|id| self.tries_again(**id)) {
                     self.probe(layers, now, *id, ProbeKind::Reconnect);
                 }
@@ -117,7 +112,6 @@ impl Membership {
     /// Decides at random whether this node probes a dead member. Few nodes can do so across
     /// datacenters.
     fn tries_again(&mut self, id: MemberId) -> bool {
-        let near = self.ctx.members.groups.healthy(self.ctx.settings.datacenter) as u64;
-        self.far_of(id).is_some() || self.ctx.below(near) < PROBING_MEMBERS
+        self.far_of(id).is_some() || self.ctx.below(self.near() as u64) < PROBING_MEMBERS
     }
 }

@@ -17,6 +17,7 @@ const OWN_FROM: u8 = 3;
 /// Recent ping times. A new one replaces the oldest.
 #[derive(Clone, Debug)]
 pub(crate) struct PingHistory {
+    /// Always [`SHARED_SAMPLES`] of them.
     samples: VecDeque<f64>,
     /// Number of measurements, up to [`SHARED_SAMPLES`].
     measured: usize,
@@ -30,9 +31,7 @@ impl PingHistory {
     }
 
     pub(crate) fn record(&mut self, round_trip: Duration) {
-        if self.samples.len() >= SHARED_SAMPLES {
-            self.samples.pop_front();
-        }
+        self.samples.pop_front();
         self.samples.push_back(round_trip.as_secs_f64() * 1000.0);
         self.measured = (self.measured + 1).min(SHARED_SAMPLES);
     }
@@ -43,22 +42,14 @@ impl PingHistory {
     }
 
     fn mean_millis(&self) -> f64 {
-        if self.samples.is_empty() {
-            return 0.0;
-        }
-        #[allow(clippy::cast_precision_loss)] // at most 50
-        let count = self.samples.len() as f64;
-        self.samples.iter().sum::<f64>() / count
+        self.samples.iter().sum::<f64>() / SHARED_SAMPLES as f64
     }
 
     /// Mean plus three standard deviations.
     pub(crate) fn timeout_millis(&self) -> f64 {
         let mean = self.mean_millis();
-        #[allow(clippy::cast_precision_loss)] // at most 50
-        let count = self.samples.len().max(1) as f64;
-        let variance =
-            self.samples.iter().map(|sample| (sample - mean).powi(2)).sum::<f64>() / count;
-        mean + 3.0 * variance.sqrt()
+        let squares: f64 = self.samples.iter().map(|sample| (sample - mean).powi(2)).sum();
+        mean + 3.0 * (squares / SHARED_SAMPLES as f64).sqrt()
     }
 }
 

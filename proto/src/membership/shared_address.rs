@@ -19,8 +19,6 @@ const IN_FLIGHT: Duration = Duration::from_secs(2);
 /// Maximum number of healthy members at one address that are probed. More of them are an error in
 /// the records.
 const MOST_THERE: usize = 4;
-/// Interval between two warnings about shared addresses.
-pub(super) const WARNING_PAUSE: Duration = Duration::from_secs(60);
 
 impl Membership {
     /// Handles a member that appears at an address. If other healthy members have the same address,
@@ -103,20 +101,16 @@ impl Membership {
     /// Warns that two running processes advertise one address, so that other members reach only one
     /// of them.
     fn warn_of_shared_address(&mut self, now: Time, one: MemberId, other: MemberId) {
-        let names =
-            [one, other].map(|id| self.ctx.members.get(id).map(|m| m.identity.name.clone()));
-        let [Some(one), Some(other)] = names else { return };
-        let Some(address) = self.ctx.members.by_name(&one).and_then(|id| self.ctx.members.get(id))
-        else {
-            return;
-        };
-        let text = format!(
-            "{one} and {other} both run and advertise the address {}, so others reach only one of \
-             them: set advertise_address on each to an address that is its own",
-            address.address()
-        );
-        if self.address_told.is_none_or(|at| now >= at) {
-            self.address_told = Some(now + WARNING_PAUSE);
+        if let (Some(one), Some(other)) = (self.ctx.members.get(one), self.ctx.members.get(other))
+            && self.shared_address_warning.take(now)
+        {
+            let text = format!(
+                "{} and {} both run and advertise the address {}, so others reach only one of \
+                 them: set advertise_address on each to an address that is its own",
+                one.identity.name,
+                other.identity.name,
+                one.address()
+            );
             self.ctx.log(LogLevel::Warn, text);
         }
     }

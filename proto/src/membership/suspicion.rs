@@ -6,9 +6,8 @@ use super::Membership;
 use super::datacenters::{BRIDGES, SMALL};
 use super::layers::Layers;
 use super::probe::{Probe, ProbeKind};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Result, invalid};
 use crate::api::node::NodeStatus;
-use crate::api::validity::Hint;
 use crate::hash;
 use crate::membership::members::suspicion::Suspicion;
 use crate::membership::members::{MemberId, SELF, public_status};
@@ -44,7 +43,6 @@ pub(super) fn suspicion_timeout(
     let time = if confirmations >= wanted {
         floor
     } else {
-        #[allow(clippy::cast_precision_loss)] // both at most 4
         let share = ((confirmations + 1) as f64).ln() / ((wanted + 1) as f64).ln();
         longest - (longest - floor).mul_f64(share)
     };
@@ -85,18 +83,11 @@ impl Membership {
     ) {
         let me = self.ctx.short_id();
         let witnesses = WitnessSet::from_iter([(me, evidence)]);
-        let was_alive =
-            self.ctx.members.get(id).is_some_and(|member| member.status == Status::Alive);
-        if was_alive {
+        if self.ctx.members.status_of(id) == Some(Status::Alive) {
             self.ctx.stats.suspicions_raised += 1;
         }
         self.merge_suspicion(layers, now, id, witnesses, me);
-        let failed = |member: &mut crate::membership::members::Member| {
-            if let Some(held) = member.suspicion_mut() {
-                held.own_failed = true;
-            }
-        };
-        self.ctx.members.update(id, failed);
+        self.ctx.members.update_suspicion(id, |held| held.own_failed = true);
         self.suspicion_timer(layers, now, id);
     }
 
@@ -121,10 +112,11 @@ impl Membership {
         let me = self.ctx.short_id();
         let deadline = now + LONGEST;
         self.set_status(layers, now, id, Status::Suspected, incarnation, me);
-        self.note_witnesses(now, id, &WitnessSet::from_iter([(me, Evidence::Silent)]), me);
+        let witnesses = WitnessSet::from_iter([(me, Evidence::Silent)]);
+        self.note_witnesses(now, id, &witnesses, me);
         let held = Suspicion {
             since: now,
-            witnesses: WitnessSet::from_iter([(me, Evidence::Silent)]),
+            witnesses,
             own_failed: true,
             deadline,
             private: true,
@@ -165,23 +157,7 @@ impl Membership {
         let open: Vec<_> = open.copied().collect();
         self.drop_probes(first);
         for probe in open {
-            let sequence = self.probing.sequence.wrapping_add(1);
-            self.probing.sequence = sequence;
-            let probe = Probe {
-                sent: now,
-                begun: now,
-                repeats: 0,
-                helpers: 0,
-                nacks: 0,
-                asked: Default::default(),
-                nacked: 0,
-                evidence: Evidence::Silent,
-                hint: Hint::None,
-                refused: false,
-                again: true,
-                ..probe
-            };
-            self.probing.waiting.insert(sequence, probe);
+            let sequence = self.probing.add(probe.restarted(now));
             // Through the timer, so that one received datagram does not trigger many at once.
             self.ctx.timers.arm(now, MembershipTimer::ProbeTimeout(sequence));
         }
@@ -211,8 +187,7 @@ impl Membership {
         witnesses: WitnessSet,
         source: u32,
     ) {
-        let was_alive =
-            self.ctx.members.get(id).is_some_and(|member| member.status == Status::Alive);
+        let was_alive = self.ctx.members.status_of(id) == Some(Status::Alive);
         if was_alive {
             self.ctx.stats.suspicions_learned += 1;
         }
@@ -254,7 +229,7 @@ impl Membership {
         let Some(rank) = self.confirmer_rank(id) else {
             return;
         };
-        let round = u32::try_from(rank / CONFIRMERS).unwrap_or(u32::MAX);
+        let round = (rank / CONFIRMERS) as u32;
         match round {
             0 => self.probe(layers, now, id, ProbeKind::Confirm),
             1..=ESCALATIONS => {
@@ -265,10 +240,13 @@ impl Membership {
         }
     }
 
+    /// Returns the suspicion of a member that is still SUSPECTED.
+    fn open_suspicion(&self, id: MemberId) -> Option<Suspicion> {
+        self.ctx.members.get(id).filter(|member| member.status == Status::Suspected)?.suspicion()
+    }
+
     pub(super) fn confirm_timer(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        let suspected =
-            self.ctx.members.get(id).filter(|member| member.status == Status::Suspected);
-        let held = suspected.and_then(|member| member.suspicion());
+        let held = self.open_suspicion(id);
         let wanted = self.confirmations_needed(id) + 1;
         let judges = self.monitors(id);
         let asks = |held: Suspicion| match held.own_failed {
@@ -295,14 +273,9 @@ impl Membership {
         let before = public_status(member.status);
         let incarnation = member.incarnation;
         let mut held = match (member.status, member.suspicion()) {
-            (Status::Alive, _) => Suspicion {
-                since: now,
-                witnesses: WitnessSet::new(),
-                own_failed: false,
-                deadline: Time::NEVER,
-                private: false,
-                claimed: false,
-            },
+            (Status::Alive, _) => {
+                Suspicion { since: now, deadline: Time::NEVER, ..Suspicion::default() }
+            }
             (Status::Suspected, Some(held)) => held,
             (Status::Suspected | Status::Unknown | Status::Dead | Status::Left, _) => return,
         };
@@ -335,8 +308,9 @@ impl Membership {
     /// process has ended and cannot confirm other suspicions, so in a small cluster their timeouts
     /// may become shorter.
     pub(super) fn note_refusal(&mut self, now: Time, id: MemberId) {
-        let status = self.ctx.members.get(id).map(|member| member.status);
-        if status != Some(Status::Suspected) || !self.tcp_probes.refused.insert(id) {
+        if self.ctx.members.status_of(id) != Some(Status::Suspected)
+            || !self.tcp_probes.refused.insert(id)
+        {
             return;
         }
         if self.running_beside(id) > MOST_WITNESSES + 1 {
@@ -347,12 +321,7 @@ impl Membership {
             others.filter_map(|(id, member)| Some((id, member.suspicion()?))).collect();
         for (id, mut held) in held {
             self.shorten_suspicion(now, id, &mut held);
-            let deadline = held.deadline;
-            self.ctx.members.update(id, |member| {
-                if let Some(held) = member.suspicion_mut() {
-                    held.deadline = deadline;
-                }
-            });
+            self.ctx.members.update_suspicion(id, |stored| stored.deadline = held.deadline);
         }
     }
 
@@ -381,12 +350,8 @@ impl Membership {
             return Some(self.far_rank(suspect));
         }
         let rank = |observer: u32| {
-            let mut key = [0; 12];
-            let parts = suspect.short_id.to_le_bytes().into_iter();
-            let parts =
-                parts.chain(suspect.incarnation.to_le_bytes()).chain(observer.to_le_bytes());
-            key.iter_mut().zip(parts).for_each(|(byte, part)| *byte = part);
-            hash::score(&key, &suspect.identity.name)
+            let key = [suspect.short_id, suspect.incarnation, observer].map(u32::to_le_bytes);
+            hash::score(key.as_flattened(), &suspect.identity.name)
         };
         let mine = rank(self.ctx.short_id());
         let others = self.near_others().filter(|(other, _)| *other != id);
@@ -430,26 +395,17 @@ impl Membership {
         self.exit_marks.recheck(id);
         self.learn_suspicion(layers, now, id, record.witnesses, record.source);
         if !self.monitors(id) {
-            self.claim_death(id); // its own datacenter has the word
+            // Its own datacenter decides.
+            self.ctx.members.update_suspicion(id, |held| held.claimed = true);
         } else if before == NodeStatus::Alive {
             self.probe(layers, now, id, ProbeKind::Confirm);
         }
     }
 
-    fn claim_death(&mut self, id: MemberId) {
-        self.ctx.members.update(id, |member| {
-            if let Some(held) = member.suspicion_mut() {
-                held.claimed = true;
-            }
-        });
-    }
-
     /// Checks a suspicion whose timeout may have ended, and declares the member dead if the
     /// evidence suffices.
     pub(super) fn suspicion_timer(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        let suspected =
-            self.ctx.members.get(id).filter(|member| member.status == Status::Suspected);
-        let Some(held) = suspected.and_then(|member| member.suspicion()) else {
+        let Some(held) = self.open_suspicion(id) else {
             return;
         };
         let timeout = self.suspicion_timeout_of(id, &held, self.awareness.factor());
@@ -503,18 +459,13 @@ impl Membership {
     ) {
         let own = now >= due - OWN_SUSPICION;
         let asks = own || self.confirmer_rank(id).is_some_and(|rank| rank < CONFIRMERS);
-        let address = self.ctx.members.get(id).map(|member| member.address());
-        if let Some(to) = address.filter(|_| asks) {
+        if asks && let Some(to) = self.ctx.members.address_of(id) {
             self.send_update(layers, now, to, id);
         }
     }
 
     fn recheck_suspicion(&mut self, id: MemberId, at: Time) {
-        self.ctx.members.update(id, |member| {
-            if let Some(held) = member.suspicion_mut() {
-                held.deadline = at;
-            }
-        });
+        self.ctx.members.update_suspicion(id, |held| held.deadline = at);
         self.ctx.timers.arm(at, MembershipTimer::Suspicion(id));
     }
 
@@ -570,8 +521,7 @@ impl Membership {
         }
         let id = self.find(node)?;
         if id == SELF {
-            return Err(Error::new(
-                ErrorCode::InvalidConfig,
+            return Err(invalid(
                 "the status of the local node cannot be set: it is alive until it leaves",
             ));
         }
@@ -583,10 +533,9 @@ impl Membership {
                 self.probe(layers, now, id, ProbeKind::Confirm);
             }
             NodeStatus::Unknown | NodeStatus::Left => {
-                return Err(Error::new(
-                    ErrorCode::InvalidConfig,
-                    format!("status = {status} is refused: it takes alive, suspected or dead"),
-                ));
+                return Err(invalid(format!(
+                    "status = {status} is refused: it takes alive, suspected or dead"
+                )));
             }
         }
         Ok(())

@@ -8,7 +8,7 @@ use super::Membership;
 use super::layers::{Admission, Layers, MembershipEvent};
 use super::merge::UpdateSource;
 use crate::limits;
-use crate::membership::members::SELF;
+use crate::membership::members::{Member, SELF};
 use crate::output::{StreamFailure, StreamKind, Transmit};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
@@ -35,8 +35,7 @@ const AMID_NEWS: Duration = Duration::from_secs(10);
 
 /// Returns the interval between two exchanges for a table of this size.
 fn pause_of(members: usize) -> Duration {
-    let members = u32::try_from(members).unwrap_or(u32::MAX);
-    PAUSE_A_MEMBER.saturating_mul(members).clamp(LEAST_PAUSE, FULL_PAUSE)
+    (PAUSE_A_MEMBER * members as u32).clamp(LEAST_PAUSE, FULL_PAUSE)
 }
 
 /// What a node sends in an exchange.
@@ -49,6 +48,7 @@ enum Offer {
 }
 
 /// Exchanges that this node started.
+#[derive(Default)]
 pub(super) struct Syncs {
     pub(super) under_way: SortedMap<u64, SocketAddr>,
     /// The tokens of those that offer only the credential.
@@ -62,14 +62,7 @@ pub(super) struct Syncs {
 
 impl Syncs {
     pub(super) fn new(now: Time) -> Self {
-        let (not_before, pause) = (now, LEAST_PAUSE);
-        Self {
-            under_way: SortedMap::new(),
-            queries: PagedSet::new(),
-            not_before,
-            pause,
-            alike: now,
-        }
+        Self { not_before: now, pause: LEAST_PAUSE, alike: now, ..Self::default() }
     }
 
     pub(super) fn any_under_way(&self) -> bool {
@@ -230,31 +223,25 @@ impl Membership {
         }
         let was_hidden = self.hides_name(now);
         let mut answer = self.encode_offer(layers.admission(), now, &message, Offer::Table);
-        match self.take_frames(layers, now, request, true, None) {
-            Ok((speaker, said)) => {
-                self.ctx.stats.syncs_served += 1;
-                self.note_room(now, speaker, from, said);
-                self.note_seed_flag(layers, now, speaker, said);
-                let no_room = self.room_flag_for(asker);
-                if no_room != 0 {
-                    let flags = flags | no_room;
-                    let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
-                    answer = self.encode_offer(layers.admission(), now, &message, Offer::Table);
-                }
-                if asker != Some(self.ctx.short_id()) {
-                    self.establish(layers, now, None);
-                }
-                if was_hidden && !self.hides_name(now) {
-                    // It knew nobody else.
-                    answer = self.encode_offer(layers.admission(), now, &message, Offer::OwnRecord);
-                }
-                Some(answer)
-            }
-            Err(error) => {
-                self.refuse_plain(now, from, error);
-                None
-            }
+        let taken = self.take_frames(layers, now, request, true, None);
+        let (speaker, said) = taken.map_err(|error| self.refuse_plain(now, from, error)).ok()?;
+        self.ctx.stats.syncs_served += 1;
+        self.note_room(now, speaker, from, said);
+        self.note_seed_flag(layers, now, speaker, said);
+        let no_room = self.room_flag_for(asker);
+        if no_room != 0 {
+            let flags = flags | no_room;
+            let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
+            answer = self.encode_offer(layers.admission(), now, &message, Offer::Table);
         }
+        if asker != Some(self.ctx.short_id()) {
+            self.establish(layers, now, None);
+        }
+        if was_hidden && !self.hides_name(now) {
+            // It knew nobody else.
+            answer = self.encode_offer(layers.admission(), now, &message, Offer::OwnRecord);
+        }
+        Some(answer)
     }
 
     /// Handles the response to a table exchange that this node has started.
@@ -313,13 +300,7 @@ impl Membership {
         self.own_name.reads_answer = true;
         let taken = self.take_frames(layers, now, answer, !joins, listed.as_mut());
         self.own_name.reads_answer = false;
-        let (speaker, flags) = match taken {
-            Ok(speaker) => speaker,
-            Err(error) => {
-                self.count_refused(error);
-                return None;
-            }
-        };
+        let (speaker, flags) = taken.map_err(|error| self.count_refused(error)).ok()?;
         self.ctx.stats.syncs_completed += 1;
         let changed = self.ctx.members.digest() != before;
         self.join_wave.note_table(now, speaker, joins, changed);
@@ -415,12 +396,10 @@ impl Membership {
             return;
         }
         self.ctx.stats.digests_differing += 1;
-        let member = self.ctx.members.by_short_id(speaker).and_then(|id| self.ctx.members.get(id));
-        let Some(address) = member.map(|member| member.address()) else {
+        let Some(address) = self.ctx.members.with_short_id(speaker).map(Member::address) else {
             return;
         };
-        let members = u32::try_from(self.ctx.members.len()).unwrap_or(u32::MAX);
-        let patience = AMID_NEWS_A_MEMBER.saturating_mul(members).max(AMID_NEWS);
+        let patience = (AMID_NEWS_A_MEMBER * self.ctx.members.len() as u32).max(AMID_NEWS);
         let due = self.is_quiet() || now >= self.syncs.alike + patience;
         if due && now >= self.syncs.not_before && !self.waits_for_wave(now) {
             self.sync_with(admission, now, address);

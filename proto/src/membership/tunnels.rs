@@ -13,6 +13,7 @@ use crate::context::Context;
 use crate::membership::members::SELF;
 use crate::output::Transmit;
 use crate::support::sorted::SortedMap;
+use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::wire::{HEADER_BYTES, Message, PacketWriter, kind};
 
@@ -27,8 +28,6 @@ const TRIAL: Duration = Duration::from_secs(5);
 const TRUST: Duration = Duration::from_secs(1);
 /// Time without UDP from other hosts after which a node that needs one tunnel doubts all addresses.
 const UDP_SILENCE: Duration = Duration::from_secs(2);
-/// Minimum interval between two warnings.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// An address that UDP may not reach.
 struct Doubt {
@@ -71,7 +70,7 @@ pub(crate) struct Tunnels {
     doubts_all: Option<Time>,
     /// Counts down, away from the sequence numbers of probes.
     sequence: u32,
-    next_warning: Time,
+    warning: WarningLimit,
     /// The PINGs of checks that must take UDP alone.
     udp_checks: VecDeque<(SocketAddr, Vec<u8>)>,
     /// Packets for the tunnels. The driver encrypts them.
@@ -116,7 +115,7 @@ impl Tunnels {
     pub(crate) fn doubt(&mut self, ctx: &Context, now: Time, address: SocketAddr) -> bool {
         let is_full = self.len() >= ctx.settings.max_members as usize;
         // A node probes its own address to find out whether a predecessor still runs.
-        let is_own = ctx.members.get(SELF).is_some_and(|me| me.address() == address);
+        let is_own = ctx.members.address_of(SELF) == Some(address);
         if !self.is_enabled
             || self.is_udp_off
             || is_full
@@ -194,8 +193,7 @@ impl Tunnels {
             self.trusted.insert(address, now + TRUST);
         } else if std::mem::take(&mut doubt.is_checking) && !doubt.is_blocked() {
             doubt.passed += 1;
-            if doubt.is_blocked() && now >= self.next_warning {
-                self.next_warning = now + WARNING_INTERVAL;
+            if doubt.is_blocked() && self.warning.take(now) {
                 let text = format!(
                     "UDP does not reach {address}, so this node uses TCP instead. Open the port for UDP in both \
                      directions, or set udp = false on all nodes"
@@ -231,8 +229,7 @@ impl Tunnels {
 }
 
 fn is_remote(ctx: &Context, address: SocketAddr) -> bool {
-    let own = ctx.members.get(SELF);
-    own.is_some_and(|own| own.address().ip() != address.ip())
+    ctx.members.address_of(SELF).is_some_and(|own| own.ip() != address.ip())
 }
 
 fn ping(ctx: &Context, sequence: u32) -> Vec<u8> {

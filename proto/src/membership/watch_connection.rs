@@ -238,9 +238,7 @@ impl Membership {
 
     /// Returns whether the table still lists the peer as a healthy member of this datacenter.
     fn is_current(&self, peer: &Peer) -> bool {
-        self.ctx.members.get(peer.id).is_some_and(|member| {
-            let is_same = member.short_id == peer.short_id && member.is_at(peer.address);
-            is_same && member.is_healthy() && self.is_near(member)
-        })
+        let member = self.ctx.members.instance(peer.id, peer.short_id);
+        member.is_some_and(|it| it.is_at(peer.address) && it.is_healthy() && self.is_near(it))
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::Membership;
 use super::layers::Admission;
 use super::probe::Probe;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Result, invalid};
 use crate::api::node::{Node, NodeStatus};
 use crate::api::validity::{Hint, Why};
 use crate::limits;
@@ -177,6 +177,6 @@ impl Membership {
             "status = {status} is refused for {node}: it has not answered yet, and takes alive alone, \
              which contacts it at once"
         );
-        Err(Error::new(ErrorCode::InvalidConfig, text))
+        Err(invalid(text))
     }
 }

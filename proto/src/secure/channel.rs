@@ -13,6 +13,7 @@
 mod challenge;
 mod local;
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -36,6 +37,7 @@ use crate::support::buffer_pool::Spare;
 use crate::support::sorted::SortedMap;
 use crate::support::token_bucket::Bucket;
 use crate::time::Time;
+use crate::wire::fields::Sink;
 use crate::wire::{HEADER_BYTES, VERSION, kind};
 
 /// Time for which packets carry a received cookie: half of its life.
@@ -226,10 +228,7 @@ impl SecureChannel {
         let nonce = self.nonce()?;
         self.handshakes.on_sent(self.now, to, nonce.fresh);
         let mut body = [0; CHALLENGE_BODY_BYTES];
-        let fields = (CHALLENGE_BODY_BYTES - 2) as u8; // 20
-        for (place, byte) in body.iter_mut().zip([kind::HELLO, fields]) {
-            *place = byte;
-        }
+        (body[0], body[1]) = (kind::HELLO, (CHALLENGE_BODY_BYTES - 2) as u8);
         self.long(&nonce, 0, None, &body)
     }
 
@@ -259,17 +258,14 @@ impl SecureChannel {
         body: &[u8],
     ) -> Option<Vec<u8>> {
         let mut bytes = Vec::with_capacity(body.len() + LONG_OVERHEAD_BYTES);
-        let key = self.ring.first()?;
-        let missing = CHALLENGE_BODY_BYTES.saturating_sub(body.len());
-        if cookie.is_some() || missing == 0 {
-            let encrypted = seal_long(key, self.cluster(), nonce, to, cookie, body, &mut bytes);
-            return encrypted.then_some(bytes);
+        let mut body = Cow::from(body);
+        if cookie.is_none() && body.len() < CHALLENGE_BODY_BYTES {
+            let padding = (CHALLENGE_BODY_BYTES - body.len()).saturating_sub(2);
+            body.to_mut().push(0); // a record of kind 0
+            body.to_mut().put_prefixed(&[0; CHALLENGE_BODY_BYTES][..padding]);
         }
-        let mut padded = body.to_vec();
-        let padding = missing.saturating_sub(2);
-        padded.extend_from_slice(&[0, padding as u8]); // a record of kind 0; below 22
-        padded.resize(padded.len() + padding, 0);
-        seal_long(key, self.cluster(), nonce, to, None, &padded, &mut bytes).then_some(bytes)
+        seal_long(self.ring.first()?, self.cluster(), nonce, to, cookie, &body, &mut bytes)
+            .then_some(bytes)
     }
 
     fn cluster(&self) -> (u32, &str) {
@@ -299,18 +295,12 @@ impl SecureChannel {
             let own = self.ring.first().map(Key::id);
             self.other_keys.record(now, from, key_id(bytes).filter(|id| Some(*id) != own));
         }
-        let has_packet = match outcome {
-            Ok(body) => {
-                if let Some(body) = body {
-                    self.write_packet(body, into);
-                }
-                body.is_some()
-            }
-            Err(reason) => {
-                self.drop_packet(reason, from);
-                false
-            }
-        };
+        match outcome {
+            Ok(Some(body)) => self.write_packet(body, into),
+            Ok(None) => {}
+            Err(reason) => self.drop_packet(reason, from),
+        }
+        let has_packet = matches!(outcome, Ok(Some(_)));
         self.scratch = scratch;
         has_packet
     }
@@ -342,10 +332,9 @@ impl SecureChannel {
     /// Writes a decrypted body as an unencrypted packet, which the engine can decode.
     fn write_packet(&self, body: &[u8], into: &mut Vec<u8>) {
         into.clear();
-        into.push(VERSION);
-        into.extend_from_slice(&[0, 0]);
-        into.extend_from_slice(&self.cluster_tag.to_le_bytes());
-        into.extend_from_slice(body);
+        into.put(&[VERSION, 0, 0]);
+        into.put_u32(self.cluster_tag);
+        into.put(body);
     }
 
     fn key_of(&self, bytes: &[u8]) -> Result<&Key, DropReason> {
@@ -417,15 +406,14 @@ impl SecureChannel {
             return Err(DropReason::Replayed);
         }
         let key = self.key_of(bytes)?;
-        let sender = (session, counter);
-        let opened = open_short(key, self.cluster(), sender, self.session, bytes, scratch);
+        let opened =
+            open_short(key, self.cluster(), (session, counter), self.session, bytes, scratch);
         // A short packet does not contain the sessions. If one of the two processes restarted while
         // it was on its way, it cannot be decrypted.
         let Some(body) = opened else {
             let is_new = self.sessions.is_new_at(self.now, from);
             return Err(if is_new { DropReason::UnknownSession } else { DropReason::Forged });
         };
-        let (session, counter) = sender;
         self.accept(from, session, counter, body)?;
         Ok(Some(body))
     }

@@ -64,10 +64,7 @@ impl Key {
     #[must_use]
     pub fn new(bytes: [u8; KEY_BYTES]) -> Option<Self> {
         let bytes = Zeroizing::new(bytes);
-        let id = match Sha256::digest(bytes.as_slice()).as_slice() {
-            [low, high, ..] => KeyId(u16::from_le_bytes([*low, *high])),
-            _ => KeyId(0),
-        };
+        let id = KeyId(u16::from_le_bytes(*Sha256::digest(bytes.as_slice()).first_chunk()?));
         (id != KeyId(0)).then(|| Self { id, bytes: Arc::new(bytes) })
     }
 

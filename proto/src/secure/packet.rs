@@ -50,6 +50,7 @@
 
 use crate::secure::cipher::Cipher;
 use crate::secure::key::{Key, KeyId};
+use crate::wire::fields::Sink;
 use crate::wire::{HEADER_BYTES, VERSION};
 
 /// Bytes of the authentication tag of a packet or frame.
@@ -93,15 +94,6 @@ pub struct Nonce {
 }
 
 impl Nonce {
-    fn bytes(&self) -> [u8; NONCE_BYTES] {
-        let mut bytes = [0; NONCE_BYTES];
-        let parts = [self.session.to_le_bytes(), self.counter.to_le_bytes(), self.fresh];
-        for (place, part) in bytes.chunks_exact_mut(8).zip(parts) {
-            place.copy_from_slice(&part);
-        }
-        bytes
-    }
-
     /// Returns the cipher for the part of the nonce in front of [`fresh`](Self::fresh).
     fn cipher(&self, key: &Key) -> Cipher {
         let start = u128::from(self.session) | u128::from(self.counter) << 64;
@@ -139,18 +131,14 @@ pub fn seal_long(
     let start = out.len();
     let ([low, high], [a, b, c, d]) = (key.id().0.to_le_bytes(), cluster.0.to_le_bytes());
     let header = [VERSION, low, high, a, b, c, d];
-    out.extend_from_slice(&header);
-    out.extend_from_slice(&nonce.bytes());
+    out.put(&header);
+    out.put_u64(nonce.session);
+    out.put_u64(nonce.counter);
+    out.put(&nonce.fresh);
     let text_start = out.len();
-    out.extend_from_slice(&to.to_le_bytes());
-    match cookie {
-        Some(cookie) => {
-            out.push(COOKIE_BYTES as u8); // 12
-            out.extend_from_slice(cookie);
-        }
-        None => out.push(0),
-    }
-    out.extend_from_slice(body);
+    out.put_u64(to);
+    out.put_prefixed(cookie.map_or(&[], |cookie| cookie));
+    out.put(body);
     let data = Associated { header: &header, known: None, cluster_name: cluster.1 };
     encrypt(key, nonce, data, start, text_start, out)
 }
@@ -170,11 +158,11 @@ pub fn seal_short(
     let start = out.len();
     let [low, high] = key.id().0.to_le_bytes();
     let header = [SHORT_VERSION, low, high];
-    out.extend_from_slice(&header);
+    out.put(&header);
     out.extend(nonce.counter.to_le_bytes().iter().take(LOW_BYTES));
-    out.extend_from_slice(&nonce.fresh);
+    out.put(&nonce.fresh);
     let text_start = out.len();
-    out.extend_from_slice(body);
+    out.put(body);
     let data =
         Associated { header: &header, known: Some((cluster.0, to)), cluster_name: cluster.1 };
     encrypt(key, nonce, data, start, text_start, out)
@@ -193,12 +181,12 @@ impl Associated<'_> {
     /// Appends the data to the packet while the cipher works, which needs it in one piece. This
     /// saves an allocation.
     fn append_to(self, out: &mut Vec<u8>) {
-        out.extend_from_slice(self.header);
+        out.put(self.header);
         if let Some((tag, to)) = self.known {
-            out.extend_from_slice(&tag.to_le_bytes());
-            out.extend_from_slice(&to.to_le_bytes());
+            out.put_u32(tag);
+            out.put_u64(to);
         }
-        out.extend_from_slice(self.cluster_name.as_bytes());
+        out.put(self.cluster_name.as_bytes());
     }
 }
 
@@ -222,7 +210,7 @@ fn encrypt(
     let text = packet.get_mut(text_start..).unwrap_or_default();
     let tag = nonce.cipher(key).seal(nonce.fresh, data, text);
     out.truncate(end);
-    out.extend_from_slice(&tag);
+    out.put(&tag);
     true
 }
 
@@ -254,9 +242,8 @@ pub fn open_long<'a>(
     into: &'a mut Vec<u8>,
 ) -> Option<Long<'a>> {
     let (clear, encrypted) = bytes.split_at_checked(LONG_CLEAR_BYTES)?;
-    let (header, nonce) = clear.split_at_checked(HEADER_BYTES)?;
-    let mut parts = nonce.chunks_exact(8).filter_map(|part| <[u8; 8]>::try_from(part).ok());
-    let (session, counter, fresh) = (parts.next()?, parts.next()?, parts.next()?);
+    let (header, nonce) = clear.split_at(HEADER_BYTES);
+    let (&[session, counter, fresh], _) = nonce.as_chunks() else { return None };
     let nonce =
         Nonce { session: u64::from_le_bytes(session), counter: u64::from_le_bytes(counter), fresh };
     let data = Associated { header, known: None, cluster_name: cluster.1 };

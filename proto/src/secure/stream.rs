@@ -23,6 +23,7 @@
 //! the secret for AES, with the info `seafoam aes 1` ++ (number of earlier frames / 65 536) u64. A node
 //! sends such frames only after the record AES of the other end, and never as its first frame.
 
+use std::fmt;
 use std::io::IoSlice;
 
 use hkdf::Hkdf;
@@ -73,19 +74,15 @@ impl Greeting {
         let length = bytes.first_chunk().map_or(0, |head| u32::from_le_bytes(*head));
         bytes.len() == HELLO_BYTES
             && bytes.first() == Some(&STREAM_VERSION)
-            && length as usize > crate::wire::MAX_FRAME_BYTES
+            && length as usize > MAX_FRAME_BYTES
     }
 
     /// Creates a greeting that names this key. Returns `None` if no random bytes are available.
     pub fn new(key: KeyId, cluster_tag: u32, source: &mut dyn Entropy) -> Option<Self> {
         let random = draw::<RANDOM_BYTES>(source)?;
-        let mut bytes = [0; HELLO_BYTES];
-        let head =
+        let parts =
             [&[STREAM_VERSION][..], &key.0.to_le_bytes(), &cluster_tag.to_le_bytes(), &random];
-        for (place, byte) in bytes.iter_mut().zip(head.concat()) {
-            *place = byte;
-        }
-        Some(Self { bytes })
+        Some(Self { bytes: parts.concat().try_into().ok()? })
     }
 
     /// Checks the greeting of a peer, and returns the key that it names.
@@ -154,8 +151,8 @@ impl StreamKeys {
     }
 }
 
-impl std::fmt::Debug for StreamKeys {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl fmt::Debug for StreamKeys {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("StreamKeys")
     }
 }
@@ -207,8 +204,8 @@ impl StreamSealer {
     }
 }
 
-impl std::fmt::Debug for StreamSealer {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl fmt::Debug for StreamSealer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "StreamSealer({} frames)", self.cipher.frames)
     }
 }
@@ -321,8 +318,8 @@ impl StreamOpener {
     }
 }
 
-impl std::fmt::Debug for StreamOpener {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl fmt::Debug for StreamOpener {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "StreamOpener({} frames)", self.cipher.frames)
     }
 }

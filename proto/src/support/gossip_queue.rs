@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 /// because in small clusters fewer copies would miss a member now and then. The formula is that of
 /// Smudge.
 pub(crate) fn retransmit_limit(members: usize) -> u16 {
-    #[allow(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     let limit = (2.5 * (members.max(1) as f64).ln() + 0.5) as u16; // below 50 for any table size
     limit.max(8)
 }
@@ -54,33 +53,24 @@ impl GossipQueue {
     pub(crate) fn end(&mut self, key: usize) {
         if let Some(entry) = self.entries.remove(&key) {
             self.order.remove(&(entry.sent, entry.rank));
-            self.free_if_empty();
+            if self.is_empty() {
+                self.clear(); // an empty `BTreeMap` keeps its root until it is cleared
+            }
         }
     }
 
     /// Counts one transmission of `key`. Returns whether it was the last one.
     pub(crate) fn sent(&mut self, key: usize) -> bool {
-        let Some(mut entry) = self.entries.remove(&key) else {
-            return false;
-        };
-        self.order.remove(&(entry.sent, entry.rank));
-        debug_assert_eq!(self.order.len(), self.entries.len());
-        entry.sent = entry.sent.saturating_add(1);
-        entry.left -= 1;
-        if entry.left == 0 {
-            self.free_if_empty();
+        let Some(entry) = self.entries.get_mut(&key) else { return false };
+        if entry.left == 1 {
+            self.end(key);
             return true;
         }
+        self.order.remove(&(entry.sent, entry.rank));
+        (entry.sent, entry.left) = (entry.sent.saturating_add(1), entry.left - 1);
         self.order.insert((entry.sent, entry.rank), key);
-        self.entries.insert(key, entry);
+        debug_assert_eq!(self.order.len(), self.entries.len());
         false
-    }
-
-    /// An empty `BTreeMap` keeps its root until it is cleared.
-    fn free_if_empty(&mut self) {
-        if self.is_empty() {
-            self.clear();
-        }
     }
 
     /// Removes all entries.

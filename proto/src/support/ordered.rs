@@ -36,22 +36,18 @@ impl<K: Ord + Copy + Into<u64>, V> Ordered<K, V> {
 
     /// Returns the value of a key.
     pub fn get(&self, key: K) -> Option<&V> {
-        self.row.get(self.find(key).ok()?).map(|(_, value)| value)
+        Some(&self.row[self.find(key).ok()?].1)
     }
 
     pub(crate) fn get_mut(&mut self, key: K) -> Option<&mut V> {
         let place = self.find(key).ok()?;
-        self.row.get_mut(place).map(|(_, value)| value)
+        Some(&mut self.row[place].1)
     }
 
     /// Inserts a value, or replaces the one with this key.
     pub fn insert(&mut self, key: K, value: V) {
         match self.find(key) {
-            Ok(place) => {
-                if let Some(entry) = self.row.get_mut(place) {
-                    entry.1 = value;
-                }
-            }
+            Ok(place) => self.row[place].1 = value,
             Err(place) => self.row.insert(place, (key, value)),
         }
     }

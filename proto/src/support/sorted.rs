@@ -125,7 +125,7 @@ impl<K: Ord, V> SortedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.row.get(self.find(key).ok()?).map(|(_, value)| value)
+        Some(&self.row[self.find(key).ok()?].1)
     }
 
     /// Returns the value of a key, which can be changed.
@@ -134,7 +134,7 @@ impl<K: Ord, V> SortedMap<K, V> {
         K: Borrow<Q>,
     {
         let place = self.find(key).ok()?;
-        self.row.get_mut(place).map(|(_, value)| value)
+        Some(&mut self.row[place].1)
     }
 
     /// Returns whether there is an entry with this key.
@@ -148,9 +148,7 @@ impl<K: Ord, V> SortedMap<K, V> {
     /// Inserts a value, and returns the one that it replaces.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         match self.find(&key) {
-            Ok(place) => {
-                self.row.get_mut(place).map(|entry| std::mem::replace(&mut entry.1, value))
-            }
+            Ok(place) => Some(std::mem::replace(&mut self.row[place].1, value)),
             Err(place) => {
                 self.put(place, (key, value));
                 None

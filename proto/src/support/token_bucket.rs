@@ -1,6 +1,27 @@
 //! Rate limits.
 
+use std::time::Duration;
+
 use crate::time::Time;
+
+/// Lets a warning pass once a minute.
+#[derive(Default)]
+pub(crate) struct WarningLimit {
+    next: Time,
+}
+
+impl WarningLimit {
+    const INTERVAL: Duration = Duration::from_secs(60);
+
+    /// Returns whether the warning is due. The caller then logs it.
+    pub(crate) fn take(&mut self, now: Time) -> bool {
+        let is_due = now >= self.next;
+        if is_due {
+            self.next = now + Self::INTERVAL;
+        }
+        is_due
+    }
+}
 
 /// A token bucket: `per_second` tokens are added each second, up to `burst`.
 pub(crate) struct Bucket {

@@ -2,7 +2,6 @@
 //! sender. Numbers wrap around and are compared as in RFC 1982.
 
 use crate::limits::NUMBER_WINDOW;
-use crate::support::invariant::Invariant;
 
 const WORDS: usize = (NUMBER_WINDOW / 64) as usize;
 
@@ -51,16 +50,14 @@ impl Window {
             return false;
         };
         let place = (number % NUMBER_WINDOW) as usize;
-        let word = self.seen.get(place / 64).copied().unwrap_or(u64::MAX);
+        let word = self.seen[place / 64];
         newest.wrapping_sub(number) >= NUMBER_WINDOW || word & 1 << (place % 64) != 0
     }
 
     /// Sets the bit of a number and returns its old value.
     fn set(&mut self, number: u32, to: bool) -> bool {
         let place = (number % NUMBER_WINDOW) as usize;
-        let Some(word) = self.seen.get_mut(place / 64).invariant("each number has a bit") else {
-            return true;
-        };
+        let word = &mut self.seen[place / 64];
         let bit = 1 << (place % 64);
         let before = *word & bit != 0;
         *word = if to { *word | bit } else { *word & !bit };

@@ -98,6 +98,12 @@ impl<'a> Reader<'a> {
         self.bytes(length)
     }
 
+    /// Reads a length u16 and that many bytes.
+    pub fn u16_prefixed(&mut self) -> Result<&'a [u8], DecodeError> {
+        let length = self.u16()?;
+        self.bytes(length.into())
+    }
+
     /// Reads a varint length and that many bytes of UTF-8, at most `limit`.
     pub fn text(&mut self, limit: usize) -> Result<&'a str, DecodeError> {
         let text = str::from_utf8(self.prefixed()?).ok().filter(|text| text.len() <= limit);
@@ -175,6 +181,12 @@ pub(crate) trait Sink {
 
     fn put_prefixed(&mut self, bytes: &[u8]) {
         self.put_varint(bytes.len() as u64);
+        self.put(bytes);
+    }
+
+    /// The length must fit into a u16.
+    fn put_u16_prefixed(&mut self, bytes: &[u8]) {
+        self.put(&(bytes.len() as u16).to_le_bytes());
         self.put(bytes);
     }
 

@@ -76,6 +76,15 @@ impl Status {
         }
     }
 
+    pub(crate) const fn is_healthy(self) -> bool {
+        matches!(self, Self::Alive | Self::Suspected)
+    }
+
+    /// Whether other members have reported that the member does not respond.
+    pub(crate) const fn is_accusation(self) -> bool {
+        matches!(self, Self::Suspected | Self::Dead)
+    }
+
     /// The status as the digest of a table distinguishes it. `None` for `Unknown`, because such
     /// members are not part of the digest.
     #[must_use]

@@ -11,7 +11,7 @@
 
 use super::DecodeError;
 use super::fields::{Reader, Sink};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Result, invalid};
 use crate::api::lighthouses::LighthouseEntry;
 
 const ADD: u8 = 2;
@@ -82,7 +82,7 @@ pub(crate) fn decode_progress(bytes: &[u8]) -> Result<Result<VoterProgress>, Dec
         (state @ (0 | 1), text) => {
             Ok(VoterProgress { is_complete: state == 0, message: text.to_owned() })
         }
-        (_, text) => Err(Error::new(ErrorCode::InvalidConfig, text)),
+        (_, text) => Err(invalid(text)),
     })
 }
 
@@ -117,7 +117,7 @@ mod tests {
     #[test]
     fn progress_survives_a_round_trip_and_long_messages_are_cut() {
         let complete = VoterProgress { is_complete: true, message: "a, b".to_owned() };
-        let rejected = Error::new(ErrorCode::InvalidConfig, "no");
+        let rejected = invalid("no");
         for progress in [Ok(complete), Ok(VoterProgress::pending("wait")), Err(rejected)] {
             assert_eq!(decode_progress(&encode_progress(&progress)), Ok(progress));
         }

@@ -278,7 +278,7 @@ impl Engine {
         for member in opening.members.iter().filter(|_| is_trusted) {
             let source = UpdateSource::stream(opening.from);
             self.with_layers(|membership, layers| {
-                membership.apply_update(layers, now, member, source)
+                membership.apply_update(layers, now, member, source);
             });
         }
         let (id, response) = self.with_groups(now, |groups, env| groups.accept(env, &opening))?;

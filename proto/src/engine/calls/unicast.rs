@@ -87,7 +87,7 @@ impl Engine {
                 let source = UpdateSource::stream(speaker);
                 if self.membership.trusts_sender(&self.coordination, speaker, reader.receiver()) {
                     self.with_layers(|membership, layers| {
-                        membership.apply_update(layers, now, &member, source)
+                        membership.apply_update(layers, now, &member, source);
                     });
                 }
             }

@@ -28,30 +28,24 @@ impl Groups {
             return;
         }
         let healthy_in = |place: Option<(u8, Status)>| {
-            let is_healthy = |status| matches!(status, Status::Alive | Status::Suspected);
-            place.filter(|(_, status)| is_healthy(*status)).map(|(number, _)| number)
+            place.filter(|(_, status)| status.is_healthy()).map(|(number, _)| number)
         };
         self.stamp += u64::from(healthy_in(from) != healthy_in(to));
         if let Some((number, status)) = from
             && let Some(group) = self.groups.get_mut(&number)
         {
-            match status {
-                Status::Alive | Status::Suspected => group.healthy -= 1,
-                Status::Dead => group.dead -= 1,
-                Status::Unknown | Status::Left => {}
-            }
+            group.healthy -= usize::from(status.is_healthy());
+            group.dead -= usize::from(status == Status::Dead);
             if group.healthy + group.dead == 0 {
                 self.groups.remove(&number);
             }
         }
-        if let Some((number, status)) = to {
-            match status {
-                Status::Alive | Status::Suspected => {
-                    self.groups.get_or_insert_with(number, Group::default).healthy += 1;
-                }
-                Status::Dead => self.groups.get_or_insert_with(number, Group::default).dead += 1,
-                Status::Unknown | Status::Left => {}
-            }
+        if let Some((number, status)) = to
+            && (status.is_healthy() || status == Status::Dead)
+        {
+            let group = self.groups.get_or_insert_with(number, Group::default);
+            group.healthy += usize::from(status.is_healthy());
+            group.dead += usize::from(status == Status::Dead);
         }
     }
 

@@ -17,6 +17,7 @@ pub(crate) type Slots = Vec<Option<Arc<Member>>>;
 
 /// An index over a table of members. Before a key of a member changes, the member must be removed
 /// under its old key; afterwards it is inserted again.
+#[derive(Default)]
 pub(crate) struct HashIndex {
     table: HashTable<u32>,
     /// Random, because other nodes choose the names and addresses and could cause collisions.

@@ -8,17 +8,14 @@ use std::time::Duration;
 use crate::api::node::{Node, NodeRank, NodeStatus, PING_NO_DATA, PING_TIMED_OUT};
 use crate::api::validity::Hint;
 use crate::hash;
-use crate::membership::members::suspicion::Suspicion;
-use crate::membership::members::suspicion::SuspicionReport;
+use crate::membership::members::suspicion::{Suspicion, SuspicionReport};
 use crate::membership::members::tags::Tags;
 use crate::membership::rtt::PeerTimes;
 use crate::time::Time;
 use crate::wire::{Candidacy, Evidence, Identity, MemberRecord, Status, StatusClass, WitnessSet};
 
 /// The public constants as the type in which ping times are stored.
-#[allow(clippy::cast_possible_truncation)] // small integers
 const NO_DATA: f32 = PING_NO_DATA as f32;
-#[allow(clippy::cast_possible_truncation)]
 const TIMED_OUT: f32 = PING_TIMED_OUT as f32;
 
 /// One member, as this node knows it.
@@ -162,17 +159,17 @@ impl Member {
 
     /// The suspicion of this member.
     pub(crate) fn suspicion(&self) -> Option<Suspicion> {
-        self.fault.as_ref().and_then(|fault| fault.suspicion)
+        self.fault.as_ref()?.suspicion
     }
 
     /// The suspicion of this member, for changes.
     pub(crate) fn suspicion_mut(&mut self) -> Option<&mut Suspicion> {
-        self.fault.as_mut().and_then(|fault| fault.suspicion.as_mut())
+        self.fault.as_mut()?.suspicion.as_mut()
     }
 
     /// Details of the suspicion for reports.
     pub(crate) fn suspicion_report(&self) -> Option<&SuspicionReport> {
-        self.fault.as_ref().and_then(|fault| fault.report.as_deref())
+        self.fault.as_ref()?.report.as_deref()
     }
 
     /// Time of the next attempt to reconnect to a dead member; [`Time::NEVER`] = none is planned.
@@ -267,7 +264,7 @@ impl Member {
     }
 
     pub(crate) fn is_healthy(&self) -> bool {
-        matches!(self.status, Status::Alive | Status::Suspected)
+        self.status.is_healthy()
     }
 
     /// When this instance joined, as far as this node knows, or [`Time::ZERO`] if it was DEAD since then.

@@ -19,6 +19,7 @@ use crate::membership::members::hash_index::{HashIndex, Slots};
 pub(crate) use crate::membership::members::member::{
     HeadStart, Member, public_status, snapshot_of,
 };
+use crate::membership::members::suspicion::Suspicion;
 use crate::support::invariant::Invariant;
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
@@ -45,6 +46,7 @@ struct Tombstone {
 
 /// All members, the local node included. Their number is limited by `max_members`, that of the
 /// tombstones by [`limits::TOMBSTONES`].
+#[derive(Default)]
 pub(crate) struct Members {
     slots: Slots,
     free: Vec<MemberId>,
@@ -53,7 +55,8 @@ pub(crate) struct Members {
     addresses: HashIndex,
     tombstones: SortedMap<Arc<str>, Tombstone>,
     digest: TableDigest,
-    counts: [usize; 6],
+    /// The number of members with each status.
+    counts: [usize; Status::Left as usize + 1],
     pub(crate) groups: Groups,
     /// Members that claim to be lighthouses. They are few, so this saves a search through all
     /// members.
@@ -75,26 +78,41 @@ impl Members {
     /// and addresses that are hashed with it.
     pub(crate) fn new(secret: u64) -> Self {
         Self {
-            slots: Vec::new(),
-            free: Vec::new(),
             names: HashIndex::new(secret),
             short_ids: HashIndex::new(secret),
             addresses: HashIndex::new(secret),
-            tombstones: SortedMap::new(),
-            digest: TableDigest::new(),
-            counts: [0; 6],
-            groups: Groups::default(),
-            lighthouses: PagedSet::new(),
-            dead: PagedSet::new(),
-            dirty: VecDeque::new(),
-            is_dirty: Vec::new(),
-            removed: Vec::new(),
-            stamp: 0,
+            ..Self::default()
         }
     }
 
     pub(crate) fn get(&self, id: MemberId) -> Option<&Member> {
         self.slots.get(id).and_then(Option::as_deref)
+    }
+
+    pub(crate) fn status_of(&self, id: MemberId) -> Option<Status> {
+        Some(self.get(id)?.status)
+    }
+
+    pub(crate) fn address_of(&self, id: MemberId) -> Option<SocketAddr> {
+        self.get(id).map(Member::address)
+    }
+
+    /// Returns a member, unless another instance or member has taken its place.
+    pub(crate) fn instance(&self, id: MemberId, short_id: u32) -> Option<&Member> {
+        self.get(id).filter(|member| member.short_id == short_id)
+    }
+
+    pub(crate) fn with_short_id(&self, short_id: u32) -> Option<&Member> {
+        self.get(self.by_short_id(short_id)?)
+    }
+
+    pub(crate) fn with_name(&self, name: &str) -> Option<&Member> {
+        self.get(self.by_name(name)?)
+    }
+
+    /// Changes the suspicion of a member, if there is one.
+    pub(crate) fn update_suspicion(&mut self, id: MemberId, change: impl FnOnce(&mut Suspicion)) {
+        self.update(id, |member| member.suspicion_mut().map(change));
     }
 
     /// Changes a member in a closure, then updates the digest, the counters and the indexes.
@@ -149,9 +167,7 @@ impl Members {
         self.count(member.status, 1);
         self.groups.change(None, Some((member.datacenter, member.status)));
         self.stamp += 1;
-        if let Some(slot) = self.slots.get_mut(id) {
-            *slot = Some(member);
-        }
+        self.slots[id] = Some(member);
         self.names.insert(&self.slots, id, |member| &*member.identity.name);
         self.index(id);
         self.update_sets(id);
@@ -267,6 +283,11 @@ impl Members {
         self.iter().filter(|(id, member)| *id != SELF && member.is_healthy())
     }
 
+    /// The same for one datacenter.
+    pub(crate) fn healthy_in(&self, datacenter: u8) -> impl Iterator<Item = (MemberId, &Member)> {
+        self.healthy_others().filter(move |(_, member)| member.datacenter == datacenter)
+    }
+
     /// Whether no other member of the local node's datacenter is healthy. `datacenter` is the local
     /// node's.
     pub(crate) fn is_alone_in(&self, datacenter: u8) -> bool {
@@ -280,7 +301,7 @@ impl Members {
     }
 
     pub(crate) fn status_count(&self, status: Status) -> usize {
-        self.counts.get(usize::from(status as u8)).copied().unwrap_or(0)
+        self.counts[status as usize]
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -293,7 +314,7 @@ impl Members {
 
     /// The name of the member with this short id, or the short id in hexadecimal if there is none.
     pub(crate) fn name_of(&self, short_id: u32) -> Arc<str> {
-        match self.by_short_id(short_id).and_then(|id| self.get(id)) {
+        match self.with_short_id(short_id) {
             Some(member) => Arc::clone(&member.identity.name),
             None => format!("#{short_id:08x}").into(),
         }
@@ -339,9 +360,8 @@ impl Members {
     }
 
     fn count(&mut self, status: Status, by: isize) {
-        if let Some(count) = self.counts.get_mut(usize::from(status as u8)) {
-            *count = count.checked_add_signed(by).invariant("each member was counted").unwrap_or(0);
-        }
+        let count = &mut self.counts[status as usize];
+        *count = count.checked_add_signed(by).invariant("each member was counted").unwrap_or(0);
     }
 
     /// Updates the sets of lighthouses and of DEAD members.

@@ -7,7 +7,7 @@ use crate::time::Time;
 use crate::wire::{Evidence, WitnessSet};
 
 /// A suspicion of one member.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Suspicion {
     /// When this node learned of it.
     pub(crate) since: Time,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 use crate::membership::roles::Tag;
+use crate::wire::fields::{Reader, Sink};
 
 /// Pairs, by key.
 pub(crate) type Map = Arc<BTreeMap<String, String>>;
@@ -50,13 +51,9 @@ impl Tags {
         let groups_pair = Some(("", groups)).filter(|_| !groups.is_empty());
         let pairs = map.iter().map(|(key, value)| (&**key, &**value));
         for (key, value) in groups_pair.into_iter().chain(pairs) {
-            for text in [key, value] {
-                // The limit on tags (api::rules) is far below.
-                bytes.extend_from_slice(
-                    &u16::try_from(text.len()).unwrap_or(u16::MAX).to_le_bytes(),
-                );
-                bytes.extend_from_slice(text.as_bytes());
-            }
+            // The limit on tags (api::rules) is far below that of the lengths.
+            bytes.put_u16_prefixed(key.as_bytes());
+            bytes.put_u16_prefixed(value.as_bytes());
         }
         let (bytes, map) = (bytes.into(), Arc::new(map.clone()));
         Self(Some(Arc::new(EncodedTags { bytes, map, groups: Tag::parse(groups) })))
@@ -69,7 +66,7 @@ impl Tags {
 
     /// Returns the version, which rises with each change, or 0 without tags.
     pub(crate) fn version(&self) -> u32 {
-        self.bytes().and_then(|bytes| version_of(bytes)).unwrap_or(0)
+        version_of(self.bytes().map(Arc::as_ref))
     }
 
     /// Returns the encoded tags.
@@ -87,25 +84,18 @@ impl Tags {
     }
 }
 
-/// Returns the version in encoded tags.
-pub(crate) fn version_of(bytes: &[u8]) -> Option<u32> {
-    bytes.first_chunk::<VERSION_BYTES>().map(|chunk| u32::from_le_bytes(*chunk))
+/// Returns the version in encoded tags, or 0 if there is none.
+pub(crate) fn version_of(bytes: Option<&[u8]>) -> u32 {
+    bytes.and_then(<[u8]>::first_chunk).copied().map_or(0, u32::from_le_bytes)
 }
 
 fn decode(bytes: &[u8]) -> Option<BTreeMap<String, String>> {
-    let mut rest = bytes.get(VERSION_BYTES..)?;
-    let mut texts = Vec::new();
-    while !rest.is_empty() {
-        let (length, after) = rest.split_first_chunk::<2>()?;
-        let (text, after) = after.split_at_checked(usize::from(u16::from_le_bytes(*length)))?;
-        texts.push(std::str::from_utf8(text).ok()?);
-        rest = after;
+    let (mut fields, mut map) = (Reader::new(bytes.get(VERSION_BYTES..)?), BTreeMap::new());
+    while !fields.rest().is_empty() {
+        let mut text = || String::from_utf8(fields.u16_prefixed().ok()?.to_vec()).ok();
+        map.insert(text()?, text()?);
     }
-    let pairs = texts.chunks(2).map(|pair| match pair {
-        [key, value] => Some(((*key).to_owned(), (*value).to_owned())),
-        _ => None,
-    });
-    pairs.collect()
+    Some(map)
 }
 
 #[cfg(test)]

@@ -134,6 +134,12 @@ impl Exchange {
         }
     }
 
+    /// Returns the time to wait for a response, and doubles it for the next one.
+    fn next_patience(&mut self) -> Duration {
+        let doubled = (self.patience * 2).min(INTERVAL);
+        std::mem::replace(&mut self.patience, doubled)
+    }
+
     /// Returns whether an exchange waits for the answer to this request.
     pub(super) fn awaits(&self, ticket: Ticket) -> bool {
         self.attempts.iter().any(|attempt| attempt.progress == Progress::Sent(ticket))
@@ -144,9 +150,7 @@ impl Exchange {
     fn search(&mut self, now: Time, others: &[Other], me: Start, is_lost: bool) -> Step {
         if others.iter().any(|other| other.has_state) {
             self.seen = Some(now);
-            let patience = self.patience; // all of them were asked
-            self.patience = (patience * 2).min(INTERVAL);
-            return Step::Wait(now + patience);
+            return Step::Wait(now + self.next_patience()); // all of them were asked
         }
         if self.has_state && !others.is_empty() {
             return Step::Begin; // the others are newcomers, and will ask this node
@@ -158,28 +162,25 @@ impl Exchange {
         };
         let begin = if is_lost { begin.max(self.joined + LONG_SEARCH) } else { begin };
         let older = others.iter().filter(|other| other.began < me).count();
-        let turn = begin + TURN * u32::try_from(older).unwrap_or(u32::MAX);
+        let turn = begin + TURN * older as u32;
         if now >= turn { Step::Begin } else { Step::Wait(turn) }
     }
 
     /// Chooses the member from which a newcomer takes the state: one of the older half, because others
     /// may have got it just now. Returns `None` if all of them were asked.
     fn choose(&mut self, now: Time, others: &[Other], random: u64) -> Option<MemberId> {
-        let is_asked =
-            |attempts: &[Attempt], id| attempts.iter().any(|attempt| attempt.member == id);
         let holders = others.iter().filter(|other| other.has_state);
         let mut holders: Vec<_> = holders.map(|other| (other.began, other.id)).collect();
-        if holders.iter().all(|(_, id)| is_asked(&self.attempts, *id)) {
+        if holders.iter().all(|(_, id)| self.has_asked(*id)) {
             self.attempts.retain(|attempt| attempt.progress != Progress::Failed);
             let awaited = self.attempts.iter().filter(|attempt| !attempt.is_overdue(now));
             holders.retain(|(_, id)| awaited.clone().all(|attempt| attempt.member != *id));
         } else {
-            holders.retain(|(_, id)| !is_asked(&self.attempts, *id));
+            holders.retain(|(_, id)| !self.has_asked(*id));
         }
         holders.compact_sort();
         let half = holders.len().div_ceil(2) as u64;
-        let place = usize::try_from(random % half.max(1)).unwrap_or(0);
-        holders.get(place).map(|(_, id)| *id)
+        holders.get((random % half.max(1)) as usize).map(|(_, id)| *id)
     }
 
     /// Returns whether the application has merged no state of this origin.
@@ -211,7 +212,7 @@ impl Exchange {
         if holders.iter().any(|other| self.lacks(other.origin)) {
             holders.retain(|other| self.lacks(other.origin));
         }
-        let any = usize::try_from(random % (holders.len() as u64).max(1)).unwrap_or(0);
+        let any = (random % (holders.len() as u64).max(1)) as usize;
         let member = with.or_else(|| holders.get(any).map(|other| other.id));
         member.map_or(Step::Wait(now + INTERVAL), Step::Ask)
     }
@@ -225,8 +226,7 @@ impl Exchange {
             self.attempts.remove(0);
         }
         self.attempts.push(Attempt { member, progress: Progress::Asked, since: now });
-        let patience = self.patience;
-        self.patience = (patience * 2).min(INTERVAL);
+        let patience = self.next_patience();
         now + match (self.is_current, self.is_due) {
             (true, false) => INTERVAL,
             (true, true) => SECOND_DELAY,
@@ -267,7 +267,7 @@ impl Exchange {
 
     /// The program has merged the state of another member. Returns whether it was the first time.
     pub(super) fn finish(&mut self, member: MemberId) -> bool {
-        self.attempts.retain(|attempt| attempt.member != member);
+        self.forget(member);
         (self.patience, self.has_state) = (PATIENCE, true);
         let is_first = !std::mem::replace(&mut self.is_current, true);
         self.is_due |= is_first;

@@ -57,7 +57,7 @@ impl Group {
         let Some(leaving) = &self.leaving else { return awaited };
         let has_room = !self.only_sends && self.inbox.has_room();
         let receives = has_room && !leaving.is_closed && now < leaving.since + MESSAGE_PATIENCE;
-        let interval = INTERVAL * u32::try_from(self.peers.len().div_ceil(MEMBERS)).unwrap_or(1);
+        let interval = INTERVAL * self.peers.len().div_ceil(MEMBERS) as u32;
         for peer in self.peers.values_mut().filter(|peer| can_reply(peer, now)) {
             let messages = receives && !peer.is_drained;
             // A member that waits for another answer cannot confirm the earlier ones.
@@ -67,8 +67,7 @@ impl Group {
             awaited.confirmations |= confirmation;
             if (messages || confirmation) && peer.next_poll <= now {
                 peer.next_poll = now + interval;
-                if let Some(address) = io.ctx.members.get(peer.id()).map(|member| member.address())
-                {
+                if let Some(address) = io.ctx.members.address_of(peer.id()) {
                     let me = io.ctx.me();
                     io.ctx.send_records(address, [Record::Member(me)]);
                 }

@@ -1,6 +1,7 @@
 //! The state of one group, and what its methods may use.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::SharedWork;
 use crate::api::error::{Error, ErrorCode, Result};
@@ -23,6 +24,7 @@ use crate::output::Notice;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
+use crate::timers::MessagingTimer;
 
 /// The parts of the engine that groups use.
 pub(crate) struct Env<'a> {
@@ -62,6 +64,13 @@ pub(crate) struct Io<'a> {
     pub(super) calls: &'a mut Calls,
     pub(super) questions: &'a mut Questions,
     pub(super) map_inbox: &'a mut Option<MapInbox>,
+}
+
+impl Io<'_> {
+    /// Sets a timer, unless it is set for an earlier time.
+    pub(super) fn arm_within(&mut self, delay: Duration, timer: MessagingTimer) {
+        self.ctx.timers.arm_by(self.now + delay, timer);
+    }
 }
 
 /// How an application takes part in a group.
@@ -108,6 +117,7 @@ pub(super) struct Published {
 }
 
 /// A group that this node has joined.
+#[derive(Default)]
 pub(crate) struct Group {
     pub(super) id: GroupId,
     pub(super) name: Arc<str>,
@@ -129,14 +139,9 @@ impl Group {
             id,
             name,
             only_sends: how == Participation::Sender,
-            peers: SortedMap::new(),
-            published: Published::default(),
             losses: Losses::new(now),
-            inbox: Inbox::default(),
-            leaving: None,
-            reads_at_stop: None,
             exchange: Exchange::new(id, how == Participation::StateSharer),
-            routing: Routing::default(),
+            ..Self::default()
         }
     }
 

@@ -214,7 +214,7 @@ pub(super) fn send_ends(group: &mut Group, io: &mut Io<'_>) {
 /// Warns of messages for members that were declared dead during the leave. That is no error, because they may have crashed.
 pub(super) fn warn_of_dead_members(group: &Group, io: &mut Io<'_>) {
     let Some(leaving) = &group.leaving else { return };
-    let count = io.transport.messages_for_dead_members(group.id, leaving.since);
+    let count = io.transport.absent.messages_since(group.id, leaving.since);
     if count > 0 {
         let text = format!(
             "this node has left the group {:?} with {count} undelivered messages for members that were \

@@ -32,6 +32,7 @@ const JOINING_WITH_MEMBER: Duration = Duration::from_secs(2);
 const RETURN_TIME: Duration = Duration::from_secs(6);
 
 /// The times that decide whether a message was meant for the application, and whether its loss is reported.
+#[derive(Default)]
 pub(super) struct Losses {
     /// When the application has joined the group, or last got `lagged`. Earlier messages need no report.
     reported: Time,
@@ -44,12 +45,7 @@ pub(super) struct Losses {
 
 impl Losses {
     pub(super) fn new(now: Time) -> Self {
-        Self {
-            reported: now,
-            joining_until: now + limits::JOINING,
-            ready: None,
-            absent: SortedMap::new(),
-        }
+        Self { reported: now, joining_until: now + limits::JOINING, ..Self::default() }
     }
 
     pub(super) fn on_new_member(&mut self, now: Time) {
@@ -83,7 +79,7 @@ pub(crate) fn on_introduced(group: &mut Group, io: &mut Io<'_>, id: MemberId) {
 
 /// Reports soon that messages may be missing.
 pub(super) fn suspect_loss(group: &Group, io: &mut Io<'_>) {
-    io.ctx.timers.arm_by(io.now + REPORT_DELAY, MessagingTimer::GroupLagged(group.id));
+    io.arm_within(REPORT_DELAY, MessagingTimer::GroupLagged(group.id));
 }
 
 /// Handles a sender that is gone without the mark of its last message.
@@ -92,7 +88,7 @@ pub(super) fn on_sender_gone(group: &mut Group, io: &mut Io<'_>, id: MemberId, i
         return suspect_loss(group, io);
     }
     group.losses.absent.insert(id, (instance, io.now + RETURN_TIME));
-    io.ctx.timers.arm_by(io.now + RETURN_TIME, MessagingTimer::GroupAbsence(group.id));
+    io.arm_within(RETURN_TIME, MessagingTimer::GroupAbsence(group.id));
 }
 
 fn may_return(io: &Io<'_>, id: MemberId, instance: u64) -> bool {

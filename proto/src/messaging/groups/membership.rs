@@ -149,9 +149,7 @@ impl Group {
         if peer.admitted.is_some() || peer.left.is_some_and(is_over) {
             peer.end_calls_after_leave(io);
         }
-        if io.ctx.timers.when(MessagingTimer::GroupLeft(id)).is_none() {
-            io.ctx.timers.arm(io.now + LAST_ANSWER_TIME, MessagingTimer::GroupLeft(id));
-        }
+        io.ctx.timers.arm_once(io.now + LAST_ANSWER_TIME, MessagingTimer::GroupLeft(id));
     }
 
     /// Lets others take over the work and the state exchanges of a member that is gone.

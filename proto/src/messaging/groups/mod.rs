@@ -31,7 +31,7 @@ mod turn;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, ErrorCode, Result, invalid};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::ids::{GroupId, PeerRef, Ticket};
@@ -86,10 +86,10 @@ impl Groups {
         GroupSizes {
             groups: self.joined.len(),
             connections: transport.connections.len(),
-            absent: transport.absent(),
+            absent: transport.absent.len(),
             requests: calls.requests(),
             questions: questions.len(),
-            kept_answers: transport.kept_answers(),
+            kept_answers: transport.kept.len(),
         }
     }
 
@@ -151,7 +151,7 @@ impl Groups {
                 "group name {name:?} is refused: it takes 1 to {} letters, digits and ._:/@-",
                 limits::GROUP_NAME_BYTES
             );
-            return Err(Error::new(ErrorCode::InvalidConfig, text));
+            return Err(invalid(text));
         }
         if self.find(name).is_some() {
             let text = format!("this cluster has joined the group {name:?} already");
@@ -203,7 +203,7 @@ impl Groups {
         std::mem::take(&mut group.peers).into_values().for_each(|peer| peer.close(io, false));
         local_requests::reject_all(io, &group);
         io.questions.retain(|question| question.peer.group != id);
-        io.transport.forget_group(id);
+        io.transport.absent.leave(id);
         io.ctx.timers.disarm(MessagingTimer::GroupState(id));
         if group.routing.is_active && self.discarded.len() < limits::GROUPS {
             self.discarded.insert(id, group.routing.subjects);
@@ -338,7 +338,7 @@ impl Groups {
     }
 
     pub(crate) fn answers_timer(&mut self, ctx: &mut Context, now: Time) {
-        self.shared.transport.expire_answers(ctx, now);
+        self.shared.transport.kept.expire(ctx, now);
     }
 
     /// Returns the members whose applications do not read, each with the name of that group.

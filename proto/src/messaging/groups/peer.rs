@@ -16,6 +16,7 @@ use crate::messaging::groups::turn::Turn;
 use crate::messaging::transport::{Channel, Extension, GroupFrameKind};
 use crate::output::Notice;
 use crate::support::invariant::Invariant;
+use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 
 /// Time for which a member that has left the cluster can still answer: its answers may arrive after
@@ -57,8 +58,8 @@ pub(super) struct Peer {
     pub(super) suspected_since: Option<Time>,
     /// Whether the log says that the member's program does not read.
     pub(super) is_reported: bool,
-    /// Time of the last warning that `publish` did not wait for the member.
-    pub(super) warned_at: Option<Time>,
+    /// The warning that `publish` did not wait for the member.
+    pub(super) slow_warning: WarningLimit,
     /// While this node leaves: whether the member has nothing more to send, and when to ask it next.
     pub(super) is_drained: bool,
     pub(super) next_poll: Time,
@@ -89,7 +90,7 @@ impl Peer {
             admitted: None,
             suspected_since: None,
             is_reported: false,
-            warned_at: None,
+            slow_warning: WarningLimit::default(),
             is_drained: false,
             next_poll: Time::ZERO,
             turn: Turn::default(),
@@ -193,8 +194,7 @@ impl Peer {
 
     /// Whether a member that has left the group has most likely sent everything.
     pub(super) fn has_finished(&self, now: Time) -> bool {
-        let is_over = |left: Left| now >= left.at + LAST_MESSAGE_TIME;
-        !self.channel.is_receiving() && self.left.is_none_or(is_over)
+        !self.channel.is_receiving() && (self.left.is_none() || self.has_left_before(now))
     }
 
     pub(super) fn is_unreachable(&self) -> bool {

@@ -106,7 +106,7 @@ impl Peer {
         let rest = PATIENCE.saturating_sub(reach.silence);
         let is_counting = !rest.is_zero() && self.suspected_since.is_none();
         let delay = if is_counting { rest.min(CHECK_INTERVAL) } else { CHECK_INTERVAL };
-        io.ctx.timers.arm_by(io.now + delay, MessagingTimer::GroupConnect);
+        io.arm_within(delay, MessagingTimer::GroupConnect);
     }
 
     /// Ends the calls that have waited long enough. Returns whether the member has just become unreachable.

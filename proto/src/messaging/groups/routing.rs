@@ -19,6 +19,7 @@ use crate::messaging::transport::{Extension, cost};
 use crate::output::Notice;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
+use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
 
@@ -28,8 +29,6 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) const SLICE_INTERVAL: Duration = Duration::from_millis(1);
 /// Maximum number of updates for one member in one step.
 const UPDATES_PER_STEP: usize = 4;
-/// Minimum interval between two warnings about incomplete presence.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(super) struct Routing {
@@ -48,7 +47,8 @@ pub(super) struct Routing {
     pub(super) query_cost: usize,
     /// Counts the requests to subjects.
     requests: u64,
-    next_warning: Time,
+    /// The warning about incomplete presence.
+    warning: WarningLimit,
     /// Whether a slice was used up, so that only the timer continues the work.
     awaits_timer: bool,
 }
@@ -114,10 +114,7 @@ impl Routing {
             let payloads = [Extension::Update(&update).encode()];
             peer.channel.send(io.transport, io.ctx, io.now, Extension::KIND, &payloads, None);
         }
-        io.ctx.timers.arm_by(
-            io.now + SLICE_INTERVAL,
-            MessagingTimer::GroupSubjects(peer.channel.peer().group),
-        );
+        io.arm_within(SLICE_INTERVAL, MessagingTimer::GroupSubjects(peer.channel.peer().group));
     }
 
     /// Returns the subscriber with the fewest unanswered requests of this node, preferring healthy ones. Equal ones
@@ -237,9 +234,7 @@ impl Router<'_> {
         io.ctx.notices.extend(slice.take(&mut completed).map(sent));
         self.continue_after(io, slice);
         if !self.routing.changes.is_empty() {
-            io.ctx
-                .timers
-                .arm_by(now + CHECK_INTERVAL, MessagingTimer::GroupSubjects(self.sender.id));
+            io.arm_within(CHECK_INTERVAL, MessagingTimer::GroupSubjects(self.sender.id));
         }
     }
 
@@ -247,9 +242,7 @@ impl Router<'_> {
     fn continue_after(&mut self, io: &mut Io<'_>, slice: &Slice) {
         if slice.is_used_up() {
             self.routing.awaits_timer = true;
-            io.ctx
-                .timers
-                .arm_by(io.now + SLICE_INTERVAL, MessagingTimer::GroupSubjects(self.sender.id));
+            io.arm_within(SLICE_INTERVAL, MessagingTimer::GroupSubjects(self.sender.id));
         }
     }
 
@@ -327,8 +320,7 @@ impl Router<'_> {
             );
             return Err(Error::new(ErrorCode::NotAvailable, text));
         }
-        if let Some(name) = unknown.filter(|_| self.routing.next_warning <= io.now) {
-            self.routing.next_warning = io.now + WARNING_INTERVAL;
+        if let Some(name) = unknown.filter(|_| self.routing.warning.take(io.now)) {
             let group = self.sender.name;
             let text = format!(
                 "presence in the group {group:?} is incomplete: {name} has not sent its entries"

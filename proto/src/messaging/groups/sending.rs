@@ -140,7 +140,7 @@ impl Sender<'_> {
         let ticket = call.map(|call| call.ticket);
         self.each_peer(ready, |peer| peer.send_messages(io, kind, payloads, ticket));
         self.each_peer(full, |peer| peer.skip(io, payloads.len(), ticket));
-        if io.transport.absent() > 0 {
+        if io.transport.absent.len() > 0 {
             let instances: Vec<_>;
             let to = match to {
                 Audience::One(_) => return Ok(()),
@@ -231,21 +231,23 @@ impl Sender<'_> {
         let cost = lengths().map(cost).sum();
         let name =
             |id| ctx.members.get(id).map_or_else(Arc::default, |it| it.identity.name.clone());
-        let is_member = |id: &MemberId| self.peers.get(id).is_some_and(|peer| peer.left.is_none());
-        if let Some(to) = to.one().filter(|to| !is_member(to)) {
-            let (name, group) = (name(to), self.name);
-            let text = match to {
-                SELF => format!(
-                    "{name} is not a member to which this node can send in the group {group:?}: it is this node \
-                     itself. Call the handler directly, or use request"
-                ),
-                _ => format!("{name} is not a member of the group {group:?}"),
-            };
-            return Err(Error::new(ErrorCode::UnknownNode, text));
-        }
-        if let Some(to) = to.one().filter(|to| !self.peers.get(to).is_some_and(Peer::reads)) {
-            let text = format!("{} has joined the group {:?} only to send", name(to), self.name);
-            return Err(Error::new(ErrorCode::NotAvailable, text));
+        if let Some(to) = to.one() {
+            let (peer, group) = (self.peers.get(&to), self.name);
+            if peer.is_none_or(|peer| peer.left.is_some()) {
+                let name = name(to);
+                let text = match to {
+                    SELF => format!(
+                        "{name} is not a member to which this node can send in the group {group:?}: it is this node \
+                         itself. Call the handler directly, or use request"
+                    ),
+                    _ => format!("{name} is not a member of the group {group:?}"),
+                };
+                return Err(Error::new(ErrorCode::UnknownNode, text));
+            }
+            if !peer.is_some_and(Peer::reads) {
+                let text = format!("{} has joined the group {group:?} only to send", name(to));
+                return Err(Error::new(ErrorCode::NotAvailable, text));
+            }
         }
         let listed = to.listed().unwrap_or_default().iter();
         let all = self.peers.iter().take(if to.listed().is_none() { usize::MAX } else { 0 });

@@ -21,8 +21,6 @@ use crate::wire::Status;
 /// Time for which a call waits for a member whose program has no room for messages. With the time on the
 /// network, a call is a tenth of a second late at most.
 const FULL_PATIENCE: Duration = Duration::from_millis(80);
-/// Minimum interval between two warnings that `publish` did not wait for the same member.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Peer {
     /// Sends messages. The call with `ticket` waits for the member, unless that is stuck.
@@ -82,21 +80,17 @@ impl Peer {
         if self.channel.sending.has_room(0) {
             self.end_waits(io, |wait| wait == Wait::Reader);
         }
-        self.check_after(io, FULL_PATIENCE);
+        io.arm_within(FULL_PATIENCE, MessagingTimer::GroupSlow(self.channel.peer()));
     }
 
     /// Notes whether the member is suspected.
     pub(super) fn note_suspicion(&mut self, io: &mut Io<'_>) {
-        if io.ctx.members.get(self.id()).is_none_or(|it| it.status != Status::Suspected) {
+        if io.ctx.members.status_of(self.id()) != Some(Status::Suspected) {
             self.suspected_since = None;
         } else if self.suspected_since.is_none() {
             self.suspected_since = Some(io.now);
-            self.check_after(io, STUCK_AFTER);
+            io.arm_within(STUCK_AFTER, MessagingTimer::GroupSlow(self.channel.peer()));
         }
-    }
-
-    fn check_after(&self, io: &mut Io<'_>, delay: Duration) {
-        io.ctx.timers.arm_by(io.now + delay, MessagingTimer::GroupSlow(self.channel.peer()));
     }
 
     /// Ends the calls that wait for a member that takes nothing. Writes to the log if that has lasted for
@@ -112,7 +106,7 @@ impl Peer {
             self.end_waits(io, |wait| wait == Wait::Readers || (wait == Wait::Reader && !may_heal));
         }
         if !self.takes_nothing(io.now) && (full_since.is_some() || self.suspected_since.is_some()) {
-            self.check_after(io, FULL_PATIENCE);
+            io.arm_within(FULL_PATIENCE, MessagingTimer::GroupSlow(self.channel.peer()));
         }
         let was_reported =
             std::mem::replace(&mut self.is_reported, full_since.is_some() && is_stuck);
@@ -150,9 +144,7 @@ impl Peer {
             }
             io.calls.give_up(io.ctx, ticket, &node);
         }
-        let is_due = self.warned_at.is_none_or(|at| at + WARNING_INTERVAL <= io.now);
-        if is_publish && is_due && self.left.is_none() {
-            self.warned_at = Some(io.now);
+        if is_publish && self.left.is_none() && self.slow_warning.take(io.now) {
             self.log(io.ctx, LogLevel::Warn, |name, group| {
                 format!(
                     "publish in the group {group:?} returned without waiting for {name}, which is slow. \

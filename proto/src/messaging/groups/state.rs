@@ -39,7 +39,7 @@ impl Exchange {
     }
 
     fn step_within(&self, io: &mut Io<'_>, delay: Duration) {
-        io.ctx.timers.arm_by(io.now + delay, MessagingTimer::GroupState(self.group));
+        io.arm_within(delay, MessagingTimer::GroupState(self.group));
     }
 
     /// Exchanges the state with a certain member soon, because one side has missed something.

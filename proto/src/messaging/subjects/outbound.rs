@@ -27,6 +27,7 @@ struct InFlight {
     flags: u8,
 }
 
+#[derive(Default)]
 pub(super) struct Outbound {
     /// The version of the last change that was sent.
     sent: u64,
@@ -46,18 +47,8 @@ pub(super) struct Outbound {
 }
 
 impl Outbound {
-    pub(super) const fn new() -> Self {
-        let owed = flags::NEW | flags::RESET;
-        Self {
-            sent: 0,
-            snapshot_start: 0,
-            confirmed: 0,
-            owed,
-            in_flight: VecDeque::new(),
-            waiting_since: Time::ZERO,
-            has_caught_up: false,
-            is_loading: false,
-        }
+    pub(super) fn new() -> Self {
+        Self { owed: flags::NEW | flags::RESET, ..Self::default() }
     }
 
     /// Returns the state for a member that is back. `subscribed` is the version of the newest subscription.

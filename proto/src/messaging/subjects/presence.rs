@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, ErrorCode, Result, invalid};
 use crate::api::node::Node;
 use crate::limits::{PRESENCE_KEY_BYTES, PRESENCE_VALUE_BYTES};
 use crate::membership::members::MemberId;
@@ -33,7 +33,7 @@ impl EntryName {
              without control characters",
             key.len()
         );
-        Err(Error::new(ErrorCode::InvalidConfig, text))
+        Err(invalid(text))
     }
 }
 

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use crate::messaging::subjects::pattern::{Fingerprint, Shape};
 use crate::messaging::subjects::presence::{EntryName, checked_value};
+use crate::wire::fields::{Reader, Sink};
 
 pub(super) mod flags {
     /// A snapshot begins, which replaces everything earlier.
@@ -45,33 +46,30 @@ impl Change {
         match &self.item {
             Item::Subscription(Fingerprint { hash, shape }) => {
                 out.push(1 + removes);
-                out.extend(hash.to_le_bytes());
-                out.extend(shape.0.to_le_bytes());
+                out.put_u64(*hash);
+                out.put_u32(shape.0);
             }
             Item::Entry(EntryName { subject, key }) => {
                 out.push(3 + removes);
-                for field in
-                    [subject.as_bytes(), key.as_bytes()].into_iter().chain(self.value.as_deref())
-                {
-                    out.extend((field.len() as u16).to_le_bytes()); // at most 1024
-                    out.extend(field);
-                }
+                out.put_u16_prefixed(subject.as_bytes());
+                out.put_u16_prefixed(key.as_bytes());
+                self.value.iter().for_each(|value| out.put_u16_prefixed(value)); // at most 1024 bytes
             }
         }
     }
 
-    fn decode(bytes: &mut &[u8]) -> Option<Self> {
-        match take(bytes)? {
-            [kind @ (1 | 2)] => {
-                let hash = u64::from_le_bytes(take(bytes)?);
-                let shape = Shape(u32::from_le_bytes(take(bytes)?));
+    fn decode(fields: &mut Reader<'_>) -> Option<Self> {
+        match fields.u8().ok()? {
+            kind @ (1 | 2) => {
+                let (hash, shape) = (fields.u64().ok()?, Shape(fields.u32().ok()?));
                 let item = Item::Subscription(Fingerprint { hash, shape });
                 Some(Self { item, value: (kind == 1).then(Arc::default) })
             }
-            [kind @ (3 | 4)] => {
-                let mut text = || str::from_utf8(field(bytes)?).ok();
+            kind @ (3 | 4) => {
+                let mut field = || fields.u16_prefixed().ok();
+                let mut text = || str::from_utf8(field()?).ok();
                 let item = Item::Entry(EntryName::new(text()?, text()?).ok()?);
-                let value = if kind == 3 { Some(checked_value(field(bytes)?).ok()?) } else { None };
+                let value = if kind == 3 { Some(checked_value(field()?).ok()?) } else { None };
                 Some(Self { item, value })
             }
             _ => None,
@@ -79,20 +77,12 @@ impl Change {
     }
 }
 
-fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
-    bytes.split_off(..N)?.try_into().ok()
-}
-
-fn field<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
-    let length = u16::from_le_bytes(take(bytes)?);
-    bytes.split_off(..usize::from(length))
-}
-
 /// Returns the flags and the changes of an update, or `None` if it is malformed.
-pub(super) fn decode(mut bytes: &[u8]) -> Option<(u8, Vec<Change>)> {
-    let ([flags], mut changes) = (take(&mut bytes)?, Vec::new());
-    while !bytes.is_empty() {
-        changes.push(Change::decode(&mut bytes)?);
+pub(super) fn decode(bytes: &[u8]) -> Option<(u8, Vec<Change>)> {
+    let mut fields = Reader::new(bytes);
+    let (flags, mut changes) = (fields.u8().ok()?, Vec::new());
+    while !fields.rest().is_empty() {
+        changes.push(Change::decode(&mut fields)?);
     }
     Some((flags, changes))
 }

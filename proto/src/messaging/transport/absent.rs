@@ -54,7 +54,7 @@ pub(super) enum Returned {
 
 /// Absent members, the longest absent one first.
 #[derive(Default)]
-pub(super) struct AbsentMembers(VecDeque<Absent>);
+pub(crate) struct AbsentMembers(VecDeque<Absent>);
 
 impl AbsentMembers {
     /// Keeps what waits for a member that was declared dead. No call waits for it any more.
@@ -70,10 +70,10 @@ impl AbsentMembers {
             self.0.pop_front();
         }
         let until = now + limits::GROUP_ABSENT;
-        let mut absent =
-            Absent { group, instance, has_revision_2, until, sending: None, missed: 0 };
-        absent.sending = Some(sending.paused());
-        if absent.sending.as_ref().is_some_and(is_too_much) {
+        let is_too_much = sending.queued_cost() > limits::GROUP_ABSENT_BYTES;
+        let sending = Some(sending.paused());
+        let mut absent = Absent { group, instance, has_revision_2, until, sending, missed: 0 };
+        if is_too_much {
             absent.give_up();
         }
         self.0.push_back(absent);
@@ -125,18 +125,19 @@ impl AbsentMembers {
     pub(super) fn take(&mut self, now: Time, group: GroupId, instance: u64) -> Option<Returned> {
         let is_meant = |absent: &Absent| (absent.group, absent.instance) == (group, instance);
         let mut absent = self.0.remove(self.0.iter().position(is_meant)?)?;
-        match absent.sending.take() {
-            Some(sending) if now < absent.until => Some(Returned::Complete(Box::new(sending))),
-            sending => {
-                absent.sending = sending;
-                absent.give_up();
-                Some(Returned::Missed(absent.missed))
-            }
+        if now >= absent.until {
+            absent.give_up();
         }
+        Some(
+            absent
+                .sending
+                .map(Box::new)
+                .map_or(Returned::Missed(absent.missed), Returned::Complete),
+        )
     }
 
     /// Returns the number of messages for the members that were declared dead at `since` or later.
-    pub(super) fn messages_since(&self, group: GroupId, since: Time) -> u64 {
+    pub(crate) fn messages_since(&self, group: GroupId, since: Time) -> u64 {
         let is_meant = |absent: &&Absent| {
             absent.group == group && absent.until >= since + limits::GROUP_ABSENT
         };
@@ -147,17 +148,13 @@ impl AbsentMembers {
     }
 
     /// Forgets the members of a group that this node leaves.
-    pub(super) fn leave(&mut self, group: GroupId) {
+    pub(crate) fn leave(&mut self, group: GroupId) {
         self.0.retain(|absent| absent.group != group);
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
-}
-
-fn is_too_much(sending: &Sending) -> bool {
-    sending.queued_cost() > limits::GROUP_ABSENT_BYTES
 }
 
 #[cfg(test)]

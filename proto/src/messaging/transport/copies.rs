@@ -31,7 +31,6 @@
 //! Nodes that do not know these messages drop them, and get everything on the connection.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use crate::context::Context;
@@ -55,10 +54,6 @@ pub(crate) struct CopyReply {
     requests: BTreeSet<u64>,
 }
 
-fn want(number: u64) -> GroupFrame {
-    GroupFrame { kind: GroupFrameKind::Want, number, payload: Arc::default() }
-}
-
 /// The number of the frame which reports that the sender cannot connect.
 const BLOCKAGE: u64 = u64::MAX;
 /// The number of the frame which announces messages that no datagram can carry.
@@ -70,13 +65,20 @@ impl Copies<'_> {
             .iter()
             .any(|frame| frame.kind == GroupFrameKind::Want && frame.number == BLOCKAGE)
     }
+
+    /// Returns whether the datagram replies to a poll, and removes the frame that says so.
+    pub(crate) fn take_poll_reply(&mut self) -> bool {
+        let is_reply = self.frames.first() == Some(&GroupFrame::want(0));
+        self.frames.drain(..usize::from(is_reply));
+        is_reply
+    }
 }
 
 impl Channel {
     /// Informs the member if messages of the application wait for a connection.
     pub(crate) fn report_blockage(&self, ctx: &mut Context) {
         if self.sending.queued_messages() > 0 {
-            self.send_copy(ctx, &[want(BLOCKAGE)]);
+            self.send_copy(ctx, &[GroupFrame::want(BLOCKAGE)]);
         }
     }
 
@@ -96,7 +98,7 @@ impl Channel {
             && self.sending.lacks_first_message()
             && ctx.roles_of(self.peer.member).has_revision_3
         {
-            frames.push(want(ANNOUNCEMENT));
+            frames.push(GroupFrame::want(ANNOUNCEMENT));
         }
         if !frames.is_empty() {
             self.send_copy(ctx, &frames);
@@ -121,13 +123,14 @@ impl Channel {
 
     fn send_copy(&self, ctx: &mut Context, frames: &[GroupFrame]) {
         let member = ctx.members.get(self.peer.member).invariant("a channel leads to a member");
-        let Some((address, to)) = member.map(|it| (it.address(), it.short_id)) else { return };
+        let Some(member) = member else { return };
         let (epoch, acknowledged) = self.sending.progress();
-        let message = Message::GroupCopy { from: ctx.short_id(), to, epoch, acknowledged };
+        let message =
+            Message::GroupCopy { from: ctx.short_id(), to: member.short_id, epoch, acknowledged };
         let mut payload = vec![self.group_name.len() as u8]; // at most 64
         payload.extend_from_slice(self.group_name.as_bytes());
         write(&mut payload, frames);
-        ctx.send_piece(address, &message, payload);
+        ctx.send_piece(member.address(), &message, payload);
     }
 
     /// Returns whether a datagram belongs to the member's present numbering. Begins that numbering if it is
@@ -204,12 +207,7 @@ impl Channel {
         let message = Message::GroupCopied { from: ctx.short_id(), to, epoch, delivered };
         let mut payload = Vec::new();
         let mut left = room(ctx);
-        let fits = |answer: &&GroupFrame| {
-            let rest = left.checked_sub(answer.length());
-            left = rest.unwrap_or(left);
-            rest.is_some()
-        };
-        write(&mut payload, answers.iter().filter(fits));
+        write(&mut payload, answers.iter().filter(|answer| answer.take_room(&mut left)));
         ctx.send_piece(address, &message, payload);
     }
 
@@ -232,7 +230,7 @@ impl Channel {
         if !self.sending.has_queued() {
             let most = self.room_for_copies(ctx) / GroupFrameHead::BYTES;
             let numbers = std::iter::once(0).chain(self.sending.unanswered());
-            self.send_copy(ctx, &numbers.take(most).map(want).collect::<Vec<_>>());
+            self.send_copy(ctx, &numbers.take(most).map(GroupFrame::want).collect::<Vec<_>>());
         }
     }
 
@@ -241,14 +239,5 @@ impl Channel {
         if copies.frames.is_empty() && self.receiving.epoch == Some(copies.epoch) {
             self.receiving.unconfirmed.take_if(|open| open.number <= copies.acknowledged);
         }
-    }
-}
-
-impl Copies<'_> {
-    /// Returns whether the datagram replies to a poll, and removes the frame that says so.
-    pub(crate) fn take_poll_reply(&mut self) -> bool {
-        let is_reply = self.frames.first() == Some(&want(0));
-        self.frames.drain(..usize::from(is_reply));
-        is_reply
     }
 }

@@ -115,16 +115,16 @@ impl GroupFrameHead {
     /// `BadField` for an unknown kind, `Oversized` for a payload beyond
     /// [`limits::GROUP_MESSAGE_BYTES`]. The caller closes the connection.
     pub fn decode(bytes: &[u8]) -> Result<Option<Self>, DecodeError> {
-        let Some((length, rest)) = bytes.split_first_chunk::<4>() else { return Ok(None) };
-        let Some((&[kind], rest)) = rest.split_first_chunk::<1>() else { return Ok(None) };
-        let Some((number, _)) = rest.split_first_chunk::<8>() else { return Ok(None) };
+        let Some(&[a, b, c, d, kind, number @ ..]) = bytes.first_chunk::<{ Self::BYTES }>() else {
+            return Ok(None);
+        };
         let kind = GroupFrameKind::from_u8(kind).ok_or(DecodeError::BadField("frame kind"))?;
-        let length = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
+        let length = u32::from_le_bytes([a, b, c, d]) as usize;
         let subject = if kind == Extension::KIND { Extension::HEAD_BYTES } else { 0 };
         if length > limits::GROUP_MESSAGE_BYTES + subject {
             return Err(DecodeError::Oversized);
         }
-        Ok(Some(Self { kind, number: u64::from_le_bytes(*number), length }))
+        Ok(Some(Self { kind, number: u64::from_le_bytes(number), length }))
     }
 
     /// Splits `bytes` into the head and the payload of a frame, and the rest. Returns `None` unless
@@ -137,12 +137,9 @@ impl GroupFrameHead {
 
     pub(super) fn encode(self) -> [u8; Self::BYTES] {
         let mut head = [0; Self::BYTES];
-        let length = u32::try_from(self.length).unwrap_or(u32::MAX); // the limit is far below
-        let (length_place, rest) = head.split_at_mut(4);
-        let (kind_place, number_place) = rest.split_at_mut(1);
-        length_place.copy_from_slice(&length.to_le_bytes());
-        kind_place.copy_from_slice(&[self.kind as u8]);
-        number_place.copy_from_slice(&self.number.to_le_bytes());
+        head[..4].copy_from_slice(&(self.length as u32).to_le_bytes()); // the limit is far below
+        head[4] = self.kind as u8;
+        head[5..].copy_from_slice(&self.number.to_le_bytes());
         head
     }
 
@@ -154,9 +151,15 @@ impl GroupFrameHead {
 }
 
 impl GroupFrame {
-    /// Returns the length of the encoded frame in bytes.
-    pub(super) fn length(&self) -> usize {
-        GroupFrameHead::BYTES + self.payload.len()
+    pub(super) fn want(number: u64) -> Self {
+        Self { kind: GroupFrameKind::Want, number, payload: Arc::default() }
+    }
+
+    /// Subtracts the length of the encoded frame from `room`. Returns false if the frame does not fit.
+    pub(super) fn take_room(&self, room: &mut usize) -> bool {
+        let rest = room.checked_sub(GroupFrameHead::BYTES + self.payload.len());
+        *room = rest.unwrap_or(*room);
+        rest.is_some()
     }
 
     /// Returns the encoded head, which the payload follows.

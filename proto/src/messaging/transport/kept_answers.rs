@@ -57,7 +57,7 @@ impl History {
 
 /// Long responses have their own limits, so that they do not displace the short ones.
 #[derive(Default)]
-pub(super) struct KeptAnswers {
+pub(crate) struct KeptAnswers {
     short: History,
     long: History,
 }
@@ -122,12 +122,12 @@ impl KeptAnswers {
     }
 
     /// Removes the responses whose time is up.
-    pub(super) fn expire(&mut self, ctx: &mut Context, now: Time) {
+    pub(crate) fn expire(&mut self, ctx: &mut Context, now: Time) {
         self.short.expire(ctx, now);
         self.long.expire(ctx, now);
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.short.kept.len() + self.long.kept.len()
     }
 }

@@ -173,7 +173,7 @@ impl Channel {
 
     /// Passes the next frames of a connection to `take`, as long as that returns true.
     pub(crate) fn take_frames(&mut self, connection: &mut Connection, take: FrameSink<'_>) {
-        if connection.direction == Direction::Incoming {
+        if connection.is_incoming() {
             while self.next_frame(connection).is_some_and(|it| take(&it.head(), &it.payload)) {}
             return;
         }

@@ -24,9 +24,6 @@ mod receiving;
 mod sending;
 mod stall;
 
-use std::collections::VecDeque;
-use std::sync::Arc;
-
 use crate::context::Context;
 use crate::ids::GroupId;
 use crate::limits;
@@ -35,6 +32,8 @@ use crate::time::Time;
 use absent::AbsentMembers;
 use connections::Connections;
 use kept_answers::KeptAnswers;
+use std::collections::VecDeque;
+use std::sync::Arc;
 
 pub(crate) use absent::AbsentAudience;
 pub use batch::GroupRun;
@@ -89,19 +88,14 @@ impl ClosedChannels {
 pub(crate) struct Transport {
     pub(crate) connections: Connections,
     closed: ClosedChannels,
-    absent: AbsentMembers,
-    kept: KeptAnswers,
+    pub(crate) absent: AbsentMembers,
+    pub(crate) kept: KeptAnswers,
 }
 
 impl Transport {
     /// Returns whether a channel to this process was closed before.
     pub(crate) fn has_known(&self, instance: u64) -> bool {
         self.closed.epochs_of(instance).next().is_some()
-    }
-
-    /// The number of former members for which messages are kept or counted.
-    pub(crate) fn absent(&self) -> usize {
-        self.absent.len()
     }
 
     /// Keeps messages for the members of a group that were declared dead.
@@ -114,23 +108,5 @@ impl Transport {
         payloads: &[Arc<[u8]>],
     ) {
         self.absent.push(now, group, to, payloads, datagram::first_copy(ctx, now, SELF));
-    }
-
-    /// Forgets the absent members of a group that this node has left.
-    pub(crate) fn forget_group(&mut self, group: GroupId) {
-        self.absent.leave(group);
-    }
-
-    pub(crate) fn messages_for_dead_members(&self, group: GroupId, since: Time) -> u64 {
-        self.absent.messages_since(group, since)
-    }
-
-    /// The number of responses that are kept to retransmit them.
-    pub(crate) fn kept_answers(&self) -> usize {
-        self.kept.len()
-    }
-
-    pub(crate) fn expire_answers(&mut self, ctx: &mut Context, now: Time) {
-        self.kept.expire(ctx, now);
     }
 }

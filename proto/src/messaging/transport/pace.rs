@@ -18,6 +18,7 @@ const BYTES: usize = 256 << 10;
 const STREAK: u8 = 8;
 
 /// The sender's side.
+#[derive(Default)]
 pub(super) struct DelayPermit {
     streak: u8,
     /// Whether the current connection has allowed delays.
@@ -25,8 +26,6 @@ pub(super) struct DelayPermit {
 }
 
 impl DelayPermit {
-    pub(super) const NONE: Self = Self { streak: 0, is_given: false };
-
     /// Must be called before each frame is written. Returns the number of a frame of kind 7 that must precede it.
     pub(super) fn before(&mut self, is_awaited: bool) -> Option<u64> {
         self.streak = if is_awaited { 0 } else { self.streak.saturating_add(1) };

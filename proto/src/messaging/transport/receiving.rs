@@ -131,13 +131,12 @@ impl Receiving {
 
     /// Returns the next frame for the connection.
     pub(super) fn next_frame(&mut self) -> Option<GroupFrame> {
+        let report = |kind| GroupFrame { kind, number: self.delivered, payload: Arc::default() };
         if std::mem::take(&mut self.owes_ack) {
-            let (kind, number) = (GroupFrameKind::Ack, self.delivered);
-            return Some(GroupFrame { kind, number, payload: Arc::default() });
+            return Some(report(GroupFrameKind::Ack));
         }
         if std::mem::take(&mut self.owes_full) {
-            let (kind, number) = (GroupFrameKind::Full, self.delivered);
-            return Some(GroupFrame { kind, number, payload: Arc::default() });
+            return Some(report(GroupFrameKind::Full));
         }
         let answer = self.answers.pop_front()?;
         self.cost -= cost(answer.payload.len());

@@ -29,6 +29,12 @@ pub(super) enum Link {
     Open(ConnectionId),
 }
 
+impl Default for Link {
+    fn default() -> Self {
+        Self::Closed(Time::ZERO)
+    }
+}
+
 impl Link {
     pub(super) const fn connection(self) -> Option<ConnectionId> {
         match self {
@@ -70,6 +76,7 @@ struct Question {
 }
 
 /// Messages to a member.
+#[derive(Default)]
 pub(crate) struct Sending {
     /// Identifies the numbering. The receiver counts anew if it changes.
     pub(super) epoch: u64,
@@ -110,29 +117,8 @@ pub(crate) struct Sending {
 }
 
 impl Sending {
-    pub(super) const fn new(epoch: u64) -> Self {
-        Self {
-            epoch,
-            link: Link::Closed(Time::ZERO),
-            acknowledged: 0,
-            queue: VecDeque::new(),
-            written: 0,
-            cost: 0,
-            asked: BTreeMap::new(),
-            was_connected: false,
-            resend: None,
-            copies_at: None,
-            full_since: None,
-            full_after: None,
-            stalls: 0,
-            calls: 0,
-            released: 0,
-            can_delay_acks: false,
-            last_awaited: 0,
-            owes_end: false,
-            first_message: None,
-            permit: DelayPermit::NONE,
-        }
+    pub(super) fn new(epoch: u64) -> Self {
+        Self { epoch, ..Self::default() }
     }
 
     /// Returns the epoch, and the last acknowledged number in it.
@@ -220,16 +206,15 @@ impl Sending {
         if ticket.is_some() && !is_request {
             self.last_awaited = self.next_number();
         }
-        self.queue.push_back(Item { kind, payload, ticket });
         if let Some(ticket) = ticket.filter(|_| is_request) {
-            let number = self.acknowledged + self.queue.len() as u64;
-            self.asked.insert(number, Question { ticket, resend });
+            self.asked.insert(self.next_number(), Question { ticket, resend });
         }
+        self.queue.push_back(Item { kind, payload, ticket });
     }
 
     /// Returns the messages for a member that is gone for now, as they are sent when it returns.
     pub(super) fn paused(mut self) -> Self {
-        (self.link, self.written) = (Link::Closed(Time::ZERO), 0);
+        (self.link, self.written) = (Link::default(), 0);
         (self.resend, self.copies_at, self.full_since) = (None, None, None);
         self.asked.clear();
         self.queue.iter_mut().for_each(|item| item.ticket = None);
@@ -239,9 +224,8 @@ impl Sending {
 
     /// Tells the member, before the next message, that it has missed `count` messages.
     pub(super) fn push_missed(&mut self, count: u64, resend: Retransmit) {
-        let written = self.written;
-        let place = self.queue.len().checked_sub(1).filter(|place| *place >= written);
-        let last = place.and_then(|place| self.queue.get_mut(place));
+        let has_unwritten = self.has_unwritten();
+        let last = self.queue.back_mut().filter(|_| has_unwritten);
         if let Some(last) = last.filter(|last| last.kind == GroupFrameKind::Missed) {
             let sum = last.messages().saturating_add(count);
             last.payload = sum.to_le_bytes()[..].into();
@@ -349,11 +333,7 @@ impl Sending {
         mut room: usize,
     ) -> Vec<GroupFrame> {
         let mut frames = Vec::new();
-        let mut fits = |frame: &GroupFrame| {
-            let rest = room.checked_sub(frame.length());
-            room = rest.unwrap_or(room);
-            rest.is_some()
-        };
+        let mut fits = |frame: &GroupFrame| frame.take_room(&mut room);
         if !self.queue.is_empty() && self.resend.get_or_insert(delayed).fire(now) {
             let numbered = self.queue.iter().zip(self.acknowledged + 1..);
             let copies = numbered.map(|(item, number)| {
@@ -365,8 +345,7 @@ impl Sending {
         let acknowledged = self.acknowledged;
         let asked = self.asked.iter_mut().take_while(|(number, _)| **number <= acknowledged);
         for (number, question) in asked {
-            let (kind, payload) = (GroupFrameKind::Want, Arc::default());
-            let frame = GroupFrame { kind, number: *number, payload };
+            let frame = GroupFrame::want(*number);
             if question.resend.is_due(now) && fits(&frame) {
                 question.resend.on_sent(now);
                 frames.push(frame);
@@ -392,8 +371,8 @@ impl Sending {
     }
 
     /// Writes all unacknowledged messages again, to a new connection.
-    pub(super) const fn rewind(&mut self) {
-        (self.written, self.permit) = (0, DelayPermit::NONE);
+    pub(super) fn rewind(&mut self) {
+        (self.written, self.permit) = (0, DelayPermit::default());
     }
 
     /// Removes the messages up to `number`, and returns the calls that waited for them. Returns
@@ -409,13 +388,8 @@ impl Sending {
         self.acknowledged += count as u64;
         self.written = self.written.saturating_sub(count);
         let cost_before = self.cost;
-        let done = self.queue.drain(..count);
-        let cost_of_done = &mut self.cost;
-        let tickets = done.filter_map(|item| {
-            *cost_of_done -= cost(item.payload.len());
-            item.ticket
-        });
-        let tickets: Vec<_> = tickets.collect();
+        let done = self.queue.drain(..count).inspect(|item| self.cost -= cost(item.payload.len()));
+        let tickets: Vec<_> = done.filter_map(|item| item.ticket).collect();
         self.calls -= tickets.len();
         self.released = self.released.saturating_sub(cost_before - self.cost);
         debug_assert!(self.released <= self.cost && self.calls <= self.queue.len());

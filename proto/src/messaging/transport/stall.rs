@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::context::Context;
-use crate::membership::members::{Member, MemberId, SELF};
+use crate::membership::members::{MemberId, SELF};
 use crate::messaging::transport::sending::Sending;
 use crate::time::Time;
 
@@ -31,7 +31,7 @@ pub(super) struct StallWatch {
 }
 
 fn ends(ctx: &Context, member: MemberId) -> [Option<SocketAddr>; 2] {
-    [SELF, member].map(|id| ctx.members.get(id).map(Member::address))
+    [SELF, member].map(|id| ctx.members.address_of(id))
 }
 
 impl StallWatch {

@@ -124,7 +124,7 @@ impl SecureChannel {
 
     /// The current time as a cookie has it. It wraps after 49 days, and only differences are used.
     fn now_millis(&self) -> u32 {
-        (self.now.millis() & u64::from(u32::MAX)) as u32
+        self.now.millis() as u32
     }
 
     fn cookie(&self, from: SocketAddr, session: u64, created_at: u32) -> [u8; COOKIE_BYTES] {
@@ -137,10 +137,8 @@ impl SecureChannel {
         hasher.write(&session.to_le_bytes());
         hasher.write(&created_at.to_le_bytes());
         let mut cookie = [0; COOKIE_BYTES];
-        let parts = created_at.to_le_bytes().into_iter().chain(hasher.finish().to_le_bytes());
-        for (place, byte) in cookie.iter_mut().zip(parts) {
-            *place = byte;
-        }
+        cookie[..4].copy_from_slice(&created_at.to_le_bytes());
+        cookie[4..].copy_from_slice(&hasher.finish().to_le_bytes());
         cookie
     }
 
@@ -152,8 +150,7 @@ impl SecureChannel {
         from: SocketAddr,
         session: u64,
     ) -> Option<Time> {
-        let (created_at, _) = cookie.split_first_chunk::<4>()?;
-        let created_at = u32::from_le_bytes(*created_at);
+        let created_at = u32::from_le_bytes(*cookie.first_chunk()?);
         let age = Duration::from_millis(u64::from(self.now_millis().wrapping_sub(created_at)));
         let is_authentic = self.cookie(from, session, created_at).ct_eq(cookie).to_bool();
         (is_authentic && age < COOKIE_LIFE).then(|| self.now - age)
