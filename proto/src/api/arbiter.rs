@@ -4,7 +4,7 @@ use std::fmt;
 
 use zeroize::Zeroizing;
 
-use crate::api::value::{Accepts, Setting};
+use super::value::{Accepts, Setting};
 
 /// Maximum length of the value. It has room for an access token as the password.
 pub(crate) const MAX_BYTES: usize = 8192;

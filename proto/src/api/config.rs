@@ -6,16 +6,16 @@ use std::fmt;
 use std::net::IpAddr;
 use std::ops::{Deref, DerefMut, RangeInclusive};
 
-use crate::api::defaults;
-use crate::api::environment::{self, Environment, Variable};
-use crate::api::error::{Cause, Error, Result, invalid};
-use crate::api::level::LogLevel;
-use crate::api::rules;
+use super::defaults;
+use super::environment::{self, Environment, Variable};
+use super::error::{Cause, Error, Result, invalid};
+use super::level::LogLevel;
+use super::rules;
 use zeroize::Zeroizing;
 
-use crate::api::arbiter::{self, ArbiterAddress, ArbiterKind};
-use crate::api::text::{bare, suggestion};
-use crate::api::value::{Accepts, Arg, LeaderScope, Meta, Profile, Setting};
+use super::arbiter::{self, ArbiterAddress, ArbiterKind};
+use super::text::{bare, suggestion};
+use super::value::{Accepts, Arg, LeaderScope, Meta, Profile, Setting};
 use crate::limits;
 use crate::secure::KeyList;
 

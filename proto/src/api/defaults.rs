@@ -1,10 +1,10 @@
 //! What `defaults = "0.3"` changes. A row must be safe in a cluster whose nodes switch one by one.
 //! `docs/reference/upgrading.md` describes the rows, and the options that do not qualify.
 
-use crate::api::arbiter::ArbiterKind;
-use crate::api::config::AllSettings;
-use crate::api::rules::has_keys;
-use crate::api::value::LeaderScope;
+use super::arbiter::ArbiterKind;
+use super::config::AllSettings;
+use super::rules::has_keys;
+use super::value::LeaderScope;
 
 /// The behaviours that the key `defaults` selects. No other code asks for a version.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -5,9 +5,9 @@ use std::ffi::OsString;
 
 use zeroize::Zeroizing;
 
-use crate::api::config::ConfigKey;
-use crate::api::error::{Result, invalid};
-use crate::api::text::{bare, trimmed};
+use super::config::ConfigKey;
+use super::error::{Result, invalid};
+use super::text::{bare, trimmed};
 
 /// An environment variable that is set.
 pub(super) struct Variable {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::api::words::words;
+use super::words::words;
 
 words! {
     /// Kind of an [`Error`]. The codes are the same in every language.

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::api::error::Error;
-use crate::api::field::{Field, FlatEvent, FlatText, listed};
-use crate::api::label::Label;
-use crate::api::node::{Node, NodeStatus};
-use crate::api::validity::Validity;
-use crate::api::words::words;
+use super::error::Error;
+use super::field::{Field, FlatEvent, FlatText, listed};
+use super::label::Label;
+use super::node::{Node, NodeStatus};
+use super::validity::Validity;
+use super::words::words;
 
 /// Declares all kinds of events, one row for each:
 ///

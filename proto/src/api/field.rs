@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
-use crate::api::error::Error;
-use crate::api::event::LinkDirection;
-use crate::api::label::Label;
-use crate::api::node::{Node, NodeStatus};
-use crate::api::validity::{VALIDITY_FIELDS, Validity};
+use super::error::Error;
+use super::event::LinkDirection;
+use super::label::Label;
+use super::node::{Node, NodeStatus};
+use super::validity::{VALIDITY_FIELDS, Validity};
 
 /// An event in the one form that all kinds share. Batches hold events in this form.
 ///

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::api::node::Node;
-use crate::api::words::words;
+use super::node::Node;
+use super::words::words;
 
 words! {
     /// Reason why no member responded at an address. Later versions may add values.

@@ -1,6 +1,6 @@
 //! Log levels. Their names and numbers are those of Smudge.
 
-use crate::api::words::words;
+use super::words::words;
 
 words! {
     /// Severity of a log line. As a threshold, it selects this level and all more severe ones.

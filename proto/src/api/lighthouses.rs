@@ -3,8 +3,8 @@
 
 use std::net::SocketAddr;
 
-use crate::api::text::bare;
-use crate::api::value::{is_node_name, split_host};
+use super::text::bare;
+use super::value::{is_node_name, split_host};
 use crate::support::compact_sort::CompactSort;
 
 /// One entry of the configuration key `lighthouses`.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use base64ct::{Base64Unpadded, Encoding};
 
-use crate::api::words::words;
+use super::words::words;
 
 words! {
     /// Status of a node, as this node sees it.

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::api::label::Label;
-use crate::api::node::Node;
+use super::label::Label;
+use super::node::Node;
 
 /// Receipt of a broadcast: which members confirmed it in time, of those that were healthy when it
 /// was sent.

@@ -3,13 +3,13 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-use crate::api::arbiter::ArbiterKind;
-use crate::api::config::{AllSettings, Settings};
-use crate::api::endpoint::Address;
-use crate::api::error::{Error, ErrorCode, Result, invalid};
-use crate::api::lighthouses::{LighthouseEntry, ValidityRule};
-use crate::api::node::meta_bytes;
-use crate::api::value::{Accepts, LeaderScope, Profile, Setting, split_host};
+use super::arbiter::ArbiterKind;
+use super::config::{AllSettings, Settings};
+use super::endpoint::Address;
+use super::error::{Error, ErrorCode, Result, invalid};
+use super::lighthouses::{LighthouseEntry, ValidityRule};
+use super::node::meta_bytes;
+use super::value::{Accepts, LeaderScope, Profile, Setting, split_host};
 use crate::limits::{META_BYTES, TAGS_AND_META_BYTES, TAGS_BYTES};
 use crate::secure::LONG_OVERHEAD_BYTES;
 use crate::wire::{Candidacy, SHORT_NAME_BYTES};

@@ -1,8 +1,8 @@
 //! Seeds: those that stand for several hosts (`srv:NAME` and `file:PATH`), and what an attempt to
 //! contact them proves.
 
-use crate::api::text::{bare, trimmed};
-use crate::api::value::split_host;
+use super::text::{bare, trimmed};
+use super::value::split_host;
 
 /// Where the hosts of a seed are listed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::words::words;
+use super::words::words;
 use crate::limits;
 
 words! {

@@ -4,8 +4,8 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::api::node::Node;
-use crate::api::words::words;
+use super::node::Node;
+use super::words::words;
 
 /// Stands for the arbiter in the lists of a [`Validity`]. No node can have this name.
 pub(crate) const ARBITER: &str = "(arbiter)";

@@ -6,13 +6,13 @@ use std::marker::PhantomData;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::ops::RangeInclusive;
 
-use crate::api::arbiter::ArbiterAddress;
-use crate::api::endpoint::Address;
-use crate::api::level::LogLevel;
-use crate::api::lighthouses::{LighthouseEntry, ValidityRule};
-use crate::api::seed::SeedSource;
-use crate::api::text::{bare, quoted, trimmed};
-use crate::api::words::words;
+use super::arbiter::ArbiterAddress;
+use super::endpoint::Address;
+use super::level::LogLevel;
+use super::lighthouses::{LighthouseEntry, ValidityRule};
+use super::seed::SeedSource;
+use super::text::{bare, quoted, trimmed};
+use super::words::words;
 use crate::secure::KeyList;
 
 /// Accepted values of a configuration key. Its `Display` text appears in error messages and in the

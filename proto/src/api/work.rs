@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::api::words::words;
+use super::words::words;
 
 words! {
     /// Why a key or a job has no worker.

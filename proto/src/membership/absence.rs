@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
+use super::members::{Member, MemberId};
 use crate::limits;
-use crate::membership::members::{Member, MemberId};
 use crate::time::Time;
 use crate::wire::Evidence;
 

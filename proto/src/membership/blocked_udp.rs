@@ -6,9 +6,9 @@
 //! same effect, because a stream uses the key of its caller in both directions.
 
 use super::Membership;
+use super::members::MemberId;
 use crate::api::level::LogLevel;
 use crate::limits;
-use crate::membership::members::MemberId;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 

@@ -47,11 +47,11 @@ use std::cmp::Reverse;
 
 use super::Membership;
 use super::layers::Layers;
+use super::members::{Member, MemberId, SELF, public_status};
 use super::probe::{Probe, ProbeKind};
 use crate::api::event::Event;
 use crate::api::level::LogLevel;
 use crate::hash;
-use crate::membership::members::{Member, MemberId, SELF, public_status};
 use crate::support::gossip_queue::{GossipQueue, retransmit_limit};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;

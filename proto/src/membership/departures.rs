@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
-use crate::membership::members::{Member, MemberId, SELF};
+use super::members::{Member, MemberId, SELF};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::members::{MemberId, SELF};
 use crate::api::about::About;
 use crate::context::Context;
-use crate::membership::members::{MemberId, SELF};
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MembershipTimer;

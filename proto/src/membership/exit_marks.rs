@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::Layers;
+use super::members::{Member, MemberId, SELF};
 use crate::api::validity::Hint;
-use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::Layers;
+use super::members::MemberId;
 use super::probe::{Probe, ProbeKind};
-use crate::membership::members::MemberId;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::{Evidence, Status};

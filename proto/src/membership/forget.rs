@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
+use super::members::{Member, MemberId, SELF};
 use super::merge::{UpdateSource, instance_rank};
 use crate::api::error::{Result, invalid};
 use crate::api::node::Node;
 use crate::limits;
-use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;

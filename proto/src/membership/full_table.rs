@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Membership;
+use super::members::SELF;
 use crate::api::level::LogLevel;
-use crate::membership::members::SELF;
 use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::wire::MemberRecord;

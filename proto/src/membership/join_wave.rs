@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Admission, Layers};
+use super::members::{HeadStart, MemberId, SELF};
 use super::probe::ProbeKind;
-use crate::membership::members::{HeadStart, MemberId, SELF};
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 

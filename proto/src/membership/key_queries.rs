@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use super::Membership;
 use super::encryption::ring_of;
+use super::key_rotation::Goal;
 use super::layers::Layers;
+use super::members::MemberId;
 use crate::api::error::Result;
 use crate::api::level::LogLevel;
 use crate::ids::Ticket;
-use crate::membership::key_rotation::Goal;
-use crate::membership::members::MemberId;
 use crate::secure::{Key, KeyId};
 use crate::time::Time;
 use crate::wire::{KeyIds, Message};

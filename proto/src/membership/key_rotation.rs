@@ -7,12 +7,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::members::{Member, MemberId, SELF};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::keys::MemberKeys;
 use crate::context::Context;
 use crate::ids::Ticket;
 use crate::limits;
-use crate::membership::members::{Member, MemberId, SELF};
 use crate::output::Notice;
 use crate::secure::{KeyId, KeyRing};
 use crate::support::compact_sort::CompactSort;

@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
+use super::members::MemberId;
 use super::probe::{Probe, ProbeKind};
-use crate::membership::members::MemberId;
 use crate::time::Time;
 
 impl Membership {

@@ -17,11 +17,11 @@
 
 use std::time::Duration;
 
+use super::members::{Member, MemberId, SELF};
 use crate::api::event::{Event, LinkDirection};
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
-use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MembershipTimer;

@@ -16,10 +16,10 @@ use std::net::{IpAddr, SocketAddr};
 
 use super::Membership;
 use super::layers::Layers;
+use super::members::tags::{Tags, version_of};
+use super::members::{Member, MemberId, SELF};
 use super::merge::UpdateSource;
 use crate::api::node::{META_TAG, with_meta};
-use crate::membership::members::tags::{Tags, version_of};
-use crate::membership::members::{Member, MemberId, SELF};
 use crate::time::Time;
 use crate::wire::{MemberRecord, Status};
 

@@ -11,10 +11,10 @@ use std::sync::Arc;
 
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
+use super::members::{HeadStart, Member, MemberId, SELF, public_status};
 use crate::api::event::Event;
 use crate::api::node::NodeStatus;
 use crate::limits;
-use crate::membership::members::{HeadStart, Member, MemberId, SELF, public_status};
 use crate::support::invariant::Invariant;
 use crate::time::Time;
 use crate::timers::MembershipTimer;

@@ -17,11 +17,11 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
+use super::members::SELF;
 use super::merge::{UpdateSource, instance_rank, is_usable};
 use super::probe::ProbeKind;
 use crate::api::event::Event;
 use crate::api::level::LogLevel;
-use crate::membership::members::SELF;
 use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::MembershipTimer;

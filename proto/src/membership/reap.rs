@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Layers, MembershipEvent};
+use super::members::{Member, MemberId, SELF};
 use crate::limits;
-use crate::membership::members::{Member, MemberId, SELF};
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::Status;

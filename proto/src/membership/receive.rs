@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 
 use super::Membership;
 use super::layers::{ForeignMessage, Layers, MembershipEvent};
+use super::links::LinkRecord;
+use super::members::{MemberId, SELF};
 use super::merge::UpdateSource;
 use super::probe::ProbeKind;
 use crate::api::level::LogLevel;
-use crate::membership::links::LinkRecord;
-use crate::membership::members::{MemberId, SELF};
 use crate::output::StreamFailure;
 use crate::time::Time;
 use crate::wire::report::from_stream;

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::Layers;
+use super::members::MemberId;
 use super::probe::ProbeKind;
 use crate::api::event::Event;
-use crate::membership::members::MemberId;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::Status;

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::Layers;
+use super::members::{Member, MemberId, SELF};
 use super::probe::Probe;
 use crate::api::level::LogLevel;
 use crate::api::validity::Hint;
-use crate::membership::members::{Member, MemberId, SELF};
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::Evidence;

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Admission, Layers, MembershipEvent};
+use super::members::{Member, SELF};
 use super::merge::UpdateSource;
 use crate::limits;
-use crate::membership::members::{Member, SELF};
 use crate::output::{StreamFailure, StreamKind, Transmit};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;

@@ -6,10 +6,10 @@
 
 use super::Membership;
 use super::layers::Layers;
+use super::members::MemberId;
 use super::probe::Probe;
 use crate::api::validity::Hint;
 use crate::limits;
-use crate::membership::members::MemberId;
 use crate::output::{TcpProbeResult, Transmit};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;

@@ -8,9 +8,9 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::members::SELF;
 use crate::api::level::LogLevel;
 use crate::context::Context;
-use crate::membership::members::SELF;
 use crate::output::Transmit;
 use crate::support::sorted::SortedMap;
 use crate::support::token_bucket::WarningLimit;

@@ -1,7 +1,7 @@
 //! The members whose turn in a round is still to come.
 
+use super::members::MemberId;
 use crate::context::Context;
-use crate::membership::members::MemberId;
 
 /// A stack of members, with 4 bytes for each. A table has far fewer than 2^32 members.
 #[derive(Default, Debug)]

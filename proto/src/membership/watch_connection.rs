@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::Layers;
+use super::members::{Member, MemberId, SELF};
 use super::probe::{Probe, ProbeKind};
 use super::sync::first_message;
-use crate::membership::members::{Member, MemberId, SELF};
 use crate::output::{WatchAction, WatchEnd};
 use crate::time::Time;
 use crate::timers::MembershipTimer;

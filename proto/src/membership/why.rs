@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::Admission;
+use super::members::MemberId;
+use super::members::suspicion::{Confirmation, SuspicionReport};
 use super::probe::Probe;
 use crate::api::error::{Result, invalid};
 use crate::api::node::{Node, NodeStatus};
 use crate::api::validity::{Hint, Why};
 use crate::limits;
-use crate::membership::members::MemberId;
-use crate::membership::members::suspicion::{Confirmation, SuspicionReport};
 use crate::time::Time;
 use crate::wire::{Evidence, WitnessSet};
 

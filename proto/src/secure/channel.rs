@@ -18,21 +18,21 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::api::level::LogLevel;
-use crate::api::stats::Stats;
-use crate::limits;
-use crate::secure::drop_reason::DropReason;
-use crate::secure::entropy::{Entropy, draw};
-use crate::secure::handshakes::Handshakes;
-use crate::secure::key::{Key, KeyId};
-use crate::secure::other_keys::OtherKeys;
-use crate::secure::packet::{
+use super::drop_reason::DropReason;
+use super::entropy::{Entropy, draw};
+use super::handshakes::Handshakes;
+use super::key::{Key, KeyId};
+use super::other_keys::OtherKeys;
+use super::packet::{
     CHALLENGE_BODY_BYTES, COOKIE_BYTES, LONG_OVERHEAD_BYTES, Long, Nonce, SHORT_VERSION,
     cluster_tag, key_id, low_counter, open_long, open_short, seal_long, seal_short,
 };
-use crate::secure::ring::KeyRing;
-use crate::secure::sessions::Sessions;
-use crate::secure::stream::Greeting;
+use super::ring::KeyRing;
+use super::sessions::Sessions;
+use super::stream::Greeting;
+use crate::api::level::LogLevel;
+use crate::api::stats::Stats;
+use crate::limits;
 use crate::support::buffer_pool::Spare;
 use crate::support::sorted::SortedMap;
 use crate::support::token_bucket::Bucket;

@@ -6,7 +6,7 @@
 
 use zeroize::Zeroizing;
 
-use crate::secure::packet::TAG_BYTES;
+use super::packet::TAG_BYTES;
 
 #[cfg(not(feature = "ring"))]
 use rust_crypto as library;

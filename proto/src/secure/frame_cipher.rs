@@ -6,8 +6,8 @@ use hkdf::Hkdf;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-use crate::secure::cipher::{Cipher, nonce};
-use crate::secure::packet::TAG_BYTES;
+use super::cipher::{Cipher, nonce};
+use super::packet::TAG_BYTES;
 use crate::wire::MAX_FRAME_BYTES;
 
 const AES_INFO: &[u8] = b"seafoam aes 1";

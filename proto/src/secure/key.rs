@@ -9,11 +9,11 @@ use hkdf::Hkdf;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
+use super::entropy::Entropy;
+use super::saved::key_bytes;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::text::bare;
 use crate::limits;
-use crate::secure::entropy::Entropy;
-use crate::secure::saved::key_bytes;
 
 /// Bytes of a key.
 pub const KEY_BYTES: usize = 32;

@@ -5,8 +5,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::key::KeyId;
 use crate::limits;
-use crate::secure::key::KeyId;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 

@@ -48,8 +48,8 @@
 //! Announcements are long datagrams with `to` 0 and need no challenge, because they only make a
 //! node request the table of the announced address.
 
-use crate::secure::cipher::Cipher;
-use crate::secure::key::{Key, KeyId};
+use super::cipher::Cipher;
+use super::key::{Key, KeyId};
 use crate::wire::fields::Sink;
 use crate::wire::{HEADER_BYTES, VERSION};
 

@@ -1,8 +1,8 @@
 //! The keys of one node: the first encrypts, and all of them decrypt.
 
+use super::key::{Key, KeyId, KeyList, bad_key};
 use crate::api::error::{Error, Result};
 use crate::limits;
-use crate::secure::key::{Key, KeyId, KeyList, bad_key};
 
 /// The keys of one node. The first key encrypts, and all of them decrypt. Empty in an unencrypted
 /// cluster.

@@ -4,9 +4,9 @@
 use base64ct::{Base64, Base64Unpadded, Base64Url, Base64UrlUnpadded, Encoding};
 use zeroize::Zeroizing;
 
+use super::key::{KEY_BYTES, Key, KeyList, bad_key};
 use crate::api::error::Result;
 use crate::api::text::bare;
-use crate::secure::key::{KEY_BYTES, Key, KeyList, bad_key};
 
 type Bytes = Zeroizing<Vec<u8>>;
 

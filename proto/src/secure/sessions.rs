@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::packet::COOKIE_BYTES;
+use super::replay::SessionWindow;
 use crate::limits;
-use crate::secure::packet::COOKIE_BYTES;
-use crate::secure::replay::SessionWindow;
 use crate::support::token_bucket::Bucket;
 use crate::time::Time;
 

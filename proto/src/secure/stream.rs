@@ -30,11 +30,11 @@ use hkdf::Hkdf;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-use crate::secure::entropy::{Entropy, draw};
-use crate::secure::frame_cipher::{DirectionKeys, FrameCipher, NewAesGcm, Prefix};
-use crate::secure::key::{Key, KeyId};
-use crate::secure::packet::{TAG_BYTES, cluster_tag, key_id};
-use crate::secure::ring::KeyRing;
+use super::entropy::{Entropy, draw};
+use super::frame_cipher::{DirectionKeys, FrameCipher, NewAesGcm, Prefix};
+use super::key::{Key, KeyId};
+use super::packet::{TAG_BYTES, cluster_tag, key_id};
+use super::ring::KeyRing;
 use crate::wire::{HEADER_BYTES, MAX_FRAME_BYTES, VERSION};
 
 /// The first byte of a greeting: the wire version with the second highest bit set.

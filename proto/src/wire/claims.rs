@@ -33,10 +33,10 @@
 
 use std::time::Duration;
 
-use crate::wire::DecodeError;
-use crate::wire::fields::{Reader, Sink, millis};
-use crate::wire::kinds::message as kind;
-use crate::wire::registers::RegisterRow;
+use super::DecodeError;
+use super::fields::{Reader, Sink, millis};
+use super::kinds::message as kind;
+use super::registers::RegisterRow;
 
 /// Identifies a claim: the first 16 bytes of the SHA-256 hash of its name.
 pub type ClaimKey = [u8; 16];

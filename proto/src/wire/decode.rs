@@ -1,18 +1,18 @@
 //! Decoder of packets and records.
 
+use super::claims::ClaimMessage;
+use super::election::{ElectionMessage, take_owner};
+use super::fields::Reader;
+use super::kinds::{
+    HAS_CANDIDACY, HAS_DATACENTER, HAS_SOURCE, HAS_TAGS, LIGHTHOUSE, RECEIPT_WANTED, STATUS_MASK,
+    WITNESS_MASK, WITNESS_SHIFT, message as kind, record,
+};
 use super::record::{ANNOUNCED_LEASES, BEACON_INTERVALS};
 use super::{
     BroadcastRecord, Candidacy, Carrier, DatacenterRecord, DecodeError, Evidence, Header, IndexSet,
     KeyIds, LeaderAnnouncement, MAX_BROADCAST_BYTES, MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES,
     MAX_NAME_BYTES, MAX_PIECE_BYTES, MAX_TAGS_BYTES, MemberRecord, Message, NO_DATACENTER, Record,
     SHORT_NAME_BYTES, Status, Tally, Tombstone, VERSION, WitnessSet,
-};
-use crate::wire::claims::ClaimMessage;
-use crate::wire::election::{ElectionMessage, take_owner};
-use crate::wire::fields::Reader;
-use crate::wire::kinds::{
-    HAS_CANDIDACY, HAS_DATACENTER, HAS_SOURCE, HAS_TAGS, LIGHTHOUSE, RECEIPT_WANTED, STATUS_MASK,
-    WITNESS_MASK, WITNESS_SHIFT, message as kind, record,
 };
 
 /// A datagram or frame with a decoded message. Its records are decoded on demand.

@@ -47,10 +47,10 @@
 
 use std::time::Duration;
 
-use crate::wire::DecodeError;
-use crate::wire::fields::{Reader, Sink, millis};
-use crate::wire::kinds::message as kind;
-use crate::wire::votes::{
+use super::DecodeError;
+use super::fields::{Reader, Sink, millis};
+use super::kinds::message as kind;
+use super::votes::{
     Accept, Accepted, Answer, Ballot, HighestTerm, Owner, Prepare, Promise, Verdict,
 };
 

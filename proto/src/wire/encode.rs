@@ -2,17 +2,17 @@
 
 use std::net::SocketAddr;
 
+use super::election::put_owner;
+use super::fields::{Sink, address_flags, identity_flags};
+use super::kinds::{
+    HAS_CANDIDACY, HAS_DATACENTER, HAS_SOURCE, HAS_TAGS, LIGHTHOUSE, RECEIPT_WANTED, WITNESS_SHIFT,
+    message as message_kind, record as record_kind,
+};
 use super::record::{ANNOUNCED_LEASES, BEACON_INTERVALS};
 use super::{
     BroadcastRecord, Candidacy, Identity, MAX_BROADCAST_BYTES, MAX_PIECE_BYTES, MAX_TAGS_BYTES,
     MIN_PACKET_BYTES, MemberRecord, Message, NO_DATACENTER, Record, SHORT_NAME_BYTES, VERSION,
     WitnessSet, is_valid_name,
-};
-use crate::wire::election::put_owner;
-use crate::wire::fields::{Sink, address_flags, identity_flags};
-use crate::wire::kinds::{
-    HAS_CANDIDACY, HAS_DATACENTER, HAS_SOURCE, HAS_TAGS, LIGHTHOUSE, RECEIPT_WANTED, WITNESS_SHIFT,
-    message as message_kind, record as record_kind,
 };
 
 /// Writes one packet: header and message first, then records while they fit.

@@ -1,7 +1,7 @@
 //! Framing of TCP streams: each packet follows its length as u32, and length 0 ends a sequence.
 
+use super::encode::{Body, put_start};
 use super::{DecodeError, MAX_FRAME_BYTES, MemberRecord, Message, Record};
-use crate::wire::encode::{Body, put_start};
 
 /// Size of a frame that holds any record.
 const MIN_FRAME_BYTES: usize = 2048;

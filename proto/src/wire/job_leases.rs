@@ -8,9 +8,9 @@
 //!
 //! A response has the rows that the voter has granted.
 
+use super::DecodeError;
+use super::fields::{Reader, Sink};
 use crate::time::Time;
-use crate::wire::DecodeError;
-use crate::wire::fields::{Reader, Sink};
 
 /// Number of rows that fit into the smallest datagram that can be configured.
 pub(crate) const JOB_LEASE_ROWS: usize = 24;

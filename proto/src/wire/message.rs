@@ -2,9 +2,9 @@
 
 use std::net::SocketAddr;
 
-use crate::wire::claims::ClaimMessage;
-use crate::wire::election::ElectionMessage;
-use crate::wire::votes::Owner;
+use super::claims::ClaimMessage;
+use super::election::ElectionMessage;
+use super::votes::Owner;
 
 /// Transport of a packet. Each kind of message has one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -12,10 +12,10 @@
 
 use std::sync::Arc;
 
+use super::DecodeError;
+use super::fields::{Reader, Sink};
 use crate::limits;
 use crate::support::sorted::SortedMap;
-use crate::wire::DecodeError;
-use crate::wire::fields::{Reader, Sink};
 
 pub(crate) const ROLES_REQUEST: u8 = 4;
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use hashbrown::HashTable;
 use siphasher::sip::SipHasher13;
 
-use crate::membership::members::member::CompactAddress;
-use crate::membership::members::{Member, MemberId};
+use super::member::CompactAddress;
+use super::{Member, MemberId};
 
 /// The members, by table index. They are copied on write, so that the tables of a large simulation can share them.
 pub(crate) type Slots = Vec<Option<Arc<Member>>>;

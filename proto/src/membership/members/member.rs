@@ -5,11 +5,11 @@ use std::net::{SocketAddr, SocketAddrV4, SocketAddrV6};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::suspicion::{Suspicion, SuspicionReport};
+use super::tags::Tags;
 use crate::api::node::{Node, NodeRank, NodeStatus, PING_NO_DATA, PING_TIMED_OUT};
 use crate::api::validity::Hint;
 use crate::hash;
-use crate::membership::members::suspicion::{Suspicion, SuspicionReport};
-use crate::membership::members::tags::Tags;
 use crate::membership::rtt::PeerTimes;
 use crate::time::Time;
 use crate::wire::{Candidacy, Evidence, Identity, MemberRecord, Status, StatusClass, WitnessSet};

@@ -14,17 +14,15 @@ use std::time::Duration;
 use crate::api::node::Node;
 use crate::hash::{self, TableDigest};
 use crate::limits;
-use crate::membership::members::groups::Groups;
-use crate::membership::members::hash_index::{HashIndex, Slots};
-pub(crate) use crate::membership::members::member::{
-    HeadStart, Member, public_status, snapshot_of,
-};
-use crate::membership::members::suspicion::Suspicion;
 use crate::support::invariant::Invariant;
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::{Identity, Status};
+use groups::Groups;
+use hash_index::{HashIndex, Slots};
+pub(crate) use member::{HeadStart, Member, public_status, snapshot_of};
+use suspicion::Suspicion;
 
 /// Index of a member in the table. Indexes are reused, so code that stores one for longer also
 /// stores the member's short id.

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::{Role, Roles, Tag};
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
-use crate::membership::roles::{Role, Roles, Tag};
 use crate::output::{StreamKind, Transmit};
 use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;

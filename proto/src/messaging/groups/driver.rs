@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use super::Groups;
+use super::farewell::owes_response;
+use super::group::{Env, Group};
+use super::peer::Peer;
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::{ConnectionId, GroupId, PeerRef};
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::groups::Groups;
-use crate::messaging::groups::farewell::owes_response;
-use crate::messaging::groups::group::{Env, Group};
-use crate::messaging::groups::peer::Peer;
 use crate::messaging::transport::{
     Channel, Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupRun, Opening,
 };

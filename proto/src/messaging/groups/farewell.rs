@@ -6,12 +6,12 @@
 
 use std::time::Duration;
 
+use super::group::{Group, Io};
+use super::peer::Peer;
+use super::questions::{Purpose, Question};
 use crate::context::Context;
 use crate::limits;
 use crate::membership::members::MemberId;
-use crate::messaging::groups::group::{Group, Io};
-use crate::messaging::groups::peer::Peer;
-use crate::messaging::groups::questions::{Purpose, Question};
 use crate::messaging::transport::Copies;
 use crate::time::Time;
 use crate::wire::Record;

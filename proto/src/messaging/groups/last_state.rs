@@ -7,12 +7,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::group::{Group, Io};
+use super::peer::Peer;
+use super::questions::Purpose;
 use crate::ids::Ticket;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::SharedState;
-use crate::messaging::groups::group::{Group, Io};
-use crate::messaging::groups::peer::Peer;
-use crate::messaging::groups::questions::Purpose;
 use crate::messaging::transport::GroupFrameKind;
 use crate::time::Time;
 

@@ -9,15 +9,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::group::{Group, Io};
+use super::last_state::LastState;
+use super::peer::{END_PATIENCE, Peer};
+use super::questions::{Purpose, Question};
 use crate::api::event::GroupEvent;
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
 use crate::messaging::Undelivered;
-use crate::messaging::groups::group::{Group, Io};
-use crate::messaging::groups::last_state::LastState;
-use crate::messaging::groups::peer::{END_PATIENCE, Peer};
-use crate::messaging::groups::questions::{Purpose, Question};
 use crate::support::invariant::Invariant;
 use crate::time::Time;
 

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::calls::Request;
+use super::group::{Group, Io};
+use super::left;
+use super::questions::{Purpose, Question};
+use super::sending::{check_payload, too_many};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::SELF;
-use crate::messaging::groups::calls::Request;
-use crate::messaging::groups::group::{Group, Io};
-use crate::messaging::groups::left;
-use crate::messaging::groups::questions::{Purpose, Question};
-use crate::messaging::groups::sending::{check_payload, too_many};
 use crate::messaging::transport::cost;
 
 /// Queues a request for this node's application, within the limits that apply to another member.

@@ -12,10 +12,10 @@
 
 use std::time::Duration;
 
+use super::group::{Group, Io};
 use crate::api::event::GroupEvent;
 use crate::limits;
 use crate::membership::members::MemberId;
-use crate::messaging::groups::group::{Group, Io};
 use crate::messaging::ready::{Ready, is_owed};
 use crate::messaging::transport::cost;
 use crate::support::paged::PagedSet;

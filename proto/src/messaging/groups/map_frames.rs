@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use super::{Env, Groups};
 use crate::ids::PeerRef;
-use crate::messaging::groups::{Env, Groups};
 use crate::messaging::transport::{Extension, cost};
 
 /// What has happened since the maps last advanced.

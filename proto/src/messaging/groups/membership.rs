@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use super::group::{Group, Io};
+use super::losses;
+use super::peer::{LAST_ANSWER_TIME, Left, Peer};
+use super::questions::Purpose;
 use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::{MemberRoles, Role};
-use crate::messaging::groups::group::{Group, Io};
-use crate::messaging::groups::losses;
-use crate::messaging::groups::peer::{LAST_ANSWER_TIME, Left, Peer};
-use crate::messaging::groups::questions::Purpose;
 use crate::messaging::transport::Channel;
 use crate::support::invariant::Invariant;
 use crate::timers::MessagingTimer;

@@ -3,6 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::group::Io;
+use super::reach::{self, Reach};
+use super::turn::Turn;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::context::Context;
@@ -10,9 +13,6 @@ use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::MemberId;
 use crate::membership::roles::Role;
-use crate::messaging::groups::group::Io;
-use crate::messaging::groups::reach::{self, Reach};
-use crate::messaging::groups::turn::Turn;
 use crate::messaging::transport::{Channel, Extension, GroupFrameKind};
 use crate::output::Notice;
 use crate::support::invariant::Invariant;

@@ -4,12 +4,12 @@
 
 use std::time::Duration;
 
+use super::group::{Env, Group, Io};
+use super::peer::Peer;
+use super::{Groups, losses};
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::membership::members::MemberId;
-use crate::messaging::groups::group::{Env, Group, Io};
-use crate::messaging::groups::peer::Peer;
-use crate::messaging::groups::{Groups, losses};
 use crate::messaging::transport::CHECK_INTERVAL;
 use crate::time::Time;
 use crate::timers::MessagingTimer;

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use super::group::{Group, Io};
+use super::losses;
+use super::questions::Purpose;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::ConnectionId;
 use crate::limits;
 use crate::membership::members::MemberId;
-use crate::messaging::groups::group::{Group, Io};
-use crate::messaging::groups::losses;
-use crate::messaging::groups::questions::Purpose;
 use crate::messaging::transport::{
     Arrival, Copied, Copies, CopyReply, Extension, GroupFlow, GroupFrame, GroupFrameKind, GroupRun,
     Transport, cost, read_missed,

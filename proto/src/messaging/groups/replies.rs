@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use super::group::{Group, Io};
+use super::local_requests;
+use super::peer::Peer;
+use super::questions::{Purpose, Question};
+use super::state;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::SELF;
-use crate::messaging::groups::group::{Group, Io};
-use crate::messaging::groups::local_requests;
-use crate::messaging::groups::peer::Peer;
-use crate::messaging::groups::questions::{Purpose, Question};
-use crate::messaging::groups::state;
 use crate::messaging::transport::{GroupFrame, GroupFrameKind};
 use crate::support::invariant::Invariant;
 

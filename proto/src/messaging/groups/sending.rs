@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::KeyListRequest;
+use super::calls::{Request, Wait};
+use super::group::{Group, Io, Published};
+use super::peer::Peer;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::ids::{GroupId, Ticket};
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::groups::calls::{Request, Wait};
-use crate::messaging::groups::group::{Group, Io, Published};
-use crate::messaging::groups::peer::Peer;
 use crate::messaging::transport::{AbsentAudience, Extension, GroupFrameKind, cost};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;

@@ -7,13 +7,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::calls::Wait;
+use super::group::Io;
+use super::peer::{Peer, STUCK_AFTER};
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::ids::Ticket;
 use crate::limits;
-use crate::messaging::groups::calls::Wait;
-use crate::messaging::groups::group::Io;
-use crate::messaging::groups::peer::{Peer, STUCK_AFTER};
 use crate::messaging::transport::GroupFrameKind;
 use crate::timers::MessagingTimer;
 use crate::wire::Status;

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::exchange::{Exchange, INTERVAL, Other, Progress, SECOND_DELAY, Step};
+use super::group::{Group, Io};
+use super::questions::Purpose;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::{PeerRef, Ticket};
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::SharedState;
-use crate::messaging::groups::exchange::{Exchange, INTERVAL, Other, Progress, SECOND_DELAY, Step};
-use crate::messaging::groups::group::{Group, Io};
-use crate::messaging::groups::questions::Purpose;
 use crate::messaging::transport::{GroupFrameKind, cost};
 use crate::output::Notice;
 use crate::time::Time;

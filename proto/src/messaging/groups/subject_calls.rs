@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::group::Io;
+use super::left;
+use super::peer::Peer;
+use super::routing::{Query, Router};
+use super::sending::{Audience, Call, check_payload};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::SELF;
-use crate::messaging::groups::group::Io;
-use crate::messaging::groups::left;
-use crate::messaging::groups::peer::Peer;
-use crate::messaging::groups::routing::{Query, Router};
-use crate::messaging::groups::sending::{Audience, Call, check_payload};
 use crate::messaging::subjects::{Slice, check_pattern, check_subject};
 use crate::messaging::transport::Extension;
 use crate::support::compact_sort::CompactSort;

@@ -6,12 +6,12 @@
 
 use std::sync::Arc;
 
+use super::presence::{Presence, SnapshotId};
+use super::routes::{Routes, Subscriber};
+use super::update::{Change, Item, flags};
 use crate::api::node::Node;
 use crate::limits;
 use crate::membership::members::MemberId;
-use crate::messaging::subjects::presence::{Presence, SnapshotId};
-use crate::messaging::subjects::routes::{Routes, Subscriber};
-use crate::messaging::subjects::update::{Change, Item, flags};
 use crate::time::Time;
 
 /// A member can exceed its limits here for a moment, because an addition can arrive before an earlier removal.

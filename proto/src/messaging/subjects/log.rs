@@ -4,9 +4,9 @@
 
 use std::collections::VecDeque;
 
+use super::slice::Slice;
+use super::update::{Change, Item};
 use crate::limits;
-use crate::messaging::subjects::slice::Slice;
-use crate::messaging::subjects::update::{Change, Item};
 use crate::support::paged::PagedMap;
 
 #[derive(Default)]

@@ -6,8 +6,8 @@
 
 use std::collections::VecDeque;
 
-use crate::messaging::subjects::log::Log;
-use crate::messaging::subjects::update::flags;
+use super::log::Log;
+use super::update::flags;
 use crate::time::Time;
 
 /// Length at which an update takes no further change.

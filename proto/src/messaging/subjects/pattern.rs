@@ -6,10 +6,10 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::slice::Slice;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::hash;
 use crate::limits::{SUBJECT_BYTES, SUBJECT_PATTERNS, SUBJECT_SHAPES, SUBJECT_TOKENS};
-use crate::messaging::subjects::slice::Slice;
 
 /// Bits 0 to 15 mark the tokens `*`, bits 16 to 20 count all tokens, and bit 21 marks a last token `>`. A pattern
 /// without wildcards has the shape 0.

@@ -5,12 +5,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::pattern::{Pattern, PatternSet, check_subject};
+use super::slice::Slice;
 use crate::api::error::{Error, ErrorCode, Result, invalid};
 use crate::api::node::Node;
 use crate::limits::{PRESENCE_KEY_BYTES, PRESENCE_VALUE_BYTES};
 use crate::membership::members::MemberId;
-use crate::messaging::subjects::pattern::{Pattern, PatternSet, check_subject};
-use crate::messaging::subjects::slice::Slice;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use super::pattern::{Fingerprint, Shape, Shapes};
+use super::slice::Slice;
 use crate::limits;
 use crate::membership::members::MemberId;
-use crate::messaging::subjects::pattern::{Fingerprint, Shape, Shapes};
-use crate::messaging::subjects::slice::Slice;
 use crate::support::sorted::SortedMap;
 
 /// A fingerprint and the id of its [`Subscriber`]. The fingerprint is taken apart, because its padding would add a half

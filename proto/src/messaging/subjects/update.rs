@@ -10,8 +10,8 @@
 
 use std::sync::Arc;
 
-use crate::messaging::subjects::pattern::{Fingerprint, Shape};
-use crate::messaging::subjects::presence::{EntryName, checked_value};
+use super::pattern::{Fingerprint, Shape};
+use super::presence::{EntryName, checked_value};
 use crate::wire::fields::{Reader, Sink};
 
 pub(super) mod flags {

@@ -4,11 +4,11 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use super::extension::Extension;
+use super::frame::GroupFrameKind;
+use super::sending::{Sending, cost};
 use crate::ids::GroupId;
 use crate::limits;
-use crate::messaging::transport::extension::Extension;
-use crate::messaging::transport::frame::GroupFrameKind;
-use crate::messaging::transport::sending::{Sending, cost};
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 

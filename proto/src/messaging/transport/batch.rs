@@ -5,11 +5,11 @@
 
 use std::sync::Arc;
 
+use super::extension::Extension;
+use super::frame::{GroupFrameHead, GroupFrameKind};
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::limits;
-use crate::messaging::transport::extension::Extension;
-use crate::messaging::transport::frame::{GroupFrameHead, GroupFrameKind};
 
 /// Maximum length of a payload in a batch. A reader copies it while it has locked its queue.
 const PAYLOAD_BYTES: usize = 128 << 10;

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::absent::Returned;
+use super::datagram::{FIRST_DELAY, first_copy, is_on_this_host, is_small};
+use super::extension::Extension;
+use super::frame::{GroupFrame, GroupFrameKind};
+use super::pace::AckPace;
+use super::receiving::{Arrival, Receiving};
+use super::sending::{Link, Sending};
+use super::{Numbering, Transport};
 use crate::context::Context;
 use crate::ids::{ConnectionId, PeerRef, Ticket};
-use crate::messaging::transport::absent::Returned;
-use crate::messaging::transport::datagram::{FIRST_DELAY, first_copy, is_on_this_host, is_small};
-use crate::messaging::transport::extension::Extension;
-use crate::messaging::transport::frame::{GroupFrame, GroupFrameKind};
-use crate::messaging::transport::pace::AckPace;
-use crate::messaging::transport::receiving::{Arrival, Receiving};
-use crate::messaging::transport::sending::{Link, Sending};
-use crate::messaging::transport::{Numbering, Transport};
 use crate::time::Time;
 use crate::timers::MessagingTimer;
 use crate::wire::Status;

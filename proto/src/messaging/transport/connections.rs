@@ -4,11 +4,11 @@
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 
+use super::frame::GroupFrame;
+use super::stall::StallWatch;
 use crate::context::Context;
 use crate::ids::{ConnectionId, GroupId, PeerRef};
 use crate::limits;
-use crate::messaging::transport::frame::GroupFrame;
-use crate::messaging::transport::stall::StallWatch;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;

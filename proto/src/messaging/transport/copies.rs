@@ -33,11 +33,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::datagram::{Copies, first_copy, room, write};
+use super::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
+use super::receiving::Arrival;
+use super::{Channel, Numbering, Transport};
 use crate::context::Context;
-use crate::messaging::transport::datagram::{Copies, first_copy, room, write};
-use crate::messaging::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-use crate::messaging::transport::receiving::Arrival;
-use crate::messaging::transport::{Channel, Numbering, Transport};
 use crate::support::invariant::Invariant;
 use crate::time::Time;
 use crate::timers::MessagingTimer;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use super::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 use crate::context::Context;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 use crate::wire::{MAX_PIECE_BYTES, MIN_PACKET_BYTES};

@@ -15,8 +15,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::frame::GroupFrameKind;
 use crate::limits;
-use crate::messaging::transport::frame::GroupFrameKind;
 
 const MESSAGE: u8 = 1;
 const REQUEST: u8 = 2;

@@ -30,8 +30,8 @@
 
 use std::sync::Arc;
 
+use super::extension::Extension;
 use crate::limits;
-use crate::messaging::transport::extension::Extension;
 use crate::wire::DecodeError;
 
 /// Purpose of a frame.

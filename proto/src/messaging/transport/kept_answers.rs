@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use super::Numbering;
+use super::datagram::is_small;
+use super::frame::GroupFrame;
+use super::receiving::Receiving;
 use crate::context::Context;
 use crate::limits;
-use crate::messaging::transport::Numbering;
-use crate::messaging::transport::datagram::is_small;
-use crate::messaging::transport::frame::GroupFrame;
-use crate::messaging::transport::receiving::Receiving;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
 

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use super::connections::{Activity, Connection, Direction};
+use super::frame::{GroupFrame, GroupFrameKind};
+use super::opening::{self, Opening};
+use super::sending::Link;
+use super::stall::CHECK_INTERVAL;
+use super::{Channel, FrameSink, Numbering, Transport};
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::ids::{ConnectionId, Ticket};
-use crate::messaging::transport::connections::{Activity, Connection, Direction};
-use crate::messaging::transport::frame::{GroupFrame, GroupFrameKind};
-use crate::messaging::transport::opening::{self, Opening};
-use crate::messaging::transport::sending::Link;
-use crate::messaging::transport::stall::CHECK_INTERVAL;
-use crate::messaging::transport::{Channel, FrameSink, Numbering, Transport};
 use crate::output::StreamFailure;
 use crate::support::invariant::Invariant;
 use crate::time::Time;

@@ -1,7 +1,7 @@
 //! The request that opens the connection of a group, and its answer.
 
+use super::sending::Sending;
 use crate::context::Context;
-use crate::messaging::transport::sending::Sending;
 use crate::wire::{DecodeError, MemberRecord, Message, Packet, Record, first_packet, write_stream};
 
 /// A request to open a connection.

@@ -3,11 +3,11 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use super::frame::{GroupFrame, GroupFrameKind};
+use super::pace::AckPace;
+use super::sending::cost;
 use crate::ids::ConnectionId;
 use crate::limits;
-use crate::messaging::transport::frame::{GroupFrame, GroupFrameKind};
-use crate::messaging::transport::pace::AckPace;
-use crate::messaging::transport::sending::cost;
 use crate::time::Time;
 
 /// What to do with a received frame. Frames of connections, runs and datagrams follow the same rule.

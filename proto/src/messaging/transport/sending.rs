@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use super::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
+use super::pace::DelayPermit;
 use crate::ids::{ConnectionId, Ticket};
 use crate::limits;
-use crate::messaging::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-use crate::messaging::transport::pace::DelayPermit;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 

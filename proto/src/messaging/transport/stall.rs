@@ -4,9 +4,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::sending::Sending;
 use crate::context::Context;
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::transport::sending::Sending;
 use crate::time::Time;
 
 /// Interval between two checks of the outgoing connections.
