@@ -15,14 +15,11 @@ use crate::api::event::Event;
 use crate::api::level::LogLevel;
 use crate::api::node::Node;
 use crate::api::stats::Stats;
-use crate::api::validity::TermQuality;
-use crate::coordination::arbiter::budget::StorePolicy;
-use crate::coordination::tasks::operation::RecentEnds;
 use crate::hash;
 use crate::membership::members::{Member, MemberId, Members, SELF};
 use crate::membership::pauses::Pauses;
 use crate::membership::roles::RoleRecords;
-use crate::output::{GrantedLease, LeaseReport, Notice, Transmit, WorkNotice};
+use crate::output::{Notice, Transmit};
 use crate::support::buffer_pool::Spare;
 use crate::support::gossip_queue::GossipQueue;
 use crate::time::Time;
@@ -71,11 +68,7 @@ pub(crate) struct Context {
     pub(crate) spare: Spare,
     /// Outputs for the host program.
     pub(crate) notices: VecDeque<Notice>,
-    pub(crate) work_notices: VecDeque<WorkNotice>,
-    /// Whether the driver reads `work_notices`. Drivers of released versions do not.
-    pub(crate) reads_work_notices: bool,
-    /// Inputs for the holds. `None` unless the driver reports the application's work.
-    pub(crate) lease_reports: Option<Vec<LeaseReport>>,
+
     /// Difference between the wall clock and the engine's clock.
     pub(crate) wall_offset_micros: u64,
     /// The last id that a TCP connection got.
@@ -84,22 +77,12 @@ pub(crate) struct Context {
     pub(crate) traces: bool,
     /// Whether the driver can decrypt AES-256-GCM.
     pub(crate) accepts_aes: bool,
-    /// Whether an arbiter decides who leads.
-    pub(crate) has_arbiter: bool,
-    /// Whether this node can communicate with other nodes.
-    pub(crate) has_peers: bool,
+
     pub(crate) policy: Policy,
     /// When any process has last exited or left a group, as far as this node knows. Zero if none has.
     pub(crate) last_departure: Time,
-    /// The name of the host or pod, if that of this node is only its address.
     pub(crate) host: Option<Arc<str>>,
-    pub(crate) store_policy: StorePolicy,
-    /// Whether requests to the store have failed shortly before its last response. The arbiter sets it.
     pub(crate) follows_outage: bool,
-    pub(crate) recent_ends: RecentEnds,
-    /// Whether jobs need a lease from the voters.
-    pub(crate) has_job_leases: bool,
-    /// Why this node cannot know yet whether other members exist. The driver sets it.
     pub(crate) unreached_seeds: Option<Arc<str>>,
 }
 
@@ -121,22 +104,16 @@ impl Context {
             transmits: VecDeque::new(),
             spare: Spare::default(),
             notices: VecDeque::new(),
-            work_notices: VecDeque::new(),
-            reads_work_notices: false,
-            lease_reports: None,
+
             wall_offset_micros: 0,
             token: 0,
             traces: false,
             accepts_aes: false,
-            has_arbiter: false,
-            has_peers: true,
+
             policy: Policy::default(),
             last_departure: Time::ZERO,
             host: None,
-            store_policy: StorePolicy::default(),
             follows_outage: false,
-            recent_ends: RecentEnds::default(),
-            has_job_leases: false,
             unreached_seeds: None,
         }
     }
@@ -147,7 +124,6 @@ impl Context {
         self.members.get(SELF).map_or_else(placeholder, Member::record)
     }
 
-    /// Returns how the records of holds name this node to operators.
     pub(crate) fn label(&self) -> Arc<str> {
         let name = self.me().identity.name;
         self.host.as_ref().map(|host| format!("{name}@{host}").into()).unwrap_or(name)
@@ -220,25 +196,6 @@ impl Context {
     /// Publishes an event to the host program.
     pub(crate) fn emit(&mut self, event: Event) {
         self.notices.push_back(Notice::Event(event));
-    }
-
-    /// Reports the lease of the lead, as [`Notice::Lease`] describes it.
-    pub(crate) fn report_lease(&mut self, lease: Option<(u64, Time, TermQuality)>) {
-        self.notices.push_back(Notice::Lease(lease));
-        if let Some(reports) = &mut self.lease_reports {
-            let lease = lease.map(|(token, until, quality)| GrantedLease { token, until, quality });
-            reports.push(LeaseReport { job: None, lease });
-        }
-    }
-
-    /// Reports the term of a job and its end, or the loss of the job.
-    pub(crate) fn report_job_lease(&mut self, job: Arc<str>, lease: Option<(u64, Time)>) {
-        if let Some(reports) = &mut self.lease_reports {
-            let quality = TermQuality::ClockFloor; // a permit does not show whether the voters have disks
-            let lease = lease.map(|(token, until)| GrantedLease { token, until, quality });
-            reports.push(LeaseReport { job: Some(Arc::clone(&job)), lease });
-        }
-        self.work_notices.push_back(WorkNotice::JobLease { job, lease });
     }
 
     /// Writes a line to the log.

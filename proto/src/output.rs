@@ -283,17 +283,3 @@ pub enum Change {
         name: Arc<str>,
     },
 }
-
-/// A token, and until when the decider guarantees it.
-#[derive(Clone, Copy)]
-pub(crate) struct GrantedLease {
-    pub(crate) token: u64,
-    pub(crate) until: Time,
-    pub(crate) quality: TermQuality,
-}
-
-/// A grant, renewal or loss of the lead or a job.
-pub(crate) struct LeaseReport {
-    pub(crate) job: Option<Arc<str>>,
-    pub(crate) lease: Option<GrantedLease>,
-}

@@ -178,6 +178,7 @@ impl MapRequest {
         &self,
         ctx: &Context,
         found: Found<'_>,
+        label: &Arc<str>,
         stored: StoredMap,
     ) -> (Option<Content>, MapReading) {
         let is_lost = stored.record.serial < self.known.serial;
@@ -225,7 +226,7 @@ impl MapRequest {
         record.lease = held;
         let stored = StoredMap {
             name: Arc::clone(&self.name),
-            member: cut(ctx.label(), MEMBER_BYTES),
+            member: cut(Arc::clone(label), MEMBER_BYTES),
             token,
             record,
         };

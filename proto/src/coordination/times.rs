@@ -64,24 +64,25 @@ pub(crate) struct PermitTimes {
     pub(crate) hold: Duration,
 }
 
-impl Context {
+impl PermitTimes {
     /// Returns the times of the permits that this node gives as the leader.
-    pub(crate) fn permit_times(&self) -> PermitTimes {
-        let lease = self.settings.leader_lease();
-        match self.has_arbiter {
+    pub(crate) fn of(ctx: &Context, has_arbiter: bool) -> Self {
+        let lease = ctx.settings.leader_lease();
+        match has_arbiter {
             // They expire within the lease, so the work of a crashed leader moves as soon as its lead.
-            true => PermitTimes { permit: lease * 7 / 10, hold: lease * 9 / 10 },
+            true => Self { permit: lease * 7 / 10, hold: lease * 9 / 10 },
             // Work continues while another leader is elected.
-            false => PermitTimes { permit: lease * 2, hold: hold_of(lease) },
+            false => Self { permit: lease * 2, hold: hold_of(lease) },
         }
     }
 
     /// Returns the time that work has to stop if its node cannot ask for more.
-    pub(crate) fn stop_time(&self) -> Duration {
-        let times = self.permit_times();
-        times.hold.saturating_sub(times.permit)
+    pub(crate) const fn stop_time(self) -> Duration {
+        self.hold.saturating_sub(self.permit)
     }
+}
 
+impl Context {
     /// Returns the time that work has to stop while its node renews the hold. Zero means no limit.
     pub(crate) fn work_timeout(&self) -> Duration {
         Duration::from_millis(self.settings.work_timeout_millis.into())

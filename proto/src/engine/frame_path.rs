@@ -21,9 +21,9 @@ pub struct FramePath<'a> {
 
 /// Returns the lengths of the other outputs that groups can reach.
 fn other_outputs(engine: &Engine) -> [usize; 4] {
-    let ctx = &engine.membership.ctx;
-    let leases = ctx.lease_reports.as_ref().map_or(0, Vec::len);
-    [ctx.notices.len(), ctx.work_notices.len(), ctx.transmits.len(), leases]
+    let (ctx, work) = (&engine.membership.ctx, &engine.coordination.work.outputs);
+    let leases = work.leases.as_ref().map_or(0, Vec::len);
+    [ctx.notices.len(), work.notices.len(), ctx.transmits.len(), leases]
 }
 
 impl FramePath<'_> {

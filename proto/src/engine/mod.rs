@@ -22,7 +22,6 @@ use crate::api::config::{AllSettings, Settings};
 use crate::api::stats::Stats;
 use crate::context::Context;
 use crate::coordination::Coordination;
-use crate::coordination::arbiter::budget::StorePolicy;
 use crate::coordination::claims::Claims;
 use crate::coordination::tasks::{self, Tasks};
 use crate::ids::GroupId;
@@ -225,17 +224,9 @@ impl Engine {
     /// Applies the keys that `Settings` lacks. The driver calls this before any input.
     pub(crate) fn apply_later_settings(&mut self, settings: &AllSettings) {
         self.membership.use_later_settings(settings);
-        self.membership.ctx.store_policy = StorePolicy::of(settings);
-        self.membership.ctx.has_peers = settings.peers_enabled;
+
         self.membership.ctx.policy = settings.policy();
-        self.coordination.tasks.apply_settings(settings);
-        // The kernel lock does not expire.
-        let can_expire = settings.arbiter.is_some() || self.coordination.election.is_some();
-        self.reserve_stop_time(can_expire && settings.policy().give_work_time_to_stop);
-        if let Some(election) = self.coordination.election.as_mut().filter(|_| settings.job_leases)
-        {
-            election.use_job_leases(&mut self.membership.ctx);
-        }
+        self.coordination.apply_later_settings(&self.membership.ctx, settings);
     }
 }
 

@@ -9,10 +9,9 @@ use std::fmt;
 use std::time::Duration;
 
 use super::record::field;
-use crate::AllSettings;
-use crate::api::arbiter::{ArbiterAddress, ArbiterKind};
 use crate::api::level::LogLevel;
 use crate::context::Context;
+use crate::coordination::store_policy::StorePolicy;
 use crate::time::Time;
 
 /// What etcd stores with each version, apart from the rows of the record.
@@ -27,37 +26,6 @@ const RENEWALS_POLL: Duration = Duration::from_millis(500);
 const READ_INTERVAL: Duration = Duration::from_millis(20);
 const READ_BURST: Duration = Duration::from_secs(10);
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
-
-/// The settings that decide how a node uses its store.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct StorePolicy {
-    /// Whether a node decides nothing while an earlier cluster with other keys runs.
-    pub(super) respects_incumbent: bool,
-    pub(crate) is_kubernetes: bool,
-    /// Whether one request can cover several records.
-    pub(super) batches: bool,
-    /// Whether calls wait for the budget. Otherwise the node only warns.
-    enforces_budget: bool,
-    /// Whether the store can rely on at most three concurrent operations.
-    pub(super) is_sequential: bool,
-    /// Whether jobs are locks in the store even if each candidate reaches the leader.
-    pub(super) prefers_job_locks: bool,
-}
-
-impl StorePolicy {
-    pub(crate) fn of(settings: &AllSettings) -> Self {
-        let kind = settings.arbiter.as_ref().map(ArbiterAddress::kind);
-        let is_kubernetes = kind == Some(ArbiterKind::Kubernetes);
-        Self {
-            respects_incumbent: settings.policy().respect_incumbent,
-            is_kubernetes,
-            batches: kind == Some(ArbiterKind::Postgres),
-            is_sequential: kind == Some(ArbiterKind::Custom) && !settings.policy().concurrent_store,
-            prefers_job_locks: settings.policy().jobs_in_store || !settings.peers_enabled,
-            enforces_budget: is_kubernetes && settings.policy().enforce_write_budget,
-        }
-    }
-}
 
 /// The limits of one kind of work, for each record.
 pub(super) struct Allowance {
@@ -195,10 +163,11 @@ impl Budget {
         &mut self,
         ctx: &mut Context,
         now: Time,
+        policy: StorePolicy,
         account: &mut Account,
         demand: &Demand,
     ) -> Option<Delay> {
-        let StorePolicy { is_kubernetes, enforces_budget, .. } = ctx.store_policy;
+        let StorePolicy { is_kubernetes, enforces_budget, .. } = policy;
         if !is_kubernetes {
             return None;
         }
@@ -230,8 +199,8 @@ impl Budget {
         self.reads_spent_until - READ_BURST
     }
 
-    pub(super) fn count_read(&mut self, ctx: &Context, now: Time) {
-        if ctx.store_policy.enforces_budget {
+    pub(super) fn count_read(&mut self, policy: StorePolicy, now: Time) {
+        if policy.enforces_budget {
             self.reads_spent_until = self.reads_spent_until.max(now) + READ_INTERVAL;
         }
     }

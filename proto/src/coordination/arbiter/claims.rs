@@ -23,6 +23,7 @@ use super::store::{Access, Lane, ReadTime, Record, RecordWrite, Snapshot, StoreR
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::coordination::claims::{cancelled, check_call, not_decided, not_decided_before_leave};
+use crate::coordination::store_policy::StorePolicy;
 use crate::coordination::tasks::registers::Finding;
 use crate::hash;
 use crate::ids::Ticket;
@@ -176,6 +177,7 @@ struct Operation {
 
 #[derive(Default)]
 pub(crate) struct StoreClaims {
+    pub(super) policy: StorePolicy,
     pub(super) lane: Lane,
     /// Only records with calls or settlements have a queue.
     queues: PagedMap<u8, Queue>,
@@ -303,7 +305,7 @@ impl StoreClaims {
         let why = match (obstacle, self.lane.failure(), call.rival) {
             (Some(obstacle), ..) => obstacle.to_owned(),
             (None, Some(failure), _) => format!("the arbiter has failed: {failure}"),
-            (None, None, Some(_)) if !ctx.has_peers => format!(
+            (None, None, Some(_)) if self.policy.lacks_peers => format!(
                 "another call has written it, but has neither confirmed nor withdrawn it yet. It counts \
                  as the winner after {SETTLEMENT_TIME:?}"
             ),
@@ -383,12 +385,12 @@ impl StoreClaims {
             return due;
         }
         if self.queues.get(&first).is_some_and(|queue| !queue.needs_store()) {
-            self.budget.count_read(ctx, now);
+            self.budget.count_read(self.policy, now);
         }
         turns.retain(|(due, _, index)| *due <= now && ![first, ALL_ROWS].contains(index));
         turns.compact_sort();
         let mut indices = vec![first];
-        if ctx.store_policy.batches && self.lane.failures == 0 && first != ALL_ROWS {
+        if self.policy.batches && self.lane.failures == 0 && first != ALL_ROWS {
             indices.extend(turns.iter().take(WIDTH - 1).map(|(.., index)| *index));
         }
         self.backlog = turns.len() + 1 - indices.len();
@@ -450,7 +452,7 @@ impl StoreClaims {
                     self.on_written(ctx, now, index, draft, settled, response);
                 }
                 (Some(StoreResponse::Read(snapshot)), None) => {
-                    let time = ReadTime::of(ctx, began, now, &snapshot);
+                    let time = ReadTime::of(ctx, self.policy, began, now, &snapshot);
                     let draft = Draft::of_record(snapshot.record);
                     self.on_read(ctx, now, Read { index, draft, began, time }, may_decide);
                 }
@@ -612,7 +614,7 @@ impl StoreClaims {
                 Some(None) => Some(Ok(false)),
                 Some(Some(rival)) if rival != *caller => {
                     call.delay = None;
-                    let may_settle = !ctx.has_peers
+                    let may_settle = self.policy.lacks_peers
                         && row.is_some_and(|row| call.age_of(row, time.earliest) < SETTLEMENT_TIME);
                     (is_abandoned(ctx, now, call, rival) && !may_settle).then_some(Ok(false))
                 }
@@ -621,7 +623,8 @@ impl StoreClaims {
                     Some(Err(full()))
                 }
                 Some(Some(_)) | None => {
-                    let admit = || self.budget.admit(ctx, now, &mut bucket.account, &demand);
+                    let admit =
+                        || self.budget.admit(ctx, now, self.policy, &mut bucket.account, &demand);
 
                     call.rival = None;
                     if let Some(delay) = *admission.get_or_insert_with(admit) {

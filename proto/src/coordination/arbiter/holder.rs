@@ -12,6 +12,7 @@ use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::coordination::election::not_leader;
+use crate::coordination::lead::{GrantedLease, LeaseChanges};
 use crate::coordination::times::working_part_of;
 use crate::coordination::work::is_note_for_locks;
 use crate::ids::Ticket;
@@ -28,6 +29,7 @@ const TRANSFER_PAUSE: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
 pub(crate) struct Holder {
+    pub(crate) leases: LeaseChanges,
     /// The tenure as the rest of the engine knows it.
     tenure: Option<Tenure>,
     /// Lists all permits that can be valid, while this node has no tenure.
@@ -113,8 +115,14 @@ impl Arbiter {
 
     /// Ends a tenure that must end, and reports changes of the lease to the application. Returns the term
     /// in which this node assigns work.
-    pub(crate) fn check(&mut self, ctx: &mut Context, now: Time, local: LocalState) -> Option<u64> {
-        self.watch.update(ctx, now);
+    pub(crate) fn check(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        local: LocalState,
+        unreached_seeds: Option<&str>,
+    ) -> Option<u64> {
+        self.watch.update(ctx, now, unreached_seeds);
         self.contender.expire(&self.timing, now);
         // A write that takes the record can still succeed. Its response decides whether to release it.
         let is_taking = self.writing.is_some() && self.contender.tenure(&self.timing).is_none();
@@ -139,7 +147,10 @@ impl Arbiter {
         let lease = |it: Tenure| (it.stage == Stage::Leading).then_some((it.term, it.until));
         let before = before.and_then(lease);
         if let Some((term, until)) = tenure.and_then(lease).filter(|lease| Some(*lease) != before) {
-            ctx.report_lease(Some((term, until, TermQuality::Durable)));
+            self.holder.leases.report(
+                ctx,
+                Some(GrantedLease { token: term, until, quality: TermQuality::Durable }),
+            );
             if before.is_none_or(|(before, _)| before != term) {
                 let name = ctx.me().identity.name;
                 ctx.log(LogLevel::Info, format!("{name}: leads by the arbiter, term {term}"));
@@ -174,7 +185,7 @@ impl Arbiter {
             (LogLevel::Warn, why)
         });
         if stage == Stage::Leading {
-            ctx.report_lease(None);
+            self.holder.leases.report(ctx, None);
             let name = ctx.me().identity.name;
             ctx.log(level, format!("{name}: stopped leading (term {term}): {why}"));
         }
@@ -282,7 +293,7 @@ impl Arbiter {
 
     /// Returns the fields of the next write on which the lead does not depend, and the handover note.
     fn details(&self, ctx: &Context, now: Time, local: LocalState) -> LeaderRecord {
-        let own = ctx.members.get(SELF).filter(|_| ctx.has_peers && !local.is_leaving);
+        let own = ctx.members.get(SELF).filter(|_| !self.policy.lacks_peers && !local.is_leaving);
         let others = ctx.members.healthy_others().map(|(_, member)| member);
         let addresses: Vec<SocketAddr> =
             own.into_iter().chain(others).map(|it| it.address()).take(ADDRESSES).collect();
@@ -290,7 +301,7 @@ impl Arbiter {
         let recovery_millis = if now < self.recovers_at { self.recovery_millis } else { 0 };
         let mut record =
             LeaderRecord { name, short_id, addresses, recovery_millis, ..Default::default() };
-        record.host.clone_from(&ctx.host);
+        record.host.clone_from(&self.host);
         record.legacy_member.clone_from(&self.legacy_member);
         let is_alone = self.holder.leads_alone(ctx);
         record.yields = Some(is_alone && !ctx.me().candidacy.seeks);

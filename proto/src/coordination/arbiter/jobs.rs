@@ -8,6 +8,7 @@ use super::record::LeaderRecord;
 use super::rules::{Contender, Entry, Write};
 use super::store::Snapshot;
 use crate::context::Context;
+use crate::coordination::store_policy::StorePolicy;
 use crate::coordination::work::assignment::{TERM_STEP, TOKENS_PER_TERM};
 use crate::time::Time;
 
@@ -43,6 +44,7 @@ pub(crate) enum Interest {
 /// This node as a worker.
 #[derive(Clone, Default)]
 pub(crate) struct JobView {
+    pub(crate) policy: StorePolicy,
     pub(crate) clearance: Clearance,
     pub(crate) tokens: TokenSource,
     /// When the request was sent that has shown `tokens`.
@@ -70,7 +72,7 @@ impl JobView {
         let holder_has_peers = !record.addresses.is_empty();
         self.interest != Interest::None
             && holder_has_peers
-            && (ctx.store_policy.prefers_job_locks || is_lasting)
+            && (self.policy.prefers_job_locks || is_lasting)
     }
 
     /// Returns whether a tenure begins only after another request.
@@ -94,6 +96,8 @@ impl JobView {
 #[derive(Default)]
 pub(crate) struct JobPolicy {
     pub(super) mode: JobMode,
+    /// See [`StorePolicy::prefers_job_locks`].
+    pub(super) prefers_locks: bool,
     /// The short id of the last worker that takes no locks.
     legacy_worker: Option<u32>,
     /// Until when a node may exist that gets its job only by a lock.
@@ -130,8 +134,8 @@ impl JobPolicy {
         }
     }
 
-    fn wants_locks(&self, ctx: &Context, now: Time) -> bool {
-        ctx.store_policy.prefers_job_locks || now < self.demanded_until
+    fn wants_locks(&self, now: Time) -> bool {
+        self.prefers_locks || now < self.demanded_until
     }
 
     /// Handles a request of a worker that takes no locks. Returns whether it needs a new tenure.
@@ -147,7 +151,7 @@ impl JobPolicy {
     /// Returns whether the permits that this node gives now are plain.
     pub(crate) fn gives_plain_permits(&mut self, ctx: &Context, now: Time) -> bool {
         let has_legacy_worker = self.legacy_worker.and_then(|id| healthy(ctx, id)).is_some();
-        (has_legacy_worker || !self.wants_locks(ctx, now))
+        (has_legacy_worker || !self.wants_locks(now))
             && self.mode.allow_plain_permit(now + ctx.settings.leader_lease())
     }
 
@@ -158,7 +162,7 @@ impl JobPolicy {
         contender: &mut Contender<String>,
         write: &mut Write<String>,
     ) -> Option<JobTerms> {
-        if !self.wants_locks(ctx, write.sent) {
+        if !self.wants_locks(write.sent) {
             // Inherited terms stay until the release, because the tokens of permits need a new term.
             self.mode.allow_plain_permit(write.sent + ctx.settings.leader_lease());
             if contender.is_releasing() {

@@ -5,7 +5,7 @@
 //! they need not poll the store. `docs/internals/arbiter.md` describes the protocol.
 
 mod bucket;
-pub(crate) mod budget;
+mod budget;
 mod candidates;
 mod claims;
 mod contention;
@@ -34,6 +34,9 @@ use crate::api::error::Result;
 use crate::api::event::Event;
 use crate::context::Context;
 use crate::coordination::announcements::LeaderAnnouncements;
+use crate::coordination::store_policy::StorePolicy;
+use crate::coordination::tasks::entry::label_of;
+use crate::coordination::tasks::operation::StoreState;
 use crate::coordination::tasks::registers::{Finding, Inspection, Registers, Request, Response};
 use crate::coordination::will::Will;
 use crate::ids::Ticket;
@@ -49,7 +52,7 @@ use identity::StoreIdentity;
 use jobs::{JobPolicy, JobView};
 use record::{LeaderRecord, has_later_format};
 use recovery::Doubt;
-use registers::{Standing, StoreRegisters};
+use registers::StoreRegisters;
 use rivals::Rivals;
 use rules::{Contender, Found, Timing, Write};
 use standby::HolderPrecedence;
@@ -88,6 +91,9 @@ pub(crate) struct Effects {
 
 /// The part of this node in a cluster with an arbiter.
 pub(crate) struct Arbiter {
+    policy: StorePolicy,
+    /// The name of the host or pod, if that of this node is only its address.
+    pub(crate) host: Option<Arc<str>>,
     timing: Timing,
     contender: Contender<String>,
     /// The requests that concern the record `leader`.
@@ -131,8 +137,7 @@ pub(crate) struct Arbiter {
     outage_lingers_until: Time,
     /// Since when the server was up at each failed request. The driver reports it.
     pub(crate) up_since: Option<Time>,
-    /// Whether this node decides nothing while an earlier cluster with other keys runs.
-    respects_incumbent: bool,
+
     /// The addresses in the last record of another node that was read.
     listed: Vec<SocketAddr>,
     contacts: Vec<SocketAddr>,
@@ -144,9 +149,11 @@ pub(crate) struct Arbiter {
 }
 
 impl Arbiter {
-    pub(crate) fn new(ctx: &Context) -> Self {
+    pub(crate) fn new(ctx: &Context, policy: StorePolicy, host: Option<Arc<str>>) -> Self {
         let lease = ctx.settings.leader_lease();
-        Self {
+        let mut arbiter = Self {
+            policy,
+            host,
             timing: Timing::of(lease),
             contender: Contender::new(ctx.me().identity.instance),
             lane: Lane::default(),
@@ -175,13 +182,30 @@ impl Arbiter {
             shares_keys: false,
             outage_lingers_until: Time::ZERO,
             up_since: None,
-            respects_incumbent: ctx.store_policy.respects_incumbent,
+
             listed: Vec::new(),
             contacts: Vec::new(),
             queries: Vec::new(),
             is_standby: false,
             counts: (0, 0),
-        }
+        };
+        arbiter.claims.policy = policy;
+        arbiter.registers.store.policy = policy;
+        arbiter.job_view.policy = policy;
+        arbiter.job_policy.prefers_locks = policy.prefers_job_locks;
+        arbiter
+    }
+
+    /// Returns whether requests to the store have failed shortly before its last response.
+    pub(crate) const fn follows_outage(&self) -> bool {
+        self.registers.store.follows_outage
+    }
+
+    /// Returns the registers, after updating what they know about the record `leader`.
+    fn informed_registers(&mut self) -> &mut StoreRegisters {
+        self.registers.store.may_decide = self.may_decide();
+        self.registers.store.knows_leader = self.knows_leader();
+        &mut self.registers
     }
 
     pub(crate) fn set_keys(&mut self, ids: Vec<u16>) {
@@ -279,19 +303,18 @@ impl Arbiter {
         if self.is_failing() {
             self.outage_lingers_until = now + self.timing.lease + store::LONGEST_TIMEOUT;
         }
-        ctx.follows_outage = now < self.outage_lingers_until;
+        self.registers.store.follows_outage = now < self.outage_lingers_until;
+        ctx.follows_outage = self.follows_outage();
         if let Some(began) = self.registers.rows.lane.finish(now, token, &response) {
-            let knows_leader = self.knows_leader();
-            self.registers.rows.on_response(ctx, token, began, now, response, knows_leader);
+            let StoreRegisters { rows, store, .. } = self.informed_registers();
+            rows.on_response(ctx, token, began, now, response, store);
             return self.registers.take_from_rows(now);
         }
         if let Some(began) = self.claims.lane.finish(now, token, &response) {
             return self.claims.on_response(ctx, began, now, response, self.may_decide());
         }
         if let Some(began) = self.registers.lane.finish(now, token, &response) {
-            let standing =
-                Standing { may_decide: self.may_decide(), knows_leader: self.knows_leader() };
-            return self.registers.on_response(ctx, began, now, response, standing);
+            return self.informed_registers().on_response(ctx, began, now, response);
         }
         let Some(began) = self.lane.finish(now, token, &response) else { return };
         self.has_lost_contact = response.failure().is_some();
@@ -321,7 +344,7 @@ impl Arbiter {
     }
 
     fn on_read(&mut self, ctx: &mut Context, began: Time, now: Time, snapshot: Snapshot) {
-        let time = ReadTime::of(ctx, now, now, &snapshot);
+        let time = ReadTime::of(ctx, self.policy, now, now, &snapshot);
         let record = snapshot.record;
         if record.as_ref().is_some_and(|it| has_later_format(&it.value)) {
             return self.lane.fail("a later version of seafoam has written its record", false);
@@ -346,7 +369,7 @@ impl Arbiter {
             let is_known = record.entry.owner.is_some() && healthy(ctx, record.short_id).is_some();
             let is_alone =
                 !self.contender.is_holding() && ctx.members.healthy_others().next().is_none();
-            if ctx.has_peers && !is_known && (record.entry.owner.is_some() || is_alone) {
+            if !self.policy.lacks_peers && !is_known && (record.entry.owner.is_some() || is_alone) {
                 // A stale record may be a copy, with the addresses of another cluster.
                 let addresses = if may_be_stale { &mut self.queries } else { &mut self.contacts };
                 addresses.extend(&record.addresses);
@@ -396,9 +419,12 @@ impl Arbiter {
             if mark.demands_locks {
                 self.job_policy.on_demand(ctx, now);
             }
-        } else if !ctx.has_peers || self.watch.has_lasting_stranger(lease) {
+        } else if self.policy.lacks_peers || self.watch.has_lasting_stranger(lease) {
             let demands_locks = self.job_view.demands_locks(ctx, record);
-            let mark = self.visitors.new_mark(ctx, now, record, demands_locks, self.shares_keys);
+            let own =
+                (label_of(ctx.me().identity.name, self.host.as_deref()), !self.policy.lacks_peers);
+            let mark =
+                self.visitors.new_mark(ctx, now, record, demands_locks, self.shares_keys, own);
             marked.visitor = mark.or(marked.visitor);
         }
         if marked != *record {
@@ -528,7 +554,7 @@ impl Arbiter {
         if leader.is_some() || (holder.is_some() && self.heard_at.is_some()) {
             self.heard_at = self.announcements.latest().map(|(_, at)| at);
         }
-        if !ctx.has_peers && self.rivals.incumbent().is_none() {
+        if self.policy.lacks_peers && self.rivals.incumbent().is_none() {
             // Only the record shows another leader.
             let led = self
                 .announcements
@@ -552,6 +578,9 @@ impl Arbiter {
 }
 
 impl Registers for Arbiter {
+    fn store(&mut self) -> Option<&mut StoreState> {
+        Some(&mut self.registers.store)
+    }
     fn up_since(&self) -> Option<Time> {
         self.up_since
     }
@@ -579,7 +608,7 @@ impl Registers for Arbiter {
     fn poll_response(&mut self, ctx: &mut Context, now: Time) -> Option<Response> {
         let response = self.registers.responses.pop_front();
         if response.is_none() {
-            match self.registers.update(ctx, now, self.may_decide()) {
+            match self.informed_registers().update(ctx, now) {
                 Time::NEVER => ctx.timers.disarm(CoordinationTimer::StoreRegisters),
                 next => ctx.timers.arm(next, CoordinationTimer::StoreRegisters),
             }

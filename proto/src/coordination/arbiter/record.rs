@@ -11,6 +11,7 @@ use base64ct::{Base64Unpadded, Encoding};
 
 use super::job_rules::JobTerms;
 use super::rules::{Entry, Expiry};
+use crate::coordination::tasks::entry::label_of;
 use crate::support::paged::PagedSet;
 use crate::wire::is_valid_name;
 
@@ -117,8 +118,7 @@ impl LeaderRecord {
 
     /// Returns the writer's name, with its host if the record has one.
     pub(super) fn label(&self) -> Arc<str> {
-        let name = Arc::clone(&self.name);
-        self.host.as_ref().map(|host| format!("{name}@{host}").into()).unwrap_or(name)
+        label_of(Arc::clone(&self.name), self.host.as_deref())
     }
 
     pub(super) fn encode(&self) -> String {

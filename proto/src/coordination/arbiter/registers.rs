@@ -17,7 +17,7 @@ use super::store::{Access, Lane, ReadTime, RecordWrite, Snapshot, StoreResponse}
 use super::{LEADER, recovery};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
-use crate::coordination::tasks::operation::Verdict;
+use crate::coordination::tasks::operation::{StoreState, Verdict};
 use crate::coordination::tasks::registers::{Finding, Listed, Request, Response};
 use crate::ids::Ticket;
 use crate::support::compact_sort::CompactSort;
@@ -70,14 +70,6 @@ impl Queue {
     }
 }
 
-/// What the registers need to know about the rest of the arbiter.
-#[derive(Clone, Copy)]
-pub(super) struct Standing {
-    pub(super) may_decide: bool,
-    /// Whether the record `leader` has existed.
-    pub(super) knows_leader: bool,
-}
-
 /// What a node remembers about a record, to notice lost writes and to keep the tokens rising.
 #[derive(Clone, Copy, Default)]
 struct Seen {
@@ -122,6 +114,7 @@ enum InFlight {
 
 #[derive(Default)]
 pub(super) struct StoreRegisters {
+    pub(super) store: StoreState,
     pub(super) lane: Lane,
     /// Only records with requests have a queue.
     queues: PagedMap<u8, Queue>,
@@ -235,12 +228,12 @@ impl StoreRegisters {
     }
 
     /// Sends the requests that are due. Returns the time of the next thing to do.
-    pub(super) fn update(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
-        self.rows.update(ctx, now, may_decide).min(self.take_turn(ctx, now, may_decide))
+    pub(super) fn update(&mut self, ctx: &mut Context, now: Time) -> Time {
+        self.rows.update(ctx, now, &self.store).min(self.take_turn(ctx, now))
     }
 
     /// Reads the records whose turn it is.
-    fn take_turn(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
+    fn take_turn(&mut self, ctx: &mut Context, now: Time) -> Time {
         if !self.lane.is_idle() {
             return Time::NEVER;
         }
@@ -257,7 +250,8 @@ impl StoreRegisters {
             let goes_last = queue.is_urgent() == renewals_yield;
             (queue.due(&self.budget).max(now), goes_last, queue.not_before, *index)
         };
-        let mut turns = Vec::from_iter(self.queues.iter().filter(|_| may_decide).map(turn));
+        let mut turns =
+            Vec::from_iter(self.queues.iter().filter(|_| self.store.may_decide).map(turn));
         if self.listings() > 0 {
             let (due, Listing { next, read_at, .. }) =
                 (self.budget.next_read().max(now), &self.listing);
@@ -270,11 +264,11 @@ impl StoreRegisters {
         turns.compact_sort();
         let due = turns.first().map_or(Time::NEVER, |(due, ..)| ready_at.max(*due));
         if now < due {
-            let is_barred = !may_decide && !self.queues.is_empty();
+            let is_barred = !self.store.may_decide && !self.queues.is_empty();
             return if is_barred { due.min(now + LONGEST_PAUSE) } else { due };
         }
         turns.retain(|(due, ..)| *due <= now);
-        let is_narrow = ctx.store_policy.is_sequential || self.lane.failures > 0;
+        let is_narrow = self.store.policy.is_sequential || self.lane.failures > 0;
         let width = if is_narrow { 1 } else { WIDTH };
         self.backlog = turns.len().saturating_sub(width);
         self.read(ctx, now, turns.into_iter().take(width).map(|(.., index)| index).collect());
@@ -290,7 +284,7 @@ impl StoreRegisters {
         for index in indices.iter() {
             if !self.queues.get(index).is_some_and(Queue::is_urgent) {
                 self.urgent_turns = 0;
-                self.budget.count_read(ctx, now);
+                self.budget.count_read(self.store.policy, now);
             }
         }
         let names = indices.iter().copied().map(name_of).collect();
@@ -309,7 +303,6 @@ impl StoreRegisters {
         began: Time,
         now: Time,
         response: StoreResponse,
-        standing: Standing,
     ) {
         let mut parts = response.into_parts().into_iter();
         match self.in_flight.take().invariant("a response has a request") {
@@ -323,9 +316,9 @@ impl StoreRegisters {
                     }
                 }
                 if reads.iter().all(|read| read.recovery.is_some()) {
-                    return self.write(ctx, now, reads, standing.may_decide);
+                    return self.write(ctx, now, reads);
                 }
-                let doubt = InFlight::Doubt { reads, knew_leader: standing.knows_leader };
+                let doubt = InFlight::Doubt { reads, knew_leader: self.store.knows_leader };
                 self.send(ctx, now, Access::Record { name: LEADER.into(), write: None }, doubt);
             }
             Some(InFlight::Doubt { mut reads, knew_leader }) => {
@@ -337,7 +330,7 @@ impl StoreRegisters {
                     let doubt = recovery::Doubt::of(leader, knew_leader, lease, read.time);
                     read.recovery.get_or_insert(doubt.left);
                 }
-                self.write(ctx, now, reads, standing.may_decide);
+                self.write(ctx, now, reads);
             }
             Some(InFlight::Write(writes)) => {
                 for ShelfWrite { index, results, basis, seen } in writes {
@@ -423,8 +416,8 @@ impl StoreRegisters {
             }
             return None;
         };
-        let time = ReadTime::of(ctx, began, now, &snapshot);
-        shelf.remove_expired(ctx, time);
+        let time = ReadTime::of(ctx, self.store.policy, began, now, &snapshot);
+        shelf.remove_expired(ctx, &self.store, time);
         if is_listed {
             self.listing.inventory.0.extend(shelf.contents(time));
             self.advance_listing(ctx, now);
@@ -458,10 +451,10 @@ impl StoreRegisters {
         }
     }
 
-    fn write(&mut self, ctx: &mut Context, now: Time, reads: Vec<ShelfRead>, may_decide: bool) {
+    fn write(&mut self, ctx: &mut Context, now: Time, reads: Vec<ShelfRead>) {
         let (mut records, mut writes) = (Vec::new(), Vec::new());
         for read in reads {
-            if let Some((record, write)) = self.decide(ctx, now, read, may_decide) {
+            if let Some((record, write)) = self.decide(ctx, now, read) {
                 records.push((name_of(write.index), record));
                 writes.push(write);
             }
@@ -477,7 +470,6 @@ impl StoreRegisters {
         ctx: &mut Context,
         now: Time,
         read: ShelfRead,
-        may_decide: bool,
     ) -> Option<(RecordWrite, ShelfWrite)> {
         let ShelfRead { index, mut shelf, version: expected, may_be_stale, began, time, .. } = read;
         let recovery = read.recovery.unwrap_or(ctx.settings.leader_lease());
@@ -490,7 +482,7 @@ impl StoreRegisters {
         let mut writes = now >= self.lane.probe_at();
         writes |= shelf.recover(time, recovery, ctx.wall_micros(now)) || may_be_stale;
         let mut results = PagedMap::new();
-        let queue = self.queues.get_mut(&index).filter(|_| may_decide);
+        let queue = self.queues.get_mut(&index).filter(|_| self.store.may_decide);
         for Pending { key, request, delay } in
             queue.into_iter().flat_map(|queue| &mut queue.requests)
         {
@@ -499,10 +491,11 @@ impl StoreRegisters {
             }
             writes |= request.has_written && may_still_write;
             *delay = delay.map(Delay::ended);
+            let admit = |ctx: &mut _, account: &mut _, demand: &_| {
+                self.budget.admit(ctx, now, self.store.policy, account, demand)
+            };
             let outcome =
-                shelf.apply(ctx, *key, &request.operation, began, time, |ctx, account, demand| {
-                    self.budget.admit(ctx, now, account, demand)
-                });
+                shelf.apply(ctx, &self.store, (*key, &request.operation), began, time, admit);
             match outcome {
                 Outcome::Changed(verdict) => {
                     (request.has_written, writes) = (true, true);

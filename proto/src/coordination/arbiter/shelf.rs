@@ -16,7 +16,7 @@ use crate::coordination::register::{Content, LINGER};
 use crate::coordination::tasks::encoding::{holder_of, is_vacant, token_of};
 use crate::coordination::tasks::entry::LockEntry;
 use crate::coordination::tasks::lock_rules::awaits_holder;
-use crate::coordination::tasks::operation::{Found, Operation, Verdict};
+use crate::coordination::tasks::operation::{Found, Operation, StoreState, Verdict};
 use crate::coordination::tasks::registers::{Usage, full};
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
@@ -88,10 +88,11 @@ impl Shelf {
         self.rows.iter().map(move |(key, row)| (*key, row.content(time.earliest)))
     }
 
-    pub(super) fn remove_expired(&mut self, ctx: &Context, time: ReadTime) {
+    pub(super) fn remove_expired(&mut self, ctx: &Context, store: &StoreState, time: ReadTime) {
         self.rows.retain(|_, row| {
             let expired_for = time.earliest.checked_sub(Duration::from_millis(row.kept_until));
-            expired_for.is_none_or(|age| age < LONGEST_OUTAGE && awaits_holder(ctx, &row.value))
+            expired_for
+                .is_none_or(|age| age < LONGEST_OUTAGE && awaits_holder(ctx, store, &row.value))
         });
     }
 
@@ -119,8 +120,8 @@ impl Shelf {
     pub(super) fn apply(
         &mut self,
         ctx: &mut Context,
-        key: ClaimKey,
-        operation: &Operation,
+        store: &StoreState,
+        (key, operation): (ClaimKey, &Operation),
         basis: Time,
         time: ReadTime,
         admit: impl FnOnce(&mut Context, &mut Account, &Demand) -> Option<Delay>,
@@ -137,6 +138,7 @@ impl Shelf {
             holder_delay: holder_delay(expired_for),
             is_forsaken: expired_for > LONGEST_OUTAGE,
             own_delay: Duration::ZERO,
+            store: Some(store),
         };
         let (new, verdict) = match operation.apply(ctx, found) {
             Ok((Some(new), verdict)) => (new, verdict),

@@ -84,7 +84,7 @@ impl Arbiter {
         let poll = match self.read_at {
             _ if self.has_lost_contact => now,
             // No announcement reports a release.
-            Some(at) if !ctx.has_peers && ctx.me().candidacy.seeks => at + lease / 5,
+            Some(at) if self.policy.lacks_peers && ctx.me().candidacy.seeks => at + lease / 5,
             // The announcements of other readers would keep this node from asking a lone holder for the lead.
             Some(at) if self.shares_keys && may_lead && now >= self.valid_until() => at + lease,
             Some(_) | None => Time::NEVER,
@@ -124,7 +124,7 @@ impl Arbiter {
                 && self.holder.has_written();
         let is_transfer = self.record.as_ref().is_some_and(|record| record.is_transfer);
         let awaits_visitor = (is_transfer && healthy(ctx, latest.leader).is_none())
-            || (is_own_release && !ctx.has_peers);
+            || (is_own_release && self.policy.lacks_peers);
         let (first, pause) = match self.wills.get(latest.leader) {
             _ if latest.scope == SUCCEEDS && latest.leader == ctx.short_id() => {
                 return (at, Duration::ZERO);

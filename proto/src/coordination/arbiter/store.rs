@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::rows::table::{RowRequest, RowResponse};
 use crate::context::Context;
+use crate::coordination::store_policy::StorePolicy;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 
@@ -139,9 +140,15 @@ impl ReadTime {
 
     /// Each API server of Kubernetes has its own clock, so a row must also expire by the wall clock of the node.
     /// It then lasts its time if either the servers or the nodes agree.
-    pub(super) fn of(ctx: &Context, began: Time, now: Time, snapshot: &Snapshot) -> Self {
+    pub(super) fn of(
+        ctx: &Context,
+        policy: StorePolicy,
+        began: Time,
+        now: Time,
+        snapshot: &Snapshot,
+    ) -> Self {
         let (reported, rounded_up) = (snapshot.clock, snapshot.clock + snapshot.clock_resolution);
-        let most = if ctx.store_policy.is_kubernetes { CLOCK_CORRECTION } else { Duration::ZERO };
+        let most = if policy.is_kubernetes { CLOCK_CORRECTION } else { Duration::ZERO };
         let wall = |time| Duration::from_micros(ctx.wall_micros(time));
         Self {
             reported,

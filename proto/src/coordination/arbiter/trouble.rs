@@ -70,7 +70,7 @@ impl Watch {
         self.voter.is_some()
     }
 
-    pub(super) fn update(&mut self, ctx: &Context, now: Time) {
+    pub(super) fn update(&mut self, ctx: &Context, now: Time, unreached_seeds: Option<&str>) {
         let mut members = ctx.members.iter().map(|(_, member)| member);
         // A dead voter may still run on the other side of a partition.
         let voter = members.find(|it| it.is_lighthouse && it.status != Status::Left);
@@ -80,15 +80,11 @@ impl Watch {
             // It can have left just now, and the interval between two checks is below a lease.
             None => self.voter.take().filter(|(_, at)| now < *at + lease * 2 + hold_of(lease)),
         };
-        self.has_reached_seeds |= ctx.unreached_seeds.is_none();
-        self.barrier = match (&self.voter, &ctx.unreached_seeds) {
-            (Some((name, _)), _) if voter.is_some() => {
-                Some(format!("the member {name} is a voter"))
-            }
-            (Some((name, _)), _) => Some(format!("leases of the voter {name} can still be valid")),
-            (None, seeds) => {
-                seeds.as_deref().filter(|_| !self.has_reached_seeds).map(str::to_owned)
-            }
+        self.has_reached_seeds |= unreached_seeds.is_none();
+        self.barrier = match &self.voter {
+            Some((name, _)) if voter.is_some() => Some(format!("the member {name} is a voter")),
+            Some((name, _)) => Some(format!("leases of the voter {name} can still be valid")),
+            None => unreached_seeds.filter(|_| !self.has_reached_seeds).map(str::to_owned),
         };
         self.stranger
             .take_if(|it| healthy(ctx, it.short_id).is_some() || now > it.writes.2 + lease * 3);
@@ -167,7 +163,7 @@ impl Watch {
 impl Arbiter {
     /// Returns why this node decides no claims, tasks and locks.
     pub(super) fn barrier(&self) -> Option<String> {
-        if self.watch.barrier.is_some() || !self.respects_incumbent {
+        if self.watch.barrier.is_some() || !self.policy.respects_incumbent {
             return self.watch.barrier.clone();
         }
         match (self.read_at, self.lane.failure()) {
@@ -188,7 +184,7 @@ impl Arbiter {
             short_id != ctx.short_id() && healthy(ctx, short_id).is_some()
         });
         match (self.read_at, self.lane.failure()) {
-            _ if follows || self.holder.leads() || !ctx.has_peers => Ok(Vec::new()),
+            _ if follows || self.holder.leads() || self.policy.lacks_peers => Ok(Vec::new()),
             (Some(_), _) => Ok(self.listed.clone()),
             (None, Some(failure)) => Err(format!("the arbiter has failed: {failure}")),
             (None, None) => Err("the arbiter has not responded yet".to_owned()),
@@ -279,6 +275,6 @@ impl Arbiter {
             format!("{name} holds the record of the arbiter, but is not a member here"),
             if has_other_family { OTHER_FAMILY_FIX } else { UNREACHABLE_FIX },
         )
-        .filter(|_| ctx.has_peers)
+        .filter(|_| !self.policy.lacks_peers)
     }
 }

@@ -2,6 +2,7 @@
 //! record, by which the holder reports them, passes the lead on, or lets locks decide jobs.
 //! Exclusion does not depend on anything here.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::healthy;
@@ -69,6 +70,7 @@ impl Visitors {
         record: &LeaderRecord,
         demands_locks: bool,
         shares_keys: bool,
+        (label, has_peers): (Arc<str>, bool),
     ) -> Option<Visitor> {
         // Version 0.2.0 does not write `yields`, and ignores marks.
         let is_awaited = record.yields? && ctx.me().candidacy.seeks;
@@ -78,18 +80,11 @@ impl Visitors {
             Some(mark) => {
                 (seeks && !mark.seeks) || (demands_locks && !mark.demands_locks && !mark.seeks)
             }
-            None => seeks || demands_locks || ctx.has_peers,
+            None => seeks || demands_locks || has_peers,
         };
         (is_news && now >= self.next_mark).then(|| {
             self.next_mark = now + ctx.settings.leader_lease() / 5;
-            Visitor {
-                label: ctx.label(),
-                short_id: ctx.short_id(),
-                has_peers: ctx.has_peers,
-                seeks,
-                demands_locks,
-                needs_keys,
-            }
+            Visitor { label, short_id: ctx.short_id(), has_peers, seeks, demands_locks, needs_keys }
         })
     }
 }

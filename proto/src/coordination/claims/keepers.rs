@@ -38,6 +38,8 @@ pub(super) struct Voters {
     pub(super) started: Time,
     /// Why this node must not decide with the list now: other voters may decide without it.
     pub(super) conflict: Option<Arc<str>>,
+    /// Why this node cannot know yet whether other members exist.
+    pub(super) unreached_seeds: Option<Arc<str>>,
     /// Whether a voter of this node's configured list has a list without this node.
     pub(super) is_unlisted_by_voter: bool,
 }
@@ -136,7 +138,7 @@ impl Voters {
     }
 
     /// Returns the reason why this node cannot know which members decide.
-    pub(super) fn obstacle<'a>(&'a self, ctx: &'a Context, now: Time) -> Option<&'a str> {
+    pub(super) fn obstacle(&self, ctx: &Context, now: Time) -> Option<&str> {
         if self.conflict.is_some() || self.exist() {
             return self.conflict.as_deref();
         }
@@ -144,7 +146,7 @@ impl Voters {
         let intervals = if lacks_seeds { SEED_SEARCH_INTERVALS } else { SEARCH_INTERVALS };
         let interval = Duration::from_millis(ctx.settings.heartbeat_millis.into());
         let is_new = now < self.started + interval * intervals;
-        ctx.unreached_seeds
+        self.unreached_seeds
             .as_deref()
             .or(is_new.then_some("this node still looks for other members"))
     }

@@ -94,6 +94,7 @@ impl Claims {
         if voters.version != Some(version) {
             *voters = Voters {
                 conflict: voters.conflict.take(),
+                unreached_seeds: voters.unreached_seeds.take(),
                 ..Voters::of(ctx, version, voters.started)
             };
             self.keeper.change_list(version);
@@ -108,6 +109,10 @@ impl Claims {
 
     pub(crate) fn set_list_conflict(&mut self, reason: Option<Arc<str>>) {
         self.network.voters.conflict = reason;
+    }
+
+    pub(crate) fn set_unreached_seeds(&mut self, reason: Option<Arc<str>>) {
+        self.network.voters.unreached_seeds = reason;
     }
 
     /// Removes expired rows, and offers the others to keepers that may lack them. Call this in each

@@ -9,6 +9,7 @@ use super::voter_list::VoterList;
 use crate::api::config::Settings;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::context::Context;
+use crate::coordination::lead::LeaseChanges;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
 use crate::output::Transmit;
@@ -49,6 +50,7 @@ impl LocalState {
 #[derive(Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub(crate) struct Effects {
+    pub(crate) leases: LeaseChanges,
     /// The new voter list, if it has changed.
     pub(crate) voters: Option<Vec<LighthouseEntry>>,
     /// This node has been elected.

@@ -12,6 +12,7 @@ use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::coordination::announcements::LeaderAnnouncements;
+use crate::coordination::lead::GrantedLease;
 use crate::membership::members::SELF;
 use crate::time::Time;
 use crate::wire::{LeaderAnnouncement, NO_DATACENTER, Status};
@@ -72,7 +73,7 @@ impl Leadership {
             let name = io.ctx.me().identity.name;
             io.ctx.log(LogLevel::Info, format!("{name}: leads, term {term}"));
         }
-        io.ctx.report_lease(Some((term, until, quality)));
+        io.effects.leases.report(io.ctx, Some(GrantedLease { token: term, until, quality }));
         self.announce(io, term, io.ctx.short_id());
         self.announcements.note_lease(term, io.ctx.settings.leader_lease_millis.div_ceil(1000));
     }
@@ -82,7 +83,7 @@ impl Leadership {
     pub(super) fn end_tenure(&mut self, io: &mut Io<'_>, term: u64) {
         self.term = None;
         self.list_proposer.end_term();
-        io.ctx.report_lease(None);
+        io.effects.leases.report(io.ctx, None);
         self.announce(io, term, 0);
         io.effects.ended = true;
     }

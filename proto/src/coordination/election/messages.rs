@@ -39,7 +39,7 @@ impl Participant {
                 return;
             }
             if let (Some(voter), ElectionMessage::Prepare(_)) = (&mut self.voter, message) {
-                voter.on_foreign_candidate(io.ctx, io.now);
+                voter.on_foreign_candidate(io.voters, io.now);
             }
             self.ignored.on_other_configuration(io, &mut self.peers, sender, configuration);
         } else {

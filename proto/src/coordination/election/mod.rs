@@ -85,8 +85,8 @@ impl Election {
 
     /// Applies the setting `job_leases`. Call this once, before any other input. The setting is part of the
     /// configuration, so no voter accepts a leader with another value.
-    pub(crate) fn use_job_leases(&mut self, ctx: &mut Context) {
-        ctx.has_job_leases = true;
+    pub(crate) fn use_job_leases(&mut self, ctx: &Context) {
+        self.voters.has_job_leases = true;
         self.voters.update_configuration(ctx);
         self.node.peers = Peers::new(&ctx.settings, &self.voters);
     }

@@ -130,7 +130,7 @@ impl Voter {
                     self.longer_silence = file.silence;
                 }
                 let may_be_switched =
-                    ctx.has_job_leases && file.configuration != voters.configuration;
+                    voters.has_job_leases && file.configuration != voters.configuration;
                 if may_be_switched || file.silence > self.timing.silence {
                     self.expect_permits(now + file.silence + hold_of(file.silence));
                 }
@@ -151,8 +151,8 @@ impl Voter {
 
     /// Notes that a node with another configuration may lead, and give jobs without leases. A
     /// voter without a disk has no other way to learn that the setting has just been switched on.
-    pub(super) fn on_foreign_candidate(&mut self, ctx: &Context, now: Time) {
-        if ctx.has_job_leases {
+    pub(super) fn on_foreign_candidate(&mut self, voters: &VoterList, now: Time) {
+        if voters.has_job_leases {
             self.expect_permits(now + self.timing.record + hold_of(self.timing.lease));
         }
     }

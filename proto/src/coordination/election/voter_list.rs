@@ -22,6 +22,8 @@ pub(crate) struct VoterList {
     /// The names of the entries. Messages name a voter by its index.
     pub(super) names: Vec<Arc<str>>,
     pub(super) timing: Timing,
+    /// Whether jobs need a lease from the voters.
+    pub(super) has_job_leases: bool,
     /// Digest of everything that must be equal on all nodes for their votes to count together.
     pub(crate) configuration: u64,
     /// The datacenter that elects a leader, or [`NO_DATACENTER`] if the whole cluster elects one.
@@ -49,6 +51,7 @@ impl VoterList {
             entries,
             names,
             timing,
+            has_job_leases: false,
             configuration,
             scope,
             previous_configuration: 0,
@@ -78,7 +81,7 @@ impl VoterList {
 
     pub(super) fn update_configuration(&mut self, ctx: &Context) {
         let leases =
-            Leases { millis: ctx.settings.leader_lease_millis, for_jobs: ctx.has_job_leases };
+            Leases { millis: ctx.settings.leader_lease_millis, for_jobs: self.has_job_leases };
         self.configuration =
             configuration(&ctx.settings, leases, self.scope, &self.names, self.version);
     }

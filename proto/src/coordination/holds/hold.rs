@@ -2,12 +2,13 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::api::level::LogLevel;
 use crate::context::Context;
+use crate::coordination::lead::GrantedLease;
 use crate::coordination::tasks::RunId;
 use crate::coordination::times::{JOB_WANTED_FOR, LEAD_WANTED_FOR};
-use crate::output::GrantedLease;
 use crate::time::Time;
 
 /// Something that at most one node holds.
@@ -107,11 +108,12 @@ impl Hold {
         ctx: &mut Context,
         now: Time,
         key: &HoldKey,
+        stop_time: Duration,
         lease: Option<GrantedLease>,
     ) {
         // A late renewal does not count, because the application may have seen the expiry.
         if self.lease(now).map(|held| held.token) != lease.map(|lease| lease.token) {
-            self.lose(ctx, now, key);
+            self.lose(ctx, now, key, stop_time);
         }
         let Some(lease) = lease else { return };
         if !self.has_ended(lease.token) {
@@ -148,18 +150,18 @@ impl Hold {
     }
 
     /// Ends a token that has expired, or that the decider has taken away.
-    fn lose(&mut self, ctx: &mut Context, now: Time, key: &HoldKey) {
+    fn lose(&mut self, ctx: &mut Context, now: Time, key: &HoldKey, stop_time: Duration) {
         let Some(lease) = self.lease else { return };
         let since = lease.until.min(now);
         self.stop(since, ctx.work_deadline(since));
         let Some(stopping) = self.stopping_under(lease.token) else { return };
         if *key == HoldKey::Lead {
             // No decider reserves a lost lead, so a longer wait would protect nothing.
-            stopping.latest = since + ctx.stop_time();
+            stopping.latest = since + stop_time;
             stopping.is_awaited = false;
         } else {
             // Work that the driver cannot observe relies on this time.
-            stopping.earliest = since + ctx.stop_time();
+            stopping.earliest = since + stop_time;
         }
         // The deciders log why they end the lead.
         if lease.until <= now || *key != HoldKey::Lead {
@@ -188,10 +190,11 @@ impl Hold {
         ctx: &mut Context,
         now: Time,
         key: &HoldKey,
+        stop_time: Duration,
         is_leaving: bool,
     ) -> bool {
         if self.lease(now).is_none() {
-            self.lose(ctx, now, key);
+            self.lose(ctx, now, key, stop_time);
         }
         let stopped = self.stopping.take_if(|stopping| stopping.is_over(ctx, now, key));
         self.released.extend(stopped.map(|stopping| stopping.token));

@@ -17,8 +17,9 @@ use hold::Hold;
 pub use hold::{HoldKey, WorkState};
 
 use crate::context::Context;
+use crate::coordination::lead::GrantedLease;
+use crate::coordination::times::{PermitTimes, stopping_part_of};
 use crate::limits;
-use crate::output::GrantedLease;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
@@ -56,7 +57,9 @@ pub(crate) struct Holds {
     /// The lease of the lead as the decider has reported it, even if it has ended for the application.
     lead: Option<GrantedLease>,
     /// Time by which the tenure of the leader expires before that lease, so that its work can stop.
-    pub(crate) lead_margin: Duration,
+    lead_margin: Duration,
+    /// Whether an arbiter decides, with which work has less time to stop.
+    pub(crate) has_arbiter: bool,
     /// Takes effect when the leader's work has stopped.
     pub(crate) resignation: Option<Resignation>,
     /// Until when a node that shuts down waits for work.
@@ -70,6 +73,11 @@ pub(crate) struct Holds {
 }
 
 impl Holds {
+    /// Sets whether the leader's tenure expires early enough for its work to stop within the lease.
+    pub(crate) fn reserve_stop_time(&mut self, ctx: &Context, reserves: bool) {
+        self.lead_margin =
+            if reserves { stopping_part_of(ctx.settings.leader_lease()) } else { Duration::ZERO };
+    }
     /// Returns a hold for a change, and marks it as due.
     fn edit(&mut self, key: &HoldKey) -> &mut Hold {
         self.due.insert(key.clone());
@@ -140,7 +148,8 @@ impl Holds {
             self.lead = lease;
             lease.iter_mut().for_each(|lease| lease.until = lease.until - self.lead_margin);
         }
-        self.edit(key).on_lease(ctx, now, key, lease);
+        let stop_time = PermitTimes::of(ctx, self.has_arbiter).stop_time();
+        self.edit(key).on_lease(ctx, now, key, stop_time, lease);
     }
 
     pub(crate) fn set_work(&mut self, key: &HoldKey, token: u64, work: WorkState) {
@@ -223,7 +232,8 @@ impl Holds {
             hold.stop(now, self.shutdown_deadline.unwrap_or(now));
         }
         let is_leaving = self.shutdown_deadline.is_some();
-        if hold.advance(ctx, now, key, is_leaving) {
+        let stop_time = PermitTimes::of(ctx, self.has_arbiter).stop_time();
+        if hold.advance(ctx, now, key, stop_time, is_leaving) {
             orders.push(Order::Withdraw(key.clone()));
         }
         let released = std::mem::take(&mut hold.released).into_iter();

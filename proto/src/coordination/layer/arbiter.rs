@@ -5,13 +5,22 @@ use std::sync::Arc;
 use super::Coordination;
 use crate::api::event::Event;
 use crate::context::Context;
-use crate::coordination::arbiter::LocalState;
+use crate::coordination::arbiter::{Arbiter, LocalState};
 use crate::coordination::tasks::Io;
 use crate::membership::Membership;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 
 impl Coordination {
+    /// Lets a store decide who leads and who wins a claim.
+    pub(crate) fn use_arbiter(&mut self, ctx: &mut Context, now: Time) {
+        self.arbiter =
+            Some(Box::new(Arbiter::new(ctx, self.store_policy, self.tasks.host.clone())));
+        self.quorum.use_arbiter();
+        self.work.use_arbiter();
+        self.holds.has_arbiter = true;
+        ctx.timers.arm(now, CoordinationTimer::Arbiter);
+    }
     pub(crate) const fn has_arbiter(&self) -> bool {
         self.arbiter.is_some()
     }
@@ -22,7 +31,8 @@ impl Coordination {
         arbiter.job_view.is_failing = arbiter.is_failing();
         let view = arbiter.job_view.clone();
         let io = &mut Io { ctx, now, registers: &mut **arbiter };
-        let interest = self.work.jobs.update_locks(&mut self.tasks, io, &view);
+        let interest =
+            self.work.jobs.update_locks(&mut self.tasks, io, &mut self.work.outputs, &view);
         self.tasks.take_responses(io);
         if std::mem::replace(&mut arbiter.job_view.interest, interest) < interest {
             ctx.timers.arm(now, CoordinationTimer::Arbiter);
@@ -36,15 +46,18 @@ impl Coordination {
         let keys = self.has_arbiter().then(|| membership.ring().ids());
         let (Some(arbiter), Some(keys)) = (&mut self.arbiter, keys) else { return };
         arbiter.set_keys(keys.iter().map(|id| id.0).collect());
-        let (term, leader) =
-            (arbiter.check(&mut membership.ctx, now, local), &mut self.work.leader);
+        let seeds = membership.ctx.unreached_seeds.as_ref().cloned();
+        let term = arbiter.check(&mut membership.ctx, now, local, seeds.as_deref());
+        self.work.outputs.report_lead(std::mem::take(&mut arbiter.holder.leases));
+        let times = self.work.permit_times(&membership.ctx);
+        let leader = &mut self.work.leader;
         let has_changed = leader.term() != term;
         if has_changed {
             leader.note(now).into_iter().for_each(|note| arbiter.holder.keep_note(note));
             leader.end();
             if let Some(term) = term {
                 let (note, expiry) = arbiter.holder.take_inheritance(now);
-                leader.begin(now, term, membership.ctx.permit_times(), note.as_deref(), expiry);
+                leader.begin(now, term, times, note.as_deref(), expiry);
                 membership.descriptions.watch_versions(&mut membership.ctx, now);
             }
         }

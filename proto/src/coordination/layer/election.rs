@@ -52,6 +52,7 @@ impl Coordination {
     }
 
     fn apply_election_effects(&mut self, membership: &mut Membership, now: Time, effects: Effects) {
+        self.work.outputs.report_lead(effects.leases);
         if let Some(Elected { term, inherited }) = effects.began {
             self.begin_work_tenure(
                 &mut membership.ctx,
@@ -60,7 +61,7 @@ impl Coordination {
                 inherited.note.as_deref(),
                 inherited.longer_permits,
             );
-            if membership.ctx.has_job_leases {
+            if self.work.jobs.takes_leases {
                 self.work.leader.rely_on_job_leases(
                     &mut membership.ctx,
                     now,

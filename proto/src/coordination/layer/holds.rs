@@ -8,9 +8,10 @@ use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::coordination::election::not_leader;
 use crate::coordination::holds::{HoldKey, Resignation, WorkState};
+use crate::coordination::lead::GrantedLease;
 use crate::coordination::tasks::RunId;
 use crate::membership::Membership;
-use crate::output::{GrantedLease, Notice};
+use crate::output::Notice;
 use crate::time::Time;
 use crate::wire::Candidacy;
 
@@ -19,9 +20,10 @@ const NO_TICKET: u64 = u64::MAX;
 
 impl Coordination {
     pub(crate) fn read_deciders(&mut self, ctx: &mut Context, now: Time) {
-        for report in ctx.lease_reports.as_mut().map(std::mem::take).unwrap_or_default() {
-            let key = report.job.map_or(HoldKey::Lead, HoldKey::Job);
-            self.holds.on_lease(ctx, now, &key, report.lease);
+        for (key, lease) in
+            self.work.outputs.leases.as_mut().map(std::mem::take).unwrap_or_default()
+        {
+            self.holds.on_lease(ctx, now, &key, lease);
         }
         while let Some(id) = self.tasks.poll_change() {
             self.holds.on_run_changed(HoldKey::Run(id), self.tasks.is_working(id));
@@ -35,7 +37,7 @@ impl Coordination {
 
     /// Makes a shutdown wait for a run that has just started. Its own call tracks its lease.
     pub(super) fn hold_run(&mut self, ctx: &mut Context, now: Time, id: RunId, token: u64) {
-        if ctx.lease_reports.is_some() && self.tasks.is_working(id) {
+        if self.work.outputs.leases.is_some() && self.tasks.is_working(id) {
             let lease =
                 GrantedLease { token, until: Time::NEVER, quality: TermQuality::ClockFloor };
             self.holds.on_lease(ctx, now, &HoldKey::Run(id), Some(lease));
@@ -81,7 +83,11 @@ impl Coordination {
         {
             return self.transfer_leadership(membership, now, node, ticket);
         }
-        let limit = if is_patient { Time::NEVER } else { now + membership.ctx.stop_time() };
+        let limit = if is_patient {
+            Time::NEVER
+        } else {
+            now + self.work.permit_times(&membership.ctx).stop_time()
+        };
         let resignation = self.holds.resign(now, membership.ctx.work_deadline(now).min(limit));
         resignation.successor = successor.map(Arc::from);
         resignation.ticket = Some(ticket);

@@ -22,7 +22,7 @@ impl Coordination {
             } else {
                 Standing::Unreachable
             }
-        } else if !ctx.has_job_leases {
+        } else if !self.work.jobs.takes_leases {
             Standing::Unleased
         } else if self.work.jobs.holds_lease(now, name) {
             Standing::Holder
@@ -36,11 +36,11 @@ impl Coordination {
     /// Sends the requests that are due to the arbiter, or to all voters.
     pub(super) fn job_lease_timer(&mut self, membership: &mut Membership, now: Time) {
         self.update_job_locks(&mut membership.ctx, now);
-        let Some(election) = self.election.as_ref().filter(|_| membership.ctx.has_job_leases)
-        else {
+        let Some(election) = self.election.as_ref().filter(|_| self.work.jobs.takes_leases) else {
             return;
         };
-        let (leases, releases) = self.work.jobs.leases(&mut membership.ctx, now);
+        let (leases, releases) =
+            self.work.jobs.leases(&mut membership.ctx, &mut self.work.outputs, now);
         releases.into_iter().for_each(|row| self.job_lease_requests.release(row));
         let has_jobs = !self.work.jobs.is_empty();
         let round = self.job_lease_requests.next_round(&mut membership.ctx, now, has_jobs, &leases);
@@ -83,7 +83,7 @@ impl Coordination {
         piece: &[u8],
     ) {
         let is_same =
-            membership.ctx.has_job_leases && self.election_configuration() == Some(configuration);
+            self.work.jobs.takes_leases && self.election_configuration() == Some(configuration);
         let Some(sender) = sender.filter(|id| is_same && membership.speaks_at(*id, from)) else {
             membership.ctx.stats.election_ignored += 1;
             return;
@@ -121,7 +121,9 @@ impl Coordination {
                 self.work.hurry(ctx, now, None);
             }
             for row in rows {
-                self.work.jobs.on_grant(ctx, now, row, |it| it.on_grant(now, voters, index, sent));
+                self.work.jobs.on_grant(ctx, &mut self.work.outputs, now, row, |it| {
+                    it.on_grant(now, voters, index, sent)
+                });
             }
         }
     }

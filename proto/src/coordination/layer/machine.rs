@@ -135,6 +135,7 @@ impl Coordination {
         let Some(machine) = self.machine.as_mut().filter(|it| it.has_slot()) else { return };
         let effects =
             machine.update(&mut membership.ctx, now, is_staying, self.work.permit_names());
+        self.work.outputs.report_lead(effects.leases);
         if effects.is_released {
             self.end_work_tenure(now);
         }

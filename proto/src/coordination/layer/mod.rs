@@ -1,6 +1,8 @@
 //! Connects the components of coordination with each other and with membership. The rules are in the components, which
 //! return what must happen elsewhere.
 
+use std::sync::Arc;
+
 mod arbiter;
 mod claims;
 mod decider;
@@ -24,13 +26,14 @@ use super::holds::Holds;
 use super::job_leases::JobLeaseRequests;
 use super::machine::MachineLock;
 use super::quorum::{Beacon, Quorum};
+use super::store_policy::StorePolicy;
 use super::tasks::Tasks;
 use super::will::Wills;
 use super::work::wire::work_details;
 use super::work::{KeyWork, Work};
 use super::work_report::WorkReports;
-use crate::api::config::Settings;
-use crate::context::LocalNode;
+use crate::api::config::{AllSettings, Settings};
+use crate::context::{Context, LocalNode};
 use crate::membership::Membership;
 use crate::membership::layers::{ForeignMessage, MembershipEvent};
 use crate::messaging::groups::Groups;
@@ -48,6 +51,7 @@ pub(crate) struct Coordination {
     pub(crate) machine: Option<Box<MachineLock>>,
     /// `None` unless a store decides who leads.
     pub(crate) arbiter: Option<Box<Arbiter>>,
+    store_policy: StorePolicy,
     /// `None` unless the driver has local sockets for wills.
     pub(crate) wills: Option<Box<Wills>>,
     pub(crate) claims: Box<Claims>,
@@ -71,6 +75,7 @@ impl Coordination {
             election: Election::new(now, settings, me).map(Box::new),
             machine: None,
             arbiter: None,
+            store_policy: StorePolicy::default(),
             wills: None,
             claims: Box::new(Claims::new(now)),
             tasks: Tasks::default(),
@@ -82,6 +87,25 @@ impl Coordination {
             stay_deadline: Time::ZERO,
             stays_for_holders: false,
         }
+    }
+
+    /// Applies the keys that `Settings` lacks, before any input.
+    pub(crate) fn apply_later_settings(&mut self, ctx: &Context, settings: &AllSettings) {
+        self.store_policy = StorePolicy::of(settings);
+        self.tasks.apply_settings(settings);
+        // The kernel lock does not expire.
+        let can_expire = settings.arbiter.is_some() || self.election.is_some();
+        self.holds.reserve_stop_time(ctx, can_expire && ctx.policy.give_work_time_to_stop);
+        if let Some(election) = self.election.as_mut().filter(|_| settings.job_leases) {
+            election.use_job_leases(ctx);
+            self.work.jobs.takes_leases = true;
+        }
+    }
+
+    /// Sets the name of the host or pod, if that of this node is only its address.
+    pub(crate) fn set_host(&mut self, host: Option<Arc<str>>) {
+        self.arbiter.iter_mut().for_each(|arbiter| arbiter.host.clone_from(&host));
+        self.tasks.host = host;
     }
 
     #[inline]
@@ -102,7 +126,8 @@ impl Coordination {
             MembershipEvent::Forgotten(name) => self.quorum.unlearn(name),
             MembershipEvent::TableReceived(short_id) => self.compare_lists(ctx, now, short_id),
             MembershipEvent::SearchChanged => {
-                self.with_claims(ctx, now, |_, _| ());
+                self.claims.set_unreached_seeds(membership.ctx.unreached_seeds.as_ref().cloned());
+                self.with_claims(&mut membership.ctx, now, |_, _| ());
                 self.update_arbiter(membership, now);
             }
             MembershipEvent::PredecessorSeen => self.restart_silence(now),

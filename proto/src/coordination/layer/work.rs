@@ -58,7 +58,7 @@ impl Coordination {
         note: Option<&[u8]>,
         unknown: Duration,
     ) {
-        let times = ctx.permit_times();
+        let times = self.work.permit_times(ctx);
         self.work.leader.begin(now, term, times, note, now + times.hold.max(unknown));
     }
 
@@ -159,7 +159,7 @@ impl Coordination {
         } else if let Message::WorkTell { to, sent, version, .. } = *message
             && to == me
         {
-            let permit = membership.ctx.permit_times().permit;
+            let permit = self.work.permit_times(&membership.ctx).permit;
             match work_wire::read_answer(sent, version, piece, details, permit) {
                 Some((name, answer)) => {
                     self.on_work_answer(&mut membership.ctx, now, name, &answer);

@@ -136,7 +136,7 @@ impl Coordination {
             let id = membership.ctx.members.by_name(&request.member);
             let other = id.filter(|id| *id != SELF).and_then(|id| membership.ctx.members.get(id));
             let Some(member) = other else {
-                let answer = id.map(|_| self.work_answer(&membership.ctx, now, &request.question));
+                let answer = id.map(|_| self.work_answer(now, &request.question));
                 survey
                     .on_answer(token, answer.as_deref())
                     .unwrap_or_else(|it| membership.count_refused(it));
@@ -155,9 +155,9 @@ impl Coordination {
                 self.work_reports.watch.on_report(&mut membership.ctx, now, &report);
             }
             (Some(report), Some(ticket)) => {
-                membership
-                    .ctx
-                    .work_notices
+                self.work
+                    .outputs
+                    .notices
                     .push_back(WorkNotice::Report { ticket: ticket.0, report: Box::new(report) });
             }
         }
@@ -200,14 +200,13 @@ impl Coordination {
         } else if payload == [ROLES_REQUEST] {
             Ok(membership.ctx.own_role_record())
         } else {
-            Question::decode(&payload)
-                .map(|question| self.work_answer(&membership.ctx, now, &question))
+            Question::decode(&payload).map(|question| self.work_answer(now, &question))
         };
         let answer = answer.map_err(|error| membership.count_refused(error)).ok()?;
         Some(to_stream(membership.ctx.cluster_tag, &Message::ReportTell { from: to }, &answer))
     }
 
-    pub(crate) fn work_answer(&self, ctx: &Context, now: Time, question: &Question) -> Vec<u8> {
+    pub(crate) fn work_answer(&self, now: Time, question: &Question) -> Vec<u8> {
         match question {
             Question::Work { name, after, known } => {
                 let is_wanted =
@@ -217,7 +216,7 @@ impl Coordination {
                     // The leader's table comes second, and so replaces these facts in the report.
                     let orphans = self.work_reports.orphans.facts(now);
                     facts.extend(orphans.filter(|(job, _)| is_wanted(job)));
-                    facts.extend(self.work.leader_facts(ctx, now, &is_wanted));
+                    facts.extend(self.work.leader_facts(now, &is_wanted));
                     facts.extend(after.is_empty().then(|| (Arc::default(), Fact::Leads)));
                 }
                 facts.compact_sort_by(|one, other| one.0.cmp(&other.0));
@@ -239,7 +238,7 @@ impl Coordination {
         if !self.work_reports.watch.is_due(now) {
             return;
         }
-        let candidates = self.work.last_candidates(&membership.ctx, now);
+        let candidates = self.work.last_candidates(now);
         self.work_reports.orphans.update(&membership.ctx, now, candidates);
         let subjects = self.coverages(&membership.ctx, now);
         let may_survey = self.work_reports.surveys.iter().all(|(ticket, _)| ticket.is_some());

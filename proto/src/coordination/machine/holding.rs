@@ -12,6 +12,7 @@ use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::coordination::election::not_leader;
+use crate::coordination::lead::{GrantedLease, LeaseChanges};
 use crate::ids::Ticket;
 use crate::membership::members::SELF;
 use crate::output::Notice;
@@ -100,11 +101,14 @@ impl Holding {
     }
 
     /// Starts a new lease, and reports it to the application if that leads.
-    fn renew(&mut self, ctx: &mut Context, now: Time, term: u64) {
+    fn renew(&mut self, ctx: &mut Context, leases: &mut LeaseChanges, now: Time, term: u64) {
         let until = now + ctx.settings.leader_lease();
         self.phase = Phase::Active { term, until };
         if self.leads {
-            ctx.report_lease(Some((term, until, TermQuality::ClockFloor)));
+            leases.report(
+                ctx,
+                Some(GrantedLease { token: term, until, quality: TermQuality::ClockFloor }),
+            );
         }
     }
 
@@ -220,7 +224,7 @@ impl MachineLock {
         let Some(holding) = self.holding.as_mut().invariant("only a holder leads") else { return };
         debug_assert!(!holding.is_deputy, "a deputy never leads");
         holding.leads = true;
-        holding.renew(ctx, now, term);
+        holding.renew(ctx, &mut self.effects.leases, now, term);
         let name = ctx.me().identity.name;
         ctx.log(LogLevel::Info, format!("{name}: leads on this machine, term {term}"));
         self.on_leader(ctx, ctx.short_id());
@@ -340,7 +344,7 @@ impl MachineLock {
         // Compare times, not durations: a rest below a microsecond would arm the timer for `now` for ever.
         let mut renew_at = until - (lease - lease / 3);
         if renew_at <= now {
-            holding.renew(ctx, now, term);
+            holding.renew(ctx, &mut self.effects.leases, now, term);
             renew_at = now + lease / 3;
         }
         renew_at.min(self.begin_assigning(ctx, now, term))
@@ -388,7 +392,7 @@ impl MachineLock {
         let term = holding.lease_term();
         holding.phase = Phase::Releasing { successor };
         let Some(term) = term else { return };
-        ctx.report_lease(None);
+        self.effects.leases.report(ctx, None);
         if let Some((level, why)) = why {
             let name = ctx.me().identity.name;
             ctx.log(level, format!("{name}: stopped leading (term {term}): {why}"));

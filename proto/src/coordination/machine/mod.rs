@@ -45,6 +45,7 @@ use std::time::Duration;
 use crate::api::event::Event;
 use crate::api::level::LogLevel;
 use crate::context::Context;
+use crate::coordination::lead::LeaseChanges;
 use crate::coordination::times::{authority_of, beat_of, hold_of, silence_of};
 use crate::coordination::work::Permits;
 use crate::limits::{self, TERMS_PER_MILLI};
@@ -152,6 +153,7 @@ pub(crate) struct Plan {
 #[derive(Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub(crate) struct Effects {
+    pub(crate) leases: LeaseChanges,
     /// Short ids of nodes whose work has ended with their process.
     pub(crate) ended: Vec<u32>,
     /// This node assigns work from now on.

@@ -365,8 +365,8 @@ impl Call {
                 if let Err(error) = result {
                     let text = format!("the end of {} is not recorded: {error}", self.title());
                     io.ctx.log(LogLevel::Warn, text);
-                } else if io.ctx.has_arbiter {
-                    io.ctx.recent_ends.push(self.operation(io.now, step.clone()));
+                } else if let Some(store) = io.registers.store() {
+                    store.recent_ends.push(self.operation(io.now, step.clone()));
                 }
                 self.after_end(io.now);
             }
@@ -405,12 +405,12 @@ impl Call {
                 self.due = (io.now + self.short_lease(io) / 4).min(self.valid_until);
             }
             Verdict::Held { .. } => self.send(io, Step::Acquire, true),
-            Verdict::Queued { holder, token, ahead, is_told } => {
+            Verdict::Queued { holder, token, ahead, polls_slowly } => {
                 if let Subject::Lock(lock) = &mut self.subject {
                     lock.rank.get_or_insert(token);
                 }
                 self.due =
-                    self.search.wait_in_queue(io.ctx, io.now, &holder, token, ahead, is_told);
+                    self.search.wait_in_queue(io.ctx, io.now, &holder, token, ahead, polls_slowly);
             }
             Verdict::Recovering(left) => self.due = self.search.wait_for_recovery(io.now, left),
             // The other call runs the occurrence, or records it as missed.

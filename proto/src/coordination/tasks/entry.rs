@@ -169,6 +169,11 @@ impl TaskEntry {
     }
 }
 
+/// Returns how the records of holds name a node to operators.
+pub(crate) fn label_of(name: Arc<str>, host: Option<&str>) -> Arc<str> {
+    host.map(|host| format!("{name}@{host}").into()).unwrap_or(name)
+}
+
 pub(crate) fn cut(text: Arc<str>, most_bytes: usize) -> Arc<str> {
     let shorter = (0..=most_bytes).rev().find_map(|end| text.get(..end));
     shorter.filter(|_| text.len() > most_bytes).map(Arc::from).unwrap_or(text)

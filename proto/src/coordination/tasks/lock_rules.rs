@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::entry::{LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, WAITERS, Waiter, cut};
 use super::operation::{
-    Applied, Found, Grant, Start, Step, Verdict, has_exited, is_living, member_of,
+    Applied, Found, Grant, Start, Step, StoreState, Verdict, has_exited, is_living, member_of,
 };
 use crate::api::task::{LockOptions, LockRecord};
 use crate::context::Context;
@@ -20,6 +20,8 @@ const TURN: Duration = Duration::from_secs(3);
 pub(crate) struct LockRequest {
     pub(super) caller: u64,
     pub(super) name: Arc<str>,
+    /// How the entry names this node.
+    pub(super) member: Arc<str>,
     pub(super) options: LockOptions,
     pub(super) lease: Duration,
     /// Whether it takes a place in the queue if the lock is held.
@@ -138,7 +140,7 @@ impl LockRequest {
         let before = Draft { entry, held: found.content.held };
         let mut lock = before.clone();
         if let Some(start) = step.start().filter(|start| found.has_lost(start, lock.entry.token)) {
-            self.enter(ctx, &mut lock.entry, start.grant.token, start.wall_millis);
+            self.enter(&mut lock.entry, start.grant.token, start.wall_millis);
         }
         let is_revoked = lock.entry.state == LockState::Revoked;
         let minimum = |start: &Start| match is_revoked {
@@ -170,7 +172,7 @@ impl LockRequest {
             Step::End(..) | Step::Withdraw { .. } => {
                 lock.pass_on(ctx);
                 // On Kubernetes, waiters poll too slowly to enter between quick turns.
-                let polls = before.is_crowded() || ctx.store_policy.is_kubernetes;
+                let polls = before.is_crowded() || found.policy().is_kubernetes;
                 if lock.entry.state == LockState::Promised && !polls {
                     verdict = Verdict::PassedTo(lock.entry.holder);
                 }
@@ -184,7 +186,7 @@ impl LockRequest {
         if !lock.is_held_by(self.caller) {
             if self.job.as_ref().is_some_and(|job| lock.is_open_to(ctx, job)) {
                 lock.held = Duration::ZERO;
-            } else if ctx.has_peers && self.job.is_none()
+            } else if !found.policy().lacks_peers && self.job.is_none()
                 || lock.entry.state != LockState::Leased
                 || found.follows_outage(ctx)
             {
@@ -200,7 +202,7 @@ impl LockRequest {
             return Verdict::Recovering(found.recovery);
         }
         // Nothing shows that this holder runs. If it does not, a caller that gave up now would skip its work for nothing.
-        if !ctx.has_peers
+        if found.policy().lacks_peers
             && !self.waits
             && lock.entry.state == LockState::Overdue
             && !lock.held.is_zero()
@@ -216,7 +218,7 @@ impl LockRequest {
         }
         if lock.held.is_zero() || lock.is_held_by(self.caller) {
             let wall_millis = ctx.wall_millis(found.basis);
-            self.enter(ctx, &mut lock.entry, found.token_after(token), wall_millis);
+            self.enter(&mut lock.entry, found.token_after(token), wall_millis);
             return self.hold(lock, self.options.at_least);
         }
         let holder = lock.holder_name(ctx);
@@ -226,7 +228,8 @@ impl LockRequest {
         let ahead = lock.entry.waiters.iter().take_while(|waiter| waiter.caller != self.caller);
         let ahead = ahead.count();
         let is_told = self.job.is_none() && !lock.is_crowded() && is_living(ctx, lock.entry.holder);
-        Verdict::Queued { holder, token, ahead: ahead as u32, is_told }
+        let polls_slowly = is_told || found.policy().is_kubernetes;
+        Verdict::Queued { holder, token, ahead: ahead as u32, polls_slowly }
     }
 
     const fn state(&self) -> LockState {
@@ -234,12 +237,12 @@ impl LockRequest {
     }
 
     /// Makes the entry name the caller as its holder.
-    fn enter(&self, ctx: &Context, entry: &mut LockEntry, token: u64, acquired_millis: u64) {
+    fn enter(&self, entry: &mut LockEntry, token: u64, acquired_millis: u64) {
         entry.dequeue(self.caller);
         *entry = LockEntry {
             holder: self.caller,
             token,
-            member: short_label(ctx),
+            member: Arc::clone(&self.member),
             state: self.state(),
             name: cut(Arc::clone(&self.name), LOCK_NAME_BYTES),
             acquired_millis,
@@ -252,16 +255,6 @@ impl LockRequest {
         lock.entry.state = self.state();
         lock.held = self.options.at_most.unwrap_or(self.lease.max(minimum));
         Verdict::Held { grant: Grant { token: lock.entry.token, attempt: 1 }, held: lock.held }
-    }
-}
-
-/// Returns the label of this node for an entry. The end of a host's name distinguishes the pods of a deployment.
-fn short_label(ctx: &Context) -> Arc<str> {
-    match (&ctx.host, ctx.label()) {
-        (Some(host), label) if label.len() > MEMBER_BYTES => {
-            host.get(host.len().saturating_sub(MEMBER_BYTES)..).unwrap_or_default().into()
-        }
-        (_, label) => cut(label, MEMBER_BYTES),
     }
 }
 
@@ -303,8 +296,9 @@ pub(crate) fn lock_record(ctx: &Context, key: ClaimKey, content: &Content) -> Op
 }
 
 /// Returns whether a value is that of a lock whose holder is due a reprieve when its lease has expired.
-pub(crate) fn awaits_holder(ctx: &Context, value: &[u8]) -> bool {
-    let may_live = |holder| is_living(ctx, holder) || (!ctx.has_peers && ctx.follows_outage);
+pub(crate) fn awaits_holder(ctx: &Context, store: &StoreState, value: &[u8]) -> bool {
+    let may_live =
+        |holder| is_living(ctx, holder) || (store.policy.lacks_peers && store.follows_outage);
     LockEntry::decode(value)
         .is_ok_and(|entry| entry.state == LockState::Leased && may_live(entry.holder))
 }

@@ -27,6 +27,7 @@ use crate::api::config::AllSettings;
 use crate::api::defaults::has_arbiter_or_voters;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::{LockOptions, TaskOptions};
+use crate::context::Context;
 use crate::coordination::map_record::MapRequest;
 use crate::hash;
 pub use crate::ids::RunId;
@@ -38,7 +39,7 @@ use crate::timers::CoordinationTimer;
 use crate::wire::ClaimKey;
 pub(crate) use call::Io;
 use call::{Call, Place, Subject};
-use entry::Attempt;
+use entry::{Attempt, MEMBER_BYTES, cut, label_of};
 use lock_rules::{JobRequest, LockRequest};
 use operation::{Action, Operation};
 use registers::{Finding, Request, Response};
@@ -62,6 +63,8 @@ struct Follower {
 /// The calls of one node.
 #[derive(Default)]
 pub(crate) struct Tasks {
+    /// The name of the host or pod, if that of this node is only its address.
+    pub(crate) host: Option<Arc<str>>,
     calls: PagedMap<RunId, Call>,
     /// The calls for which [`Call::turn`] returns a number.
     turns: PagedSet<(ClaimKey, u64, RunId)>,
@@ -92,6 +95,21 @@ impl Tasks {
         if settings.policy().tasks_outlast_outages && has_arbiter_or_voters(settings) {
             self.extra_lease = OUTAGE_ALLOWANCE;
             self.open_releases.get_or_insert_default();
+        }
+    }
+
+    /// Returns how the records of holds name this node to operators.
+    pub(crate) fn label(&self, ctx: &Context) -> Arc<str> {
+        label_of(ctx.me().identity.name, self.host.as_deref())
+    }
+
+    /// Returns the label for the entry of a lock. The end of a host's name distinguishes the pods of a deployment.
+    fn short_label(&self, ctx: &Context) -> Arc<str> {
+        match (&self.host, self.label(ctx)) {
+            (Some(host), label) if label.len() > MEMBER_BYTES => {
+                host.get(host.len().saturating_sub(MEMBER_BYTES)..).unwrap_or_default().into()
+            }
+            (_, label) => cut(label, MEMBER_BYTES),
         }
     }
 
@@ -138,6 +156,7 @@ impl Tasks {
         let id = self.next_id(io);
         let request = LockRequest {
             caller: id.0,
+            member: self.short_label(io.ctx),
             name: name.into(),
             options,
             lease: options.lease.unwrap_or(io.ctx.settings.leader_lease()),
@@ -160,6 +179,7 @@ impl Tasks {
         let id = self.next_id(io);
         let request = LockRequest {
             caller: id.0,
+            member: self.short_label(io.ctx),
             name: format!("job:{job}").into(),
             options: LockOptions::default(),
             lease: io.ctx.settings.leader_lease(),
@@ -222,7 +242,11 @@ impl Tasks {
     ) {
         let id = self.next_id(io);
         self.map_requests.insert(id, map);
-        let operation = Operation { caller: id.0, action: Action::Map(request), submitted: io.now };
+        let operation = Operation {
+            caller: id.0,
+            action: Action::Map(request, self.label(io.ctx)),
+            submitted: io.now,
+        };
         io.registers.submit(io.ctx, io.now, key, Request { operation, has_written });
     }
 

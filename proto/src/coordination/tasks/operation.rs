@@ -16,6 +16,7 @@ use crate::api::task::{LockRecord, RunOutcome};
 use crate::context::Context;
 use crate::coordination::map_record::{Intent, MapReading, MapRequest, StoredMap};
 use crate::coordination::register::Content;
+use crate::coordination::store_policy::StorePolicy;
 use crate::limits;
 use crate::membership::members::Member;
 use crate::time::Time;
@@ -81,7 +82,8 @@ pub(crate) enum Action {
     },
     /// An operator removes the record of a task.
     Remove,
-    Map(Box<MapRequest>),
+    /// With the label of this node.
+    Map(Box<MapRequest>, Arc<str>),
 }
 
 #[derive(Clone, Debug)]
@@ -90,6 +92,18 @@ pub(crate) struct Operation {
     pub(crate) caller: u64,
     pub(crate) action: Action,
     pub(crate) submitted: Time,
+}
+
+/// What the registers of an arbiter know about its store.
+#[derive(Default)]
+pub(crate) struct StoreState {
+    pub(crate) policy: StorePolicy,
+    pub(crate) may_decide: bool,
+    /// Whether the record `leader` has existed.
+    pub(crate) knows_leader: bool,
+    /// Whether requests have failed shortly before the last response.
+    pub(crate) follows_outage: bool,
+    pub(super) recent_ends: RecentEnds,
 }
 
 /// The last ends that this node has recorded. If a failover loses one, the hold would otherwise last until it expires.
@@ -134,8 +148,8 @@ pub(crate) enum Verdict {
         holder: Arc<str>,
         token: u64,
         ahead: u32,
-        /// Whether it can expect a message when its turn has come.
-        is_told: bool,
+        /// Whether it can expect a message when its turn has come, or the store has other users.
+        polls_slowly: bool,
     },
     /// The caller has left the lock to this waiter.
     PassedTo(u64),
@@ -174,6 +188,8 @@ pub(crate) struct Found<'a> {
     pub(crate) is_forsaken: bool,
     /// Time for which the operation itself has waited for the register. [`Operation::apply`] sets it.
     pub(crate) own_delay: Duration,
+    /// `None` if keepers hold the register.
+    pub(crate) store: Option<&'a StoreState>,
 }
 
 impl<'a> Found<'a> {
@@ -187,7 +203,12 @@ impl<'a> Found<'a> {
             holder_delay: Duration::ZERO,
             is_forsaken: false,
             own_delay: Duration::ZERO,
+            store: None,
         }
+    }
+
+    pub(super) fn policy(self) -> StorePolicy {
+        self.store.map(|store| store.policy).unwrap_or_default()
     }
 
     pub(crate) fn token_after(self, token: u64) -> u64 {
@@ -207,7 +228,8 @@ impl<'a> Found<'a> {
 
     /// Returns whether an outage of the store, and not a crash, may have let the lease expire.
     pub(super) fn follows_outage(self, ctx: &Context) -> bool {
-        !self.is_forsaken && (ctx.follows_outage || self.was_interrupted(ctx))
+        !self.is_forsaken
+            && (self.store.is_some_and(|store| store.follows_outage) || self.was_interrupted(ctx))
     }
 
     /// Returns for how long the lease of `holder` still excludes others.
@@ -224,8 +246,8 @@ impl<'a> Found<'a> {
         // must the restart of a database that had scaled to zero.
         let is_cut_short = !self.recovery.is_zero() && !self.content.held.is_zero();
         let may_be_login = *is_overdue && self.own_delay <= lease && !is_cut_short;
-        let may_live =
-            is_living(ctx, holder) || (!ctx.has_peers && !self.is_forsaken && !may_be_login);
+        let may_live = is_living(ctx, holder)
+            || (self.policy().lacks_peers && !self.is_forsaken && !may_be_login);
         if *is_overdue && has_exited(ctx, holder) {
             Duration::ZERO
         } else if earns_reprieve && may_live {
@@ -244,13 +266,13 @@ impl Operation {
     const fn step(&self) -> Option<&Step> {
         match &self.action {
             Action::Lock(_, step) | Action::Task(_, step) => Some(step),
-            Action::Revoke { .. } | Action::Remove | Action::Map(_) => None,
+            Action::Revoke { .. } | Action::Remove | Action::Map(..) => None,
         }
     }
 
     /// Returns whether a delay could end the caller's lease, or keep others waiting.
     pub(crate) fn is_urgent(&self) -> bool {
-        matches!(&self.action, Action::Map(request) if request.intent != Intent::Read && request.known.serial != 0)
+        matches!(&self.action, Action::Map(request, _) if request.intent != Intent::Read && request.known.serial != 0)
             || matches!(self.step(), Some(Step::Renew(_) | Step::Yield(..) | Step::End(..)))
     }
 
@@ -269,14 +291,15 @@ impl Operation {
 
     /// Includes maps, which are as few and as lasting as tasks.
     pub(crate) const fn is_for_task(&self) -> bool {
-        matches!(self.action, Action::Task(..) | Action::Remove | Action::Map(_))
+        matches!(self.action, Action::Task(..) | Action::Remove | Action::Map(..))
     }
 
     /// # Errors
     /// `not_valid` if a later version has written the register.
     pub(crate) fn apply(&self, ctx: &Context, found: Found<'_>) -> Result<Applied> {
         if matches!(self.step(), Some(Step::Acquire))
-            && let Some(end) = ctx.recent_ends.find(&found.content.value)
+            && let Some(store) = found.store
+            && let Some(end) = store.recent_ends.find(&found.content.value)
             && let (Some(ended), _) = end.apply(ctx, found)?
         {
             let (change, verdict) = self.apply_rules(ctx, Found { content: &ended, ..found })?;
@@ -298,9 +321,9 @@ impl Operation {
             Action::Task(request, step) => request.apply(ctx, found, step, task()?),
             Action::Revoke { key, token } => lock_rules::revoke(ctx, found, *key, *token, lock()?),
             Action::Remove => task_rules::remove(ctx, found, self.caller, task()?),
-            Action::Map(request) => {
+            Action::Map(request, label) => {
                 let stored = StoredMap::decode(&found.content.value).map_err(unreadable)?;
-                let (change, reading) = request.apply(ctx, found, stored);
+                let (change, reading) = request.apply(ctx, found, label, stored);
                 (change, Verdict::Map(Box::new(reading)))
             }
         };

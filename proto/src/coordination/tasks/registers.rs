@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::entry::LockEntry;
 use super::lock_rules::lock_record;
-use super::operation::{Operation, Verdict};
+use super::operation::{Operation, StoreState, Verdict};
 use super::task_rules::task_record;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::{LockRecord, TaskRecord};
@@ -61,6 +61,10 @@ pub(crate) trait Registers {
         interval: Duration,
     ) -> Time {
         basis + interval
+    }
+    /// Returns `None` unless an arbiter holds the registers.
+    fn store(&mut self) -> Option<&mut StoreState> {
+        None
     }
     /// Returns since when the store's server was up at each failed request.
     fn up_since(&self) -> Option<Time> {

@@ -185,7 +185,7 @@ impl Search {
         holder: &str,
         token: u64,
         ahead: u32,
-        is_told: bool,
+        polls_slowly: bool,
     ) -> Time {
         self.note_obstacle(Error::new(ErrorCode::Timeout, format!("{holder} holds it")));
         if std::mem::replace(&mut self.awaited_token, token) != token {
@@ -194,8 +194,7 @@ impl Search {
         if now.since(self.awaited_since) > self.lasting_from {
             return now + LONGEST_POLL.min(ctx.settings.leader_lease() / 5);
         }
-        let least =
-            if is_told || ctx.store_policy.is_kubernetes { FIRST_SLOW_POLL } else { FIRST_POLL };
+        let least = if polls_slowly { FIRST_SLOW_POLL } else { FIRST_POLL };
         let interval = (now.since(self.awaited_since) / 4).clamp(least, LONGEST_POLL / 4);
         now + (interval * (ahead + 1)).min(LONGEST_POLL)
     }

@@ -80,7 +80,7 @@ impl TaskRequest {
         step: &Step,
         entry: &mut TaskEntry,
     ) -> (Option<Duration>, Verdict) {
-        if self.options.retries > 0 && ctx.has_arbiter && is_living(ctx, entry.holder) {
+        if self.options.retries > 0 && found.store.is_some() && is_living(ctx, entry.holder) {
             found.holder_delay = found.holder_delay.max(RETRY_REPRIEVE);
         }
         let was_reserved = entry.holder == self.caller && entry.reserved.take().is_some();
@@ -209,7 +209,7 @@ pub(super) fn remove(
     if entry.record.name.is_empty() {
         return (None, if entry.holder == caller { Verdict::Removed } else { Verdict::Over(None) });
     }
-    entry.is_overdue |= !ctx.has_peers; // a reprieve that is not written would never end
+    entry.is_overdue |= found.policy().lacks_peers; // a reprieve that is not written would never end
     let held = review_holder(ctx, found, &mut entry);
     if !held.is_zero() {
         return (None, Verdict::Blocked(held));

@@ -37,7 +37,11 @@ impl Departure {
 
 /// The groups and jobs whose work this node has ended, as long as the leader may not know that.
 #[derive(Default)]
-pub(super) struct Departures(Vec<Departure>);
+pub(super) struct Departures {
+    all: Vec<Departure>,
+    /// Whether the permits that [`resume`](Self::resume) creates are those of a cluster with an arbiter.
+    pub(super) has_arbiter: bool,
+}
 
 impl Departures {
     /// Gives back a permit. Keys that the program is still stopping stay with it until the permit
@@ -50,21 +54,22 @@ impl Departures {
         mut permit: Permit,
         stop_deadline: Option<Time>,
     ) {
-        if self.0.len() >= MAX_DEPARTURES {
-            ctx.timers.disarm(CoordinationTimer::GroupLease(self.0.remove(0).id));
+        if self.all.len() >= MAX_DEPARTURES {
+            ctx.timers.disarm(CoordinationTimer::GroupLease(self.all.remove(0).id));
         }
         let (id, until) = (ctx.next_token(), permit.forgotten());
         let has_keys = permit.worker.version() > 0 && permit.worker.has_stopped();
         let awaited = if has_keys { now + PATIENCE } else { now };
         permit.move_to(ctx, now, id);
-        self.0.push(Departure { id, name, permit, awaited, until, stop_deadline });
+        self.all.push(Departure { id, name, permit, awaited, until, stop_deadline });
     }
 
     /// Returns the permit for work that begins, under the timer with this id. It continues a departure,
     /// because the program may still be stopping its earlier work.
     pub(super) fn resume(&mut self, ctx: &mut Context, now: Time, name: &str, id: u64) -> Permit {
-        let earlier = self.0.extract_if(.., |departure| *departure.name == *name).next();
-        let mut permit = earlier.map_or_else(|| Permit::new(ctx, now, id), |it| it.permit);
+        let earlier = self.all.extract_if(.., |departure| *departure.name == *name).next();
+        let mut permit =
+            earlier.map_or_else(|| Permit::new(ctx, now, id, self.has_arbiter), |it| it.permit);
         permit.move_to(ctx, now, id);
         permit
     }
@@ -77,8 +82,8 @@ impl Departures {
         id: u64,
         term: Option<u64>,
     ) -> Option<(Arc<str>, Ask)> {
-        self.0.retain(|departure| now < departure.until || departure.is_stopping(now));
-        let departure = self.0.iter_mut().find(|departure| departure.id == id)?;
+        self.all.retain(|departure| now < departure.until || departure.is_stopping(now));
+        let departure = self.all.iter_mut().find(|departure| departure.id == id)?;
         let is_late = departure.stop_deadline.take_if(|deadline| *deadline <= now).is_some();
         if is_late && !departure.permit.worker.has_stopped() {
             warn_of_late_work(ctx, &departure.name);
@@ -101,7 +106,7 @@ impl Departures {
         name: &str,
         answer: &Assignment,
     ) {
-        self.0.retain_mut(|departure| {
+        self.all.retain_mut(|departure| {
             let is_asking = departure.permit.worker.has_stopped() || departure.is_stopping(now);
             if *departure.name != *name || !is_asking {
                 return true;
@@ -119,7 +124,7 @@ impl Departures {
 
     /// The program has stopped to work on the keys of the event with this id.
     pub(super) fn stopped(&mut self, ctx: &mut Context, now: Time, id: u64) {
-        for departure in &mut self.0 {
+        for departure in &mut self.all {
             if departure.permit.worker.stopped(id) {
                 departure.permit.hurry(ctx, now);
                 if departure.stop_deadline.is_some() {
@@ -131,15 +136,15 @@ impl Departures {
 
     /// Returns whether a permit is still renewed because the application has not stopped its work.
     pub(super) fn is_stopping(&self, now: Time) -> bool {
-        self.0.iter().any(|departure| departure.is_stopping(now))
+        self.all.iter().any(|departure| departure.is_stopping(now))
     }
 
     /// Returns whether a node that leaves the cluster should wait for a confirmation.
     pub(super) fn is_awaited(&self, now: Time) -> bool {
-        self.0.iter().any(|departure| now < departure.awaited)
+        self.all.iter().any(|departure| now < departure.awaited)
     }
 
     pub(super) fn permits(&mut self) -> impl Iterator<Item = (&str, &mut Permit)> {
-        self.0.iter_mut().map(|departure| (&*departure.name, &mut departure.permit))
+        self.all.iter_mut().map(|departure| (&*departure.name, &mut departure.permit))
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::api::event::GroupEvent;
 use crate::api::level::LogLevel;
 use crate::context::Context;
+use crate::coordination::times::PermitTimes;
 use crate::coordination::work::assignment::{Ask, Assignment, Change, KeySet, Offer, hash_of};
 use crate::coordination::work::key_lists::KeyLists;
 use crate::coordination::work::permit::Permit;
@@ -209,7 +210,10 @@ impl Exclusive {
         if self.watchdog.is_satisfied() {
             ctx.log(LogLevel::Info, format!("this program works in the group {group:?} again"));
             self.hangs_since = None;
-        } else if now >= since + self.permit.grace().max(ctx.stop_time()) {
+        } else if now
+            >= since
+                + self.permit.grace().max(PermitTimes::of(ctx, self.permit.has_arbiter).stop_time())
+        {
             self.permit.worker.stopped_all(); // as after the end of a permit
         }
         self.hangs_since.is_none()

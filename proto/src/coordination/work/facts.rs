@@ -84,7 +84,6 @@ impl Work {
     /// Returns the facts about the work that this node assigns.
     pub(crate) fn leader_facts(
         &self,
-        ctx: &Context,
         now: Time,
         is_wanted: &dyn Fn(&str) -> bool,
     ) -> Vec<Statement> {
@@ -93,12 +92,12 @@ impl Work {
             let name = Some(job.unwrap_or(name)).filter(|name| is_wanted(name))?;
             let records = assigner.workers().map(|(_, it)| it).filter(|it| now < it.until);
             let is_candidate =
-                |it: &Record| it.offer.weight > 0 && silence(ctx, now, assigner, it).is_none();
+                |it: &Record| it.offer.weight > 0 && silence(now, assigner, it).is_none();
             let records =
                 records.filter(|it| !it.held.is_empty() || job.is_some() && is_candidate(it));
             let permits = records.map(|record| Permit {
                 member: Arc::clone(&record.name),
-                silent_millis: silence(ctx, now, assigner, record).map_or(0, millis),
+                silent_millis: silence(now, assigner, record).map_or(0, millis),
                 remaining_millis: millis(record.until.since(now)),
                 held: bitmap(&record.held),
                 stopping: bitmap(&record.held.without(&record.told.1)),
@@ -116,14 +115,14 @@ impl Work {
     }
 
     /// Returns the most recent candidate of each job that this node assigns.
-    pub(crate) fn last_candidates(&self, ctx: &Context, now: Time) -> Vec<LastCandidate> {
+    pub(crate) fn last_candidates(&self, now: Time) -> Vec<LastCandidate> {
         let candidates = self.leader.assigners().filter_map(|(name, assigner)| {
             let job = job_of(name)?;
             let wanting = assigner
                 .workers()
                 .filter(|(_, record)| now < record.until && record.offer.weight > 0);
             let (short_id, last) = wanting.max_by_key(|(_, record)| record.until)?;
-            let is_silent = silence(ctx, now, assigner, last).is_some();
+            let is_silent = silence(now, assigner, last).is_some();
             Some(LastCandidate {
                 job: job.into(),
                 member: Arc::clone(&last.name),
@@ -138,8 +137,7 @@ impl Work {
     pub(crate) fn coverages(&self, ctx: &Context, now: Time) -> Vec<(Subject, Coverage)> {
         let coverages = self.leader.assigners().filter_map(|(name, assigner)| {
             let records = assigner.workers().map(|(_, it)| it).filter(|it| now < it.until);
-            let heard =
-                records.clone().filter(|record| silence(ctx, now, assigner, record).is_none());
+            let heard = records.clone().filter(|record| silence(now, assigner, record).is_none());
             if let Some(job) = job_of(name) {
                 heard.clone().find(|record| record.offer.weight > 0)?;
                 let is_idle = heard.clone().all(|record| record.told.1.is_empty());
@@ -212,9 +210,9 @@ fn has_too_many_lists(ctx: &Context, group: &str) -> bool {
 }
 
 /// Returns the time since the last question of a worker, if it has missed one.
-fn silence(ctx: &Context, now: Time, assigner: &Assigner, record: &Record) -> Option<Duration> {
+fn silence(now: Time, assigner: &Assigner, record: &Record) -> Option<Duration> {
     let silence = assigner.tenure().hold.saturating_sub(record.until.since(now));
-    (silence > ctx.permit_times().permit / 4).then_some(silence)
+    (silence > assigner.tenure().permit / 4).then_some(silence)
 }
 
 fn held_job(job: &Job, now: Time) -> Option<Held> {

@@ -18,6 +18,7 @@ use crate::coordination::work::assignment::{Ask, Offer, TOKENS_PER_TERM, token_o
 use crate::coordination::work::departures::Departures;
 use crate::coordination::work::handover::name_hash;
 use crate::coordination::work::job_lock::JobLock;
+use crate::coordination::work::outputs::WorkOutputs;
 use crate::coordination::work::permit::Permit;
 use crate::coordination::work::wire::WorkResponse;
 use crate::limits;
@@ -81,10 +82,10 @@ impl Job {
     }
 
     /// Ends the permit, and the tenure unless the lock suffices.
-    fn end_permit(&mut self, ctx: &mut Context, now: Time) {
+    fn end_permit(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
         let is_locked = now < self.lock.until().min(self.cleared_until);
-        if !ctx.has_arbiter || (self.tenure.is_some() && !is_locked) {
-            return self.end_tenure(ctx, now);
+        if !self.permit.has_arbiter || (self.tenure.is_some() && !is_locked) {
+            return self.end_tenure(ctx, out, now);
         }
         self.unleased_until = Time::ZERO;
         if !self.permit.worker.release(0).removed.is_empty() {
@@ -95,19 +96,18 @@ impl Job {
         }
     }
 
-    fn report(&self, ctx: &mut Context) {
+    fn report(&self, out: &mut WorkOutputs) {
         let lease = self.tenure.map(|(term, _)| (term, self.until()));
-        let job = job_of(&self.name).unwrap_or_default().into();
-        ctx.report_job_lease(job, lease);
+        out.report_job(job_of(&self.name).unwrap_or_default().into(), lease);
     }
 
     /// Ends the tenure or the nomination. An application that does not confirm this stops by the clock.
-    fn end_tenure(&mut self, ctx: &mut Context, now: Time) {
+    fn end_tenure(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
         let had_key = !self.permit.worker.release(0).removed.is_empty();
         self.unleased_until = Time::ZERO;
         if let Some((term, _)) = self.tenure.take() {
             self.stopping = self.confirms.then_some(term);
-            self.report(ctx);
+            self.report(out);
             self.permit.hurry(ctx, now);
         } else if had_key {
             self.permit.hurry(ctx, now);
@@ -142,26 +142,38 @@ impl Job {
         Some(JobLeaseRow { job: name_hash(&self.name), version, intent: Intent::Release })
     }
 
-    fn expire(&mut self, ctx: &mut Context, now: Time) {
+    fn expire(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
         let has_expired = match self.tenure {
             Some(_) => now >= self.until(),
             None => self.lease.is_some_and(|lease| lease.has_expired(now)),
         };
         if has_expired {
-            self.end_tenure(ctx, now);
+            self.end_tenure(ctx, out, now);
         } else if now >= self.permit.worker.until() {
-            self.end_permit(ctx, now);
+            self.end_permit(ctx, out, now);
         }
     }
 
     /// Ends a tenure whose permit has expired, and returns the question for the leader of `term`.
-    pub(super) fn ask(&mut self, ctx: &mut Context, now: Time, term: Option<u64>) -> Option<Ask> {
-        self.expire(ctx, now);
+    pub(super) fn ask(
+        &mut self,
+        ctx: &mut Context,
+        out: &mut WorkOutputs,
+        now: Time,
+        term: Option<u64>,
+    ) -> Option<Ask> {
+        self.expire(ctx, out, now);
         self.permit.ask(ctx, now, term, Offer { weight: 1, ..Offer::default() })
     }
 
-    pub(super) fn on_answer(&mut self, ctx: &mut Context, now: Time, response: &WorkResponse) {
-        self.expire(ctx, now);
+    pub(super) fn on_answer(
+        &mut self,
+        ctx: &mut Context,
+        out: &mut WorkOutputs,
+        now: Time,
+        response: &WorkResponse,
+    ) {
+        self.expire(ctx, out, now);
         let (before, answer) = (self.until(), &response.assignment);
         if !self.permit.worker.accepts(now, answer) {
             return;
@@ -170,14 +182,14 @@ impl Job {
             || (self.needs_lock && self.has_key());
         self.permit.on_answer(ctx, now, answer, 0);
         self.answered_at = now;
-        self.needs_lock = ctx.has_arbiter && response.needs_lease;
+        self.needs_lock = self.permit.has_arbiter && response.needs_lease;
         self.lock.exited = Arc::clone(&response.exited);
         // A leader without job leases takes a nomination for a tenure, although another node may hold the job.
         let is_mistaken = is_nominated && self.tenure.is_none() && !response.needs_lease;
         if is_mistaken {
-            self.end_tenure(ctx, now);
+            self.end_tenure(ctx, out, now);
         } else if !self.has_key() {
-            self.end_permit(ctx, now);
+            self.end_permit(ctx, out, now);
         } else if !response.needs_lease {
             self.unleased_until = self.permit.worker.until();
             self.release_lease(ctx, now);
@@ -188,45 +200,57 @@ impl Job {
             self.lease = Some(Lessee::new(answer.version, answer.sent, length));
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
-        self.begin_or_extend(ctx, now, before);
+        self.begin_or_extend(out, now, before);
     }
 
     /// Reports the tenure if it begins, or if its end is no longer `before`.
-    fn begin_or_extend(&mut self, ctx: &mut Context, now: Time, before: Time) {
+    fn begin_or_extend(&mut self, out: &mut WorkOutputs, now: Time, before: Time) {
         // A tenure under a lock begins in `update_lock`.
         let may_work = now < self.until() && (self.tenure.is_some() || self.lock.held.is_none());
         if may_work && (self.tenure.is_none() || self.until() != before) {
             self.tenure.get_or_insert((token_of(self.permit.worker.version()), now));
-            self.report(ctx);
+            self.report(out);
         }
     }
 
     /// Requests or releases the lock, and begins, extends or ends the tenure by it.
-    fn update_lock(&mut self, tasks: &mut Tasks, io: &mut Io<'_>, view: &JobView) -> Interest {
+    fn update_lock(
+        &mut self,
+        tasks: &mut Tasks,
+        io: &mut Io<'_>,
+        out: &mut WorkOutputs,
+        view: &JobView,
+    ) -> Interest {
         let now = io.now;
-        self.expire(io.ctx, now);
+        self.expire(io.ctx, out, now);
         if view.is_failing && self.lock.waited(now) > io.ctx.settings.leader_lease() * 2 {
-            self.end_permit(io.ctx, now); // another nominee may be able to write
+            self.end_permit(io.ctx, out, now); // another nominee may be able to write
         }
         let before = self.until();
         self.cleared_until = view.clearance.until();
         let is_alone =
-            !io.ctx.has_peers || now >= self.answered_at + io.ctx.settings.leader_lease();
+            view.policy.lacks_peers || now >= self.answered_at + io.ctx.settings.leader_lease();
         let is_cleared = now < self.cleared_until && matches!(view.tokens, TokenSource::Lock(_));
         let is_working = self.tenure.is_some() || self.stopping.is_some();
         let is_wanted = (self.needs_lock && self.has_key())
             || if is_working { self.lock.held.is_some() } else { is_alone && is_cleared };
         self.lock.update(tasks, io, job_of(&self.name).unwrap_or_default(), is_wanted);
         if !is_working {
-            self.begin_under_lock(tasks, io, view);
+            self.begin_under_lock(tasks, io, out, view);
         } else if self.tenure.is_some() {
-            self.expire(io.ctx, now);
-            self.begin_or_extend(io.ctx, now, before);
+            self.expire(io.ctx, out, now);
+            self.begin_or_extend(out, now, before);
         }
         self.lock.interest().max(if is_alone { Interest::Waiting } else { Interest::None })
     }
 
-    fn begin_under_lock(&mut self, tasks: &mut Tasks, io: &mut Io<'_>, view: &JobView) {
+    fn begin_under_lock(
+        &mut self,
+        tasks: &mut Tasks,
+        io: &mut Io<'_>,
+        out: &mut WorkOutputs,
+        view: &JobView,
+    ) {
         // The last holder may have exchanged the lock for a plain permit. Only a later read rules that out.
         let Some(held) = self.lock.held.filter(|held| held.since <= view.as_of) else { return };
         let token = match view.tokens {
@@ -238,7 +262,7 @@ impl Job {
         match token.filter(|_| io.now < self.until()) {
             Some(token) => {
                 self.tenure = Some((token, io.now));
-                self.report(io.ctx);
+                self.report(out);
             }
             None => self.lock.retry_later(tasks, io),
         }
@@ -256,6 +280,8 @@ pub(crate) struct Jobs {
     dropped_locks: Vec<RunId>,
     /// Whether a lost job stays with this node until the application resigns it.
     pub(crate) confirms: bool,
+    /// Whether jobs need a lease from the voters.
+    pub(crate) takes_leases: bool,
 }
 
 impl Jobs {
@@ -308,7 +334,7 @@ impl Jobs {
             answered_at: now,
         };
         self.jobs.insert(id, job);
-        if ctx.has_job_leases || ctx.has_arbiter {
+        if self.takes_leases || departures.has_arbiter {
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
         Ok(())
@@ -317,6 +343,7 @@ impl Jobs {
     pub(super) fn withdraw(
         &mut self,
         ctx: &mut Context,
+        out: &mut WorkOutputs,
         now: Time,
         departures: &mut Departures,
         name: Option<&str>,
@@ -324,7 +351,7 @@ impl Jobs {
         let jobs = self.jobs.iter().filter(|(_, job)| name.is_none() || job_of(&job.name) == name);
         for id in jobs.map(|(id, _)| *id).collect::<Vec<_>>() {
             let Some(mut job) = self.jobs.remove(&id) else { continue };
-            job.end_tenure(ctx, now);
+            job.end_tenure(ctx, out, now);
             job.confirm_stop(ctx, now);
             self.dropped_leases.extend(job.take_release());
             self.dropped_locks.extend(job.lock.released);
@@ -334,10 +361,17 @@ impl Jobs {
 
     /// Gives a job back if this node holds it in this term, or has lost that tenure. The node remains a
     /// candidate.
-    pub(crate) fn resign(&mut self, ctx: &mut Context, now: Time, name: &str, term: u64) {
+    pub(crate) fn resign(
+        &mut self,
+        ctx: &mut Context,
+        out: &mut WorkOutputs,
+        now: Time,
+        name: &str,
+        term: u64,
+    ) {
         let Some(job) = self.job_id(name).and_then(|id| self.jobs.get_mut(&id)) else { return };
         if job.tenure.is_some_and(|(held, _)| held == term) {
-            job.end_tenure(ctx, now);
+            job.end_tenure(ctx, out, now);
         }
         if job.stopping == Some(term) {
             job.confirm_stop(ctx, now);
@@ -359,11 +393,12 @@ impl Jobs {
     pub(crate) fn leases(
         &mut self,
         ctx: &mut Context,
+        out: &mut WorkOutputs,
         now: Time,
     ) -> (Vec<(JobLeaseRow, Time)>, Vec<JobLeaseRow>) {
         let (mut leases, mut releases) = (Vec::new(), std::mem::take(&mut self.dropped_leases));
         for job in self.jobs.values_mut() {
-            job.expire(ctx, now);
+            job.expire(ctx, out, now);
             releases.extend(job.take_release());
             leases.extend(job.lease.map(|lease| {
                 let (version, intent) = (lease.version(), lease.intent());
@@ -378,13 +413,14 @@ impl Jobs {
         &mut self,
         tasks: &mut Tasks,
         io: &mut Io<'_>,
+        out: &mut WorkOutputs,
         view: &JobView,
     ) -> Interest {
         self.dropped_locks.drain(..).for_each(|id| tasks.remove(io, id));
         let mut interest = Interest::None;
         let regular = io.now + io.ctx.settings.leader_lease() / 10;
         for job in self.jobs.values_mut() {
-            interest = interest.max(job.update_lock(tasks, io, view));
+            interest = interest.max(job.update_lock(tasks, io, out, view));
             let end = if job.tenure.is_some() { job.until() } else { Time::NEVER };
             io.ctx.timers.arm_by(end.min(regular), CoordinationTimer::JobLeases);
         }
@@ -395,6 +431,7 @@ impl Jobs {
     pub(crate) fn on_grant(
         &mut self,
         ctx: &mut Context,
+        out: &mut WorkOutputs,
         now: Time,
         row: JobLeaseRow,
         count: impl FnOnce(&mut Lessee),
@@ -404,10 +441,10 @@ impl Jobs {
                 && name_hash(&job.name) == row.job
         };
         if let Some(job) = self.jobs.values_mut().find(is_named) {
-            job.expire(ctx, now);
+            job.expire(ctx, out, now);
             let before = job.until();
             job.lease.as_mut().map(count);
-            job.begin_or_extend(ctx, now, before);
+            job.begin_or_extend(out, now, before);
         }
     }
 }

@@ -17,6 +17,7 @@ mod key_set;
 mod leader;
 mod machine_note;
 mod mixed_sharing;
+mod outputs;
 mod permit;
 mod sharing;
 mod slots;
@@ -32,6 +33,7 @@ use std::sync::Arc;
 
 use crate::api::error::Result;
 use crate::context::Context;
+use crate::coordination::times::PermitTimes;
 use crate::ids::GroupId;
 use crate::membership::roles::{GroupMember, Role};
 use crate::messaging::groups::{GroupWork, KeyListRequest, SharedWork};
@@ -41,6 +43,7 @@ use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use assignment::Ask;
 use departures::Departures;
+use outputs::WorkOutputs;
 use permit::Permit;
 use wire::WorkResponse;
 
@@ -61,9 +64,18 @@ pub(crate) struct Work {
     pub(crate) jobs: Jobs,
     departures: Departures,
     pub(crate) leader: Leader,
+    pub(crate) outputs: WorkOutputs,
 }
 
 impl Work {
+    pub(crate) const fn use_arbiter(&mut self) {
+        self.departures.has_arbiter = true;
+    }
+
+    /// Returns the times of the permits that this node gives as the leader.
+    pub(crate) fn permit_times(&self, ctx: &Context) -> PermitTimes {
+        PermitTimes::of(ctx, self.departures.has_arbiter)
+    }
     pub(crate) fn group(&self, id: GroupId) -> Option<&KeyWork> {
         self.groups.get(&id)
     }
@@ -110,7 +122,7 @@ impl Work {
 
     /// Ends the candidacy for a job, or for all, and gives back what this node holds.
     pub(crate) fn drop_jobs(&mut self, ctx: &mut Context, now: Time, name: Option<&str>) {
-        self.jobs.withdraw(ctx, now, &mut self.departures, name);
+        self.jobs.withdraw(ctx, &mut self.outputs, now, &mut self.departures, name);
     }
 
     /// Ends the work of an expired permit. Returns the name of its group or job, and the request for the
@@ -123,12 +135,15 @@ impl Work {
         term: Option<u64>,
     ) -> Option<(Arc<str>, Ask)> {
         if let Some(job) = self.jobs.by_timer(id) {
-            return Some((Arc::clone(&job.name), job.ask(ctx, now, term)?));
+            return Some((Arc::clone(&job.name), job.ask(ctx, &mut self.outputs, now, term)?));
         }
         let Some(group) = self.groups.get_mut(&GroupId(id)) else {
             return self.departures.ask(ctx, now, id, term);
         };
-        Some((Arc::clone(&group.name), group.ask(ctx, now, &mut self.departures, term)?))
+        Some((
+            Arc::clone(&group.name),
+            group.ask(ctx, &mut self.outputs, now, &mut self.departures, term)?,
+        ))
     }
 
     /// Handles a response of the leader about the group or job with this name.
@@ -141,7 +156,7 @@ impl Work {
     ) {
         self.departures.on_answer(ctx, now, name, &response.assignment);
         if let Some(job) = self.jobs.iter_mut().find(|job| *job.name == *name) {
-            job.on_answer(ctx, now, response);
+            job.on_answer(ctx, &mut self.outputs, now, response);
         }
         if let Some(group) = self.groups.values_mut().find(|group| *group.name == *name) {
             group.on_assignment(ctx, now, &response.assignment);

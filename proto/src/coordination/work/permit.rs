@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::api::level::LogLevel;
 use crate::context::Context;
-use crate::coordination::times::stop_time_after;
+use crate::coordination::times::{PermitTimes, stop_time_after};
 use crate::coordination::work::assignment::{Ask, Assignment, Change, Offer, Worker};
 use crate::coordination::work::wire::has_room_for_exceptions;
 use crate::support::retransmit::Retransmit;
@@ -21,6 +21,7 @@ const FIRST_RESEND: Duration = Duration::from_millis(50);
 /// A worker, and the timer that renews its permit.
 pub(super) struct Permit {
     pub(super) worker: Worker,
+    pub(super) has_arbiter: bool,
     timer: CoordinationTimer,
     /// Duration of the last permit, as the leader has stated it.
     length: Duration,
@@ -31,9 +32,10 @@ pub(super) struct Permit {
 impl Permit {
     /// Returns the permit of a worker that begins at this moment. [`CoordinationTimer::GroupLease`] with this id
     /// renews it.
-    pub(super) fn new(ctx: &Context, now: Time, id: u64) -> Self {
-        let length = ctx.permit_times().permit;
+    pub(super) fn new(ctx: &Context, now: Time, id: u64, has_arbiter: bool) -> Self {
+        let length = PermitTimes::of(ctx, has_arbiter).permit;
         Self {
+            has_arbiter,
             worker: Worker::new(now),
             timer: CoordinationTimer::GroupLease(id),
             length,
@@ -104,7 +106,9 @@ impl Permit {
         if !self.worker.accepts(now, answer) {
             return None;
         }
-        if std::mem::replace(&mut self.length, answer.permit) != answer.permit {
+        // With an arbiter, the length of a permit varies, and nodes can have different leases.
+        if std::mem::replace(&mut self.length, answer.permit) != answer.permit && !self.has_arbiter
+        {
             warn_of_other_lease(ctx, answer.permit);
         }
         self.urgent.take_if(|(since, _)| answer.sent >= *since);
@@ -120,8 +124,7 @@ impl Permit {
 
 fn warn_of_other_lease(ctx: &mut Context, permit: Duration) {
     let own = ctx.settings.leader_lease();
-    // With an arbiter, the length of a permit varies, and nodes can have different leases.
-    if permit != ctx.permit_times().permit && !ctx.has_arbiter {
+    if permit != PermitTimes::of(ctx, false).permit {
         let text = format!(
             "leader_lease_millis is {} here and {} at the leader: exclusive work and jobs use the \
              leader's value; give all nodes the same",

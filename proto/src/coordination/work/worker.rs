@@ -10,6 +10,7 @@ use crate::coordination::work::assignment::{Ask, Assignment};
 use crate::coordination::work::departures::Departures;
 use crate::coordination::work::exclusive::Exclusive;
 use crate::coordination::work::group::KeyWork;
+use crate::coordination::work::outputs::WorkOutputs;
 use crate::coordination::work::sharing::{
     Moves, Sharing, WORK_DELAY, check_weight, checked_keys, shares_otherwise,
 };
@@ -133,12 +134,13 @@ impl KeyWork {
     pub(super) fn ask(
         &mut self,
         ctx: &mut Context,
+        out: &mut WorkOutputs,
         now: Time,
         departures: &mut Departures,
         term: Option<u64>,
     ) -> Option<Ask> {
         self.expire(ctx, now);
-        self.check_application(ctx, now);
+        self.check_application(ctx, out, now);
         let work = self.exclusive.as_mut()?;
         if work.weight == 0 && work.permit.worker.has_stopped() {
             self.give_back(ctx, now, departures);
@@ -161,12 +163,12 @@ impl KeyWork {
     }
 
     /// Requests a sign of life from the application, and takes its keys away if it hangs.
-    fn check_application(&mut self, ctx: &mut Context, now: Time) {
+    fn check_application(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
         let Some(work) = &mut self.exclusive else { return };
         if work.check_program(ctx, now, &self.name) {
             self.take_keys(ctx, now);
-        } else if ctx.reads_work_notices && work.watchdog.probe(now, ctx.work_timeout()) {
-            ctx.work_notices.push_back(WorkNotice::GroupProbe { group: self.id.0 });
+        } else if out.are_read && work.watchdog.probe(now, ctx.work_timeout()) {
+            out.notices.push_back(WorkNotice::GroupProbe { group: self.id.0 });
         }
     }
 

@@ -7,16 +7,12 @@ use crate::coordination::arbiter::store::{StoreRequest, StoreResponse};
 use crate::coordination::arbiter::trouble::ArbiterTrouble;
 use crate::engine::Engine;
 use crate::time::Time;
-use crate::timers::CoordinationTimer;
 
 impl Engine {
     /// Lets a store decide who leads and who wins a claim. The driver calls this once, before any other
     /// input, and only without lighthouses.
     pub(crate) fn use_arbiter(&mut self, now: Time) {
-        self.membership.ctx.has_arbiter = true;
-        self.coordination.arbiter = Some(Box::new(Arbiter::new(&self.membership.ctx)));
-        self.coordination.quorum.use_arbiter();
-        self.membership.ctx.timers.arm(now, CoordinationTimer::Arbiter);
+        self.coordination.use_arbiter(&mut self.membership.ctx, now);
     }
 
     pub(crate) const fn has_arbiter(&self) -> bool {

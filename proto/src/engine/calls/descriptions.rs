@@ -17,8 +17,10 @@ impl Engine {
         self.membership.descriptions.set_own(about);
         let me = self.membership.ctx.me();
         let is_unnamed = me.identity.name.starts_with(&me.address.to_string());
-        self.membership.ctx.host =
-            (is_unnamed && is_valid_name(&about.host)).then(|| about.host.as_str().into());
+        self.coordination.set_host(
+            (is_unnamed && is_valid_name(&about.host)).then(|| about.host.as_str().into()),
+        );
+        self.membership.ctx.host.clone_from(&self.coordination.tasks.host);
     }
 
     /// Asks the healthy members whose description is missing, and from now on each new member.

@@ -6,7 +6,6 @@ use crate::api::error::Result;
 use crate::api::validity::Lease;
 use crate::coordination::holds::{HoldKey, Order, WorkState};
 use crate::coordination::tasks::Tasks;
-use crate::coordination::times::stopping_part_of;
 use crate::engine::Engine;
 use crate::messaging::groups::Group;
 use crate::time::Time;
@@ -14,21 +13,19 @@ use crate::time::Time;
 impl Engine {
     /// Makes the engine follow the application's work. Call this before any input.
     pub(crate) fn use_holds(&mut self) {
-        self.membership.ctx.lease_reports.get_or_insert_default();
+        self.coordination.work.outputs.leases.get_or_insert_default();
         self.confirm_lost_jobs();
     }
 
     /// Sets whether the leader's tenure expires early enough for its work to stop within the lease.
     pub(crate) fn reserve_stop_time(&mut self, reserves: bool) {
-        let lease = self.membership.ctx.settings.leader_lease();
-        self.coordination.holds.lead_margin =
-            if reserves { stopping_part_of(lease) } else { Duration::ZERO };
+        self.coordination.holds.reserve_stop_time(&self.membership.ctx, reserves);
     }
 
     /// Advances the holds, and returns one that may have changed. After each input, call this until it
     /// returns `None`, and only then take the other outputs.
     pub(crate) fn poll_hold_change(&mut self, now: Time) -> Option<HoldKey> {
-        self.membership.ctx.lease_reports.as_ref()?;
+        self.coordination.work.outputs.leases.as_ref()?;
         self.coordination.read_deciders(&mut self.membership.ctx, now);
         let (key, orders) = self.coordination.holds.advance(&mut self.membership.ctx, now)?;
         for order in orders {

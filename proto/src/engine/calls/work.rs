@@ -18,8 +18,7 @@ impl Engine {
     /// Returns the next report about exclusive work and jobs. Call it whenever you call
     /// [`poll_notice`](Self::poll_notice). The engine requests no signs of life before the first call.
     pub fn poll_work_notice(&mut self) -> Option<WorkNotice> {
-        self.membership.ctx.reads_work_notices = true;
-        self.membership.ctx.work_notices.pop_front()
+        self.coordination.work.outputs.poll_notice()
     }
 
     /// Shares keys with the other members of a group that do so, in proportion to their weights.
@@ -136,7 +135,8 @@ impl Engine {
     /// Gives a job back if this node holds it in this term. The program has stopped. The node remains a
     /// candidate, after all others.
     pub fn resign_job(&mut self, now: Time, name: &str, term: u64) {
-        self.coordination.work.jobs.resign(&mut self.membership.ctx, now, name, term);
+        let Work { jobs, outputs, .. } = &mut self.coordination.work;
+        jobs.resign(&mut self.membership.ctx, outputs, now, name, term);
     }
 
     /// Returns whether this node asks the leader for exclusive work or for a job.

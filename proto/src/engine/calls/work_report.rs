@@ -37,7 +37,7 @@ impl Engine {
         let mut survey = Survey::new(query, Time::ZERO, Duration::ZERO, None, peers);
         while let Some(request) = survey.next_request(Time::ZERO, 0) {
             let answer = |(engine, now): &&(&Self, Time)| {
-                engine.coordination.work_answer(&engine.membership.ctx, *now, &request.question)
+                engine.coordination.work_answer(*now, &request.question)
             };
             // An answer without room makes its member count as unanswered.
             survey.on_answer(0, by_name.get(&request.member).map(answer).as_deref()).ok();

@@ -20,7 +20,7 @@ use crate::coordination::arbiter::store::{Access, Lane, ReadTime, StoreResponse}
 use crate::coordination::register::LINGER;
 use crate::coordination::tasks::encoding::holder_of;
 use crate::coordination::tasks::entry::{LockEntry, LockState};
-use crate::coordination::tasks::operation::{Found, Verdict};
+use crate::coordination::tasks::operation::{Found, StoreState, Verdict};
 use crate::coordination::tasks::registers::{Request, Response};
 use crate::support::invariant::Invariant;
 use crate::support::paged::{PagedMap, PagedSet};
@@ -129,6 +129,7 @@ impl Sample {
     fn apply(
         &self,
         ctx: &Context,
+        store: &StoreState,
         now: Time,
         known: Option<&Known>,
         requests: &mut [Request],
@@ -150,6 +151,7 @@ impl Sample {
                 recovery: aged(self.header.recovery, now.since(self.received)),
                 holder_delay: row.map_or(Duration::ZERO, |row| holder_delay(row.expired_for)),
                 is_forsaken: row.is_some_and(|row| row.expired_for > LONGEST_OUTAGE),
+                store: Some(store),
                 ..Found::new(&content, now, self.least_token(now))
             };
             let result = operation.apply(ctx, found).map(|(change, verdict)| {
@@ -228,21 +230,21 @@ impl RowRegisters {
     }
 
     /// Sends what is due. Returns the time of the next thing to do.
-    pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
+    pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, store: &StoreState) -> Time {
         self.prune(now, ctx.settings.leader_lease());
         let wanted = if self.has_waiting_names() { self.due } else { Time::NEVER };
         let due = wanted.min(self.lane.probe_at()).max(self.free_at());
         if now < due {
             return due;
         }
-        if !may_decide {
+        if !store.may_decide {
             return now + LONGEST_PAUSE;
         }
         if now >= self.lane.probe_at() {
             self.names.get_or_default(PROBE).is_unsettled = true;
             self.make_ready(PROBE, now);
         }
-        self.exchange(ctx, now);
+        self.exchange(ctx, now, store);
         self.lane.probe_at()
     }
 
@@ -270,7 +272,7 @@ impl RowRegisters {
         }
     }
 
-    fn exchange(&mut self, ctx: &mut Context, now: Time) {
+    fn exchange(&mut self, ctx: &mut Context, now: Time, store: &StoreState) {
         let admitted = self.admit_queued();
         let sample = &mut self.sample;
         if self.ready.iter().filter_map(|key| self.names.get(key)).any(|name| name.is_overtaken) {
@@ -292,7 +294,7 @@ impl RowRegisters {
             let can_guess = expects_vacancy || known.is_some() || name.requests.iter().all(is_new);
             name.sent = Some(name.requests.len());
             name.draft = can_guess.then(|| {
-                sample.apply(ctx, now, known.as_ref(), &mut name.requests, name.is_unsettled)
+                sample.apply(ctx, store, now, known.as_ref(), &mut name.requests, name.is_unsettled)
             });
             let mut write = name.draft.as_ref().and_then(|draft| draft.write.clone());
             // A failed write expects a vacant row with a lower token. During a recovery, the header rejects it, and
@@ -336,7 +338,7 @@ impl RowRegisters {
         began: Time,
         now: Time,
         response: StoreResponse,
-        knows_leader: bool,
+        store: &StoreState,
     ) {
         let lease = ctx.settings.leader_lease();
         match (self.in_flight.remove(&token).invariant("a response has a request"), response) {
@@ -345,8 +347,8 @@ impl RowRegisters {
                 if token == self.unhindered || took < self.round_trip {
                     self.round_trip = took;
                 }
-                self.on_exchange(ctx, began, now, keys, response);
-                self.check_header(ctx, now, knows_leader);
+                self.on_exchange(ctx, store, began, now, keys, response);
+                self.check_header(ctx, now, store.knows_leader);
             }
             (Some(InFlight::Exchange(keys, _)), _) => {
                 for key in keys {
@@ -359,7 +361,7 @@ impl RowRegisters {
                 }
             }
             (Some(InFlight::Doubt(header, knew_leader)), StoreResponse::Read(leader)) => {
-                let time = ReadTime::of(ctx, began, now, &leader);
+                let time = ReadTime::of(ctx, store.policy, began, now, &leader);
                 let doubt = Doubt::of(leader.record.as_ref(), knew_leader, lease, time);
                 self.recover(ctx, now, header, doubt.left);
             }
@@ -370,6 +372,7 @@ impl RowRegisters {
     fn on_exchange(
         &mut self,
         ctx: &mut Context,
+        store: &StoreState,
         began: Time,
         now: Time,
         keys: Vec<ClaimKey>,
@@ -381,7 +384,7 @@ impl RowRegisters {
         self.sample = Sample { received: now, clock, header, token };
         for key in keys {
             let mut name = self.names.remove(&key).unwrap_or_default();
-            self.on_outcome(ctx, began, now, key, &mut name, rows.remove(&key));
+            self.on_outcome(ctx, store, began, key, &mut name, rows.remove(&key));
             let is_open = !name.requests.is_empty();
             if is_open || name.known.is_some() {
                 self.names.insert(key, name);
@@ -414,12 +417,13 @@ impl RowRegisters {
     fn on_outcome(
         &mut self,
         ctx: &Context,
+        store: &StoreState,
         began: Time,
-        now: Time,
         key: ClaimKey,
         name: &mut Name,
         outcome: Option<RowOutcome>,
     ) {
+        let now = self.sample.received;
         let sent = name.sent.take().unwrap_or(0);
         let mut results = match (outcome, name.draft.take()) {
             (Some(RowOutcome::Written(version)), Some(Draft { results, write: Some(new) })) => {
@@ -437,7 +441,8 @@ impl RowRegisters {
                 let is_free = row.as_ref().is_some_and(|row| row.content.value.is_empty());
                 let known = &*name.known.insert(Known { row, received: now });
                 let requests = &mut name.requests[..sent];
-                let draft = self.sample.apply(ctx, now, Some(known), requests, name.is_unsettled);
+                let draft =
+                    self.sample.apply(ctx, store, now, Some(known), requests, name.is_unsettled);
                 if draft.write.is_some() {
                     name.is_overtaken = is_free && !name.is_unsettled;
                     return;
