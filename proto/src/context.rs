@@ -81,9 +81,6 @@ pub(crate) struct Context {
     pub(crate) policy: Policy,
     /// When any process has last exited or left a group, as far as this node knows. Zero if none has.
     pub(crate) last_departure: Time,
-    pub(crate) host: Option<Arc<str>>,
-    pub(crate) follows_outage: bool,
-    pub(crate) unreached_seeds: Option<Arc<str>>,
 }
 
 impl Context {
@@ -112,9 +109,6 @@ impl Context {
 
             policy: Policy::default(),
             last_departure: Time::ZERO,
-            host: None,
-            follows_outage: false,
-            unreached_seeds: None,
         }
     }
 
@@ -122,11 +116,6 @@ impl Context {
     pub(crate) fn me(&self) -> MemberRecord {
         // The local node is inserted by `Engine::new` and never removed.
         self.members.get(SELF).map_or_else(placeholder, Member::record)
-    }
-
-    pub(crate) fn label(&self) -> Arc<str> {
-        let name = self.me().identity.name;
-        self.host.as_ref().map(|host| format!("{name}@{host}").into()).unwrap_or(name)
     }
 
     /// The short id of the local node.

@@ -1,6 +1,7 @@
 //! What the parts of a map use, and their outputs.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::packet::Packet;
@@ -22,6 +23,15 @@ const SLICE_PAUSE: Duration = Duration::from_micros(200);
 /// Identifies a map. It is the checksum of its name.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct MapId(pub(crate) u64);
+
+/// What the maps need to know about the coordination of this node.
+#[derive(Default)]
+pub(crate) struct LocalFacts {
+    /// How the records of holds name this node to operators.
+    pub(crate) label: Arc<str>,
+    /// Whether requests to the store have failed shortly before its last response.
+    pub(crate) follows_outage: bool,
+}
 
 /// The result of a call.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,6 +87,7 @@ pub(super) struct Io<'a> {
     pub(super) now: Time,
     pub(super) map: MapId,
     pub(super) out: &'a mut Outputs,
+    pub(super) local: &'a LocalFacts,
 }
 
 impl Io<'_> {

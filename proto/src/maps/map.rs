@@ -289,7 +289,7 @@ impl OpenMap {
             self.primary = leads.then(|| {
                 io.ctx.log(
                     LogLevel::Info,
-                    format!("{} is the primary of the map {name:?}", io.ctx.label()),
+                    format!("{} is the primary of the map {name:?}", io.local.label),
                 );
                 let replica = self
                     .session

@@ -56,6 +56,7 @@ const LOCAL_TURNS: usize = 4;
 pub(crate) struct Maps {
     pub(crate) group: GroupId,
     pub(crate) out: Outputs,
+    pub(crate) local: io::LocalFacts,
     open: PagedMap<MapId, OpenMap>,
     /// The short ids of the other members of the group, sorted.
     members: Vec<u32>,
@@ -66,6 +67,7 @@ pub(crate) struct Maps {
 impl Maps {
     pub(crate) fn in_group(group: GroupId) -> Self {
         Self {
+            local: Default::default(),
             group,
             out: Outputs::default(),
             open: PagedMap::new(),
@@ -83,7 +85,7 @@ impl Maps {
     ) -> Option<R> {
         let map = self.open.get_mut(&id)?;
         map.is_due = true;
-        Some(input(map, &mut Io { ctx, now, map: id, out: &mut self.out }))
+        Some(input(map, &mut Io { ctx, now, map: id, out: &mut self.out, local: &self.local }))
     }
 
     fn with_each(
@@ -94,7 +96,7 @@ impl Maps {
     ) {
         for (id, map) in self.open.iter_mut() {
             map.is_due = true;
-            input(map, &mut Io { ctx, now, map: *id, out: &mut self.out });
+            input(map, &mut Io { ctx, now, map: *id, out: &mut self.out, local: &self.local });
         }
     }
 
@@ -245,7 +247,7 @@ impl Maps {
                 self.open.iter_mut().filter(|(_, map)| map.is_due || map.decider != decider)
             {
                 (map.is_due, map.decider) = (false, decider);
-                map.step(&mut Io { ctx, now, map: *id, out: &mut self.out });
+                map.step(&mut Io { ctx, now, map: *id, out: &mut self.out, local: &self.local });
             }
             if self.out.local_packets.is_empty() {
                 break;
@@ -272,7 +274,7 @@ impl Maps {
 
     pub(crate) fn end_all(&mut self, ctx: &mut Context, now: Time) {
         for (id, map) in std::mem::take(&mut self.open) {
-            map.end_map(&mut Io { ctx, now, map: id, out: &mut self.out });
+            map.end_map(&mut Io { ctx, now, map: id, out: &mut self.out, local: &self.local });
         }
     }
 }

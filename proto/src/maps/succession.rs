@@ -104,7 +104,7 @@ impl Succession {
         if !may_decide {
             return None;
         }
-        let most_held = self.tolerable_lease(io.ctx, record, is_one_machine)?;
+        let most_held = self.tolerable_lease(io, record, is_one_machine)?;
         (most_held == Duration::MAX || self.held? <= most_held)
             .then_some(Intent::Restart { most_held })
     }
@@ -113,10 +113,11 @@ impl Succession {
     /// Restarting beside such a copy would give the map two primaries.
     fn tolerable_lease(
         &self,
-        ctx: &Context,
+        io: &Io<'_>,
         record: &MapRecord,
         is_one_machine: bool,
     ) -> Option<Duration> {
+        let ctx = &*io.ctx;
         let lease = ctx.settings.leader_lease();
         let others = || record.copies.iter().filter(|copy| copy.id != ctx.short_id());
         let have_left = others().all(|copy| has_left(ctx, copy));
@@ -133,7 +134,7 @@ impl Succession {
         }
         // Silent copies may be behind a partition, where they serve until the lease expires. After an outage, they also
         // need time to reconnect, and a new node needs time to find them.
-        let reprieve = if ctx.follows_outage { 3 * lease } else { lease };
+        let reprieve = if io.local.follows_outage { 3 * lease } else { lease };
         let are_silent = !others().any(|copy| is_healthy(ctx, copy.id));
         (are_silent && self.expired_for >= reprieve).then_some(Duration::ZERO)
     }

@@ -68,6 +68,8 @@ pub(super) struct Discovery {
     /// Whether an announcement is due although other members are known.
     pub(super) announce_due: bool,
     seed_search: SeedSearch,
+    /// Why this node cannot know yet whether other members exist. The driver sets it.
+    unreached_seeds: Option<Arc<str>>,
 }
 
 impl Discovery {
@@ -83,6 +85,7 @@ impl Discovery {
             announce_pause: FIRST_ANNOUNCE_PAUSE,
             announce_due: true,
             seed_search: SeedSearch::Open,
+            unreached_seeds: None,
         }
     }
 }
@@ -127,15 +130,19 @@ impl Membership {
         reason: Option<Arc<str>>,
     ) {
         let search = &mut self.discovery.seed_search;
-        if *search == SeedSearch::SettledByMember || self.ctx.unreached_seeds == reason {
+        if *search == SeedSearch::SettledByMember || self.discovery.unreached_seeds == reason {
             return;
         }
         *search = if reason.is_none() { SeedSearch::Settled } else { SeedSearch::Open };
         if reason.is_none() {
             self.end_search(layers, now);
         }
-        self.ctx.unreached_seeds = reason;
+        self.discovery.unreached_seeds = reason;
         layers.on_event(self, now, MembershipEvent::SearchChanged);
+    }
+
+    pub(crate) const fn unreached_seeds(&self) -> Option<&Arc<str>> {
+        self.discovery.unreached_seeds.as_ref()
     }
 
     /// Returns the flag about seeds for this node's side of a table exchange.
@@ -152,7 +159,7 @@ impl Membership {
         flags: u8,
     ) {
         let id = self.ctx.members.by_short_id(speaker).filter(|id| self.is_healthy_other(*id));
-        if flags & SEEDS_SETTLED != 0 && id.is_some() && self.ctx.unreached_seeds.is_some() {
+        if flags & SEEDS_SETTLED != 0 && id.is_some() && self.unreached_seeds().is_some() {
             self.set_unreached_seeds(layers, now, None);
             self.discovery.seed_search = SeedSearch::SettledByMember;
         }

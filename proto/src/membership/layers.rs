@@ -61,7 +61,7 @@ pub(crate) enum MembershipEvent<'a> {
     CutEnded {
         departure: Time,
     },
-    /// `Context::unreached_seeds` has changed.
+    /// The result of [`Membership::unreached_seeds`] has changed.
     SearchChanged,
     /// Other nodes know this one from now on.
     Established,

@@ -304,7 +304,6 @@ impl Arbiter {
             self.outage_lingers_until = now + self.timing.lease + store::LONGEST_TIMEOUT;
         }
         self.registers.store.follows_outage = now < self.outage_lingers_until;
-        ctx.follows_outage = self.follows_outage();
         if let Some(began) = self.registers.rows.lane.finish(now, token, &response) {
             let StoreRegisters { rows, store, .. } = self.informed_registers();
             rows.on_response(ctx, token, began, now, response, store);

@@ -46,7 +46,7 @@ impl Coordination {
         let keys = self.has_arbiter().then(|| membership.ring().ids());
         let (Some(arbiter), Some(keys)) = (&mut self.arbiter, keys) else { return };
         arbiter.set_keys(keys.iter().map(|id| id.0).collect());
-        let seeds = membership.ctx.unreached_seeds.as_ref().cloned();
+        let seeds = membership.unreached_seeds().cloned();
         let term = arbiter.check(&mut membership.ctx, now, local, seeds.as_deref());
         self.work.outputs.report_lead(std::mem::take(&mut arbiter.holder.leases));
         let times = self.work.permit_times(&membership.ctx);

@@ -126,7 +126,7 @@ impl Coordination {
             MembershipEvent::Forgotten(name) => self.quorum.unlearn(name),
             MembershipEvent::TableReceived(short_id) => self.compare_lists(ctx, now, short_id),
             MembershipEvent::SearchChanged => {
-                self.claims.set_unreached_seeds(membership.ctx.unreached_seeds.as_ref().cloned());
+                self.claims.set_unreached_seeds(membership.unreached_seeds().cloned());
                 self.with_claims(&mut membership.ctx, now, |_, _| ());
                 self.update_arbiter(membership, now);
             }

@@ -20,7 +20,6 @@ impl Engine {
         self.coordination.set_host(
             (is_unnamed && is_valid_name(&about.host)).then(|| about.host.as_str().into()),
         );
-        self.membership.ctx.host.clone_from(&self.coordination.tasks.host);
     }
 
     /// Asks the healthy members whose description is missing, and from now on each new member.

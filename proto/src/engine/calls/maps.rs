@@ -41,6 +41,7 @@ impl Engine {
             }
         };
         let maps = self.maps.get_or_insert_with(|| Box::new(Maps::in_group(group)));
+        maps.local.label = self.coordination.tasks.label(&self.membership.ctx);
         maps.add_map(&mut self.membership.ctx, now, name, options, machine)
     }
 
@@ -100,6 +101,8 @@ impl Engine {
     /// Lets the maps act. Call this after any inputs, and only then take the outputs.
     pub(crate) fn advance_maps(&mut self, now: Time) {
         let Some(mut maps) = self.maps.take() else { return };
+        maps.local.follows_outage =
+            self.coordination.arbiter.as_ref().is_some_and(|it| it.follows_outage());
         if std::mem::take(&mut map_frames::inbox(&mut self.messaging.groups).has_member_change) {
             let members = self
                 .messaging

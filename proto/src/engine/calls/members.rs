@@ -30,7 +30,7 @@ impl Engine {
     /// Returns why this node cannot know yet whether other members exist.
     #[must_use]
     pub(crate) fn unreached_seeds(&self) -> Option<&str> {
-        self.membership.ctx.unreached_seeds.as_ref().map(AsRef::as_ref)
+        self.membership.unreached_seeds().map(AsRef::as_ref)
     }
 
     /// Starts a table exchange with an address, even if a member uses it. Returns whether one is in
