@@ -19,11 +19,12 @@ use crate::hash;
 use crate::membership::members::{Member, MemberId, Members, SELF};
 use crate::membership::pauses::Pauses;
 use crate::membership::roles::RoleRecords;
-use crate::output::{Notice, Transmit};
+use crate::output::{Notice, StreamKind, Transmit};
 use crate::support::buffer_pool::Spare;
 use crate::support::gossip_queue::GossipQueue;
 use crate::time::Time;
 use crate::timers::{MembershipTimer, Timers};
+use crate::wire::report::to_stream;
 use crate::wire::{Carrier, Identity, MemberRecord, Message, Packet, PacketWriter, Record, Status};
 
 /// Minimum interval between two gossip rounds. With a fan-out of 3, this limits a node to 120 gossip
@@ -118,6 +119,16 @@ impl Context {
         self.members.get(SELF).map_or_else(placeholder, Member::record)
     }
 
+    /// The name of the local node.
+    pub(crate) fn name(&self) -> Arc<str> {
+        self.me().identity.name
+    }
+
+    /// Returns whether the process with this short id is a healthy member.
+    pub(crate) fn is_healthy(&self, short_id: u32) -> bool {
+        self.members.with_short_id(short_id).is_some_and(Member::is_healthy)
+    }
+
     /// The short id of the local node.
     pub(crate) fn short_id(&self) -> u32 {
         self.members.get(SELF).map_or(0, |me| me.short_id)
@@ -138,6 +149,11 @@ impl Context {
         self.rng.next_u64() % bound.max(1)
     }
 
+    /// A random number of whole microseconds below `bound`.
+    pub(crate) fn random_delay(&mut self, bound: Duration) -> Duration {
+        Duration::from_micros(self.below(bound.as_micros() as u64))
+    }
+
     pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             let other = self.below(last as u64 + 1);
@@ -152,21 +168,47 @@ impl Context {
         self.token
     }
 
-    /// Sends a message without any records.
-    pub(crate) fn send(&mut self, to: SocketAddr, message: &Message) {
+    /// Sends a message with the records that `write` adds, unless that returns false.
+    pub(crate) fn send_with(
+        &mut self,
+        to: SocketAddr,
+        message: &Message,
+        write: impl FnOnce(&mut PacketWriter<'_>) -> bool,
+    ) {
         let most = self.settings.max_datagram_bytes as usize;
         let mut bytes = self.spare.take();
-        PacketWriter::new(&mut bytes, self.cluster_tag, message, most);
-        self.transmits.push_back(Transmit::Datagram { to, bytes });
+        if write(&mut PacketWriter::new(&mut bytes, self.cluster_tag, message, most)) {
+            self.transmits.push_back(Transmit::Datagram { to, bytes });
+        } else {
+            self.spare.give(bytes);
+        }
+    }
+
+    /// Sends a message without any records.
+    pub(crate) fn send(&mut self, to: SocketAddr, message: &Message) {
+        self.send_with(to, message, |_| true);
     }
 
     /// Sends a message with a payload that fits into the smallest datagrams: 320 bytes always do.
     pub(crate) fn send_piece(&mut self, to: SocketAddr, message: &Message, payload: Vec<u8>) {
-        let most = self.settings.max_datagram_bytes as usize;
-        let mut bytes = self.spare.take();
-        PacketWriter::new(&mut bytes, self.cluster_tag, message, most)
-            .push(&Record::Piece(payload.into()));
-        self.transmits.push_back(Transmit::Datagram { to, bytes });
+        self.send_with(to, message, |packet| {
+            packet.push(&Record::Piece(payload.into()));
+            true
+        });
+    }
+
+    /// Starts the TCP exchange with this token, which is given up after `within`.
+    pub(crate) fn start_exchange(
+        &mut self,
+        to: SocketAddr,
+        token: u64,
+        message: &Message,
+        payload: &[u8],
+        within: Duration,
+    ) {
+        let (request, kind) =
+            (to_stream(self.cluster_tag, message, payload), StreamKind::Message { within });
+        self.transmits.push_back(Transmit::Stream { to, token, request, kind });
     }
 
     /// Schedules a gossip round for new information.
@@ -190,6 +232,14 @@ impl Context {
     /// Writes a line to the log.
     pub(crate) fn log(&mut self, level: LogLevel, text: String) {
         self.notices.push_back(Notice::Log(level, text));
+    }
+
+    pub(crate) fn info(&mut self, text: impl Into<String>) {
+        self.log(LogLevel::Info, text.into());
+    }
+
+    pub(crate) fn warn(&mut self, text: impl Into<String>) {
+        self.log(LogLevel::Warn, text.into());
     }
 
     /// Logs the message of an unencrypted datagram, if datagrams are traced. Records are only counted,
@@ -227,16 +277,11 @@ impl Context {
         to: SocketAddr,
         records: impl IntoIterator<Item = Record>,
     ) -> u64 {
-        let message = Message::Gossip { from: self.short_id() };
-        let most = self.settings.max_datagram_bytes as usize;
-        let mut bytes = self.spare.take();
-        let mut packet = PacketWriter::new(&mut bytes, self.cluster_tag, &message, most);
-        let sent = records.into_iter().filter(|record| packet.push(record)).count();
-        if sent > 0 {
-            self.transmits.push_back(Transmit::Datagram { to, bytes });
-        } else {
-            self.spare.give(bytes);
-        }
+        let mut sent = 0;
+        self.send_with(to, &Message::Gossip { from: self.short_id() }, |packet| {
+            sent = records.into_iter().filter(|record| packet.push(record)).count();
+            sent > 0
+        });
         sent as u64
     }
 }

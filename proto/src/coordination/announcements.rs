@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::api::node::Node;
 use crate::context::Context;
-use crate::limits::TERMS_PER_MILLI;
+use crate::coordination::lead::{MAX_TERM_JUMP, clock_term};
 use crate::membership::members::{MemberId, SELF};
 use crate::time::Time;
 use crate::wire::{ANNOUNCED_LEASES, LeaderAnnouncement, PacketWriter, Record};
@@ -25,12 +25,9 @@ const STALE: Duration = Duration::from_secs(3);
 const GOSSIP_DELAY: Duration = Duration::from_secs(5);
 /// Last part of that time, in which a node at rest pings members for a later announcement.
 const EXPIRING: Duration = Duration::from_secs(4);
-/// Maximum difference between an announced term and the highest known one: 139 years of the wall
-/// clock. It is this large because a machine without a battery-backed clock starts in 1970 or at
-/// its build date, and must follow the leader too.
-const MAX_TERM_JUMP: u64 = TERMS_PER_MILLI << 42;
 
 /// The latest leader announcement.
+#[derive(Default)]
 pub(crate) struct LeaderAnnouncements {
     own_lease: Duration,
     /// The announcement, and the time at which it arrived.
@@ -50,17 +47,8 @@ pub(crate) struct LeaderAnnouncements {
 }
 
 impl LeaderAnnouncements {
-    pub(crate) const fn new(own_lease: Duration) -> Self {
-        Self {
-            own_lease,
-            latest: None,
-            lease_seconds: None,
-            store_id: None,
-            transmits_left: 0,
-            is_new_leader: false,
-            reported: None,
-            reported_term: 0,
-        }
+    pub(crate) fn new(own_lease: Duration) -> Self {
+        Self { own_lease, ..Self::default() }
     }
 
     /// Returns the announcement, and the time at which it arrived.
@@ -76,7 +64,7 @@ impl LeaderAnnouncements {
     /// Returns whether a received announcement is later than the stored one.
     pub(crate) fn accepts(&mut self, ctx: &Context, now: Time, it: LeaderAnnouncement) -> bool {
         let latest = self.latest.map_or((0, 0), |(it, _)| (it.term, it.sequence));
-        let clock = ctx.wall_millis(now).saturating_mul(TERMS_PER_MILLI);
+        let clock = clock_term(ctx, now);
         if (it.term, it.sequence) < latest {
             // The next datagram, which may be the response to the sender, carries the latest one.
             self.transmits_left = self.transmits_left.max(1);

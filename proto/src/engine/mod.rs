@@ -109,6 +109,10 @@ impl Engine {
         self.messaging.with_groups(&mut self.membership.ctx, &mut self.coordination.work, now, call)
     }
 
+    fn publish_groups(&mut self, now: Time) {
+        self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
+    }
+
     /// Calls a group. Returns `None` if this node has left it.
     fn with_group<R>(
         &mut self,
@@ -169,7 +173,12 @@ impl Engine {
             messages_waiting: self.messaging.unicast.waiting() as u64,
             broadcast_queue: self.messaging.broadcasts.waiting() as u64,
             group_members_stuck: self.messaging.groups.stuck().count() as u64,
-            will_deposited: u64::from(self.coordination.has_custodian()),
+            will_deposited: self
+                .coordination
+                .wills
+                .as_ref()
+                .is_some_and(|it| it.own.has_custodian())
+                .into(),
             ..self.membership.stats()
         }
     }
@@ -212,13 +221,7 @@ impl Engine {
     /// Returns the record that this node sends to others about a member.
     #[must_use]
     pub fn record_of(&self, name: &str) -> Option<MemberRecord> {
-        let member = self
-            .membership
-            .ctx
-            .members
-            .by_name(name)
-            .and_then(|id| self.membership.ctx.members.get(id));
-        member.map(Member::record)
+        self.membership.ctx.members.with_name(name).map(Member::record)
     }
 
     /// Applies the keys that `Settings` lacks. The driver calls this before any input.
@@ -233,7 +236,7 @@ impl Engine {
 impl std::fmt::Debug for Engine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Engine")
-            .field("local", &self.membership.ctx.me().identity.name)
+            .field("local", &self.membership.ctx.name())
             .field("members", &self.membership.ctx.members.len())
             .finish_non_exhaustive()
     }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use super::Engine;
 use crate::ids::ConnectionId;
-use crate::membership::members::{Member, SELF};
+use crate::membership::members::SELF;
 
 /// How this node introduces itself on a shared connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -47,11 +47,12 @@ impl Engine {
     /// Returns where the connection of a group leads, or `None` if it is closed.
     pub(crate) fn group_route(&self, token: u64) -> Option<Route> {
         let (channel, is_incoming) = self.messaging.groups.channel_of(ConnectionId(token))?;
-        let address = |id| self.membership.ctx.members.get(id).map(Member::address);
-        let tag = self.membership.ctx.members.get(channel.peer().member)?.tags.groups();
+        let members = &self.membership.ctx.members;
+        let member = members.get(channel.peer().member)?;
+        let tag = member.tags.groups();
         Some(Route {
             instance: channel.instance(),
-            addresses: [address(SELF)?, address(channel.peer().member)?],
+            addresses: [members.address_of(SELF)?, member.address()],
             is_shared: channel.has_revision_2 && !tag.lacks_shared_connections,
             has_revision_3: tag.has_revision_3,
             is_incoming,

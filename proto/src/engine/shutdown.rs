@@ -7,7 +7,6 @@
 use std::time::Duration;
 
 use super::Engine;
-use crate::api::level::LogLevel;
 use crate::coordination::tasks::Tasks;
 use crate::ids::GroupId;
 use crate::limits;
@@ -104,15 +103,13 @@ impl Engine {
 
     fn begin_leaving_group(&mut self, now: Time, group: GroupId) {
         self.with_group(now, group, Group::begin_leaving);
-        self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
+        self.publish_groups(now);
         let members: Vec<MemberId> = self.messaging.other_members(group).take(TOLD).collect();
         for id in members {
-            let Some(address) = self.membership.ctx.members.get(id).map(|member| member.address())
-            else {
-                continue;
-            };
-            let me = self.membership.ctx.me();
-            self.membership.ctx.send_records(address, [Record::Member(me)]);
+            let ctx = &mut self.membership.ctx;
+            if let Some(address) = ctx.members.address_of(id) {
+                ctx.send_records(address, [Record::Member(ctx.me())]);
+            }
         }
     }
 
@@ -178,7 +175,7 @@ impl Engine {
         let is_waiting = (is_winding_up && self.hands_over_maps(now, stage)) || is_waiting;
         let may_hand_over = is_winding_up && (!is_waiting || is_late);
         let is_handing_over =
-            may_hand_over && self.coordination.hands_over_claims(&mut self.membership.ctx, now);
+            may_hand_over && self.with_claims(now, |claims, ctx| claims.hand_over(ctx, now));
         if is_waiting || is_handing_over || is_delivering {
             self.membership.ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::LeaveGroups);
         } else if is_urgent {
@@ -210,7 +207,7 @@ impl Engine {
         self.leaves_cluster_at = None;
         self.end_maps(now);
         if self.coordination.tasks.has_open_releases() {
-            self.membership.ctx.log(LogLevel::Warn, UNRECORDED.to_owned());
+            self.membership.ctx.warn(UNRECORDED);
         }
         self.with_tasks(now, Tasks::leave);
         self.with_claims(now, |claims, ctx| claims.end_handover(ctx, now));
@@ -249,7 +246,7 @@ impl Engine {
              cluster's `leave` gives members more time",
             parts.join(", ")
         );
-        self.membership.ctx.log(LogLevel::Warn, text.clone());
+        self.membership.ctx.warn(text.clone());
         Some(text)
     }
 
@@ -261,6 +258,6 @@ impl Engine {
                 self.undelivered = warning;
             }
         }
-        self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
+        self.publish_groups(now);
     }
 }

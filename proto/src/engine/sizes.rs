@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use super::Engine;
 use crate::api::fill::{Fill, FilledTable};
-use crate::api::level::LogLevel;
 use crate::api::stats::AllStats;
 use crate::coordination::arbiter::Arbiter;
 use crate::limits;
@@ -93,7 +92,7 @@ impl Engine {
         for fill in Vec::from_iter(self.each_fill().filter(Fill::is_nearly_full)) {
             let (_, detail, fix) = fill.explain();
             let text = format!("the {fill} is {} % full. {detail}: {fix}", fill.percent());
-            self.membership.ctx.log(LogLevel::Warn, text);
+            self.membership.ctx.warn(text);
             self.next_fill_check = now + FILL_WARNING_INTERVAL;
         }
     }

@@ -52,12 +52,9 @@ impl Engine {
         {
             return;
         }
-        if self.coordination.on_claim_stream(
-            &mut self.membership.ctx,
-            now,
-            token,
-            answer.as_deref().ok(),
-        ) {
+        if self.with_claims(now, |claims, ctx| {
+            claims.on_stream(ctx, now, token, answer.as_deref().ok())
+        }) {
             return;
         }
         self.with_layers(|membership, layers| membership.end_exchange(layers, now, token, answer));

@@ -9,9 +9,9 @@ use std::fmt;
 use std::time::Duration;
 
 use super::record::field;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::store_policy::StorePolicy;
+use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 
 /// What etcd stores with each version, apart from the rows of the record.
@@ -25,7 +25,8 @@ const RENEWALS_POLL: Duration = Duration::from_millis(500);
 /// Average interval between the reads for new calls, and the time for which unused reads are saved up.
 const READ_INTERVAL: Duration = Duration::from_millis(20);
 const READ_BURST: Duration = Duration::from_secs(10);
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+/// Time for which a delay or a full record is reported.
+const REPORTED_FOR: Duration = Duration::from_secs(60);
 
 /// The limits of one kind of work, for each record.
 pub(super) struct Allowance {
@@ -151,7 +152,7 @@ pub(super) fn first_due(mut delays: impl Iterator<Item = Option<Delay>>) -> Time
 #[derive(Default)]
 pub(super) struct Budget {
     reads_spent_until: Time,
-    next_warning: Time,
+    warnings: WarningLimit,
     last_delay: Option<(Excess, Time)>,
     /// When a full record has rejected a call, if that was recently.
     pub(super) full_at: Option<Time>,
@@ -174,13 +175,12 @@ impl Budget {
         let (excess, wait) = account.charge(demand).err()?;
         if enforces_budget {
             self.last_delay = Some((excess, now));
-        } else if now >= self.next_warning {
-            self.next_warning = now + WARNING_INTERVAL;
+        } else if self.warnings.take(now) {
             let effect =
                 "This node exceeds the budget; with defaults = \"0.3\", its calls would wait";
-            ctx.log(LogLevel::Warn, format!("{}: {excess}. {effect}", ctx.me().identity.name));
+            ctx.warn(format!("{}: {excess}. {effect}", ctx.name()));
         }
-        let jitter = Duration::from_micros(ctx.below(JITTER.as_micros() as u64));
+        let jitter = ctx.random_delay(JITTER);
         enforces_budget.then_some(Delay { excess, until: now + wait + jitter })
     }
 
@@ -190,8 +190,8 @@ impl Budget {
     }
 
     pub(super) fn expire(&mut self, now: Time) {
-        self.full_at.take_if(|at| now > *at + WARNING_INTERVAL);
-        self.last_delay.take_if(|(_, at)| now > *at + WARNING_INTERVAL);
+        self.full_at.take_if(|at| now > *at + REPORTED_FOR);
+        self.last_delay.take_if(|(_, at)| now > *at + REPORTED_FOR);
     }
 
     /// Returns the earliest time of the next read for new calls.

@@ -2,9 +2,10 @@
 
 use std::collections::VecDeque;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::Result;
 use crate::context::Context;
 use crate::coordination::election::candidate_key;
+use crate::coordination::lead::{cannot_lead, find_successor};
 use crate::coordination::will::Will;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
@@ -94,13 +95,8 @@ impl<'a> StoreCandidates<'a> {
 
     /// Returns the short id of the member that `node` means, if it can lead.
     pub(crate) fn successor(self, node: &str) -> Result<u32> {
-        let id = self.ctx.members.find(node).ok_or_else(|| {
-            Error::new(ErrorCode::UnknownNode, format!("no node has the name or address {node:?}"))
-        })?;
-        let candidate = self.iter().find(|(other, _)| *other == id);
-        candidate.map(|(_, member)| member.short_id).ok_or_else(|| {
-            let text = format!("{node:?} cannot lead now: it must be alive and eligible");
-            Error::new(ErrorCode::InvalidConfig, text)
-        })
+        let (id, member) = find_successor(self.ctx, node)?;
+        let is_candidate = self.iter().any(|(other, _)| other == id);
+        is_candidate.then_some(member.short_id).ok_or_else(|| cannot_lead(node, ""))
     }
 }

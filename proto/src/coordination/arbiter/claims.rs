@@ -302,9 +302,9 @@ impl StoreClaims {
             return;
         };
         let delay = call.delay.filter(|_| obstacle.is_none() && self.lane.failure().is_none());
-        let why = match (obstacle, self.lane.failure(), call.rival) {
+        let why = match (obstacle, self.lane.explain(), call.rival) {
             (Some(obstacle), ..) => obstacle.to_owned(),
-            (None, Some(failure), _) => format!("the arbiter has failed: {failure}"),
+            (None, Some(failure), _) => failure,
             (None, None, Some(_)) if self.policy.lacks_peers => format!(
                 "another call has written it, but has neither confirmed nor withdrawn it yet. It counts \
                  as the winner after {SETTLEMENT_TIME:?}"
@@ -401,7 +401,7 @@ impl StoreClaims {
             self.last_index = first;
             Access::ReadEach(indices.iter().copied().map(bucket::name_of).collect())
         };
-        self.lane.start(now, ctx.next_token(), ctx.settings.leader_lease(), access);
+        self.lane.start(ctx, now, access);
         self.operations.extend(indices.into_iter().map(|index| Operation { index, write: None }));
         Time::NEVER
     }
@@ -421,14 +421,14 @@ impl StoreClaims {
                 Source::Rows(excerpt) => {
                     let queue = self.queues.get_or_default(*index);
                     let names = queue.calls.values().map(|call| (call.key, Arc::clone(&call.name)));
-                    let (names, holder) = (names.collect(), ctx.me().identity.name);
+                    let (names, holder) = (names.collect(), ctx.name());
                     rows = Some(excerpt.write(bucket, queue.settled_keys(), &names, &holder));
                 }
             }
         }
         if !self.operations.is_empty() {
             let access = rows.map_or(Access::WriteEach(records), Access::Rows);
-            self.lane.start(now, ctx.next_token(), ctx.settings.leader_lease(), access);
+            self.lane.start(ctx, now, access);
         }
     }
 
@@ -537,14 +537,12 @@ impl StoreClaims {
 
     fn back_off(&mut self, ctx: &mut Context, now: Time, index: u8) {
         let Some(queue) = self.queues.get_mut(&index) else { return };
-        if let Some(failure) = self.lane.failure() {
-            let error =
-                Error::new(ErrorCode::Timeout, format!("the arbiter has failed: {failure}"));
+        if let Some(failure) = self.lane.explain() {
+            let error = Error::new(ErrorCode::Timeout, failure);
             self.findings.extend(queue.lookups.drain(..).map(|it| (it.ticket, Err(error.clone()))));
         }
         queue.pause = (queue.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
-        let jitter = Duration::from_micros(ctx.below(queue.pause.as_micros() as u64 / 2));
-        queue.not_before = now + queue.pause / 2 + jitter;
+        queue.not_before = now + queue.pause / 2 + ctx.random_delay(queue.pause / 2);
     }
 
     fn on_read(&mut self, ctx: &mut Context, now: Time, read: Read, may_decide: bool) {
@@ -665,7 +663,7 @@ impl StoreClaims {
 
 /// Returns whether the unconfirmed row of `rival` counts as a win, because nobody will remove it.
 fn is_abandoned(ctx: &Context, now: Time, call: &mut Call, rival: u64) -> bool {
-    let member = ctx.members.by_short_id(rival as u32).and_then(|id| ctx.members.get(id));
+    let member = ctx.members.with_short_id(rival as u32);
     let earlier = call.rival.filter(|(earlier, _)| *earlier == rival);
     let is_healthy = member.is_some_and(|member| member.is_healthy());
     let missing_since = earlier.filter(|_| !is_healthy).map_or(now, |(_, since)| since);

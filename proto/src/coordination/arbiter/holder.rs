@@ -6,26 +6,21 @@ use std::time::Duration;
 use super::record::{ADDRESSES, LeaderRecord};
 use super::rules::{Stage, Tenure};
 use super::store::RecordWrite;
-use super::{Arbiter, LEADS, LocalState, announcement_of, clock_term};
+use super::{Arbiter, LEADS, LocalState, announcement_of};
 use crate::api::error::Result;
 use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
-use crate::coordination::election::not_leader;
-use crate::coordination::lead::{GrantedLease, LeaseChanges};
+use crate::coordination::lead::{
+    Decider, GrantedLease, LeaseChanges, PendingResignation, TRANSFER_PAUSE, clock_term, log_end,
+    not_leader,
+};
 use crate::coordination::times::working_part_of;
 use crate::coordination::work::is_note_for_locks;
 use crate::ids::Ticket;
 use crate::membership::members::SELF;
-use crate::output::Notice;
 use crate::time::Time;
 use crate::wire::LeaderAnnouncement;
-
-/// Time within which a successor must lead.
-const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(3);
-/// Time for which a node keeps the lead after a transfer, although its application does not wait for
-/// leadership and that of another node does.
-const TRANSFER_PAUSE: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
 pub(crate) struct Holder {
@@ -40,16 +35,9 @@ pub(crate) struct Holder {
     chosen: Option<u32>,
     /// Earliest time of a transfer to a node whose application waits for leadership.
     keeps_until: Time,
-    resignation: Option<Resignation>,
+    pub(super) resignation: PendingResignation,
     /// Why the tenure has ended, until that is logged.
     end: Option<(LogLevel, String)>,
-}
-
-/// A call of the application that waits for the release, or for the successor.
-struct Resignation {
-    ticket: Ticket,
-    successor: Option<u32>,
-    deadline: Time,
 }
 
 impl Holder {
@@ -66,16 +54,7 @@ impl Holder {
     }
 
     pub(super) fn deadline(&self) -> Time {
-        let resignation = self.resignation.as_ref().map_or(Time::NEVER, |it| it.deadline);
-        resignation.min(self.tenure.map_or(Time::NEVER, |tenure| tenure.until))
-    }
-
-    /// Ends a resignation or a transfer, because this node leads, or nobody (0) has done so in time.
-    pub(super) fn on_leader(&mut self, ctx: &mut Context, leader: u32) {
-        if let Some(Resignation { ticket, successor, .. }) = self.resignation.take() {
-            let done = successor.is_none_or(|short_id| short_id == leader);
-            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done });
-        }
+        self.resignation.deadline().min(self.tenure.map_or(Time::NEVER, |tenure| tenure.until))
     }
 
     pub(super) fn leads(&self) -> bool {
@@ -106,13 +85,26 @@ impl Holder {
     }
 }
 
-impl Arbiter {
-    /// Returns the term if this node may assign work at this moment.
-    pub(crate) fn work_tenure(&self, now: Time) -> Option<u64> {
+impl Decider for Arbiter {
+    fn reported(&self) -> Option<(u32, u64)> {
+        self.announcements.reported()
+    }
+
+    fn assigning(&self) -> Option<(u32, u64)> {
+        self.assigner
+    }
+
+    fn work_tenure(&self, now: Time) -> Option<u64> {
         let tenure = self.holder.tenure.filter(|_| self.contender.has_authority(&self.timing, now));
         tenure.map(|tenure| tenure.term)
     }
 
+    fn is_own_successor(&self, ctx: &Context, node: &str) -> Result<bool> {
+        Ok(self.candidates(ctx).successor(node)? == ctx.short_id())
+    }
+}
+
+impl Arbiter {
     /// Ends a tenure that must end, and reports changes of the lease to the application. Returns the term
     /// in which this node assigns work.
     pub(crate) fn check(
@@ -128,17 +120,15 @@ impl Arbiter {
         let is_taking = self.writing.is_some() && self.contender.tenure(&self.timing).is_none();
         if let Some(why) = self.watch.obstacle(ctx, local).filter(|_| !is_taking).map(str::to_owned)
         {
-            self.end(LogLevel::Info, why);
+            self.end(LogLevel::Info, &why);
         }
         self.rivals.expire(now, self.timing.lease);
         self.visitors.expire(ctx, now, self.timing.lease);
         if self.rivals.is_reclaimed(now, self.timing.lease) && !is_taking {
-            self.end(LogLevel::Warn, "an earlier cluster with other keys has returned".to_owned());
+            self.end(LogLevel::Warn, "an earlier cluster with other keys has returned");
         }
         self.yield_to_waiting_application(ctx, now);
-        if self.holder.resignation.as_ref().is_some_and(|it| now >= it.deadline) {
-            self.holder.on_leader(ctx, 0);
-        }
+        self.holder.resignation.expire(ctx, now);
         let tenure = self.contender.tenure(&self.timing);
         let before = std::mem::replace(&mut self.holder.tenure, tenure);
         if let Some(before) = before.filter(|it| tenure.is_none_or(|now| now.term != it.term)) {
@@ -152,16 +142,15 @@ impl Arbiter {
                 Some(GrantedLease { token: term, until, quality: TermQuality::Durable }),
             );
             if before.is_none_or(|(before, _)| before != term) {
-                let name = ctx.me().identity.name;
-                ctx.log(LogLevel::Info, format!("{name}: leads by the arbiter, term {term}"));
+                ctx.info(format!("{}: leads by the arbiter, term {term}", ctx.name()));
             }
         }
         tenure.map(|tenure| tenure.term)
     }
 
-    fn end(&mut self, level: LogLevel, why: String) {
+    fn end(&mut self, level: LogLevel, why: &str) {
         if self.holder.tenure.is_some() {
-            self.holder.end.get_or_insert((level, why));
+            self.holder.end.get_or_insert_with(|| (level, why.to_owned()));
         }
         self.contender.end();
     }
@@ -186,8 +175,7 @@ impl Arbiter {
         });
         if stage == Stage::Leading {
             self.holder.leases.report(ctx, None);
-            let name = ctx.me().identity.name;
-            ctx.log(level, format!("{name}: stopped leading (term {term}): {why}"));
+            log_end(ctx, level, term, &why);
         }
         let sequence = self.contender.next_sequence();
         self.announce(ctx, now, LeaderAnnouncement { scope: LEADS, term, sequence, leader: 0 });
@@ -196,7 +184,7 @@ impl Arbiter {
     /// Handles the announcement of another node's write in this term.
     pub(super) fn yield_to(&mut self, term: u64) {
         if self.holder.tenure.is_some_and(|tenure| term > tenure.term) {
-            self.end(LogLevel::Warn, "another node has a higher term".to_owned());
+            self.end(LogLevel::Warn, "another node has a higher term");
         }
         if self.contender.is_holding() {
             self.contender.on_conflict();
@@ -216,23 +204,23 @@ impl Arbiter {
                 true => "the workers of exclusive keys cannot reach it",
                 false => "another application waits",
             };
-            return self.end(LogLevel::Info, why.to_owned());
+            return self.end(LogLevel::Info, why);
         }
         if !self.holder.leads() || now < self.holder.keeps_until || ctx.me().candidacy.seeks {
             return;
         }
         if self.candidates(ctx).iter().any(|(_, member)| member.candidacy.seeks) {
             self.holder.keeps_until = now + TRANSFER_PAUSE; // that node may not reach the store
-            self.end(LogLevel::Info, "another application waits".to_owned());
+            self.end(LogLevel::Info, "another application waits");
         }
     }
 
     /// Ends the tenure, because exclusive work has used most of its numbers.
     pub(crate) fn renew_term(&mut self) {
-        self.end(LogLevel::Info, "exclusive work needs a new term".to_owned());
+        self.end(LogLevel::Info, "exclusive work needs a new term");
     }
 
-    /// Gives the lead up, in favour of `node` if that is given. [`Notice::Resigned`] with this ticket
+    /// Gives the lead up, in favour of `node` if that is given. `Notice::Resigned` with this ticket
     /// follows.
     pub(crate) fn resign(
         &mut self,
@@ -244,14 +232,10 @@ impl Arbiter {
         let until =
             self.holder.tenure.filter(|_| self.holder.leads()).ok_or_else(not_leader)?.until;
         let successor = node.map(|node| self.candidates(ctx).successor(node)).transpose()?;
-        if successor == Some(ctx.short_id()) {
-            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done: true });
-            return Ok(());
+        if self.holder.resignation.begin(ctx, now, ticket, successor, until) {
+            self.holder.chosen = successor;
+            self.end(LogLevel::Info, "it has resigned");
         }
-        let deadline = if successor.is_some() { now + SUCCESSOR_TIMEOUT } else { until };
-        self.holder.resignation = Some(Resignation { ticket, successor, deadline });
-        self.holder.chosen = successor;
-        self.end(LogLevel::Info, "it has resigned".to_owned());
         Ok(())
     }
 
@@ -297,7 +281,7 @@ impl Arbiter {
         let others = ctx.members.healthy_others().map(|(_, member)| member);
         let addresses: Vec<SocketAddr> =
             own.into_iter().chain(others).map(|it| it.address()).take(ADDRESSES).collect();
-        let (name, short_id) = (ctx.me().identity.name, ctx.short_id());
+        let (name, short_id) = (ctx.name(), ctx.short_id());
         let recovery_millis = if now < self.recovers_at { self.recovery_millis } else { 0 };
         let mut record =
             LeaderRecord { name, short_id, addresses, recovery_millis, ..Default::default() };
@@ -334,10 +318,8 @@ impl Arbiter {
         self.rivals.on_own_record(now, &record);
         // After the end of a tenure, a late renewal is older than the announcement of that end.
         self.announce(ctx, now, announcement_of(&record));
-        if record.entry.owner.is_none()
-            && self.holder.resignation.as_ref().is_some_and(|it| it.successor.is_none())
-        {
-            self.holder.on_leader(ctx, 0);
+        if record.entry.owner.is_none() {
+            self.holder.resignation.on_released(ctx);
         }
         self.record = Some(record);
     }
@@ -354,7 +336,7 @@ impl Arbiter {
         let named = ctx.members.by_short_id(announcement.leader);
         receivers.extend(named.filter(|id| !receivers.contains(id)));
         for id in receivers.into_iter().filter(|id| *id != SELF) {
-            if let Some(address) = ctx.members.get(id).map(|member| member.address()) {
+            if let Some(address) = ctx.members.address_of(id) {
                 ctx.send_records(address, self.announcements.records());
             }
         }

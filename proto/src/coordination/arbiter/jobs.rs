@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::healthy;
 use super::job_rules::{Clearance, JobMode, JobTerms};
 use super::record::LeaderRecord;
 use super::rules::{Contender, Entry, Write};
@@ -150,7 +149,7 @@ impl JobPolicy {
 
     /// Returns whether the permits that this node gives now are plain.
     pub(crate) fn gives_plain_permits(&mut self, ctx: &Context, now: Time) -> bool {
-        let has_legacy_worker = self.legacy_worker.and_then(|id| healthy(ctx, id)).is_some();
+        let has_legacy_worker = self.legacy_worker.is_some_and(|id| ctx.is_healthy(id));
         (has_legacy_worker || !self.wants_locks(now))
             && self.mode.allow_plain_permit(now + ctx.settings.leader_lease())
     }

@@ -34,13 +34,14 @@ use crate::api::error::Result;
 use crate::api::event::Event;
 use crate::context::Context;
 use crate::coordination::announcements::LeaderAnnouncements;
+use crate::coordination::lead::Decider;
 use crate::coordination::store_policy::StorePolicy;
 use crate::coordination::tasks::entry::label_of;
 use crate::coordination::tasks::operation::StoreState;
 use crate::coordination::tasks::registers::{Finding, Inspection, Registers, Request, Response};
 use crate::coordination::will::Will;
 use crate::ids::Ticket;
-use crate::limits::{self, TERMS_PER_MILLI};
+use crate::limits::{self};
 use crate::membership::members::{MemberId, SELF};
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
@@ -56,7 +57,7 @@ use registers::StoreRegisters;
 use rivals::Rivals;
 use rules::{Contender, Found, Timing, Write};
 use standby::HolderPrecedence;
-use store::{Lane, ReadTime, RecordWrite, Snapshot, StoreRequest, StoreResponse};
+use store::{Access, Lane, ReadTime, RecordWrite, Snapshot, StoreRequest, StoreResponse};
 use trouble::Watch;
 use visitors::Visitors;
 
@@ -113,7 +114,7 @@ pub(crate) struct Arbiter {
     recovers_at: Time,
     /// The same by the store's clock.
     recovery_millis: u64,
-    announcements: LeaderAnnouncements,
+    pub(crate) announcements: LeaderAnnouncements,
     /// When this node last learned of a write by a healthy member.
     heard_at: Option<Time>,
     /// The member that workers ask, and its term.
@@ -222,20 +223,6 @@ impl Arbiter {
         if self.contacts.len() < limits::CONNECTING && !self.contacts.contains(&address) {
             self.contacts.push(address);
         }
-    }
-
-    pub(crate) const fn announcements(&self) -> &LeaderAnnouncements {
-        &self.announcements
-    }
-
-    pub(crate) const fn announcements_mut(&mut self) -> &mut LeaderAnnouncements {
-        &mut self.announcements
-    }
-
-    /// Returns the member that workers ask, and its term.
-    pub(crate) fn assigner(&self, ctx: &Context) -> Option<(MemberId, u64)> {
-        let (short_id, term) = self.assigner?;
-        Some((ctx.members.by_short_id(short_id)?, term))
     }
 
     /// Returns until when this side of a partition counts as the one with the leader.
@@ -365,7 +352,7 @@ impl Arbiter {
             if record.short_id != ctx.short_id() {
                 self.listed.clone_from(&record.addresses);
             }
-            let is_known = record.entry.owner.is_some() && healthy(ctx, record.short_id).is_some();
+            let is_known = record.entry.owner.is_some() && ctx.is_healthy(record.short_id);
             let is_alone =
                 !self.contender.is_holding() && ctx.members.healthy_others().next().is_none();
             if !self.policy.lacks_peers && !is_known && (record.entry.owner.is_some() || is_alone) {
@@ -410,9 +397,9 @@ impl Arbiter {
         let lease = self.timing.lease;
         let mut marked = record.clone();
         if !self.rivals.shares_key(&record.keys) {
-            let mark = self.rivals.new_mark(now, lease, record, ctx.me().identity.name);
+            let mark = self.rivals.new_mark(now, lease, record, ctx.name());
             marked.rival = mark.filter(|_| ctx.settings.leader_eligible).or(marked.rival);
-        } else if healthy(ctx, record.short_id).is_some() {
+        } else if ctx.is_healthy(record.short_id) {
             let Some(mark) = &record.visitor else { return };
             self.visitors.on_mark(now, lease, mark);
             if mark.demands_locks {
@@ -420,8 +407,7 @@ impl Arbiter {
             }
         } else if self.policy.lacks_peers || self.watch.has_lasting_stranger(lease) {
             let demands_locks = self.job_view.demands_locks(ctx, record);
-            let own =
-                (label_of(ctx.me().identity.name, self.host.as_deref()), !self.policy.lacks_peers);
+            let own = (label_of(ctx.name(), self.host.as_deref()), !self.policy.lacks_peers);
             let mark =
                 self.visitors.new_mark(ctx, now, record, demands_locks, self.shares_keys, own);
             marked.visitor = mark.or(marked.visitor);
@@ -536,7 +522,7 @@ impl Arbiter {
         let expiry = Some(self.valid_until()).filter(|at| *at > now).unwrap_or(Time::NEVER);
         let next = next.min(claims).min(expiry).min(self.holder.deadline());
         ctx.timers.arm(next.min(now + self.timing.lease / 5), CoordinationTimer::Arbiter);
-        let mut queries = self.identity.update(now, |short_id| healthy(ctx, short_id).is_some());
+        let mut queries = self.identity.update(now, |short_id| ctx.is_healthy(short_id));
         queries.append(&mut self.queries);
         Effects { assigner_changed, contacts: std::mem::take(&mut self.contacts), queries }
     }
@@ -564,7 +550,7 @@ impl Arbiter {
         let has_changed = std::mem::replace(&mut self.assigner, assigner) != assigner;
         let Some((node, term)) = self.announcements.report(ctx, leader) else { return has_changed };
         if let Some((_, announcement)) = leader {
-            self.holder.on_leader(ctx, announcement.leader);
+            self.holder.resignation.on_leader(ctx, announcement.leader);
         }
         ctx.emit(Event::Leader { leader: node, term, scope: None });
         true
@@ -572,7 +558,8 @@ impl Arbiter {
 
     fn send(&mut self, ctx: &mut Context, now: Time, write: Option<RecordWrite>) {
         self.knew_leader = self.knows_leader();
-        self.lane.send(now, ctx.next_token(), self.timing.lease, Arc::from(LEADER), write);
+        debug_assert!(self.lane.is_idle(), "a record has one request in flight");
+        self.lane.start(ctx, now, Access::Record { name: LEADER.into(), write });
     }
 }
 
@@ -643,14 +630,4 @@ const fn announcement_of(record: &LeaderRecord) -> LeaderAnnouncement {
         Some(_) => HOLDS,
     };
     LeaderAnnouncement { scope, term: entry.term, sequence: entry.sequence, leader: *short_id }
-}
-
-fn healthy(ctx: &Context, short_id: u32) -> Option<MemberId> {
-    let id = ctx.members.by_short_id(short_id)?;
-    ctx.members.get(id)?.is_healthy().then_some(id)
-}
-
-/// Returns the lowest term that a new holder may use at `now`.
-const fn clock_term(ctx: &Context, now: Time) -> u64 {
-    ctx.wall_millis(now).saturating_mul(TERMS_PER_MILLI)
 }

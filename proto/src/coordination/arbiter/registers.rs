@@ -176,8 +176,8 @@ impl StoreRegisters {
     }
 
     pub(super) fn explain(&self, ctx: &Context, now: Time, key: ClaimKey) -> String {
-        if let Some(failure) = self.lane.failure().or(self.rows.lane.failure()) {
-            return format!("the arbiter has failed: {failure}");
+        if let Some(failure) = self.lane.explain().or(self.rows.lane.explain()) {
+            return failure;
         }
         let responds = now < self.lane.ended + self.lane.timeout(ctx.settings.leader_lease());
         let cause = match self.queues.get(&index_of(key)).filter(|_| responds) {
@@ -292,7 +292,7 @@ impl StoreRegisters {
     }
 
     fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: InFlight) {
-        self.lane.start(now, ctx.next_token(), ctx.settings.leader_lease(), access);
+        self.lane.start(ctx, now, access);
         self.in_flight = Some(request);
     }
 
@@ -355,16 +355,14 @@ impl StoreRegisters {
 
     fn back_off(&mut self, ctx: &mut Context, now: Time, index: u8) {
         self.last_index = index;
-        if let Some(failure) = self.lane.failure() {
-            let error =
-                Error::new(ErrorCode::Timeout, format!("the arbiter has failed: {failure}"));
-            self.findings.extend(self.listing.fail(&error));
+        if let Some(failure) = self.lane.explain() {
+            self.findings.extend(self.listing.fail(&Error::new(ErrorCode::Timeout, failure)));
         }
         let Some(queue) = self.queues.get_mut(&index) else { return };
         queue.conflicts = queue.conflicts.saturating_add(self.lane.failure().is_none().into());
         let longest = if queue.is_urgent() { LONGEST_PAUSE / 10 } else { LONGEST_PAUSE };
         queue.pause = (queue.pause * 2).clamp(FIRST_PAUSE, longest);
-        queue.not_before = now + Duration::from_micros(ctx.below(queue.pause.as_micros() as u64));
+        queue.not_before = now + ctx.random_delay(queue.pause);
     }
 
     fn complete(

@@ -21,6 +21,7 @@ use crate::coordination::tasks::registers::{Usage, full};
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::wire::ClaimKey;
+use crate::wire::fields::Reader;
 use crate::wire::registers::VALUE_BYTES;
 
 pub(super) const SHELVES: u8 = 32;
@@ -227,15 +228,11 @@ impl Shelf {
         let bytes = Base64Unpadded::decode_vec(field(text, "rows")?).ok()?;
         let (mut rest, mut rows) = (&*bytes, PagedMap::new());
         while let Some((key, row)) = rest.split_first_chunk() {
-            let (held_until, row) = row.split_first_chunk()?;
-            let (kept_until, row) = row.split_first_chunk()?;
-            let (length, row) = row.split_first_chunk()?;
-            let length =
-                Some(usize::from(u16::from_le_bytes(*length))).filter(|it| *it <= VALUE_BYTES)?;
-            let value;
-            (value, rest) = row.split_at_checked(length)?;
-            let [held_until, kept_until] =
-                [held_until, kept_until].map(|it| u64::from_le_bytes(*it));
+            let mut row = Reader::new(row);
+            let (held_until, kept_until) = (row.u64().ok()?, row.u64().ok()?);
+            let length = usize::from(row.u16().ok()?);
+            let value = row.bytes(length).ok().filter(|_| length <= VALUE_BYTES)?;
+            rest = row.rest();
             rows.insert(*key, Row { held_until, kept_until, value: value.into() });
         }
         let is_whole = rest.is_empty() && field(text, "count")?.parse() == Ok(rows.len());

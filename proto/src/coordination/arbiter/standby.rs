@@ -9,9 +9,9 @@ use super::candidates::{STANDBYS, StoreCandidates};
 use super::jobs::Interest;
 use super::record::LeaderRecord;
 use super::rules::Contender;
-use super::{Arbiter, LocalState, SUCCEEDS, clock_term, healthy};
-use crate::api::level::LogLevel;
+use super::{Arbiter, LocalState, SUCCEEDS};
 use crate::context::Context;
+use crate::coordination::lead::clock_term;
 use crate::coordination::work::assignment::TERM_STEP;
 use crate::coordination::work::{is_note_for_locks, term_of_note};
 use crate::limits::TERMS_PER_MILLI;
@@ -117,13 +117,11 @@ impl Arbiter {
             return (Time::ZERO, Duration::ZERO);
         };
         let holder = ctx.members.by_short_id(latest.leader).filter(|id| *id != SELF);
-        let is_alive =
-            holder.and_then(|id| ctx.members.get(id)).map(|it| it.status) == Some(Status::Alive);
-        let is_own_release =
-            self.record.as_ref().is_some_and(|it| it.name == ctx.me().identity.name)
-                && self.holder.has_written();
+        let is_alive = holder.and_then(|id| ctx.members.status_of(id)) == Some(Status::Alive);
+        let is_own_release = self.record.as_ref().is_some_and(|it| it.name == ctx.name())
+            && self.holder.has_written();
         let is_transfer = self.record.as_ref().is_some_and(|record| record.is_transfer);
-        let awaits_visitor = (is_transfer && healthy(ctx, latest.leader).is_none())
+        let awaits_visitor = (is_transfer && !ctx.is_healthy(latest.leader))
             || (is_own_release && self.policy.lacks_peers);
         let (first, pause) = match self.wills.get(latest.leader) {
             _ if latest.scope == SUCCEEDS && latest.leader == ctx.short_id() => {
@@ -147,12 +145,11 @@ impl Arbiter {
         if self.record.is_none() {
             let lease = self.announcements.lease();
             self.contender.note_lease(&self.timing, lease);
-            let (name, millis) = (ctx.me().identity.name, lease.as_millis());
-            let text = format!(
+            let (name, millis) = (ctx.name(), lease.as_millis());
+            ctx.info(format!(
                 "{name}: the arbiter's record is missing or may be outdated, so nobody leads for \
                  {millis} ms, until any earlier lease has expired"
-            );
-            ctx.log(LogLevel::Info, text);
+            ));
         }
         let note = self.record.as_ref().and_then(|record| match record.entry.owner {
             None => Some(&record.note),

@@ -233,6 +233,11 @@ impl Lane {
         self.failure.as_ref().map(|(reason, _)| reason)
     }
 
+    /// Returns the failure as the reason for which a call has no result.
+    pub(super) fn explain(&self) -> Option<String> {
+        self.failure().map(|failure| format!("the arbiter has failed: {failure}"))
+    }
+
     fn clear_failure(&mut self) {
         (self.failure, self.failures) = (None, 0);
     }
@@ -286,21 +291,9 @@ impl Lane {
         (lease * 3 / 10).saturating_mul(1 << self.timeouts.min(16)).min(lease.max(LONGEST_TIMEOUT))
     }
 
-    /// Starts a request for one record.
-    pub(super) fn send(
-        &mut self,
-        now: Time,
-        token: u64,
-        lease: Duration,
-        name: Arc<str>,
-        write: Option<RecordWrite>,
-    ) {
-        debug_assert!(self.is_idle(), "a record has one request in flight");
-        self.start(now, token, lease, Access::Record { name, write });
-    }
-
-    pub(super) fn start(&mut self, now: Time, token: u64, lease: Duration, access: Access) {
-        let timeout = self.timeout(lease);
+    /// Starts a request, and returns its token.
+    pub(super) fn start(&mut self, ctx: &mut Context, now: Time, access: Access) -> u64 {
+        let (token, timeout) = (ctx.next_token(), self.timeout(ctx.settings.leader_lease()));
         self.in_flight.insert(token, Sent { began: now, timeout, is_write: access.is_write() });
         if let Access::Record { name, write: Some(write) } = &access {
             self.expected.insert(Arc::clone(name), write.expected.clone());
@@ -310,6 +303,7 @@ impl Lane {
             }
         }
         self.output.push_back(StoreRequest { token, access, timeout });
+        token
     }
 
     /// Ends the request with this token, and returns when it began. Returns `None` for another token.

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::record::LeaderRecord;
-use super::{Arbiter, LocalState, healthy};
-use crate::api::level::LogLevel;
+use super::{Arbiter, LocalState};
 use crate::context::Context;
 use crate::coordination::times::hold_of;
 use crate::time::Time;
@@ -86,8 +85,7 @@ impl Watch {
             Some((name, _)) => Some(format!("leases of the voter {name} can still be valid")),
             None => unreached_seeds.filter(|_| !self.has_reached_seeds).map(str::to_owned),
         };
-        self.stranger
-            .take_if(|it| healthy(ctx, it.short_id).is_some() || now > it.writes.2 + lease * 3);
+        self.stranger.take_if(|it| ctx.is_healthy(it.short_id) || now > it.writes.2 + lease * 3);
     }
 
     /// Handles a reliable record that was read.
@@ -100,7 +98,7 @@ impl Watch {
     ) {
         let LeaderRecord { entry, short_id, .. } = record;
         let earlier = self.stranger.take().filter(|it| it.short_id == *short_id);
-        if entry.owner.is_none() || healthy(ctx, *short_id).is_some() {
+        if entry.owner.is_none() || ctx.is_healthy(*short_id) {
             return;
         }
         let writes = match earlier.map(|it| it.writes) {
@@ -141,18 +139,17 @@ impl Watch {
         trouble: Option<ArbiterTrouble>,
         failures: u32,
     ) {
-        let name = || ctx.me().identity.name;
         // One failure is normal after the store has closed an idle connection.
         let is_brief = failures == 1;
         match (trouble, self.warned) {
             (Some(_), _) if is_brief => {}
             (Some(it), Some((title, at))) if it.title == title && now < at + WARNING_INTERVAL => {}
             (Some(ArbiterTrouble { title, detail, fix }), _) => {
-                ctx.log(LogLevel::Warn, format!("{}: {title}: {detail}; {fix}", name()));
+                ctx.warn(format!("{}: {title}: {detail}; {fix}", ctx.name()));
                 self.warned = Some((title, now));
             }
             (None, Some((title, _))) => {
-                ctx.log(LogLevel::Info, format!("{}: resolved: {title}", name()));
+                ctx.info(format!("{}: resolved: {title}", ctx.name()));
                 self.warned = None;
             }
             (None, None) => {}
@@ -166,29 +163,31 @@ impl Arbiter {
         if self.watch.barrier.is_some() || !self.policy.respects_incumbent {
             return self.watch.barrier.clone();
         }
-        match (self.read_at, self.lane.failure()) {
-            (None, Some(failure)) => Some(format!("the arbiter has failed: {failure}")),
-            (None, None) => Some("the arbiter has not responded yet".to_owned()),
-            (Some(_), _) => self.rivals.incumbent().map(|name| {
-                format!(
-                    "{name} uses the arbiter with other keys, and was there first: {OTHER_KEYS_FIX}"
-                )
-            }),
-        }
+        self.why_unread().or_else(|| {
+            let name = self.rivals.incumbent()?;
+            Some(format!(
+                "{name} uses the arbiter with other keys, and was there first: {OTHER_KEYS_FIX}"
+            ))
+        })
+    }
+
+    /// Returns why this node has never read the record, or `None` if it has.
+    fn why_unread(&self) -> Option<String> {
+        self.read_at.is_none().then(|| {
+            self.lane.explain().unwrap_or_else(|| "the arbiter has not responded yet".to_owned())
+        })
     }
 
     /// Returns the addresses of which this node must reach one to join, or why they are unknown. There are none if
     /// it leads, or if the holder of the record is a member.
     pub(crate) fn listed_members(&self, ctx: &Context) -> Result<Vec<SocketAddr>, String> {
-        let follows = self.assigner.is_some_and(|(short_id, _)| {
-            short_id != ctx.short_id() && healthy(ctx, short_id).is_some()
-        });
-        match (self.read_at, self.lane.failure()) {
-            _ if follows || self.holder.leads() || self.policy.lacks_peers => Ok(Vec::new()),
-            (Some(_), _) => Ok(self.listed.clone()),
-            (None, Some(failure)) => Err(format!("the arbiter has failed: {failure}")),
-            (None, None) => Err("the arbiter has not responded yet".to_owned()),
+        let follows = self
+            .assigner
+            .is_some_and(|(short_id, _)| short_id != ctx.short_id() && ctx.is_healthy(short_id));
+        if follows || self.holder.leads() || self.policy.lacks_peers {
+            return Ok(Vec::new());
         }
+        self.why_unread().map_or_else(|| Ok(self.listed.clone()), Err)
     }
 
     pub(super) fn may_decide(&self) -> bool {

@@ -5,7 +5,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::healthy;
 use super::record::{LeaderRecord, Visitor};
 use crate::context::Context;
 use crate::time::Time;
@@ -42,7 +41,7 @@ impl Visitors {
 
     pub(super) fn expire(&mut self, ctx: &Context, now: Time, lease: Duration) {
         self.mark.take_if(|(mark, read_at)| {
-            now > *read_at + lease * REPORTED_LEASES || healthy(ctx, mark.short_id).is_some()
+            now > *read_at + lease * REPORTED_LEASES || ctx.is_healthy(mark.short_id)
         });
     }
 

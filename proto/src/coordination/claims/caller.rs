@@ -225,7 +225,7 @@ impl ClaimCalls {
             call.began = None;
             let pause = call.patience / 4;
             call.patience = (2 * call.patience).min(VOTE_VALID);
-            io.now + pause + Duration::from_micros(io.ctx.below(pause.as_micros() as u64))
+            io.now + pause + io.ctx.random_delay(pause)
         } else {
             call.ask(io, caller);
             let next = call.resend.on_sent(io.now);
@@ -403,14 +403,13 @@ impl ClaimCall {
     /// Returns the error of a call that has reached its deadline, with the response of each keeper.
     fn timed_out(&self, io: &Io<'_>) -> Error {
         let tally = self.tally(io);
-        let absent = io.voters.names.iter().filter(|name| io.ctx.members.by_name(name).is_none());
-        let absent = absent.map(|name| format!("{name} was not found"));
+
         let asked = tally.keepers.iter().filter_map(|(id, answer)| {
             let member = io.ctx.members.get(*id)?;
             let state = describe(io, answer.map(|last| last.answer), member.is_healthy());
             Some(format!("{} {state}", member.identity.name))
         });
-        let states = asked.chain(absent).collect::<Vec<_>>().join("; ");
+        let states = asked.chain(io.voters.describe_absent(io.ctx)).collect::<Vec<_>>().join("; ");
         let why = match io.obstacle() {
             Some(obstacle) => obstacle.to_owned(),
             None if !self.is_active => "earlier claims of this node are undecided".to_owned(),
@@ -450,9 +449,7 @@ fn describe(io: &Io<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> Strin
 /// Returns the member that has made a bid, unless its process has exited. The bids of version 0.1.0 name
 /// no member.
 fn running_caller(ctx: &Context, bid: Bid) -> Option<&Member> {
-    ctx.members
-        .get(ctx.members.by_short_id(bid.caller as u32)?)
-        .filter(|member| !member.has_exited())
+    ctx.members.with_short_id(bid.caller as u32).filter(|member| !member.has_exited())
 }
 
 pub(crate) fn not_decided(name: &str, timeout: Duration, why: &str) -> Error {

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::copying::{ABANDON, CompleteCopy, Pulls};
-use super::io::{Io, RESEND, VOTE_VALID};
+use super::io::{Io, VOTE_VALID};
 use super::kept_rows::KeptRows;
 use super::table::Memory;
 use crate::api::level::LogLevel;
@@ -112,13 +112,16 @@ impl CatchUp {
         for (source, only_state) in sources {
             pulls.start_pull(io, source, digest, 0, only_state);
         }
-        io.ctx.timers.arm_by(io.now + RESEND, CoordinationTimer::ClaimCopies);
+        io.schedule_copies();
     }
 
     /// Returns the other voters in the member table that lack a current copy.
     fn uncopied_voters<'a>(&self, io: &'a Io<'_>) -> Vec<&'a Member> {
-        let others = io.voters.members(io.ctx).filter(|id| *id != SELF);
-        let others = others.filter_map(|id| io.ctx.members.get(id));
+        let others = io
+            .voters
+            .members(io.ctx)
+            .filter(|id| *id != SELF)
+            .filter_map(|id| io.ctx.members.get(id));
         let is_copied = |voter| self.copy_of(voter).is_some_and(|copy| self.is_current(io, copy));
         others.filter(|voter| !is_copied(voter)).collect()
     }
@@ -128,7 +131,7 @@ impl CatchUp {
             return !copy.blank || io.now.since(copy.asked) < VOTE_VALID;
         }
         // The other list can decide until its voters restart, and their votes count for a while longer.
-        let voters = io.voters.members(io.ctx).filter_map(|id| io.ctx.members.get(id));
+        let voters = io.voters.records(io.ctx);
         let last_start = voters.map(|voter| voter.healthy_since).max().unwrap_or(Time::ZERO);
         copy.began >= last_start + VOTE_VALID && io.now.since(copy.asked) < ABANDON
     }
@@ -140,8 +143,7 @@ impl CatchUp {
         pulls: &Pulls,
         copy: CompleteCopy,
     ) {
-        let member =
-            io.ctx.members.by_short_id(copy.short_id).and_then(|id| io.ctx.members.get(id));
+        let member = io.ctx.members.with_short_id(copy.short_id);
         let name = member.map(|member| Arc::clone(&member.identity.name));
         let Some(name) =
             name.filter(|name| kept.must_copy(io.voters) && io.voters.names.contains(name))
@@ -181,7 +183,7 @@ impl CatchUp {
         };
         if is_enough {
             if kept.table.memory() == Memory::New && !has_all_claims {
-                io.ctx.log(LogLevel::Warn, INCOMPLETE_COPY.to_owned());
+                io.ctx.warn(INCOMPLETE_COPY);
             }
             self.founders = if founds { blank } else { Vec::new() };
             kept.table.set_memory(Memory::Complete(io.voters.digest));

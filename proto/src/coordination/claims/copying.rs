@@ -14,7 +14,6 @@ use crate::membership::members::{Member, MemberId};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::timers::CoordinationTimer;
 use crate::wire::claims::{Page, RowsRequest};
 use crate::wire::registers::RegisterRow;
 use crate::wire::{ClaimKey, ClaimMessage, RowId, Status};
@@ -131,19 +130,15 @@ impl Pulls {
         };
         self.0.insert(source, pull);
         self.request_datagram(io, source);
-        io.ctx.timers.arm_by(io.now + RESEND, CoordinationTimer::ClaimCopies);
+        io.schedule_copies();
     }
 
     /// Retransmits late requests, and gives up copies that make no progress.
     pub(super) fn retry_late(&mut self, io: &mut Io<'_>) {
-        let is_healthy = |source: u32| {
-            let member = io.ctx.members.by_short_id(source).and_then(|id| io.ctx.members.get(id));
-            member.is_some_and(Member::is_healthy)
-        };
         // Copies from members that are gone must not keep others from starting.
         let is_crowded = self.0.len() >= limits::CLAIM_COPIES;
         self.0.retain(|source, pull| {
-            io.now.since(pull.progress) < ABANDON && (!is_crowded || is_healthy(*source))
+            io.now.since(pull.progress) < ABANDON && (!is_crowded || io.ctx.is_healthy(*source))
         });
         let late = self.0.keys().filter(|source| self.is_stalled(io.now, **source, RESEND));
         for source in late.copied().collect::<Vec<_>>() {

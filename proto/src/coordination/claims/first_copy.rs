@@ -7,12 +7,11 @@
 use std::time::Duration;
 
 use super::copying::Pulls;
-use super::io::{Io, RESEND};
+use super::io::Io;
 use super::keepers::{SEARCH_INTERVALS, candidates};
 use crate::membership::members::Member;
 use crate::support::paged::PagedSet;
 use crate::time::Time;
-use crate::timers::CoordinationTimer;
 use crate::wire::Status;
 
 #[derive(Default)]
@@ -59,7 +58,7 @@ impl FirstCopy {
 
     /// Starts the copies that are missing. Returns false while there are any.
     pub(super) fn advance(&mut self, io: &mut Io<'_>, pulls: &mut Pulls) -> bool {
-        let member = |short_id: u32| io.ctx.members.get(io.ctx.members.by_short_id(short_id)?);
+        let member = |short_id: u32| io.ctx.members.with_short_id(short_id);
         // A member that has left may have handed its rows to one that was already copied.
         if let Self::Running { awaited, .. } = self
             && awaited
@@ -91,7 +90,7 @@ impl FirstCopy {
         for source in awaited.clone() {
             pulls.start_pull(io, source, io.voters.digest, 0, false);
         }
-        io.ctx.timers.arm_by(io.now + RESEND, CoordinationTimer::ClaimCopies);
+        io.schedule_copies();
         false
     }
 }

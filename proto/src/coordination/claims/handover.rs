@@ -15,7 +15,6 @@ use std::time::Duration;
 use super::io::{Io, STREAM_ROWS, request};
 use super::keepers::{best, candidates_without};
 use super::table::ClaimTable;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
 use crate::support::invariant::Invariant;
@@ -75,12 +74,11 @@ impl Handover {
     pub(super) fn warn_if_incomplete(&self, ctx: &mut Context) {
         let names: Vec<_> = self.pushes.keys().map(|to| ctx.members.name_of(*to)).collect();
         if !names.is_empty() {
-            let text = format!(
+            ctx.warn(format!(
                 "this node leaves before {} confirmed its claims: they can be won again if no other \
                  member stores them",
                 names.join(", ")
-            );
-            ctx.log(LogLevel::Warn, text);
+            ));
         }
     }
 

@@ -5,13 +5,12 @@ use std::time::Duration;
 
 use super::keepers::Voters;
 use crate::context::Context;
-use crate::membership::members::{Member, MemberId, SELF};
-use crate::output::{StreamKind, Transmit};
+use crate::membership::members::{MemberId, SELF};
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
+use crate::timers::CoordinationTimer;
 use crate::wire::claims::RowsRequest;
 use crate::wire::registers::RegisterMessage;
-use crate::wire::report::to_stream;
 use crate::wire::{Bid, ClaimKey, ClaimMessage, Message};
 
 /// Time for which a vote counts, from the moment at which the caller asked for it.
@@ -73,10 +72,15 @@ impl Io<'_> {
         self.voters.obstacle(self.ctx, self.now)
     }
 
+    /// Makes the keeper continue its copies after [`RESEND`] at the latest.
+    pub(super) fn schedule_copies(&mut self) {
+        self.ctx.timers.arm_by(self.now + RESEND, CoordinationTimer::ClaimCopies);
+    }
+
     pub(super) fn send(&mut self, to: MemberId, message: impl Into<KeeperMessage>) {
         let ctx = &mut *self.ctx;
         let from = ctx.short_id();
-        let address = ctx.members.get(to).map(Member::address);
+        let address = ctx.members.address_of(to);
         match (message.into(), address) {
             (message, _) if to == SELF => self.own_messages.push_back(message),
             (KeeperMessage::Claim(message), Some(to)) => {
@@ -98,10 +102,8 @@ pub(super) fn request(
     request: &RowsRequest,
     within: Duration,
 ) -> Option<u64> {
-    let address = ctx.members.get(ctx.members.by_short_id(to)?)?.address();
-    let message = Message::ClaimRows { from: ctx.short_id(), to };
-    let request = to_stream(ctx.cluster_tag, &message, &request.encode());
-    let (token, kind) = (ctx.next_token(), StreamKind::Message { within });
-    ctx.transmits.push_back(Transmit::Stream { to: address, token, request, kind });
+    let address = ctx.members.with_short_id(to)?.address();
+    let (token, message) = (ctx.next_token(), Message::ClaimRows { from: ctx.short_id(), to });
+    ctx.start_exchange(address, token, &message, &request.encode(), within);
     Some(token)
 }

@@ -5,16 +5,14 @@ use std::time::Duration;
 use super::catch_up::CatchUp;
 use super::copying::{CopyEnd, Pulls};
 use super::first_copy::FirstCopy;
-use super::io::{ClaimAttempt, Io, KeeperMessage, RESEND};
+use super::io::{ClaimAttempt, Io, KeeperMessage};
 use super::keepers::{Voters, best, candidates};
 use super::kept_rows::KeptRows;
 use super::offers::{Offers, PageRequest, PageSize, read_page, send_page};
 use super::table::AfterWrite;
-use crate::api::level::LogLevel;
 use crate::coordination::register::Ballot;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
-use crate::timers::CoordinationTimer;
 use crate::wire::claims::{Page, RowsRequest};
 use crate::wire::registers::{Proposal, RegisterRow, Vote};
 use crate::wire::{ClaimAnswer, ClaimKey, ClaimMessage, ClaimRow, RowId};
@@ -24,7 +22,7 @@ const MUST_LEAVE: &str = "this node is the only voter of its list and has no sta
     locks can be granted again";
 
 /// A response that waits for the disk.
-struct PendingVote {
+pub(super) struct PendingVote {
     /// The revision of the table that must be written first.
     revision: u64,
     /// The short id of the receiver.
@@ -35,7 +33,7 @@ struct PendingVote {
 #[derive(Default)]
 pub(super) struct Keeper {
     pub(super) kept: KeptRows,
-    pending_votes: Vec<PendingVote>,
+    pub(super) pending_votes: Vec<PendingVote>,
     has_warned_of_successors: bool,
     offers: Offers,
     pub(super) pulls: Pulls,
@@ -56,7 +54,7 @@ impl Keeper {
         let may_warn = !self.has_warned_of_successors && !self.kept.table.is_empty();
         if may_warn && self.kept.relies_on_successors(io) {
             self.has_warned_of_successors = true;
-            io.ctx.log(LogLevel::Warn, MUST_LEAVE.to_owned());
+            io.ctx.warn(MUST_LEAVE);
         }
         self.offers.send_offers(io, &self.kept);
         self.catch_up.advance(io, &mut self.kept, &mut self.pulls);
@@ -203,10 +201,6 @@ impl Keeper {
         }
     }
 
-    pub(super) const fn pending_votes(&self) -> usize {
-        self.pending_votes.len()
-    }
-
     pub(super) fn on_offer(&mut self, io: &mut Io<'_>, sender: MemberId, voters: u64, round: u32) {
         let Some(source) = io.ctx.members.get(sender).map(|member| member.short_id) else { return };
         if (io.voters.exist() && !io.voters.includes_self) || self.kept.is_leaving {
@@ -229,7 +223,7 @@ impl Keeper {
         self.catch_up.advance(io, &mut self.kept, &mut self.pulls);
         self.first_copy.advance(io, &mut self.pulls);
         if !self.pulls.is_empty() {
-            io.ctx.timers.arm_by(io.now + RESEND, CoordinationTimer::ClaimCopies);
+            io.schedule_copies();
         }
     }
 

@@ -55,7 +55,7 @@ impl Voters {
         let texts = std::iter::once(&*title).chain(names.iter().map(AsRef::as_ref));
         Self {
             digest: hash::configuration(texts).max(1),
-            includes_self: names.contains(&ctx.me().identity.name),
+            includes_self: names.contains(&ctx.name()),
             names,
             version: Some(version),
             started,
@@ -73,14 +73,24 @@ impl Voters {
     }
 
     /// Returns the voters that are in the member table, with any status.
-    pub(super) fn members<'a>(&'a self, ctx: &'a Context) -> impl Iterator<Item = MemberId> + 'a {
+    pub(super) fn members(&self, ctx: &Context) -> impl Iterator<Item = MemberId> {
         self.names.iter().filter_map(|name| ctx.members.by_name(name))
+    }
+
+    /// Returns the same voters as entries of that table.
+    pub(super) fn records<'a>(&self, ctx: &'a Context) -> impl Iterator<Item = &'a Member> {
+        self.names.iter().filter_map(|name| ctx.members.with_name(name))
+    }
+
+    /// Describes the voters that are not in the member table.
+    pub(super) fn describe_absent(&self, ctx: &Context) -> impl Iterator<Item = String> {
+        let absent = self.names.iter().filter(|name| ctx.members.by_name(name).is_none());
+        absent.map(|name| format!("{name} was not found"))
     }
 
     /// Returns whether so many voters have left that the others are no majority.
     pub(super) fn have_left(&self, ctx: &Context) -> bool {
-        let voters = self.members(ctx).filter_map(|id| ctx.members.get(id));
-        let left = voters.filter(|voter| voter.status == Status::Left).count();
+        let left = self.records(ctx).filter(|voter| voter.status == Status::Left).count();
         self.exist() && self.names.len() - left < self.majority()
     }
 
@@ -118,22 +128,19 @@ impl Voters {
         ctx: &'a Context,
         key: &ClaimKey,
     ) -> RegisterKeepers<'a> {
-        let ids: Vec<MemberId> = if self.exist() {
-            self.members(ctx).collect()
+        let keepers: Vec<_> = if self.exist() {
+            self.records(ctx).collect()
         } else {
             let best = best(key, &candidates(ctx)).into_iter();
-            best.filter_map(|short_id| ctx.members.by_short_id(short_id)).collect()
+            best.filter_map(|short_id| ctx.members.with_short_id(short_id)).collect()
         };
-        let quorum = self.quorum(ids.len()).max(1);
-        let keepers = ids.into_iter().filter_map(|id| ctx.members.get(id)).collect();
-        RegisterKeepers { keepers, quorum }
+        RegisterKeepers { quorum: self.quorum(keepers.len()).max(1), keepers }
     }
 
     /// Returns a digest of the voter list and the voters' processes. A voter that has restarted without a disk
     /// may have lost a promise, and would then accept the outdated proposals of several nodes in a row.
     pub(super) fn processes(&self, ctx: &Context) -> u64 {
-        let voters = self.members(ctx).filter_map(|id| ctx.members.get(id));
-        voters
+        self.records(ctx)
             .fold(self.digest, |digest, member| digest.rotate_left(7) ^ u64::from(member.short_id))
     }
 

@@ -38,8 +38,9 @@ use crate::coordination::tasks::registers::{
     Finding, Inspection, Inventory, Registers, Request, Response,
 };
 use crate::ids::Ticket;
-use crate::membership::members::{Member, MemberId, SELF};
+use crate::membership::members::{MemberId, SELF};
 use crate::time::Time;
+use crate::timers::CoordinationTimer;
 use crate::wire::claims::{HAS_REGISTERS, Page, RowsRequest, SERVES_STREAMS};
 use crate::wire::registers::{Body, RegisterMessage};
 use crate::wire::report::{from_stream, to_stream};
@@ -139,20 +140,21 @@ impl Claims {
         self.calls.results.pop_front()
     }
 
-    pub(crate) fn call_timer(&mut self, ctx: &mut Context, now: Time, caller: u64) {
-        self.calls.on_timer(&mut self.network.io(ctx, now), &self.keeper.kept.table, caller);
-    }
-
-    pub(crate) fn report_timer(&mut self, ctx: &mut Context, now: Time, caller: u64) {
-        self.calls.reports.transmit(&mut self.network.io(ctx, now), caller);
-    }
-
-    pub(crate) fn register_timer(&mut self, ctx: &mut Context, now: Time, key: ClaimKey) {
-        self.proposer.on_timer(&mut self.network.io(ctx, now), key);
-    }
-
-    pub(crate) fn copy_timer(&mut self, ctx: &mut Context, now: Time) {
-        self.keeper.continue_copies(&mut self.network.io(ctx, now));
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "the other timers belong to other components"
+    )]
+    pub(crate) fn on_timer(&mut self, ctx: &mut Context, now: Time, timer: CoordinationTimer) {
+        let io = &mut self.network.io(ctx, now);
+        match timer {
+            CoordinationTimer::Claim(caller) => {
+                self.calls.on_timer(io, &self.keeper.kept.table, caller)
+            }
+            CoordinationTimer::ClaimReport(caller) => self.calls.reports.transmit(io, caller),
+            CoordinationTimer::Register(key) => self.proposer.on_timer(io, key),
+            CoordinationTimer::ClaimCopies => self.keeper.continue_copies(io),
+            _ => {}
+        }
     }
 
     /// Handles a message of a member. `piece` is the payload that follows it.
@@ -349,8 +351,7 @@ impl Claims {
         let rows = self.table().registers.rows_from(now, ClaimKey::default());
         rows.filter(|row| !row.state.content.held.is_zero())
             .filter_map(|row| active_holder_of(&row.state.content.value))
-            .filter_map(|caller| ctx.members.get(ctx.members.by_short_id(caller as u32)?))
-            .any(Member::is_healthy)
+            .any(|caller| ctx.is_healthy(caller as u32))
     }
 
     pub(crate) fn votes(&self) -> bool {
@@ -394,7 +395,7 @@ impl Claims {
 
     /// Returns the number of responses that wait for the disk.
     pub(crate) const fn pending_votes(&self) -> usize {
-        self.keeper.pending_votes()
+        self.keeper.pending_votes.len()
     }
 }
 

@@ -173,9 +173,7 @@ impl Proposer {
             };
             format!("{} {state}", member.identity.name)
         });
-        let absent = voters.names.iter().filter(|name| ctx.members.by_name(name).is_none());
-        let states: Vec<_> =
-            states.chain(absent.map(|name| format!("{name} was not found"))).collect();
+        let states: Vec<_> = states.chain(voters.describe_absent(ctx)).collect();
         format!("it needs {quorum} votes: {}", states.join("; "))
     }
 
@@ -524,7 +522,7 @@ impl Proposer {
         let window = window.saturating_mul(1 << doublings.min(16)).min(LONGEST_WINDOW);
         queue.conflicts += 1;
         queue.is_forced |= must_force || queue.conflicts >= PATIENT_READS;
-        let pause = Duration::from_micros(io.ctx.below(window.as_micros() as u64));
+        let pause = io.ctx.random_delay(window);
         io.ctx.timers.arm(io.now + pause, CoordinationTimer::Register(key));
     }
 

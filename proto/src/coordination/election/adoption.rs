@@ -68,7 +68,7 @@ impl Participant {
         self.update_voter(io);
         self.list_store.change_list(io);
         let text = format!("the list of lighthouses is now {list} (version {version})");
-        io.ctx.log(LogLevel::Info, text);
+        io.ctx.info(text);
         let lighthouses = io.ctx.settings.lighthouses.clone();
         io.ctx.notices.push_back(Notice::Lighthouses { lighthouses });
         io.rearm();
@@ -78,7 +78,7 @@ impl Participant {
     /// Updates the voter state of this node after a change of the list.
     fn update_voter(&mut self, io: &mut Io<'_>) {
         let before = self.voter.take();
-        let Some(index) = io.voters.index_of(&io.ctx.me().identity.name) else { return };
+        let Some(index) = io.voters.index_of(&io.ctx.name()) else { return };
         if !self.list_store.has_disk {
             let text = "this lighthouse has no state_dir: it takes no part in elections with a \
                         list that was changed at run time";

@@ -12,7 +12,7 @@ use super::transfer::Resignation;
 use super::voter_list::bit;
 use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
-use crate::context::Context;
+use crate::coordination::lead::{clock_term, log_end};
 use crate::coordination::work::assignment::TERM_STEP;
 use crate::limits::TERMS_PER_MILLI;
 use crate::support::invariant::Invariant;
@@ -210,8 +210,7 @@ impl Campaign {
             true => (LogLevel::Warn, "leader_eligible was set to false"),
             false => (LogLevel::Warn, "its lease was not renewed in time"),
         };
-        let name = io.ctx.me().identity.name;
-        io.ctx.log(level, format!("{name}: stopped leading (term {term}): {why}"));
+        log_end(io.ctx, level, term, why);
         self.end_leadership(io, Resignation::default());
     }
 
@@ -286,10 +285,15 @@ impl Campaign {
         if is_current && !promise.pre_vote {
             self.succession.on_promise(io.now, index, promise, attached);
         }
-        let wall_term = wall_term(io.ctx, io.now);
-        let flaws = Flaws::default();
-        let next =
-            candidate.on_promise(io.now, index, promise, wall_term, &io.voters.timing, flaws);
+        let wall_term = clock_term(io.ctx, io.now);
+        let next = candidate.on_promise(
+            io.now,
+            index,
+            promise,
+            wall_term,
+            &io.voters.timing,
+            Flaws::default(),
+        );
         self.advance(io, next);
     }
 
@@ -334,7 +338,8 @@ impl Campaign {
     /// long as one step of the terms takes on that clock. Otherwise terms would overtake it in a series of
     /// short tenures, and fall when the voters lose their memory.
     fn propose_term(&mut self, io: &mut Io<'_>, term: u64) {
-        let ahead = term.saturating_sub(wall_term(io.ctx, io.now)).min(TERM_STEP) / TERMS_PER_MILLI;
+        let ahead =
+            term.saturating_sub(clock_term(io.ctx, io.now)).min(TERM_STEP) / TERMS_PER_MILLI;
         if ahead == 0 || self.leadership.own_term() == Some(term) {
             self.send_round(io);
         } else {
@@ -429,9 +434,4 @@ impl Campaign {
         self.begin_round(io, false);
         io.rearm();
     }
-}
-
-/// Returns the lowest term that a new leader may use at `now`.
-fn wall_term(ctx: &Context, now: Time) -> u64 {
-    ctx.wall_millis(now).saturating_mul(TERMS_PER_MILLI)
 }

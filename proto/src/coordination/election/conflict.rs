@@ -7,6 +7,7 @@ use super::overlap::{self, Runs};
 use super::peers::{ListSource, PeerList, Peers};
 use super::rules::majority;
 use super::vote_state::VoteState;
+use super::voter_list::healthy_member;
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::membership::members::SELF;
@@ -93,7 +94,7 @@ impl Conflicts {
             }
             (None, Some(_)) => {
                 self.conflict = None;
-                io.ctx.log(LogLevel::Info, "the voter lists no longer conflict".to_owned());
+                io.ctx.info("the voter lists no longer conflict");
             }
             (None, None) => {}
         }
@@ -102,7 +103,7 @@ impl Conflicts {
 }
 
 fn is_unlisted_by_voter(ctx: &Context, peers: &Peers) -> bool {
-    let own_name = ctx.me().identity.name;
+    let own_name = ctx.name();
     peers.published(ctx).any(|(member, peer)| {
         peer.list.version == 0
             && peers.own.names.contains(&member.identity.name)
@@ -137,9 +138,7 @@ fn blocks(ctx: &Context, peers: &Peers, other: &PeerList, matter: Matter) -> boo
     let own_voters = matter.voters(own);
     let other_voters = matter.voters(other);
     let runs = |name: &str| {
-        let id = ctx.members.by_name(name);
-        let member = id.and_then(|id| ctx.members.get(id)).filter(|member| member.is_healthy());
-        let (Some(id), Some(member)) = (id, member) else { return Runs::Unknown };
+        let Some((id, member)) = healthy_member(ctx, name) else { return Runs::Unknown };
         let generation = member.identity.generation;
         match peers.get(ctx, id).and_then(|peer| peer.published.as_ref()) {
             _ if id == SELF => Runs::Own { generation },
@@ -170,7 +169,7 @@ fn find_conflict(ctx: &Context, peers: &Peers) -> Option<Conflict> {
             "the voter lists conflict: {} has [{}], and {} has [{}]. Their majorities need not \
              overlap, so {stopped} have stopped; restart the nodes with the same \
              lighthouses, or stop the voters with the wrong list",
-            ctx.me().identity.name,
+            ctx.name(),
             matter.voters(own).join(", "),
             member.identity.name,
             matter.voters(&peer.list).join(", "),

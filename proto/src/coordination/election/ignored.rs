@@ -2,24 +2,18 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::io::Io;
 use super::overlap::differ_by_one;
 use super::peers::Peers;
 use crate::api::level::LogLevel;
 use crate::membership::members::MemberId;
-use crate::time::Time;
-
-/// Minimum interval between two equal warnings.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+use crate::support::token_bucket::WarningLimit;
 
 #[derive(Default)]
 pub(crate) struct IgnoredMessages {
-    /// Time of the last warning about a node with another configuration.
-    configuration_warned: Option<Time>,
-    /// Time of the last warning about a node that sends from another address than its own.
-    address_warned: Option<Time>,
+    configuration_warnings: WarningLimit,
+    address_warnings: WarningLimit,
 }
 
 impl IgnoredMessages {
@@ -29,18 +23,16 @@ impl IgnoredMessages {
     /// warning nobody would find out why the node never leads, or why its votes do not count.
     pub(crate) fn on_other_address(&mut self, io: &mut Io<'_>, sender: MemberId, from: SocketAddr) {
         io.ctx.stats.election_ignored += 1;
-        if self.address_warned.is_some_and(|at| io.now.since(at) < WARNING_INTERVAL) {
+        if !self.address_warnings.take(io.now) {
             return;
         }
-        self.address_warned = Some(io.now);
         let Some(member) = io.ctx.members.get(sender) else { return };
-        let text = format!(
+        io.ctx.warn(format!(
             "{} is advertised as {}, but sends from {from}: its election messages are ignored; give all \
              nodes keys, or set its listen_ip to the address that it advertises",
             member.identity.name,
             member.address()
-        );
-        io.ctx.log(LogLevel::Warn, text);
+        ));
     }
 
     /// Ignores a message with the digest of another configuration. Counts it and warns, unless the reason
@@ -68,10 +60,9 @@ impl IgnoredMessages {
             }
         };
         io.ctx.stats.election_ignored += u64::from(!is_change);
-        if self.configuration_warned.is_some_and(|at| io.now.since(at) < WARNING_INTERVAL) {
+        if !self.configuration_warnings.take(io.now) {
             return;
         }
-        self.configuration_warned = Some(io.now);
         let Some(name) = io.ctx.members.get(sender).map(|member| &member.identity.name) else {
             return;
         };

@@ -1,7 +1,6 @@
 //! The inputs of the election other than its messages: the timer, the disk, and the calls of the application.
 
 use super::io::Io;
-use super::leadership::not_leader;
 use super::list_file::ListFile;
 use super::list_proposer::{ListView, refused};
 use super::owners::member_of;
@@ -9,11 +8,10 @@ use super::participant::Participant;
 use super::term_file::TermFile;
 use super::transfer::Resignation;
 use crate::api::error::Result;
-use crate::api::level::LogLevel;
 use crate::api::lighthouses::LighthouseEntry;
+use crate::coordination::lead::{not_leader, report_resigned};
 use crate::coordination::will::Will;
 use crate::ids::Ticket;
-use crate::output::Notice;
 use crate::wire::LeaderAnnouncement;
 
 impl Participant {
@@ -131,24 +129,21 @@ impl Participant {
         Ok(())
     }
 
-    /// Gives the lease up. [`Notice::Resigned`] with this ticket follows.
-    pub(crate) fn resign(&mut self, io: &mut Io<'_>, ticket: Ticket) -> Result<()> {
-        self.campaign.check_leadership(io);
-        self.give_up(io, Resignation { successor: None, ticket: Some(ticket) })
-    }
-
-    /// Gives the lease up in favour of a member. [`Notice::Resigned`] with this ticket follows.
-    pub(crate) fn transfer_leadership(
+    /// Gives the lease up, in favour of `node` if that is given. `Notice::Resigned` with this ticket follows.
+    pub(crate) fn resign(
         &mut self,
         io: &mut Io<'_>,
-        node: &str,
+        node: Option<&str>,
         ticket: Ticket,
     ) -> Result<()> {
         self.campaign.check_leadership(io);
-        let successor = self.campaign.leadership.successor(io.ctx, node)?;
-        if successor.is_none() {
-            io.ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done: true });
-            return Ok(());
+        let mut successor = None;
+        if let Some(node) = node {
+            successor = self.campaign.leadership.successor(io.ctx, node)?;
+            if successor.is_none() {
+                report_resigned(io.ctx, ticket, true);
+                return Ok(());
+            }
         }
         self.give_up(io, Resignation { successor, ticket: Some(ticket) })
     }
@@ -156,9 +151,10 @@ impl Participant {
     /// Gives the lease up, so that the next tenure has a new term.
     pub(crate) fn renew_term(&mut self, io: &mut Io<'_>) {
         if self.give_up(io, Resignation::default()).is_ok() {
-            let name = io.ctx.me().identity.name;
-            let text = format!("{name}: resigns, because exclusive work needs a new term");
-            io.ctx.log(LogLevel::Info, text);
+            io.ctx.info(format!(
+                "{}: resigns, because exclusive work needs a new term",
+                io.ctx.name()
+            ));
         }
     }
 

@@ -88,26 +88,7 @@ pub(crate) struct Io<'a> {
     pub(super) must_rearm: bool,
 }
 
-impl<'a> Io<'a> {
-    pub(super) fn new(
-        ctx: &'a mut Context,
-        now: Time,
-        local: LocalState,
-        voters: &'a mut VoterList,
-        candidates: &'a mut Candidates,
-    ) -> Self {
-        Self {
-            ctx,
-            now,
-            local,
-            voters,
-            candidates,
-            own_messages: VecDeque::new(),
-            effects: Effects::default(),
-            must_rearm: false,
-        }
-    }
-
+impl Io<'_> {
     /// Notes that a deadline has changed. The timer is armed when the role has returned.
     pub(super) const fn rearm(&mut self) {
         self.must_rearm = true;
@@ -165,7 +146,7 @@ pub(super) fn send_datagram(
     message: ElectionMessage,
     attached: &[u8],
 ) {
-    let Some(address) = ctx.members.get(to).map(|member| member.address()) else { return };
+    let Some(address) = ctx.members.address_of(to) else { return };
     let is_note =
         matches!(message, ElectionMessage::Release { .. } | ElectionMessage::Promise { .. });
     let message = Message::Elect { from: ctx.short_id(), configuration, word: message };

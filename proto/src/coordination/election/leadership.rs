@@ -8,11 +8,11 @@ use super::list_proposer::ListProposer;
 use super::transfer::LeadershipTransfer;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::Event;
-use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::coordination::announcements::LeaderAnnouncements;
 use crate::coordination::lead::GrantedLease;
+use crate::coordination::lead::{cannot_lead, find_successor, not_leader};
 use crate::membership::members::SELF;
 use crate::time::Time;
 use crate::wire::{LeaderAnnouncement, NO_DATACENTER, Status};
@@ -44,12 +44,6 @@ impl Leadership {
         self.term.is_some()
     }
 
-    /// Returns the name and the term of the leader that the application knows.
-    pub(crate) fn leader(&self, ctx: &Context) -> Option<(Arc<str>, u64)> {
-        let (short_id, term) = self.announcements.reported()?;
-        Some((ctx.members.name_of(short_id), term))
-    }
-
     /// Returns true if a leader is known.
     pub(super) fn has_leader(&self, ctx: &Context, now: Time) -> bool {
         self.announcements.announced(ctx, now, self.is_leading()).is_some()
@@ -70,8 +64,7 @@ impl Leadership {
         }
         if before != Some(term) {
             self.list_proposer.begin_term(io.now);
-            let name = io.ctx.me().identity.name;
-            io.ctx.log(LogLevel::Info, format!("{name}: leads, term {term}"));
+            io.ctx.info(format!("{}: leads, term {term}", io.ctx.name()));
         }
         io.effects.leases.report(io.ctx, Some(GrantedLease { token: term, until, quality }));
         self.announce(io, term, io.ctx.short_id());
@@ -122,17 +115,12 @@ impl Leadership {
         if !self.is_leading() {
             return Err(not_leader());
         }
-        let id = ctx.members.find(node);
-        let Some((id, member)) = id.and_then(|id| Some((id, ctx.members.get(id)?))) else {
-            let text = format!("no node has the name or address {node:?}");
-            return Err(Error::new(ErrorCode::UnknownNode, text));
-        };
+        let (id, member) = find_successor(ctx, node)?;
         if id == SELF {
             return Ok(None);
         }
         if member.status != Status::Alive || !member.candidacy.eligible {
-            let text = format!("{node:?} cannot lead now: it must be alive and eligible");
-            return Err(Error::new(ErrorCode::InvalidConfig, text));
+            return Err(cannot_lead(node, ""));
         }
         Ok(Some(Arc::clone(&member.identity.name)))
     }
@@ -141,15 +129,11 @@ impl Leadership {
         if self.is_leading() {
             return Ok(());
         }
-        let leader = self.leader(ctx).map_or_else(
+        let leader = self.announcements.reported().map_or_else(
             || "no node leads at the moment".to_owned(),
-            |(name, _)| format!("{name} leads"),
+            |(short_id, _)| format!("{} leads", ctx.members.name_of(short_id)),
         );
         let text = format!("the lighthouses can only be changed by the leader: {leader}");
         Err(Error::new(ErrorCode::NotLeader, text))
     }
-}
-
-pub(crate) fn not_leader() -> Error {
-    Error::new(ErrorCode::NotLeader, "this node does not lead; nothing was changed")
 }

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use super::term_file::{DAMAGED, checked_lines, with_checksum};
 use crate::api::config::Settings;
 use crate::api::lighthouses::LighthouseEntry;
-use crate::hash;
 
 /// The first line: the kind of file and the version of its format.
 const TITLE: &str = "seafoam list 1";
@@ -38,13 +38,10 @@ impl ListFile {
     pub fn render(&self, cluster: &str) -> String {
         let Self { version, list, before, accepted } = self;
         let (term, next) = accepted.as_ref().map_or((0, ""), |it| (it.term, &*it.list));
-        let mut text = format!(
+        with_checksum(&format!(
             "{TITLE}\ncluster {cluster:?}\nversion {version}\nlist {list}\nbefore {before:016x}\nterm \
              {term}\nnext {next}\n"
-        );
-        let sum = hash::checksum(text.as_bytes());
-        text.push_str(&format!("end {sum:016x}\n"));
-        text
+        ))
     }
 
     /// Parses the text of a file.
@@ -52,16 +49,7 @@ impl ListFile {
     /// # Errors
     /// The reason why the file cannot be used.
     pub fn parse(text: &str, cluster: &str) -> Result<Self, &'static str> {
-        const DAMAGED: &str = "the file is damaged";
-        let (body, end) =
-            text.rfind("end ").and_then(|at| text.split_at_checked(at)).ok_or(DAMAGED)?;
-        if end != format!("end {:016x}\n", hash::checksum(body.as_bytes())) {
-            return Err(DAMAGED);
-        }
-        let mut lines = body.lines();
-        if lines.next() != Some(TITLE) {
-            return Err("the file has a format that this version does not know");
-        }
+        let mut lines = checked_lines(text, TITLE)?;
         if lines.next() != Some(&*format!("cluster {cluster:?}")) {
             return Err("the file is of another cluster");
         }

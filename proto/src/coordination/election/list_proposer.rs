@@ -40,7 +40,7 @@ pub(super) struct ListView<'a> {
 impl ListView<'_> {
     /// Returns whether a voter is lost, or has yet to report that it has the claims of the present list.
     fn may_lack_claims(&self, name: &str) -> bool {
-        let Some(id) = healthy_member(self.ctx, name) else { return true };
+        let Some((id, _)) = healthy_member(self.ctx, name) else { return true };
         let peer = self.peers.get(self.ctx, id);
         match peer.and_then(|peer| peer.published.as_ref()) {
             _ if id == SELF => !self.local.has_claims,

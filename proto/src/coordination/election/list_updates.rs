@@ -94,7 +94,7 @@ impl ListUpdates {
         io.ctx.shuffle(&mut to);
         to.truncate(if is_recent { FANOUT } else { 1 });
         if is_recent && self.to_voters {
-            to.extend(io.voters.names.iter().filter_map(|name| io.ctx.members.by_name(name)));
+            to.extend(io.voters.in_table(io.ctx));
         }
         for id in to {
             self.send_changed_list(io, id);

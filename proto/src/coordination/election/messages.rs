@@ -78,7 +78,7 @@ impl Participant {
         // Gossip may bring the announcement only after the next renewal.
         if publication.is_from_voter
             && (publication.has_other_lease || announcements.has_longer_lease())
-            && let Some(address) = io.ctx.members.get(sender).map(Member::address)
+            && let Some(address) = io.ctx.members.address_of(sender)
         {
             io.ctx.send_records(address, announcements.records());
         }

@@ -42,6 +42,7 @@ use crate::api::config::Settings;
 use crate::api::error::Result;
 use crate::context::{Context, LocalNode};
 use crate::coordination::announcements::LeaderAnnouncements;
+use crate::coordination::lead::Decider;
 use crate::membership::members::MemberId;
 use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
@@ -57,7 +58,7 @@ use voter_list::VoterList;
 
 pub(crate) use candidates::candidate_key;
 pub(crate) use io::{Effects, Elected, Io, LocalState};
-pub(crate) use leadership::not_leader;
+
 pub use list_file::{AcceptedList, ListFile};
 pub(crate) use list_proposer::refused;
 pub(crate) use messages::Incoming;
@@ -121,7 +122,16 @@ impl Election {
         local: LocalState,
         input: impl FnOnce(&mut Participant, &mut Io<'_>) -> R,
     ) -> (R, Effects) {
-        let mut io = Io::new(ctx, now, local, &mut self.voters, &mut self.candidates);
+        let mut io = Io {
+            ctx,
+            now,
+            local,
+            voters: &mut self.voters,
+            candidates: &mut self.candidates,
+            own_messages: Default::default(),
+            effects: Effects::default(),
+            must_rearm: false,
+        };
         let result = input(&mut self.node, &mut io);
         self.node.handle_own_messages(&mut io);
         (result, io.effects)
@@ -139,7 +149,7 @@ impl Election {
         &self.node.conflicts
     }
 
-    pub(crate) const fn leadership(&self) -> &Leadership {
+    const fn leadership(&self) -> &Leadership {
         &self.node.campaign.leadership
     }
 
@@ -167,14 +177,6 @@ impl Election {
         is_in_scope.then_some(&mut self.node.campaign.leadership.announcements)
     }
 
-    /// Returns the leader of the whole cluster that the application knows and its term, or `None` if
-    /// there is none or each datacenter has its own.
-    pub(crate) fn cluster_leader(&self, ctx: &Context) -> Option<(MemberId, u64)> {
-        let reported = self.announcements().reported();
-        let (short_id, term) = reported.filter(|_| self.voters.is_for_cluster())?;
-        Some((ctx.members.by_short_id(short_id)?, term))
-    }
-
     /// Stores the lease that came with an announcement, if that is of the latest tenure.
     pub(crate) fn note_announced_lease(
         &mut self,
@@ -195,18 +197,10 @@ impl Election {
         }
     }
 
-    /// Returns the term if this node holds the lease of the whole cluster at this moment.
-    pub(crate) fn leads_cluster(&self, now: Time) -> Option<u64> {
-        self.node
-            .campaign
-            .leased_term(now, &self.voters.timing)
-            .filter(|_| self.voters.is_for_cluster())
-    }
-
     /// Returns the members that need a will: the voters, the leader and the first candidates.
     pub(crate) fn receivers_of_wills(&self, ctx: &Context) -> Vec<MemberId> {
-        let voters = self.voters.names.iter().filter_map(|name| ctx.members.by_name(name));
-        let leader = self.leadership().leader(ctx).and_then(|(name, _)| ctx.members.by_name(&name));
+        let voters = self.voters.in_table(ctx);
+        let leader = self.leader(ctx).and_then(|(name, _)| ctx.members.by_name(&name));
         let mut all: Vec<_> =
             voters.chain(leader).chain(self.candidates.first_in_line(ctx)).collect();
         all.compact_sort();
@@ -247,5 +241,27 @@ impl Election {
     pub(crate) fn share_port(&mut self, ctx: &mut Context, now: Time) {
         self.node.peers.share_own_port(now);
         self.node.arm_timer(ctx, now, &self.voters.timing);
+    }
+}
+
+/// A leader that one datacenter has elected assigns no work.
+impl Decider for Election {
+    fn reported(&self) -> Option<(u32, u64)> {
+        self.announcements().reported()
+    }
+
+    fn assigning(&self) -> Option<(u32, u64)> {
+        self.reported().filter(|_| self.voters.is_for_cluster())
+    }
+
+    fn work_tenure(&self, now: Time) -> Option<u64> {
+        self.node
+            .campaign
+            .leased_term(now, &self.voters.timing)
+            .filter(|_| self.voters.is_for_cluster())
+    }
+
+    fn is_own_successor(&self, ctx: &Context, node: &str) -> Result<bool> {
+        Ok(self.leadership().successor(ctx, node)?.is_none())
     }
 }

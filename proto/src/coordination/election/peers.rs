@@ -294,14 +294,13 @@ impl Peers {
         let mut due = Vec::new();
         let mut next = Time::NEVER;
         for (id, peer) in self.known.iter_mut() {
-            let is_voter = ctx.members.get(*id).is_some_and(|member| member.is_lighthouse);
-            let seeks = ctx.members.get(*id).is_some_and(|member| member.candidacy.seeks);
+            let Some(member) = ctx.members.existing(*id) else { continue };
             let is_polled = peer.published.as_ref().is_some_and(|published| {
                 let is_unready = watches && !published.state.can_vote();
                 // A member does not report that it has adopted the list, and a response can arrive late.
                 let may_be_outdated = published.list.configuration != self.own.configuration;
-                (is_voter && (is_unready || self.own.may_conflict(&published.list)))
-                    || (passes_lead && seeks && may_be_outdated)
+                (member.is_lighthouse && (is_unready || self.own.may_conflict(&published.list)))
+                    || (passes_lead && member.candidacy.seeks && may_be_outdated)
             });
             if peer.next_request(is_polled) <= now && due.len() < REQUESTS_PER_ROUND {
                 peer.is_open = true;
@@ -384,5 +383,5 @@ impl Peers {
 
 /// Returns the member of an entry if it is the same process, and healthy.
 fn healthy<'a>(ctx: &'a Context, id: MemberId, peer: &ListSource) -> Option<&'a Member> {
-    ctx.members.get(id).filter(|member| member.short_id == peer.short_id && member.is_healthy())
+    ctx.members.instance(id, peer.short_id).filter(|member| member.is_healthy())
 }

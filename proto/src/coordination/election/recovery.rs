@@ -14,7 +14,6 @@ use super::owners::own_owner;
 use super::rules::{Ballot, Flaws, HighestTerm, majority};
 use super::vote_state::VoteState;
 use super::voter_list::bit;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
@@ -169,12 +168,11 @@ impl Recovery {
         let ballot = Ballot { counter: query, owner: own_owner(io.ctx) };
         io.send_to_voters(io.voters.all() & !bit(own_index), ElectionMessage::TermAsk(ballot));
         if query % QUERIES_PER_WARNING == FIRST_WARNING {
-            let text = format!(
+            io.ctx.warn(format!(
                 "the file of this lighthouse's term is missing and too few of the others report \
                  theirs: it takes no part in elections until they do; {}",
                 VoteState::LostTerm.fix().unwrap_or_default()
-            );
-            io.ctx.log(LogLevel::Warn, text);
+            ));
         }
     }
 
@@ -210,7 +208,7 @@ impl Recovery {
             }
             term => format!("this lighthouse got the highest term from the others: {term}"),
         };
-        ctx.log(LogLevel::Info, text);
+        ctx.info(text);
         true
     }
 }

@@ -7,6 +7,7 @@ use super::conflict::is_stopped_by;
 use super::io::LocalState;
 use super::peers::ListSource;
 use super::vote_state::VoteState;
+use super::voter_list::healthy_member;
 use super::{Election, overlap};
 use crate::context::Context;
 use crate::membership::members::SELF;
@@ -69,9 +70,7 @@ pub struct Obstacle {
 
 impl Election {
     fn state_of(&self, ctx: &Context, now: Time, local: LocalState, name: &str) -> VoteState {
-        let id = ctx.members.by_name(name);
-        let member = id.and_then(|id| ctx.members.get(id)).filter(|member| member.is_healthy());
-        let (Some(id), Some(member)) = (id, member) else { return VoteState::Unreachable };
+        let Some((id, member)) = healthy_member(ctx, name) else { return VoteState::Unreachable };
         let own = &self.node.peers.own;
         let peer = self.node.peers.get(ctx, id);
         match peer.and_then(|peer| peer.published.as_ref()) {

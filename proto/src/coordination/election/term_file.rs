@@ -1,6 +1,6 @@
 //! The file in which a lighthouse stores the highest term. It is written once for each term.
 
-use std::fmt::Write as _;
+use std::str::Lines;
 use std::time::Duration;
 
 use crate::coordination::election::rules::{HighestTerm, Owner};
@@ -8,6 +8,23 @@ use crate::hash;
 
 /// The first line: the kind of file and the version of its format.
 const TITLE: &str = "seafoam term 1";
+
+pub(super) const DAMAGED: &str = "the file is damaged";
+
+/// Appends the last line of a voter's file, which has the checksum of the others.
+pub(super) fn with_checksum(text: &str) -> String {
+    format!("{text}end {:016x}\n", hash::checksum(text.as_bytes()))
+}
+
+/// Checks the checksum and the title of a voter's file, and returns the lines between them.
+pub(super) fn checked_lines<'a>(text: &'a str, title: &str) -> Result<Lines<'a>, &'static str> {
+    let body = text.rfind("end ").and_then(|at| text.get(..at));
+    let mut lines = body.filter(|body| with_checksum(body) == text).ok_or(DAMAGED)?.lines();
+    if lines.next() != Some(title) {
+        return Err("the file has a format that this version does not know");
+    }
+    Ok(lines)
+}
 
 /// The highest term that a lighthouse knows, and the configuration in which it was used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,21 +53,16 @@ impl TermFile {
     #[must_use]
     pub fn render(&self) -> String {
         let HighestTerm { term, owner } = self.floor;
-        let mut text = format!(
-            "{TITLE}\nconfiguration {:016x}\nsilence {}\nterm {term}\n",
-            self.configuration,
-            self.silence.as_millis()
-        );
-        // Writing to a string cannot fail.
-        let _ = match owner {
+        let (configuration, silence) = (self.configuration, self.silence.as_millis());
+        let owner = match owner {
             Some(Owner { generation, instance, name }) => {
-                writeln!(text, "owner {generation} {instance:016x} {name:016x}")
+                format!("{generation} {instance:016x} {name:016x}")
             }
-            None => writeln!(text, "owner unknown"),
+            None => "unknown".to_owned(),
         };
-        let sum = hash::checksum(text.as_bytes());
-        let _ = writeln!(text, "end {sum:016x}");
-        text
+        with_checksum(&format!(
+            "{TITLE}\nconfiguration {configuration:016x}\nsilence {silence}\nterm {term}\nowner {owner}\n"
+        ))
     }
 
     /// Parses the text of a file.
@@ -58,16 +70,7 @@ impl TermFile {
     /// # Errors
     /// The reason why the file cannot be used.
     pub fn parse(text: &str) -> Result<Self, &'static str> {
-        const DAMAGED: &str = "the file is damaged";
-        let (body, end) =
-            text.rfind("end ").and_then(|at| text.split_at_checked(at)).ok_or(DAMAGED)?;
-        if end != format!("end {:016x}\n", hash::checksum(body.as_bytes())) {
-            return Err(DAMAGED);
-        }
-        let mut lines = body.lines();
-        if lines.next() != Some(TITLE) {
-            return Err("the file has a format that this version does not know");
-        }
+        let mut lines = checked_lines(text, TITLE)?;
         let mut field = |name: &str| lines.next()?.strip_prefix(name)?.strip_prefix(' ');
         let mut read = || {
             let configuration = u64::from_str_radix(field("configuration")?, 16).ok()?;

@@ -132,11 +132,11 @@ fn a_node_that_may_not_lead_neither_campaigns_nor_keeps_its_lease() {
 #[test]
 fn only_the_leader_can_resign() {
     let mut node = Node::new();
-    let (result, effects) = node.handle(VALID, |node, io| node.resign(io, Ticket(1)));
+    let (result, effects) = node.handle(VALID, |node, io| node.resign(io, None, Ticket(1)));
     assert_eq!(result.map_err(|error| error.code()), Err(ErrorCode::NotLeader));
     assert_eq!(effects, Effects::default());
     let _ = node.run(Duration::from_secs(20), VALID);
-    let (result, effects) = node.handle(VALID, |node, io| node.resign(io, Ticket(2)));
+    let (result, effects) = node.handle(VALID, |node, io| node.resign(io, None, Ticket(2)));
     node.apply(&effects, VALID);
     assert!(result.is_ok() && effects.ended && node.will_gossip());
     assert!(node.ctx.notices.contains(&Notice::Resigned { ticket: 2, done: true }));

@@ -5,26 +5,18 @@
 //! does.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::io::{Io, RESEND};
 use super::owners::own_owner;
 use super::peers::Peers;
 use super::rules::{Ballot, majority};
 use super::voter_list::{VoterList, bit};
-use crate::api::level::LogLevel;
 use crate::context::Context;
+use crate::coordination::lead::{SUCCESSOR_TIMEOUT, TRANSFER_PAUSE, report_resigned};
 use crate::ids::Ticket;
-use crate::output::Notice;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 use crate::wire::ElectionMessage;
-
-/// Time within which a successor must lead.
-const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(3);
-/// Delay before a leader retries a failed transfer to a waiting application. Also the time for which a
-/// node keeps the lead that it received through `transfer_leadership` without waiting for it.
-const TRANSFER_PAUSE: Duration = Duration::from_secs(30);
 
 /// What a leader asks for when it gives its lease back.
 #[derive(Default)]
@@ -120,9 +112,10 @@ impl LeadershipTransfer {
         let successor =
             io.candidates.first_waiting(io.ctx, io.now, |id| peers.is_electable(io.ctx, id))?;
         self.not_before = io.now + TRANSFER_PAUSE;
-        let name = io.ctx.me().identity.name;
-        let text = format!("{name}: transfers the leadership to {successor}, which waits for it");
-        io.ctx.log(LogLevel::Info, text);
+        io.ctx.info(format!(
+            "{}: transfers the leadership to {successor}, which waits for it",
+            io.ctx.name()
+        ));
         Some(successor)
     }
 
@@ -187,7 +180,7 @@ impl LeadershipTransfer {
     pub(super) fn end_release(&mut self, ctx: &mut Context, done: bool) {
         let release = self.release.take();
         if let Some(ticket) = release.and_then(|release| release.resignation.ticket) {
-            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done });
+            report_resigned(ctx, ticket, done);
         }
     }
 

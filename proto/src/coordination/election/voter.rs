@@ -9,7 +9,6 @@ use super::rules::{Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, 
 use super::succession::Legacy;
 use super::term_file::{StoredTerm, TermFile};
 use super::voter_list::VoterList;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::job_leases::JobRecords;
 use crate::coordination::times::hold_of;
@@ -166,13 +165,12 @@ impl Voter {
         self.expect_permits(seen + silence + hold_of(silence));
         if started + silence > self.acceptor.silent_until().max(seen) {
             self.acceptor.extend_silence(started + silence);
-            let text = format!(
+            ctx.warn(format!(
                 "another node has a leader_lease_millis of up to {}, and this voter has no stored \
                  term: it does not vote for that long after its start. Two nodes can lead if a \
                  voter restarts with a shorter lease while it is cut off",
                 lease.as_millis()
-            );
-            ctx.log(LogLevel::Warn, text);
+            ));
         }
     }
 
@@ -218,11 +216,10 @@ impl Voter {
         self.acceptor.discount_pause(began, pause);
         self.jobs.discount_pause(began, pause);
         ctx.stats.quarantines += 1;
-        let text = format!(
+        ctx.warn(format!(
             "this lighthouse was paused for {} ms: the leases that it has granted last that much longer",
             pause.as_millis()
-        );
-        ctx.log(LogLevel::Warn, text);
+        ));
     }
 
     /// Makes this voter silent until all leases have expired that were granted under its name.

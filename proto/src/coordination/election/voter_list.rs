@@ -103,7 +103,7 @@ impl VoterList {
             return false;
         }
         // The file has only a digest of its list, which included this voter.
-        let own = self.index_of(&ctx.me().identity.name).map_or(0, bit);
+        let own = self.index_of(&ctx.name()).map_or(0, bit);
         let is_candidate =
             |set: &u16| set & own != 0 && (set.count_ones() as usize) < self.quorum();
         (1..self.all())
@@ -156,6 +156,11 @@ impl VoterList {
         Electorate { configuration: self.configuration, quorum: self.quorum() }
     }
 
+    /// Returns the voters that are in the member table, with any status.
+    pub(super) fn in_table(&self, ctx: &Context) -> impl Iterator<Item = MemberId> {
+        self.names.iter().filter_map(|name| ctx.members.by_name(name))
+    }
+
     /// Returns the voters that are members.
     pub(crate) fn members(&self, ctx: &Context) -> Vec<MemberId> {
         (0..).take(self.names.len()).filter_map(|index| self.member_at(ctx, index)).collect()
@@ -169,8 +174,7 @@ impl VoterList {
     /// Returns the member that is the voter at `index`, if this node knows it.
     pub(super) fn member_at(&self, ctx: &Context, index: u8) -> Option<MemberId> {
         let id = ctx.members.by_name(self.names.get(usize::from(index))?)?;
-        let status = ctx.members.get(id)?.status;
-        (status != Status::Left).then_some(id)
+        (ctx.members.status_of(id)? != Status::Left).then_some(id)
     }
 
     pub(super) fn index_of(&self, name: &str) -> Option<u8> {
@@ -209,8 +213,9 @@ impl VoterList {
     }
 }
 
-pub(super) fn healthy_member(ctx: &Context, name: &str) -> Option<MemberId> {
-    ctx.members.by_name(name).filter(|id| ctx.members.get(*id).is_some_and(Member::is_healthy))
+pub(super) fn healthy_member<'a>(ctx: &'a Context, name: &str) -> Option<(MemberId, &'a Member)> {
+    let id = ctx.members.by_name(name)?;
+    Some((id, ctx.members.get(id).filter(|member| member.is_healthy())?))
 }
 
 /// Returns a set of voters that holds only the one at `index`.

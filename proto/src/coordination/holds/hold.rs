@@ -4,7 +4,6 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::lead::GrantedLease;
 use crate::coordination::tasks::RunId;
@@ -167,7 +166,7 @@ impl Hold {
         if lease.until <= now || *key != HoldKey::Lead {
             let why = if lease.until <= now { "was not renewed in time" } else { "was revoked" };
             let text = format!("the work of {key} must stop: term {} {why}", lease.token);
-            ctx.log(LogLevel::Warn, text);
+            ctx.warn(text);
         }
     }
 
@@ -243,11 +242,10 @@ impl Stopping {
                     format!("in term {} has not stopped within {seconds} s{setting}", self.token)
                 }
             };
-            let text = format!(
+            ctx.warn(format!(
                 "the work of {key} {delay}: another node can begin. End a tenure, task or lock as soon as \
                  its work has stopped, and before the work itself calls `leave` or `resign`"
-            );
-            ctx.log(LogLevel::Warn, text);
+            ));
         }
         true
     }

@@ -21,9 +21,6 @@ impl Coordination {
         self.holds.has_arbiter = true;
         ctx.timers.arm(now, CoordinationTimer::Arbiter);
     }
-    pub(crate) const fn has_arbiter(&self) -> bool {
-        self.arbiter.is_some()
-    }
 
     /// Lets the jobs of this node request, follow and release their locks.
     pub(crate) fn update_job_locks(&mut self, ctx: &mut Context, now: Time) {
@@ -43,9 +40,8 @@ impl Coordination {
     pub(crate) fn update_arbiter(&mut self, membership: &mut Membership, now: Time) {
         let name_taken = membership.may_lack_name();
         let local = LocalState { is_leaving: membership.has_left(), name_taken };
-        let keys = self.has_arbiter().then(|| membership.ring().ids());
-        let (Some(arbiter), Some(keys)) = (&mut self.arbiter, keys) else { return };
-        arbiter.set_keys(keys.iter().map(|id| id.0).collect());
+        let Some(arbiter) = &mut self.arbiter else { return };
+        arbiter.set_keys(membership.ring().ids().iter().map(|id| id.0).collect());
         let seeds = membership.unreached_seeds().cloned();
         let term = arbiter.check(&mut membership.ctx, now, local, seeds.as_deref());
         self.work.outputs.report_lead(std::mem::take(&mut arbiter.holder.leases));

@@ -1,11 +1,9 @@
 //! The calls of the engine that concern claims.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::Coordination;
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::claims::Claims;
 use crate::coordination::tasks::Io;
@@ -14,7 +12,6 @@ use crate::membership::Membership;
 use crate::membership::members::MemberId;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
-use crate::wire::ClaimMessage;
 use crate::wire::registers::RegisterMessage;
 
 /// Interval at which a voter that has left checks whether other members still need it.
@@ -72,28 +69,10 @@ impl Coordination {
             .map(|()| self.update_arbiter(membership, now))
     }
 
-    pub(super) fn time_out_claim(
-        &mut self,
-        membership: &mut Membership,
-        now: Time,
-        index: u8,
-        caller: u64,
-    ) {
-        if let Some(arbiter) = &mut self.arbiter {
-            arbiter.time_out_claim(&mut membership.ctx, index, caller);
-            self.update_arbiter(membership, now);
-        }
-    }
-
     /// Returns false while this node is a voter that has not copied and stored the claims for its
     /// present list.
     pub(crate) fn claims_copied(&self) -> bool {
         self.claims.has_copied(self.list_version())
-    }
-
-    /// Returns whether a leave should still wait for the handover of the claims, and starts that.
-    pub(crate) fn hands_over_claims(&mut self, ctx: &mut Context, now: Time) -> bool {
-        self.with_claims(ctx, now, |claims, ctx| claims.hand_over(ctx, now))
     }
 
     /// Responds to a request for rows of claims, or takes the rows of a member that leaves.
@@ -109,67 +88,28 @@ impl Coordination {
         self.with_claims(&mut membership.ctx, now, |claims, ctx| claims.serve(ctx, now, request))
     }
 
-    /// Handles the end of a TCP exchange. Returns false if it is not about claims.
-    pub(crate) fn on_claim_stream(
+    /// Handles a message about a register. `sender` is `None` if its votes do not count.
+    pub(super) fn on_register_message(
         &mut self,
         ctx: &mut Context,
         now: Time,
-        token: u64,
-        response: Option<&[u8]>,
-    ) -> bool {
-        self.with_claims(ctx, now, |claims, ctx| claims.on_stream(ctx, now, token, response))
-    }
-
-    /// Handles a message about claims. `sender` is `None` if the sender is not a member.
-    pub(super) fn on_claim_message(
-        &mut self,
-        membership: &mut Membership,
-        now: Time,
-        from: SocketAddr,
-        sender: Option<MemberId>,
-        message: ClaimMessage,
-        piece: &[u8],
-    ) {
-        if let Some(sender) = sender.filter(|id| self.accepts_votes_of(membership, *id, from)) {
-            self.with_claims(&mut membership.ctx, now, |claims, ctx| {
-                claims.on_message(ctx, now, sender, message, piece);
-            });
-        }
-    }
-
-    /// Does the same for a message about a register.
-    pub(super) fn on_register_message(
-        &mut self,
-        membership: &mut Membership,
-        now: Time,
-        from: SocketAddr,
         sender: Option<MemberId>,
         piece: &[u8],
     ) {
         let Ok(message) = RegisterMessage::decode(piece) else {
-            membership.ctx.stats.dropped_malformed += 1;
+            ctx.stats.dropped_malformed += 1;
             return;
         };
-        if let Some(sender) = sender.filter(|id| self.accepts_votes_of(membership, *id, from)) {
+        if let Some(sender) = sender {
             if message == RegisterMessage::turn(message.key, message.sent) {
-                return self.with_tasks(&mut membership.ctx, now, |tasks, io| {
+                return self.with_tasks(ctx, now, |tasks, io| {
                     tasks.on_turn(io, message.sent);
                 });
             }
-            self.with_claims(&mut membership.ctx, now, |it, ctx| {
+            self.with_claims(ctx, now, |it, ctx| {
                 it.on_register_message(ctx, now, sender, message);
             });
         }
-    }
-
-    /// Two processes with the name of one voter must not both vote.
-    fn accepts_votes_of(
-        &self,
-        membership: &Membership,
-        sender: MemberId,
-        from: SocketAddr,
-    ) -> bool {
-        membership.speaks_at(sender, from) && !membership.name_taken
     }
 
     pub(crate) fn may_stay_for_holders(&self, now: Time) -> bool {
@@ -191,7 +131,7 @@ impl Coordination {
             && now < self.stay_deadline
             && (owes_votes || self.claims.has_active_holder(ctx, now));
         if stays && !self.stays_for_holders {
-            ctx.log(LogLevel::Info, STAYS.to_owned());
+            ctx.info(STAYS);
         }
         if stays {
             ctx.timers.arm(now + HOLDERS_INTERVAL, MembershipTimer::Leave);

@@ -10,10 +10,10 @@ use crate::api::error::Result;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::context::Context;
 use crate::coordination::announcements::LeaderAnnouncements;
-use crate::coordination::arbiter::Arbiter;
 use crate::coordination::election::{
-    Effects, Elected, Election, Incoming, Io, LocalState, Participant, not_leader, refused,
+    Effects, Elected, Election, Incoming, Io, LocalState, Participant, refused,
 };
+use crate::coordination::lead::not_leader;
 use crate::ids::Ticket;
 use crate::membership::Membership;
 use crate::membership::members::MemberId;
@@ -21,19 +21,9 @@ use crate::time::Time;
 use crate::wire::{Candidacy, ElectionMessage, LeaderAnnouncement};
 
 impl Coordination {
-    /// Calls the election and applies the effects. Does nothing if there is no election.
-    pub(crate) fn with_election(
-        &mut self,
-        membership: &mut Membership,
-        now: Time,
-        call: impl FnOnce(&mut Participant, &mut Io<'_>),
-    ) {
-        self.ask_election(membership, now, call);
-    }
-
     /// Calls the election, applies the effects and returns the result, or `None` if there is no
     /// election.
-    fn ask_election<R>(
+    pub(crate) fn with_election<R>(
         &mut self,
         membership: &mut Membership,
         now: Time,
@@ -107,7 +97,10 @@ impl Coordination {
     /// Ends the tenure of this node, because exclusive work has used most of its numbers.
     pub(super) fn renew_term(&mut self, membership: &mut Membership, now: Time) {
         self.with_election(membership, now, |node, io| node.renew_term(io));
-        self.renew_machine_term(membership, now);
+        if let Some(machine) = &mut self.machine {
+            machine.renew_term(&mut membership.ctx);
+            self.update_machine(membership, now);
+        }
         if let Some(arbiter) = &mut self.arbiter {
             arbiter.renew_term();
             self.update_arbiter(membership, now);
@@ -116,7 +109,7 @@ impl Coordination {
 
     pub(crate) fn local_state(&self, membership: &Membership) -> LocalState {
         LocalState {
-            is_valid: self.is_valid(),
+            is_valid: self.quorum.is_valid(),
             is_leaving: membership.has_left(),
             name_taken: membership.may_lack_name(),
             is_stopped: self
@@ -148,44 +141,30 @@ impl Coordination {
         election.check_list_settled(&membership.ctx, self.local_state(membership))
     }
 
-    /// Gives the leadership up.
+    /// Gives the leadership up, in favour of `node` if that is given.
     pub(crate) fn resign(
         &mut self,
         membership: &mut Membership,
         now: Time,
-        ticket: u64,
-    ) -> Result<()> {
-        self.ask_election(membership, now, |node, io| node.resign(io, Ticket(ticket)))
-            .unwrap_or_else(|| self.resign_without_voters(membership, now, None, Ticket(ticket)))
-    }
-
-    /// Gives the leadership up in favour of a member.
-    pub(crate) fn transfer_leadership(
-        &mut self,
-        membership: &mut Membership,
-        now: Time,
-        node: &str,
-        ticket: u64,
-    ) -> Result<()> {
-        self.ask_election(membership, now, |participant, io| {
-            participant.transfer_leadership(io, node, Ticket(ticket))
-        })
-        .unwrap_or_else(|| self.resign_without_voters(membership, now, Some(node), Ticket(ticket)))
-    }
-
-    fn resign_without_voters(
-        &mut self,
-        membership: &mut Membership,
-        now: Time,
         node: Option<&str>,
-        ticket: Ticket,
+        ticket: u64,
     ) -> Result<()> {
+        let ticket = Ticket(ticket);
+        if let Some(result) =
+            self.with_election(membership, now, |it, io| it.resign(io, node, ticket))
+        {
+            return result;
+        }
         self.update_arbiter(membership, now);
-        let Some(arbiter) = &mut self.arbiter else {
-            return self.resign_machine(membership, now, node, ticket);
-        };
-        arbiter.resign(&mut membership.ctx, now, node, ticket)?;
-        self.update_arbiter(membership, now);
+        if let Some(arbiter) = &mut self.arbiter {
+            arbiter.resign(&mut membership.ctx, now, node, ticket)?;
+            self.update_arbiter(membership, now);
+        } else {
+            self.update_machine(membership, now);
+            let machine = self.machine.as_mut().ok_or_else(not_leader)?;
+            machine.resign(&mut membership.ctx, now, node, ticket)?;
+            self.update_machine(membership, now);
+        }
         Ok(())
     }
 
@@ -199,7 +178,7 @@ impl Coordination {
         let Some(new) = LighthouseEntry::parse_all(items) else {
             return Err(refused("an entry is malformed, or a name occurs twice"));
         };
-        self.ask_election(membership, now, |node, io| node.change_voters(io, &new)).unwrap_or_else(
+        self.with_election(membership, now, |node, io| node.change_voters(io, &new)).unwrap_or_else(
             || {
                 let why =
                     "this node was started without a list of lighthouses; restart it with one";
@@ -268,12 +247,13 @@ impl Coordination {
     }
 
     /// Handles the announcement of a leader that another node sent. With an arbiter, the preceding `piece`
-    /// of the packet has the id of the store.
+    /// of the packet has the id of the store. A long lease is stated in seconds.
     pub(super) fn on_announcement(
         &mut self,
         membership: &mut Membership,
         now: Time,
         announcement: LeaderAnnouncement,
+        lease_seconds: Option<u32>,
         piece: &[u8],
     ) {
         self.with_election(membership, now, |node, io| node.on_announcement(io, announcement));
@@ -284,23 +264,12 @@ impl Coordination {
         {
             self.update_arbiter(membership, now);
         }
-    }
-
-    /// Handles the announcement of a leader whose lease lasts this number of seconds.
-    pub(super) fn on_timed_announcement(
-        &mut self,
-        membership: &mut Membership,
-        now: Time,
-        announcement: LeaderAnnouncement,
-        lease_seconds: u32,
-        piece: &[u8],
-    ) {
-        self.on_announcement(membership, now, announcement, piece);
+        let Some(seconds) = lease_seconds else { return };
         if let Some(election) = &mut self.election {
-            election.note_announced_lease(&mut membership.ctx, announcement, lease_seconds);
+            election.note_announced_lease(&mut membership.ctx, announcement, seconds);
         }
         if let Some(arbiter) = &mut self.arbiter {
-            arbiter.announcements_mut().note_lease(announcement.term, lease_seconds);
+            arbiter.announcements.note_lease(announcement.term, seconds);
         }
     }
 
@@ -315,7 +284,7 @@ impl Coordination {
     }
 
     pub(crate) fn announcements(&self) -> Option<&LeaderAnnouncements> {
-        let of_arbiter = self.arbiter.as_deref().map(Arbiter::announcements);
+        let of_arbiter = self.arbiter.as_ref().map(|arbiter| &arbiter.announcements);
         of_arbiter.or(self.election.as_deref().map(Election::announcements))
     }
 

@@ -6,9 +6,8 @@ use super::Coordination;
 use crate::api::error::Result;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
-use crate::coordination::election::not_leader;
 use crate::coordination::holds::{HoldKey, Resignation, WorkState};
-use crate::coordination::lead::GrantedLease;
+use crate::coordination::lead::{GrantedLease, not_leader};
 use crate::coordination::tasks::RunId;
 use crate::membership::Membership;
 use crate::output::Notice;
@@ -68,7 +67,7 @@ impl Coordination {
     /// `work_timeout_millis` if `is_patient`, and otherwise as long as after the expiry of a permit.
     ///
     /// # Errors
-    /// Those of [`transfer_leadership`](Self::transfer_leadership). The tenure then continues.
+    /// Those of [`resign`](Self::resign). The tenure then continues.
     pub(crate) fn resign_after_work(
         &mut self,
         membership: &mut Membership,
@@ -81,7 +80,7 @@ impl Coordination {
         if let Some(node) = successor
             && self.decider().ok_or_else(not_leader)?.is_own_successor(&membership.ctx, node)?
         {
-            return self.transfer_leadership(membership, now, node, ticket);
+            return self.resign(membership, now, successor, ticket);
         }
         let limit = if is_patient {
             Time::NEVER
@@ -121,15 +120,10 @@ impl Coordination {
         resignation: Resignation,
     ) {
         let Resignation { successor, ticket, retires } = resignation;
-        let result = match &successor {
-            Some(node) => {
-                self.transfer_leadership(membership, now, node, ticket.unwrap_or(NO_TICKET))
-            }
-            None => self.resign(membership, now, ticket.unwrap_or(NO_TICKET)),
-        };
-        if result.is_err() {
+        if self.resign(membership, now, successor.as_deref(), ticket.unwrap_or(NO_TICKET)).is_err()
+        {
             // The lead or the successor was lost while the work stopped. The tenure cannot resume.
-            let _not_leader = self.resign(membership, now, NO_TICKET);
+            let _not_leader = self.resign(membership, now, None, NO_TICKET);
             let done = successor.is_none();
             membership.ctx.notices.extend(ticket.map(|ticket| Notice::Resigned { ticket, done }));
         }

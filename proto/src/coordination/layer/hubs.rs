@@ -5,7 +5,6 @@
 //! If that fails, members stop resting and gossip again, before any beacon expires.
 
 use super::Coordination;
-use crate::coordination::arbiter::Arbiter;
 use crate::coordination::quorum::{MIN_INTERVAL, beacon_interval};
 use crate::membership::Membership;
 use crate::membership::layers::Piggyback;
@@ -139,9 +138,7 @@ impl Coordination {
         let always = is_at_rest || outgoing.is_response && self.uses_hubs(membership);
         let of_election =
             self.election.as_mut().and_then(|it| it.announcements_for(member.datacenter));
-        if let Some(all) =
-            of_election.or(self.arbiter.as_deref_mut().map(Arbiter::announcements_mut))
-        {
+        if let Some(all) = of_election.or(self.arbiter.as_mut().map(|it| &mut it.announcements)) {
             all.write(now, always, packet);
         }
     }

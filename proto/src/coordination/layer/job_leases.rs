@@ -1,7 +1,5 @@
 //! The leases of jobs: the messages between their holders and the voters.
 
-use std::net::SocketAddr;
-
 use super::Coordination;
 use crate::context::Context;
 use crate::coordination::job_leases::Standing;
@@ -16,7 +14,7 @@ impl Coordination {
     /// Returns what to tell the leader about this node's lease for a group or job.
     pub(super) fn job_standing(&self, ctx: &Context, now: Time, name: &str) -> Standing {
         if let Some(arbiter) = &self.arbiter {
-            let is_holder = job_of(name).is_some_and(|job| self.job_term(now, job).is_some());
+            let is_holder = job_of(name).is_some_and(|job| self.work.job_term(now, job).is_some());
             if is_holder || arbiter.can_lock(ctx, now) {
                 Standing::Ready
             } else {
@@ -63,7 +61,7 @@ impl Coordination {
         to: MemberId,
         message: JobLeaseMessage,
     ) {
-        let address = membership.ctx.members.get(to).map(|member| member.address());
+        let address = membership.ctx.members.address_of(to);
         if to == SELF {
             self.handle_job_lease(membership, now, SELF, message);
         } else if let Some((address, configuration)) = address.zip(self.election_configuration()) {
@@ -72,19 +70,18 @@ impl Coordination {
         }
     }
 
-    /// Handles JOB_LEASE, if it is from a member with the same voters and settings.
+    /// Handles JOB_LEASE, if it is from a member's own address and has the same voters and settings.
     pub(super) fn on_job_lease_message(
         &mut self,
         membership: &mut Membership,
         now: Time,
-        from: SocketAddr,
         sender: Option<MemberId>,
         configuration: u64,
         piece: &[u8],
     ) {
         let is_same =
             self.work.jobs.takes_leases && self.election_configuration() == Some(configuration);
-        let Some(sender) = sender.filter(|id| is_same && membership.speaks_at(*id, from)) else {
+        let Some(sender) = sender.filter(|_| is_same) else {
             membership.ctx.stats.election_ignored += 1;
             return;
         };

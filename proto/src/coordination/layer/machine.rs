@@ -2,13 +2,10 @@
 //! on the other parts.
 
 use super::Coordination;
-use crate::api::error::Result;
 use crate::api::value::LeaderScope;
 use crate::context::Context;
-use crate::coordination::election::not_leader;
 use crate::coordination::machine::{Input, MachineLock, Plan, WorkTenure};
 use crate::coordination::work::note_of;
-use crate::ids::Ticket;
 use crate::membership::Membership;
 use crate::time::Time;
 
@@ -65,7 +62,7 @@ impl Coordination {
         } else {
             "only real nodes can do without them"
         };
-        let name = ctx.me().identity.name;
+        let name = ctx.name();
         let is_named = *name != *address.to_string();
         let own = if is_named { format!("{name}={address}") } else { address.to_string() };
         format!(
@@ -101,33 +98,6 @@ impl Coordination {
             machine.take_part();
             self.update_machine(membership, now);
         }
-    }
-
-    /// Ends the tenure if this node has the lock, so that exclusive work gets a new term.
-    pub(super) fn renew_machine_term(&mut self, membership: &mut Membership, now: Time) {
-        if let Some(machine) = &mut self.machine {
-            machine.renew_term(&mut membership.ctx);
-            self.update_machine(membership, now);
-        }
-    }
-
-    /// Gives the lock up, in favour of `node` if that is given.
-    pub(super) fn resign_machine(
-        &mut self,
-        membership: &mut Membership,
-        now: Time,
-        node: Option<&str>,
-        ticket: Ticket,
-    ) -> Result<()> {
-        self.update_machine(membership, now);
-        self.machine.as_mut().ok_or_else(not_leader)?.resign(
-            &mut membership.ctx,
-            now,
-            node,
-            ticket,
-        )?;
-        self.update_machine(membership, now);
-        Ok(())
     }
 
     pub(crate) fn update_machine(&mut self, membership: &mut Membership, now: Time) {

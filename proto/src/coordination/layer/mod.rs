@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 mod arbiter;
 mod claims;
-mod decider;
+
 mod election;
 mod holds;
 mod hubs;
@@ -24,6 +24,7 @@ use super::claims::Claims;
 use super::election::{Election, Incoming};
 use super::holds::Holds;
 use super::job_leases::JobLeaseRequests;
+use super::lead::Decider;
 use super::machine::MachineLock;
 use super::quorum::{Beacon, Quorum};
 use super::store_policy::StorePolicy;
@@ -102,6 +103,14 @@ impl Coordination {
         }
     }
 
+    fn decider(&self) -> Option<&dyn Decider> {
+        match (&self.arbiter, &self.machine) {
+            (Some(arbiter), _) => Some(&**arbiter),
+            (None, Some(machine)) => Some(&**machine),
+            (None, None) => self.election.as_deref().map(|election| election as _),
+        }
+    }
+
     /// Sets the name of the host or pod, if that of this node is only its address.
     pub(crate) fn set_host(&mut self, host: Option<Arc<str>>) {
         self.arbiter.iter_mut().for_each(|arbiter| arbiter.host.clone_from(&host));
@@ -164,15 +173,24 @@ impl Coordination {
         incoming: ForeignMessage<'_>,
     ) {
         let ForeignMessage { from, sender, message, records, payload } = incoming;
+        // As with ACKs, only a member that sends from its own address is trusted.
+        let speaker = || sender.filter(|id| membership.speaks_at(*id, from));
+        // Two processes with the name of one voter must not both vote.
+        let voter = || speaker().filter(|_| !membership.name_taken);
         match *message {
             Message::Claim { message, .. } => {
-                self.on_claim_message(membership, now, from, sender, message, payload);
+                if let Some(sender) = voter() {
+                    self.with_claims(&mut membership.ctx, now, |claims, ctx| {
+                        claims.on_message(ctx, now, sender, message, payload);
+                    });
+                }
             }
             Message::Register { .. } => {
-                self.on_register_message(membership, now, from, sender, payload);
+                let sender = voter();
+                self.on_register_message(&mut membership.ctx, now, sender, payload);
             }
             Message::JobLease { configuration, .. } => {
-                self.on_job_lease_message(membership, now, from, sender, configuration, payload);
+                self.on_job_lease_message(membership, now, speaker(), configuration, payload);
             }
             Message::WorkAsk { .. } | Message::WorkTell { .. } => {
                 self.on_work_message(
@@ -185,7 +203,7 @@ impl Coordination {
                 );
             }
             Message::Ended { .. } | Message::EndedAck { .. } => {
-                self.on_will_message(membership, now, from, sender, message, payload);
+                self.on_will_message(membership, now, from, speaker().is_some(), message, payload);
             }
             Message::Elect { configuration, word, .. } => {
                 let input = Incoming { configuration, message: &word, attached: payload };
@@ -217,10 +235,10 @@ impl Coordination {
                 self.on_beacon(membership, now, Beacon { lighthouse, sequence, age, interval });
             }
             Record::TimedAnnouncement { announcement, lease } => {
-                self.on_timed_announcement(membership, now, announcement, lease, payload);
+                self.on_announcement(membership, now, announcement, Some(lease), payload);
             }
             Record::LeaderAnnouncement(announcement) => {
-                self.on_announcement(membership, now, announcement, payload);
+                self.on_announcement(membership, now, announcement, None, payload);
             }
             _ => {}
         }
@@ -241,17 +259,11 @@ impl Coordination {
     ) {
         let ctx = &mut membership.ctx;
         match timer {
-            CoordinationTimer::Claim(id) => {
-                self.with_claims(ctx, now, |it, ctx| it.call_timer(ctx, now, id));
-            }
-            CoordinationTimer::ClaimReport(id) => {
-                self.with_claims(ctx, now, |it, ctx| it.report_timer(ctx, now, id));
-            }
-            CoordinationTimer::ClaimCopies => {
-                self.with_claims(ctx, now, |it, ctx| it.copy_timer(ctx, now));
-            }
-            CoordinationTimer::Register(key) => {
-                self.with_claims(ctx, now, |it, ctx| it.register_timer(ctx, now, key));
+            CoordinationTimer::Claim(_)
+            | CoordinationTimer::ClaimReport(_)
+            | CoordinationTimer::ClaimCopies
+            | CoordinationTimer::Register(_) => {
+                self.with_claims(ctx, now, |it, ctx| it.on_timer(ctx, now, timer))
             }
             CoordinationTimer::GroupWork(id) => {
                 self.key_work_timer(ctx, now, id, groups, KeyWork::division_timer);
@@ -264,11 +276,18 @@ impl Coordination {
                 self.with_election(membership, now, |node, io| node.on_timer(io));
             }
             CoordinationTimer::MachineLock => self.update_machine(membership, now),
-            CoordinationTimer::Will => self.will_timer(ctx, now),
+            CoordinationTimer::Will => {
+                if let Some(Wills { place, own, .. }) = self.wills.as_deref_mut() {
+                    own.on_timer(ctx, now, place);
+                }
+            }
             CoordinationTimer::Ended => self.send_wills(ctx, now),
             CoordinationTimer::Arbiter => self.update_arbiter(membership, now),
             CoordinationTimer::StoreClaim(index, caller) => {
-                self.time_out_claim(membership, now, index, caller);
+                if let Some(arbiter) = &mut self.arbiter {
+                    arbiter.time_out_claim(ctx, index, caller);
+                    self.update_arbiter(membership, now);
+                }
             }
             CoordinationTimer::Run(id) => {
                 self.with_tasks(ctx, now, |tasks, io| tasks.on_timer(io, id));

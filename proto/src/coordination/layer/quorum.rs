@@ -16,11 +16,6 @@ use crate::time::Time;
 const CUT_PROBERS: u64 = 256;
 
 impl Coordination {
-    /// Whether this side of a partition is VALID by the configured list of lighthouses.
-    pub(crate) fn is_valid(&self) -> bool {
-        self.quorum.is_valid()
-    }
-
     pub(crate) fn start_quorum(&mut self, membership: &mut Membership, now: Time) {
         let change = self.quorum.start(&mut membership.ctx, now);
         self.on_quorum_change(membership, now, change);

@@ -13,12 +13,12 @@ use crate::context::Context;
 use crate::coordination::election::refused;
 use crate::limits;
 use crate::membership::Membership;
-use crate::membership::members::{Member, SELF};
-use crate::output::{StreamFailure, StreamKind, Transmit};
+use crate::membership::members::Member;
+use crate::output::StreamFailure;
 use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::wire::report::{from_stream, to_stream};
+use crate::wire::report::from_stream;
 use crate::wire::voter_change::{VoterChange, VoterProgress, decode_progress, encode_progress};
 use crate::wire::{DecodeError, Message};
 
@@ -55,18 +55,20 @@ impl Coordination {
             let text = format!("{most} changes of voters wait for the leader, which is the limit");
             return Err(Error::new(ErrorCode::Busy, text));
         }
-        let token = membership.ctx.next_token();
-        let leader = self.leader(&membership.ctx).map(|(name, _)| name).unwrap_or_default();
-        let id = membership.ctx.members.by_name(&leader);
-        let outcome = match id.and_then(|id| membership.ctx.members.get(id)) {
-            _ if id == Some(SELF) => Some(self.apply_voter_change(membership, now, change)),
+        let ctx = &mut membership.ctx;
+        let token = ctx.next_token();
+        let leader = self.leader(ctx).map(|(name, _)| name).unwrap_or_default();
+        let outcome = match ctx.members.with_name(&leader) {
+            _ if leader == ctx.name() => Some(self.apply_voter_change(membership, now, change)),
             Some(member) if member.is_healthy() => {
-                let message =
-                    Message::ReportAsk { from: membership.ctx.short_id(), to: member.short_id };
-                let request = to_stream(membership.ctx.cluster_tag, &message, &change.encode());
-                let kind = StreamKind::Message { within: limits::STREAM_TIME };
-                let to = member.address();
-                membership.ctx.transmits.push_back(Transmit::Stream { to, token, request, kind });
+                let message = Message::ReportAsk { from: ctx.short_id(), to: member.short_id };
+                ctx.start_exchange(
+                    member.address(),
+                    token,
+                    &message,
+                    &change.encode(),
+                    limits::STREAM_TIME,
+                );
                 None
             }
             Some(_) | None => Some(Ok(no_leader())),
@@ -134,16 +136,13 @@ impl Coordination {
         now: Time,
         change: &VoterChange,
     ) -> Result<VoterProgress> {
-        if self
-            .leader(&membership.ctx)
-            .is_none_or(|(name, _)| name != membership.ctx.me().identity.name)
-        {
+        if self.leader(&membership.ctx).is_none_or(|(name, _)| name != membership.ctx.name()) {
             return Ok(no_leader());
         }
         let present = membership.ctx.settings.lighthouse_entries();
         let wanted = changed(&present, change)?;
         if wanted.len() < present.len() {
-            self.check_majority_is_healthy(&membership.ctx, &wanted)?;
+            check_majority_is_healthy(&membership.ctx, &wanted)?;
         }
         let entries: Vec<_> = wanted.iter().map(LighthouseEntry::render).collect();
         let names = names(&wanted);
@@ -163,22 +162,22 @@ impl Coordination {
             Err(error) => Err(error),
         }
     }
+}
 
-    /// Rejects a list that could elect no leader, because no later change could repair it.
-    fn check_majority_is_healthy(&self, ctx: &Context, list: &[LighthouseEntry]) -> Result<()> {
-        let members = &ctx.members;
-        let member = |entry: &LighthouseEntry| members.get(members.by_name(&entry.name)?);
-        let is_down = |entry: &&LighthouseEntry| !member(entry).is_some_and(Member::is_healthy);
-        let down: Vec<_> = list.iter().filter(is_down).cloned().collect();
-        if down.is_empty() || 2 * down.len() < list.len() {
-            return Ok(());
-        }
-        let (list, down) = (names(list), names(&down));
-        Err(refused(format!(
-            "the voters {list} would have no majority without {down}; remove or restart a lost \
-             voter first"
-        )))
+/// Rejects a list that could elect no leader, because no later change could repair it.
+fn check_majority_is_healthy(ctx: &Context, list: &[LighthouseEntry]) -> Result<()> {
+    let is_down = |entry: &&LighthouseEntry| {
+        !ctx.members.with_name(&entry.name).is_some_and(Member::is_healthy)
+    };
+    let down: Vec<_> = list.iter().filter(is_down).cloned().collect();
+    if down.is_empty() || 2 * down.len() < list.len() {
+        return Ok(());
     }
+    let (list, down) = (names(list), names(&down));
+    Err(refused(format!(
+        "the voters {list} would have no majority without {down}; remove or restart a lost \
+             voter first"
+    )))
 }
 
 /// Returns the list with a change, sorted.

@@ -3,12 +3,10 @@
 use std::net::SocketAddr;
 
 use super::Coordination;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::election::own_owner;
 use crate::coordination::will::{Executions, OwnWill, Place, Will, WillAction, Wills};
 use crate::membership::Membership;
-use crate::membership::members::MemberId;
 use crate::time::Time;
 use crate::wire::Message;
 
@@ -34,17 +32,17 @@ impl Coordination {
         membership: &mut Membership,
         now: Time,
     ) -> Option<WillAction> {
-        let revision = self.handover_revision();
+        let revision = self.work.leader.revision();
         let own = &mut self.wills.as_mut()?.own;
         if let Some(action) = own.poll_action() {
             return Some(action);
         }
         let custodian = own.update(revision)?;
-        let note = self.handover_note(&membership.ctx, now).unwrap_or_default();
-        let will =
-            Will { owner: own_owner(&membership.ctx), short_id: membership.ctx.short_id(), note };
+        let Membership { ctx, channel, .. } = membership;
+        let note = self.work.leader.lasting_note(now, ctx.short_id()).unwrap_or_default();
+        let will = Will { owner: own_owner(ctx), short_id: ctx.short_id(), note };
         let Wills { place, own, .. } = self.wills.as_deref_mut()?;
-        match place.write(&membership.ctx, membership.channel.as_deref_mut(), &will, custodian) {
+        match place.write(ctx, channel.as_deref_mut(), &will, custodian) {
             Some(frame) => Some(WillAction::Write(frame)),
             None => {
                 own.revoke();
@@ -55,11 +53,10 @@ impl Coordination {
 
     /// Executes the will of a process that has ended.
     pub(crate) fn execute_will(&mut self, membership: &mut Membership, now: Time, will: Will) {
-        let (own, name) =
-            (membership.ctx.me().identity.name, membership.ctx.members.name_of(will.short_id));
-        let text = format!("{own}: the process of {name} has ended: sends its last will");
-        membership.ctx.log(LogLevel::Info, text);
-        membership.ctx.stats.wills_executed += 1;
+        let ctx = &mut membership.ctx;
+        let (own, name) = (ctx.name(), ctx.members.name_of(will.short_id));
+        ctx.info(format!("{own}: the process of {name} has ended: sends its last will"));
+        ctx.stats.wills_executed += 1;
         self.apply_will(membership, now, &will);
         if let Some(wills) = &mut self.wills {
             wills.executions.add(now, will, membership.ctx.settings.leader_lease() * LEASES_SENT);
@@ -71,17 +68,6 @@ impl Coordination {
     pub(super) fn require_will(&mut self, ctx: &mut Context, now: Time) {
         if let Some(wills) = &mut self.wills {
             wills.own.require(ctx, now);
-        }
-    }
-
-    /// Returns whether a custodian keeps the will of this node.
-    pub(crate) fn has_custodian(&self) -> bool {
-        self.wills.as_ref().is_some_and(|wills| wills.own.has_custodian())
-    }
-
-    pub(super) fn will_timer(&mut self, ctx: &mut Context, now: Time) {
-        if let Some(Wills { place, own, .. }) = self.wills.as_deref_mut() {
-            own.on_timer(ctx, now, place);
         }
     }
 
@@ -102,11 +88,11 @@ impl Coordination {
         membership: &mut Membership,
         now: Time,
         from: SocketAddr,
-        sender: Option<MemberId>,
+        is_from_member: bool,
         message: &Message,
         payload: &[u8],
     ) {
-        if !sender.is_some_and(|id| membership.speaks_at(id, from)) {
+        if !is_from_member {
             membership.ctx.stats.wills_refused += 1;
         } else if let Some(will) = Will::read(message, payload) {
             let answer =
@@ -122,9 +108,8 @@ impl Coordination {
 
     fn apply_will(&mut self, membership: &mut Membership, now: Time, will: &Will) {
         // Short ids can collide, and permits name their holder by the short id alone.
-        let member = membership.ctx.members.by_short_id(will.short_id);
-        let identity = member.and_then(|id| membership.ctx.members.get(id)).map(|it| &it.identity);
-        let is_other = identity.is_some_and(|identity| identity.instance != will.owner.instance);
+        let member = membership.ctx.members.with_short_id(will.short_id);
+        let is_other = member.is_some_and(|it| it.identity.instance != will.owner.instance);
         if is_other || will.owner == own_owner(&membership.ctx) {
             membership.ctx.stats.wills_refused += 1;
             return;

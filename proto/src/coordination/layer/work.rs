@@ -38,16 +38,6 @@ impl Coordination {
         }
     }
 
-    /// Returns the note for the next leader in case this process ends, or `None` if this node does not lead.
-    pub(crate) fn handover_note(&self, ctx: &Context, now: Time) -> Option<Vec<u8>> {
-        self.work.leader.lasting_note(now, ctx.short_id())
-    }
-
-    /// Returns a number that changes whenever the [note](Self::handover_note) is out of date.
-    pub(crate) const fn handover_revision(&self) -> u64 {
-        self.work.leader.revision()
-    }
-
     /// Begins to assign work in this term. `note` is that of the last leader. `unknown` is the time for
     /// which permits of a leader with a longer lease can be valid.
     pub(super) fn begin_work_tenure(
@@ -99,7 +89,7 @@ impl Coordination {
 
     /// Returns whether a leader can be elected on this side of the network.
     pub(crate) fn has_work_quorum(&self, ctx: &Context) -> bool {
-        self.work_leader(ctx).is_some() || self.is_valid()
+        self.work_leader(ctx).is_some() || self.quorum.is_valid()
     }
 
     pub(crate) fn check_work_leader(
@@ -110,7 +100,7 @@ impl Coordination {
     ) -> Result<()> {
         let is_elected =
             self.election.as_ref().is_some_and(|election| election.voters().is_for_cluster());
-        if is_elected || self.has_machine_lock() || self.has_arbiter() {
+        if is_elected || self.has_machine_lock() || self.arbiter.is_some() {
             return Ok(());
         }
         let code = if self.machine.is_some() { ErrorCode::NotValid } else { code };
@@ -133,8 +123,8 @@ impl Coordination {
         let request = WorkRequest { ask, standing: self.job_standing(&membership.ctx, now, &name) };
         if leader == SELF {
             self.answer_worker(membership, now, SELF, &name, request);
-        } else if let Some(to) = self.work_receiver(&membership.ctx, leader) {
-            work_wire::send_ask(&mut membership.ctx, to, &name, &request);
+        } else {
+            work_wire::send_ask(&mut membership.ctx, leader, &name, &request);
         }
     }
 
@@ -186,34 +176,32 @@ impl Coordination {
         name: &str,
         request: WorkRequest,
     ) {
+        let ctx = &mut membership.ctx;
         let term = self.work_tenure(now).filter(|term| Some(*term) == self.work.leader.term());
-        let Some(to) = self.work_receiver(&membership.ctx, worker) else { return };
+        let Some(short_id) = ctx.members.get(worker).map(|member| member.short_id) else { return };
         let mut needs_term = false;
         if let Some(arbiter) = &mut self.arbiter {
             // This also applies before the tenure, whose first write could otherwise rule out plain permits.
             if request.standing == Standing::Unleased {
                 let wants_job = job_of(name).is_some() && request.ask.offer.weight > 0;
-                needs_term = arbiter.job_policy.on_legacy_worker(to.short_id, wants_job);
+                needs_term = arbiter.job_policy.on_legacy_worker(short_id, wants_job);
             }
-            self.work
-                .leader
-                .require_locks(!arbiter.job_policy.gives_plain_permits(&membership.ctx, now));
+            self.work.leader.require_locks(!arbiter.job_policy.gives_plain_permits(ctx, now));
         }
         if term.is_none() {
             return;
         }
-        let answer = self.work.leader.assign(&mut membership.ctx, now, to.short_id, name, request);
-        if let Some(mut answer) = answer {
+        if let Some(mut answer) = self.work.leader.assign(ctx, now, short_id, name, request) {
             if let Some(arbiter) = &self.arbiter {
                 let permit = &mut answer.assignment.permit;
-                let lease = membership.ctx.settings.leader_lease();
-                *permit = arbiter.holder.longest_permit(now, lease).min(*permit);
+                *permit =
+                    arbiter.holder.longest_permit(now, ctx.settings.leader_lease()).min(*permit);
             }
-            self.tell_worker(&mut membership.ctx, now, worker, name, &answer);
+            self.tell_worker(ctx, now, worker, name, &answer);
         }
-        self.wake_workers(&mut membership.ctx, now, name);
+        self.wake_workers(ctx, now, name);
         needs_term |= self.work.leader.is_running_out(name);
-        if needs_term && self.defer_resignation(&mut membership.ctx, now).is_none() {
+        if needs_term && self.defer_resignation(ctx, now).is_none() {
             self.renew_term(membership, now);
         }
     }
@@ -240,13 +228,8 @@ impl Coordination {
     ) {
         if worker == SELF {
             self.on_work_answer(ctx, now, name, answer);
-        } else if let Some(to) = self.work_receiver(ctx, worker) {
-            work_wire::send_answer(ctx, to, name, answer);
+        } else {
+            work_wire::send_answer(ctx, worker, name, answer);
         }
-    }
-
-    fn work_receiver(&self, ctx: &Context, id: MemberId) -> Option<work_wire::Receiver> {
-        let member = ctx.members.get(id)?;
-        Some(work_wire::Receiver { address: member.address(), short_id: member.short_id })
     }
 }

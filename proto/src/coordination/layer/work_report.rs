@@ -13,7 +13,7 @@ use crate::limits;
 use crate::membership::Membership;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::is_valid_group_name;
-use crate::output::{StreamFailure, StreamKind, Transmit, WorkNotice};
+use crate::output::{StreamFailure, WorkNotice};
 use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
@@ -76,11 +76,6 @@ impl Coordination {
         gauges
     }
 
-    /// Returns the term in which this node holds a job at this moment, or `None` if it does not.
-    pub(crate) fn job_term(&self, now: Time, job: &str) -> Option<u64> {
-        self.work.job_term(now, job)
-    }
-
     fn assigns_work(&self, now: Time) -> bool {
         self.work_tenure(now).is_some()
     }
@@ -131,23 +126,25 @@ impl Coordination {
         mut survey: Survey,
     ) {
         loop {
-            let token = membership.ctx.next_token();
+            let ctx = &mut membership.ctx;
+            let token = ctx.next_token();
             let Some(request) = survey.next_request(now, token) else { break };
-            let id = membership.ctx.members.by_name(&request.member);
-            let other = id.filter(|id| *id != SELF).and_then(|id| membership.ctx.members.get(id));
-            let Some(member) = other else {
+            let id = ctx.members.by_name(&request.member);
+            if let Some(member) = id.filter(|id| *id != SELF).and_then(|id| ctx.members.get(id)) {
+                let message = Message::ReportAsk { from: ctx.short_id(), to: member.short_id };
+                ctx.start_exchange(
+                    member.address(),
+                    token,
+                    &message,
+                    &request.question.encode(),
+                    request.within,
+                );
+            } else {
                 let answer = id.map(|_| self.work_answer(now, &request.question));
                 survey
                     .on_answer(token, answer.as_deref())
                     .unwrap_or_else(|it| membership.count_refused(it));
-                continue;
-            };
-            let message =
-                Message::ReportAsk { from: membership.ctx.short_id(), to: member.short_id };
-            let (to, kind) = (member.address(), StreamKind::Message { within: request.within });
-            let request =
-                to_stream(membership.ctx.cluster_tag, &message, &request.question.encode());
-            membership.ctx.transmits.push_back(Transmit::Stream { to, token, request, kind });
+            }
         }
         match (survey.finish(), ticket) {
             (None, _) => self.work_reports.surveys.push((ticket, survey)),
@@ -238,13 +235,11 @@ impl Coordination {
         if !self.work_reports.watch.is_due(now) {
             return;
         }
-        let candidates = self.work.last_candidates(now);
-        self.work_reports.orphans.update(&membership.ctx, now, candidates);
-        let subjects = self.coverages(&membership.ctx, now);
+        let ctx = &mut membership.ctx;
+        self.work_reports.orphans.update(ctx, now, self.work.last_candidates(now));
+        let subjects = self.coverages(ctx, now);
         let may_survey = self.work_reports.surveys.iter().all(|(ticket, _)| ticket.is_some());
-        if let Some(query) =
-            self.work_reports.watch.look(&mut membership.ctx, now, &subjects, may_survey)
-        {
+        if let Some(query) = self.work_reports.watch.look(ctx, now, &subjects, may_survey) {
             self.begin_work_survey(membership, now, None, query, WATCH_TIMEOUT);
         }
     }

@@ -4,27 +4,23 @@ use std::time::Duration;
 
 use super::lingering::Wait;
 use super::status::Status;
-use super::{
-    MachineLock, TERM_STEP, TERMS_PER_MILLI, WorkTenure, authority_of, beat_of, silence_of,
-};
-use crate::api::error::{Error, ErrorCode, Result};
+use super::{MachineLock, WorkTenure};
+use crate::api::error::Result;
 use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
-use crate::coordination::election::not_leader;
-use crate::coordination::lead::{GrantedLease, LeaseChanges};
+use crate::coordination::lead::{
+    Decider, GrantedLease, LeaseChanges, TRANSFER_PAUSE, cannot_lead, find_successor, log_end,
+    not_leader,
+};
+use crate::coordination::times::{authority_of, beat_of, silence_of};
+use crate::coordination::work::assignment::TERM_STEP;
 use crate::ids::Ticket;
+use crate::limits::TERMS_PER_MILLI;
 use crate::membership::members::SELF;
-use crate::output::Notice;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-
-/// Time within which a successor must lead.
-const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(3);
-/// Time for which a node keeps the lead that was transferred to it, although its program does not
-/// wait for leadership and that of another node does.
-const TRANSFER_PAUSE: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Phase {
@@ -54,13 +50,6 @@ pub(super) struct Holding {
     assigns: bool,
     /// Earliest time of a transfer to a node whose program waits for leadership.
     keeps_until: Time,
-}
-
-/// A call of the program that waits for the release of the lock, or for the successor.
-pub(super) struct Resignation {
-    ticket: Ticket,
-    /// Short id of the successor, and its deadline.
-    successor: Option<(u32, Time)>,
 }
 
 impl Holding {
@@ -123,11 +112,29 @@ impl Holding {
 
     /// Returns the member with the highest priority whose program waits for leadership.
     fn first_waiting(&self, ctx: &Context) -> Option<u32> {
-        let member =
-            |short_id| ctx.members.by_short_id(short_id).and_then(|id| ctx.members.get(id));
         let waiting = self.occupants().filter(|it| it.candidacy.eligible && it.candidacy.seeks);
-        let waiting = waiting.filter(|it| member(it.short_id).is_some_and(|it| it.is_healthy()));
+        let waiting = waiting.filter(|it| ctx.is_healthy(it.short_id));
         waiting.max_by_key(|it| it.candidacy.priority).map(|it| it.short_id)
+    }
+}
+
+impl Decider for MachineLock {
+    fn reported(&self) -> Option<(u32, u64)> {
+        self.reported
+    }
+
+    fn assigning(&self) -> Option<(u32, u64)> {
+        self.assigner
+    }
+
+    fn work_tenure(&self, now: Time) -> Option<u64> {
+        let holding = self.holding.as_ref().filter(|it| it.assigns)?;
+        let Phase::Active { term, until } = holding.phase else { return None };
+        (now < until.min(self.authority_until)).then_some(term)
+    }
+
+    fn is_own_successor(&self, ctx: &Context, node: &str) -> Result<bool> {
+        Ok(self.successor(ctx, node)? == ctx.short_id())
     }
 }
 
@@ -139,13 +146,6 @@ impl MachineLock {
             Some(holding) => !(holding.is_complete() && holding.occupants().all(is_member)),
             None => self.waiting.holder().is_some_and(|holder| holder.misses_process),
         }
-    }
-
-    /// Returns the term if this node assigns work at this moment.
-    pub(crate) fn work_tenure(&self, now: Time) -> Option<u64> {
-        let holding = self.holding.as_ref().filter(|it| it.assigns)?;
-        let Phase::Active { term, until } = holding.phase else { return None };
-        (now < until.min(self.authority_until)).then_some(term)
     }
 
     /// Begins a period with the lock, or as a deputy.
@@ -170,19 +170,15 @@ impl MachineLock {
         self.waiting.on_holder_closed();
         let was_named = !is_deputy && self.waiting.on_locked(now);
         self.lingering.on_locked(ctx, now);
-        let mut holding = Holding {
+        self.holding = Some(Holding {
             phase: Phase::Choosing { floor, at },
             is_deputy,
             leads: false,
             since: now,
-            slots: SortedMap::new(),
+            slots: slots.iter().map(|slot| (*slot, None)).collect(),
             assigns: false,
             keeps_until: if was_named { now + TRANSFER_PAUSE } else { now },
-        };
-        for slot in slots {
-            holding.slots.insert(*slot, None);
-        }
-        self.holding = Some(holding);
+        });
         // A deputy may have replaced this node while it was taking the lock.
         let lease = ctx.settings.leader_lease();
         if now.since(self.checked_at) >= silence_of(lease) - beat_of(lease) {
@@ -211,9 +207,10 @@ impl MachineLock {
             self.knows_last_term = true;
             if holding.is_deputy {
                 holding.since = now;
-                let name = ctx.me().identity.name;
-                let text = format!("{name}: assigns keys and jobs while the leader is silent");
-                ctx.log(LogLevel::Info, text);
+                ctx.info(format!(
+                    "{}: assigns keys and jobs while the leader is silent",
+                    ctx.name()
+                ));
             } else if holding.leads {
                 self.begin_leading(ctx, now, term);
             }
@@ -225,9 +222,8 @@ impl MachineLock {
         debug_assert!(!holding.is_deputy, "a deputy never leads");
         holding.leads = true;
         holding.renew(ctx, &mut self.effects.leases, now, term);
-        let name = ctx.me().identity.name;
-        ctx.log(LogLevel::Info, format!("{name}: leads on this machine, term {term}"));
-        self.on_leader(ctx, ctx.short_id());
+        ctx.info(format!("{}: leads on this machine, term {term}", ctx.name()));
+        self.resignation.on_leader(ctx, ctx.short_id());
     }
 
     /// Returns the time until which the work of the last leader may go on, or `None` if it has ended.
@@ -248,29 +244,7 @@ impl MachineLock {
         self.holding = None;
         self.waiting.hold_back(now);
         self.waiting.on_sign_of_life(now);
-        if let Some(Resignation { ticket, .. }) =
-            self.resignation.take_if(|it| it.successor.is_none())
-        {
-            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done: true });
-        }
-    }
-
-    /// Ends a transfer, because a node leads: the successor or another one.
-    pub(super) fn on_leader(&mut self, ctx: &mut Context, leader: u32) {
-        if let Some(Resignation { ticket, successor }) = self.resignation.take() {
-            let done = successor.is_none_or(|(short_id, _)| short_id == leader);
-            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done });
-        }
-    }
-
-    /// Ends a transfer that took too long. Returns the time of the next check.
-    pub(super) fn update_resignation(&mut self, ctx: &mut Context, now: Time) -> Time {
-        match self.resignation.as_ref().and_then(|it| it.successor) {
-            Some((_, deadline)) if now < deadline => return deadline,
-            Some(_) => self.on_leader(ctx, 0),
-            None => {}
-        }
-        Time::NEVER
+        self.resignation.on_released(ctx);
     }
 
     /// Advances the phase. `obstacle` is why this node may not hold the lock. Returns the time of the
@@ -394,8 +368,7 @@ impl MachineLock {
         let Some(term) = term else { return };
         self.effects.leases.report(ctx, None);
         if let Some((level, why)) = why {
-            let name = ctx.me().identity.name;
-            ctx.log(level, format!("{name}: stopped leading (term {term}): {why}"));
+            log_end(ctx, level, term, why);
         }
     }
 
@@ -404,7 +377,7 @@ impl MachineLock {
         self.release(ctx, 0, Some((LogLevel::Info, "exclusive work needs a new term")));
     }
 
-    /// Gives the lead up, in favour of `node` if that is given. [`Notice::Resigned`] with this ticket
+    /// Gives the lead up, in favour of `node` if that is given. `Notice::Resigned` with this ticket
     /// follows.
     pub(crate) fn resign(
         &mut self,
@@ -415,25 +388,16 @@ impl MachineLock {
     ) -> Result<()> {
         self.holding.as_ref().and_then(Holding::lease_term).ok_or_else(not_leader)?;
         let successor = node.map(|node| self.successor(ctx, node)).transpose()?;
-        if successor == Some(ctx.short_id()) {
-            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done: true });
-            return Ok(());
+        if self.resignation.begin(ctx, now, ticket, successor, Time::NEVER) {
+            self.release(ctx, successor.unwrap_or(0), None);
         }
-        self.release(ctx, successor.unwrap_or(0), None);
-        let successor = successor.map(|short_id| (short_id, now + SUCCESSOR_TIMEOUT));
-        self.resignation = Some(Resignation { ticket, successor });
         Ok(())
     }
 
     /// Returns the short id of the member that `node` means, if it can take the lock.
-    pub(crate) fn successor(&self, ctx: &Context, node: &str) -> Result<u32> {
+    fn successor(&self, ctx: &Context, node: &str) -> Result<u32> {
         let holding = self.holding.as_ref().ok_or_else(not_leader)?;
-        let Some((id, member)) =
-            ctx.members.find(node).and_then(|id| Some((id, ctx.members.get(id)?)))
-        else {
-            let text = format!("no node has the name or address {node:?}");
-            return Err(Error::new(ErrorCode::UnknownNode, text));
-        };
+        let (id, member) = find_successor(ctx, node)?;
         let is_candidate = |it: &Status| it.short_id == member.short_id && it.candidacy.eligible;
         // The slots may not have responded yet. A member whose application waits for the lead has one.
         let is_expected =
@@ -442,10 +406,8 @@ impl MachineLock {
         if id == SELF || (member.is_healthy() && takes_part) {
             return Ok(member.short_id);
         }
-        let text = format!(
-            "{node:?} cannot lead now: it must be alive and eligible, and without lighthouses its \
-             program must have asked for leadership, exclusive work or a job"
-        );
-        Err(Error::new(ErrorCode::InvalidConfig, text))
+        let more = ", and without lighthouses its program must have asked for leadership, exclusive \
+                    work or a job";
+        Err(cannot_lead(node, more))
     }
 }

@@ -45,27 +45,22 @@ use std::time::Duration;
 use crate::api::event::Event;
 use crate::api::level::LogLevel;
 use crate::context::Context;
-use crate::coordination::lead::LeaseChanges;
+use crate::coordination::lead::{LeaseChanges, MAX_TERM_JUMP, PendingResignation, clock_term};
 use crate::coordination::times::{authority_of, beat_of, hold_of, silence_of};
 use crate::coordination::work::Permits;
-use crate::limits::{self, TERMS_PER_MILLI};
-use crate::membership::members::MemberId;
+use crate::limits::{self};
 use crate::secure::{Key, KeyList};
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use crate::wire::Candidacy;
 use admission::Admission;
 use disk::Disk;
-use holding::{Holding, Resignation};
+use holding::Holding;
 use lingering::{Lingering, Wait};
 pub use sockets::{LockHost, LockSockets};
 use status::Status;
 use waiting::Waiting;
 
-/// Minimum difference between two terms. The numbers of exclusive work use the terms in between.
-const TERM_STEP: u64 = 2048;
-/// Maximum difference between a received term and that of the wall clock: 139 years.
-const MAX_TERM_JUMP: u64 = TERMS_PER_MILLI << 42;
 /// Interval at which a node checks whether the holder has become a member.
 const MEMBER_CHECK: Duration = Duration::from_millis(50);
 /// Maximum number of present and retired keys whose locks a node takes.
@@ -194,7 +189,7 @@ pub(crate) struct MachineLock {
     waiting: Waiting,
     /// `Some` while this node has the lock, or is a deputy.
     holding: Option<Holding>,
-    resignation: Option<Resignation>,
+    resignation: PendingResignation,
     /// The highest term that this node knows.
     term: u64,
     /// Whether `term` is that of the last tenure on this machine.
@@ -239,8 +234,8 @@ impl MachineLock {
     /// Records why the cluster spans machines.
     pub(crate) fn rule_out(&mut self, ctx: &mut Context, why: Arc<str>) {
         if self.admission.is_wanted && self.admission.ruled_out.is_none() {
-            let name = ctx.me().identity.name;
-            let text = format!("{name}: cannot lead, or have jobs or exclusive keys: {why}");
+            let text =
+                format!("{}: cannot lead, or have jobs or exclusive keys: {why}", ctx.name());
             ctx.log(LogLevel::Error, text);
         }
         self.admission.ruled_out.get_or_insert(why);
@@ -286,17 +281,6 @@ impl MachineLock {
     /// Returns whether the plan has changed since the last call.
     pub(crate) fn take_plan_change(&mut self) -> bool {
         std::mem::take(&mut self.is_plan_new)
-    }
-
-    /// Returns the name and the term of the leader that the program knows.
-    pub(crate) fn leader(&self, ctx: &Context) -> Option<(Arc<str>, u64)> {
-        self.reported.map(|(short_id, term)| (ctx.members.name_of(short_id), term))
-    }
-
-    /// Returns the member that workers ask, and its term.
-    pub(crate) fn assigner(&self, ctx: &Context) -> Option<(MemberId, u64)> {
-        let (short_id, term) = self.assigner?;
-        Some((ctx.members.by_short_id(short_id)?, term))
     }
 
     /// Stores an observation of the driver. [`update`](Self::update) must follow.
@@ -348,7 +332,7 @@ impl MachineLock {
 
     /// Decodes the status of another node and learns its term. Counts a malformed one.
     fn receive(&mut self, ctx: &mut Context, now: Time, bytes: &[u8]) -> Option<Status> {
-        let clock = ctx.wall_millis(now).saturating_mul(TERMS_PER_MILLI);
+        let clock = clock_term(ctx, now);
         let status = Status::from_bytes(bytes);
         let status = status.filter(|it| it.term <= clock.saturating_add(MAX_TERM_JUMP));
         match &status {
@@ -365,7 +349,7 @@ impl MachineLock {
             self.release(ctx, 0, Some((LogLevel::Warn, why)));
         }
         if status.leads {
-            self.on_leader(ctx, status.short_id);
+            self.resignation.on_leader(ctx, status.short_id);
         }
         if status.assigns {
             self.permits.hold = self.permits.hold.max(hold_of(status.lease()));
@@ -394,7 +378,8 @@ impl MachineLock {
         let may_lead = obstacle.is_none();
         let mut next = now + lease / 3;
         next = next.min(self.update_holding(ctx, now, obstacle.as_deref()));
-        next = next.min(self.update_resignation(ctx, now));
+        self.resignation.expire(ctx, now);
+        next = next.min(self.resignation.deadline());
         let (wants_lock, deputy) = match &self.holding {
             Some(holding) => {
                 let beat_at = self.next_beat(lease);
@@ -525,9 +510,7 @@ impl MachineLock {
                 holder.map(|it| (it.short_id, it.term, it.leads, it.assigns))
             }
         };
-        let member = |short_id| ctx.members.by_short_id(short_id);
-        let is_healthy = |id| ctx.members.get(id).is_some_and(|it| it.is_healthy());
-        let holder = holder.filter(|(short_id, ..)| member(*short_id).is_some_and(is_healthy));
+        let holder = holder.filter(|(short_id, ..)| ctx.is_healthy(*short_id));
         let assigner = holder.and_then(|(id, term, _, assigns)| assigns.then_some((id, term)));
         self.effects.assigner_changed |=
             std::mem::replace(&mut self.assigner, assigner) != assigner;

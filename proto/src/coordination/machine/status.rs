@@ -28,7 +28,8 @@ use std::time::Duration;
 
 use super::lingering::Wait;
 use crate::coordination::work::Permits;
-use crate::wire::Candidacy;
+use crate::wire::fields::Reader;
+use crate::wire::{Candidacy, DecodeError};
 
 /// First byte of a status. Later versions append fields and keep it.
 const KIND: u8 = 60;
@@ -104,44 +105,38 @@ impl Status {
 
     /// Returns `None` if the bytes are too short or of another kind.
     pub(super) fn from_bytes(bytes: &[u8]) -> Option<Self> {
-        let (&[KIND, flags, priority], rest) = bytes.split_first_chunk()? else { return None };
-        let (instance, rest) = rest.split_first_chunk()?;
-        let (short_id, rest) = rest.split_first_chunk()?;
-        let (term, rest) = rest.split_first_chunk()?;
-        let (successor, rest) = rest.split_first_chunk()?;
-        let (lease_millis, rest) = rest.split_first_chunk()?;
-        let (hold_millis, rest) = rest.split_first_chunk()?;
-        let (count, rest) = rest.split_first_chunk()?;
-        let (names, rest) = rest.split_at_checked(usize::from(u16::from_le_bytes(*count)) * 8)?;
-        let rest = if rest.is_empty() { &[0; 4] } else { rest };
-        let (&[wait, beat, low, high], rest) = rest.split_first_chunk()?;
-        let without_will =
-            rest.as_chunks().0.get(..usize::from(u16::from_le_bytes([low, high])))?;
-        let permits = Permits {
-            hold: Duration::from_millis(u32::from_le_bytes(*hold_millis).into()),
-            names: names.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect(),
-        };
+        Self::decode(Reader::new(bytes.strip_prefix(&[KIND])?)).ok()
+    }
+
+    fn decode(mut fields: Reader<'_>) -> Result<Self, DecodeError> {
+        let [flags, priority] = fields.array()?;
         let has = |bit: u8| flags & bit != 0;
-        Some(Self {
-            instance: u64::from_le_bytes(*instance),
-            short_id: u32::from_le_bytes(*short_id),
-            term: u64::from_le_bytes(*term),
+        let (instance, short_id, term) = (fields.u64()?, fields.u32()?, fields.u64()?);
+        let (successor, lease_millis) = (fields.u32()?, fields.u32()?);
+        let hold = Duration::from_millis(fields.u32()?.into());
+        let names = (0..fields.u16()?).map(|_| fields.u64()).collect::<Result<_, _>>()?;
+        let rest = fields.rest();
+        let mut later = Reader::new(if rest.is_empty() { &[0; 4] } else { rest });
+        Ok(Self {
+            instance,
+            short_id,
+            term,
             has_term: has(HAS_TERM | LEADS),
             leads: has(LEADS),
             assigns: has(ASSIGNS),
             candidacy: Candidacy { eligible: has(ELIGIBLE), priority, seeks: has(SEEKS) },
-            successor: u32::from_le_bytes(*successor),
-            lease_millis: u32::from_le_bytes(*lease_millis),
-            permits,
+            successor,
+            lease_millis,
+            permits: Permits { hold, names },
             lacks_will: has(LACKS_WILL),
             misses_process: has(MISSES_PROCESS),
-            successor_waits: match wait {
+            successor_waits: match later.u8()? {
                 0 => Wait::Nothing,
                 1 => Wait::Children,
                 _ => Wait::Lease,
             },
-            beat,
-            without_will: without_will.iter().copied().map(u32::from_le_bytes).collect(),
+            beat: later.u8()?,
+            without_will: (0..later.u16()?).map(|_| later.u32()).collect::<Result<_, _>>()?,
         })
     }
 }

@@ -1,6 +1,9 @@
 use super::*;
 use crate::api::error::ErrorCode;
+use crate::coordination::lead::Decider;
+use crate::coordination::work::assignment::TERM_STEP;
 use crate::ids::Ticket;
+use crate::limits::TERMS_PER_MILLI;
 use crate::membership::members::Member;
 use crate::output::Notice;
 use crate::wire::{Identity, MemberRecord};

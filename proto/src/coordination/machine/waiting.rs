@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::status::Status;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::support::paged::PagedSet;
 use crate::time::Time;
@@ -142,8 +141,7 @@ impl Waiting {
                  answer: it is paused, or a process that it has started keeps the lock"
             ),
         };
-        let name = ctx.me().identity.name;
-        ctx.log(LogLevel::Warn, format!("{name}: has no leader: {why}"));
+        ctx.warn(format!("{}: has no leader: {why}", ctx.name()));
     }
 
     /// Notes that this node knows a leader.

@@ -183,7 +183,7 @@ impl Quorum {
     /// Returns the other lighthouses that are ALIVE.
     pub(crate) fn alive_lighthouses(&self, ctx: &Context) -> Vec<MemberId> {
         let ids = self.lighthouses.keys().filter_map(|name| ctx.members.by_name(name));
-        let is_alive = |id| ctx.members.get(id).is_some_and(|it| it.status == Status::Alive);
+        let is_alive = |id| ctx.members.status_of(id) == Some(Status::Alive);
         ids.filter(|id| self.enabled && *id != SELF && is_alive(*id)).collect()
     }
 

@@ -136,11 +136,10 @@ impl Quorum {
         let (count, needed) = (self.len(), self.needed());
         if self.basis == ValidityBasis::Listed && needed * 2 <= count {
             let rule = &ctx.settings.validity_rule;
-            let text = format!(
+            ctx.warn(format!(
                 "validity_rule = {rule} needs {needed} of {count} lighthouses: if the network splits, \
                  both sides can be VALID. Require more than half of the lighthouses to prevent this"
-            );
-            ctx.log(LogLevel::Warn, text);
+            ));
         }
         self.log_learning(ctx);
         let ticks = u64::from(ticks_per_beacon(&ctx.settings));
@@ -158,11 +157,7 @@ impl Quorum {
     /// changed.
     pub(crate) fn follow_arbiter(&mut self, now: Time, until: Time) -> bool {
         self.enough_until = until;
-        let state = match self.validity.state {
-            _ if now < until => ValidityState::Valid,
-            ValidityState::Valid | ValidityState::Invalid => ValidityState::Invalid,
-            ValidityState::Fallback | ValidityState::Forming => ValidityState::Forming,
-        };
+        let state = if now < until { ValidityState::Valid } else { self.state_without_quorum() };
         let has_changed = state != self.validity.state;
         if has_changed {
             self.validity = Arc::new(Validity::of_arbiter(state));
@@ -206,6 +201,14 @@ impl Quorum {
         self.basis == ValidityBasis::Listed || matches!(self.rule, ValidityRule::Number(_))
     }
 
+    /// A node that has never been VALID is still forming.
+    fn state_without_quorum(&self) -> ValidityState {
+        match self.validity.state {
+            ValidityState::Valid | ValidityState::Invalid => ValidityState::Invalid,
+            ValidityState::Fallback | ValidityState::Forming => ValidityState::Forming,
+        }
+    }
+
     fn needed(&self) -> usize {
         self.rule.needed(self.len())
     }
@@ -239,8 +242,7 @@ impl Quorum {
             _ if self.lighthouses.is_empty() => ValidityState::Fallback,
             ValidityState::Invalid if is_enough && now < hold_end => ValidityState::Invalid,
             _ if is_enough => ValidityState::Valid,
-            ValidityState::Valid | ValidityState::Invalid => ValidityState::Invalid,
-            ValidityState::Fallback | ValidityState::Forming => ValidityState::Forming,
+            _ => self.state_without_quorum(),
         };
         let last_needed = needed.checked_sub(1).and_then(|index| count.expiries.get(index));
         self.enough_until = last_needed.copied().unwrap_or(Time::ZERO);
@@ -308,25 +310,19 @@ impl Quorum {
 
     fn log_state(&self, ctx: &mut Context) {
         let Validity { state, seen, missing, .. } = &*self.validity;
+        let level = if *state == ValidityState::Invalid { LogLevel::Warn } else { LogLevel::Info };
         if !self.is_reliable() && *state != ValidityState::Fallback {
             // The word "valid" would contradict `is_valid`.
-            let (name, count) = (ctx.me().identity.name, seen.len() + missing.len());
+            let (name, count) = (ctx.name(), seen.len() + missing.len());
             let mut text =
                 format!("{name}: {} of {count} learned lighthouses are reachable", seen.len());
             if !missing.is_empty() {
                 text = format!("{text}; missing: {}", missing.join(", "));
             }
-            let level =
-                if *state == ValidityState::Invalid { LogLevel::Warn } else { LogLevel::Info };
             return ctx.log(level, text);
         }
-        let level = match self.validity.state {
-            ValidityState::Invalid => LogLevel::Warn,
-            ValidityState::Fallback | ValidityState::Forming | ValidityState::Valid => {
-                LogLevel::Info
-            }
-        };
-        let mut text = format!("{}: {}", ctx.me().identity.name, self.validity);
+
+        let mut text = format!("{}: {}", ctx.name(), self.validity);
         if *state == ValidityState::Invalid {
             let reasons: Vec<_> = missing.iter().map(|name| why_missing(ctx, name)).collect();
             text = format!("{text} ({})", reasons.join(", "));
@@ -349,7 +345,7 @@ impl Quorum {
                 (name, beacon)
             })
             .collect();
-        let is_lighthouse = self.lighthouses.contains_key(&ctx.me().identity.name);
+        let is_lighthouse = self.lighthouses.contains_key(&ctx.name());
         let changed = self.is_lighthouse != is_lighthouse;
         self.is_lighthouse = is_lighthouse;
         changed.then_some(is_lighthouse)
@@ -358,7 +354,7 @@ impl Quorum {
 
 /// Returns why a lighthouse is not included.
 fn why_missing(ctx: &Context, name: &str) -> String {
-    let member = ctx.members.by_name(name).and_then(|id| ctx.members.get(id));
+    let member = ctx.members.with_name(name);
     match member.map(|member| member.status) {
         None | Some(Status::Unknown) => format!("{name} is not a member"),
         Some(Status::Dead) => format!("{name} is dead"),
@@ -373,7 +369,7 @@ impl Quorum {
     /// quorum.
     pub(crate) fn restore_learned(&mut self, ctx: &mut Context, names: &[Arc<str>]) {
         // The local node can have been a lighthouse in an earlier instance only.
-        let not_me = (!self.is_lighthouse).then(|| ctx.me().identity.name);
+        let not_me = (!self.is_lighthouse).then(|| ctx.name());
         for name in names.iter().filter(|name| Some(*name) != not_me.as_ref()) {
             self.learn(ctx, name);
         }
@@ -398,7 +394,7 @@ impl Quorum {
                 self.logged_limit = true;
                 let most = limits::LIGHTHOUSES;
                 let text = format!("{name} does not count as a lighthouse: the limit is {most}");
-                ctx.log(LogLevel::Warn, text);
+                ctx.warn(text);
             }
             return;
         }

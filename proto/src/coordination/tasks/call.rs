@@ -311,7 +311,7 @@ impl Call {
             RunStatus::Ending if age >= PATIENCE => {
                 let why = io.registers.explain(io.ctx, io.now, self.key);
                 let text = format!("the end of {} is not recorded yet: {why}", self.title());
-                io.ctx.log(LogLevel::Warn, text);
+                io.ctx.warn(text);
                 self.after_end(io.now);
             }
             RunStatus::Waiting | RunStatus::Offered if io.now >= self.search.deadline() => {
@@ -325,7 +325,7 @@ impl Call {
                 self.status = RunStatus::Lost;
                 let why = io.registers.explain(io.ctx, io.now, self.key);
                 let text = format!("the lease of {} has expired: {why}", self.title());
-                io.ctx.log(LogLevel::Warn, text);
+                io.ctx.warn(text);
             }
             RunStatus::Running if io.now >= self.valid_until => {
                 self.lose(io, "its maximum hold time is over");
@@ -364,7 +364,7 @@ impl Call {
             (Step::End(..), result) => {
                 if let Err(error) = result {
                     let text = format!("the end of {} is not recorded: {error}", self.title());
-                    io.ctx.log(LogLevel::Warn, text);
+                    io.ctx.warn(text);
                 } else if let Some(store) = io.registers.store() {
                     store.recent_ends.push(self.operation(io.now, step.clone()));
                 }
@@ -538,7 +538,7 @@ impl Call {
             false => "it could not start within its grace period",
         };
         let title = self.title();
-        io.ctx.log(LogLevel::Warn, format!("{title} misses its run of {late:?} ago: {why}"));
+        io.ctx.warn(format!("{title} misses its run of {late:?} ago: {why}"));
     }
 }
 
@@ -584,7 +584,7 @@ impl Call {
     fn lose(&mut self, io: &mut Io<'_>, why: &str) {
         // A lock that the application has dropped is meant to expire.
         if self.status.is_held() && !self.is_dropped {
-            io.ctx.log(LogLevel::Warn, format!("{} is lost: {why}", self.title()));
+            io.ctx.warn(format!("{} is lost: {why}", self.title()));
         }
         self.cancel(io);
         (self.status, self.due) = (RunStatus::Lost, Time::NEVER);

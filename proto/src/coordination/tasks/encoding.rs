@@ -40,8 +40,7 @@ pub(crate) fn holder_of(value: &[u8]) -> Option<u64> {
 /// Returns the call that has yet to record the end of a run or the release of a lock.
 pub(crate) fn active_holder_of(value: &[u8]) -> Option<u64> {
     if let Ok(lock) = LockEntry::decode(value) {
-        let is_active =
-            matches!(lock.state, LockState::Leased | LockState::Overdue | LockState::Timed);
+        let is_active = lock.state.has_lease() || lock.state == LockState::Timed;
         return is_active.then_some(lock.holder);
     }
     TaskEntry::decode(value).ok().filter(TaskEntry::has_lease).map(|task| task.holder)

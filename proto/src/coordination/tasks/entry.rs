@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::undecided::Undecided;
 use crate::api::task::{RunOutcome, RunRecord, TaskRecord};
+use crate::context::Context;
 
 /// Limits of the names in an entry, which must fit into the smallest datagram.
 pub(crate) const MEMBER_BYTES: usize = 47;
@@ -32,6 +33,13 @@ pub(crate) enum LockState {
     Promised = 6,
     /// An operator has released the lock, and the holder must stop.
     Revoked = 7,
+}
+
+impl LockState {
+    /// Returns whether the holder renews its hold.
+    pub(crate) const fn has_lease(self) -> bool {
+        matches!(self, Self::Leased | Self::Overdue)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -147,11 +155,15 @@ impl TaskEntry {
     }
 
     /// Records that the hold has expired. A reservation counts as a run, because its function may have
-    /// been called. `member` is the name of the holder.
-    pub(crate) fn expire(&mut self, member: impl FnOnce(u32) -> Arc<str>) {
+    /// been called.
+    pub(crate) fn expire(&mut self, ctx: &Context) {
         if let Some(attempt) = self.reserved {
             self.unconfirmed = (attempt.number == 1).then_some(self.holder);
-            self.confirm(attempt.scheduled, member(self.holder as u32), Arc::default());
+            self.confirm(
+                attempt.scheduled,
+                ctx.members.name_of(self.holder as u32),
+                Arc::default(),
+            );
         }
         if self.outcome() == Some(RunOutcome::Running) {
             self.end(RunOutcome::Lost, None);

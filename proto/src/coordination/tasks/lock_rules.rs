@@ -91,7 +91,7 @@ impl Draft {
     /// Corrects the hold time by what this node knows about the holder's process.
     fn review_holder(&mut self, ctx: &Context, found: Found<'_>) {
         let LockEntry { holder, state, .. } = &mut self.entry;
-        if matches!(state, LockState::Leased | LockState::Overdue) {
+        if state.has_lease() {
             let mut is_overdue = *state == LockState::Overdue;
             self.held = found.lease_left(ctx, *holder, &mut is_overdue);
             *state = if is_overdue { LockState::Overdue } else { LockState::Leased };
@@ -122,7 +122,7 @@ impl Draft {
             token: entry.token,
             acquired_millis: Some(entry.acquired_millis).filter(|millis| *millis != 0),
             remaining_millis: self.held.as_millis() as u64,
-            has_lease: matches!(entry.state, LockState::Leased | LockState::Overdue),
+            has_lease: entry.state.has_lease(),
             is_revoked: entry.state == LockState::Revoked,
             waiters: entry.waiters.len() as u32,
         })

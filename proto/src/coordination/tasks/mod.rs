@@ -100,7 +100,7 @@ impl Tasks {
 
     /// Returns how the records of holds name this node to operators.
     pub(crate) fn label(&self, ctx: &Context) -> Arc<str> {
-        label_of(ctx.me().identity.name, self.host.as_deref())
+        label_of(ctx.name(), self.host.as_deref())
     }
 
     /// Returns the label for the entry of a lock. The end of a host's name distinguishes the pods of a deployment.

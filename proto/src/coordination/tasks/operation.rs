@@ -336,11 +336,11 @@ impl Operation {
 }
 
 pub(super) fn member_of(ctx: &Context, caller: u64) -> Option<&Member> {
-    ctx.members.get(ctx.members.by_short_id(caller as u32)?)
+    ctx.members.with_short_id(caller as u32)
 }
 
 pub(super) fn is_living(ctx: &Context, caller: u64) -> bool {
-    member_of(ctx, caller).is_some_and(Member::is_healthy)
+    ctx.is_healthy(caller as u32)
 }
 
 /// Returns false for an unknown node, because this one may not have joined yet.

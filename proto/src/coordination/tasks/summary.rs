@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::entry::{LockEntry, LockState, TaskEntry};
+use super::entry::{LockEntry, TaskEntry};
 use crate::coordination::map_record::StoredMap;
 
 #[derive(Default)]
@@ -21,7 +21,7 @@ impl Summary {
         if value.is_empty() {
             Self::default()
         } else if let Ok(lock) = LockEntry::decode(value) {
-            let has_lease = matches!(lock.state, LockState::Leased | LockState::Overdue);
+            let has_lease = lock.state.has_lease();
             Self { kind: "lock", name: lock.name, member: lock.member, has_lease }
         } else if let Ok(task) = TaskEntry::decode(value) {
             let has_lease = task.has_lease();

@@ -41,11 +41,11 @@ impl TaskRequest {
         if let Some(start) = step.start() {
             if found.has_lost(start, entry.token) {
                 let attempt = Attempt { number: start.grant.attempt, ..self.first };
-                entry.expire(|short_id| ctx.members.name_of(short_id));
+                entry.expire(ctx);
                 entry.reserve(self.caller, start.grant.token, attempt);
             }
             if entry.holder == self.caller {
-                entry.confirm(start.wall_millis, ctx.me().identity.name, Arc::clone(&start.host));
+                entry.confirm(start.wall_millis, ctx.name(), Arc::clone(&start.host));
                 entry.is_overdue = false;
             }
         }
@@ -194,7 +194,7 @@ fn review_holder(ctx: &Context, found: Found<'_>, entry: &mut TaskEntry) -> Dura
     }
     let held = found.lease_left(ctx, entry.holder, &mut entry.is_overdue);
     if held.is_zero() {
-        entry.expire(|short_id| ctx.members.name_of(short_id));
+        entry.expire(ctx);
     }
     held
 }
@@ -238,7 +238,7 @@ fn note_earlier_end(record: &mut TaskRecord, scheduled: u64, outcome: RunOutcome
 pub(crate) fn task_record(ctx: &Context, content: &Content) -> Option<TaskRecord> {
     let mut entry = TaskEntry::decode(&content.value).ok()?;
     if content.held.is_zero() {
-        entry.expire(|short_id| ctx.members.name_of(short_id));
+        entry.expire(ctx);
     }
     Some(entry.record).filter(|record| record.last_run.is_some() || record.missed > 0)
 }

@@ -122,7 +122,7 @@ impl OwnWill {
         };
         self.link = Link::Open { custodian, written: None };
         if let Some(member) = ctx.members.get(custodian.0) {
-            let (own, name) = (ctx.me().identity.name, &member.identity.name);
+            let (own, name) = (ctx.name(), &member.identity.name);
             ctx.log(LogLevel::Debug, format!("{own}: gives its last will to {name}"));
         }
     }

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use crate::api::event::GroupEvent;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::times::PermitTimes;
 use crate::coordination::work::assignment::{Ask, Assignment, Change, KeySet, Offer, hash_of};
@@ -15,13 +14,12 @@ use crate::time::Time;
 
 /// Warns that the application has not stopped its work in a group that it has left.
 pub(super) fn warn_of_late_work(ctx: &mut Context, group: &str) {
-    let text = format!(
+    ctx.warn(format!(
         "the application has not stopped its work in the group {group:?} within {} s after leaving \
          (work_timeout_millis): other members get its keys. Return from `work`, or reply to the event \
          that removes the keys",
         ctx.work_timeout().as_secs_f32()
-    );
-    ctx.log(LogLevel::Warn, text);
+    ));
 }
 
 /// Keys that this node got together, under one version.
@@ -198,17 +196,16 @@ impl Exclusive {
         let timeout = ctx.work_timeout();
         let Some(since) = self.hangs_since else {
             let Some(complaint) = self.watchdog.complaint(now, timeout) else { return false };
-            let text = format!(
+            ctx.warn(format!(
                 "this program {complaint} in the group {group:?} for {} s (work_timeout_millis): \
                  other members get its keys until it does",
                 timeout.as_secs_f32()
-            );
-            ctx.log(LogLevel::Warn, text);
+            ));
             self.hangs_since = Some(now);
             return true;
         };
         if self.watchdog.is_satisfied() {
-            ctx.log(LogLevel::Info, format!("this program works in the group {group:?} again"));
+            ctx.info(format!("this program works in the group {group:?} again"));
             self.hangs_since = None;
         } else if now
             >= since

@@ -8,7 +8,7 @@ use crate::coordination::work::exclusive::Exclusive;
 use crate::coordination::work::failures::Failures;
 use crate::coordination::work::key_lists::KeyLists;
 use crate::coordination::work::mixed_sharing::Yielding;
-use crate::coordination::work::sharing::{Moves, Sharing};
+use crate::coordination::work::sharing::{Moves, Sharing, WORK_DELAY};
 use crate::ids::{GroupId, Ticket};
 use crate::membership::members::MemberId;
 use crate::membership::roles::{GroupMember, Role};
@@ -145,7 +145,11 @@ impl GroupWork for KeyWork {
         sender: MemberId,
         list: Option<&[u8]>,
     ) -> Vec<KeyListRequest> {
-        self.apply_key_list(ctx, now, members, sender, list)
+        if !self.lists_mut().is_some_and(|lists| lists.on_response(sender, list)) {
+            return Vec::new();
+        }
+        self.schedule_division(ctx, now, members, WORK_DELAY);
+        self.compare_lists(ctx, now, members)
     }
 
     fn on_role_changed(
@@ -157,6 +161,12 @@ impl GroupWork for KeyWork {
         before: Role,
         after: Role,
     ) -> Vec<KeyListRequest> {
-        self.apply_role(ctx, now, members, id, before, after)
+        self.yield_to_exclusive_work(ctx, now, members);
+        self.note_sharer(ctx, now, id, before, after);
+        self.note_worker(ctx, now, members, id, before, after);
+        if let Some(lists) = self.lists_mut().filter(|_| after.list.is_none()) {
+            lists.forget(id);
+        }
+        self.compare_lists(ctx, now, members)
     }
 }

@@ -15,7 +15,6 @@ use std::sync::Arc;
 use crate::context::Context;
 use crate::coordination::work::group::KeyWork;
 use crate::coordination::work::key_set::{KeySet, MAX_EXCEPTIONS, SLOTS, short_hash, slot_of};
-use crate::coordination::work::sharing::WORK_DELAY;
 use crate::hash::score;
 use crate::ids::Ticket;
 use crate::limits;
@@ -163,6 +162,19 @@ impl KeyLists {
         self.requests.iter().skip(earlier).copied().collect()
     }
 
+    /// Handles the response of another worker: its list of keys, or `None` if it has refused. Returns whether
+    /// that is a valid list.
+    pub(super) fn on_response(&mut self, sender: MemberId, list: Option<&[u8]>) -> bool {
+        self.forget(sender);
+        match list.map(<[u8]>::as_chunks) {
+            Some((hashes, [])) if hashes.len() <= limits::GROUP_KEYS => {
+                self.add(hashes.iter().copied().map(u64::from_le_bytes).collect());
+                true
+            }
+            Some(_) | None => false,
+        }
+    }
+
     /// Forgets the requests to a member that is gone.
     pub(super) fn forget(&mut self, member: MemberId) {
         self.requests.retain(|request| request.member != member);
@@ -212,26 +224,6 @@ impl KeyWork {
         if std::mem::replace(&mut work.declined, declined) != work.declined {
             work.permit.hurry(ctx, now);
         }
-    }
-
-    /// Handles the response of another worker: its list of keys, or `None` if it has refused.
-    pub(super) fn apply_key_list(
-        &mut self,
-        ctx: &mut Context,
-        now: Time,
-        members: &[GroupMember],
-        sender: MemberId,
-        list: Option<&[u8]>,
-    ) -> Vec<KeyListRequest> {
-        let Some(lists) = self.lists_mut() else { return Vec::new() };
-        lists.forget(sender);
-        let Some((hashes, [])) = list.map(<[u8]>::as_chunks::<8>) else { return Vec::new() };
-        if hashes.len() > limits::GROUP_KEYS {
-            return Vec::new();
-        }
-        lists.add(hashes.iter().map(|hash| u64::from_le_bytes(*hash)).collect());
-        self.schedule_division(ctx, now, members, WORK_DELAY);
-        self.compare_lists(ctx, now, members)
     }
 }
 

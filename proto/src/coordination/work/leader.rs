@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::job_leases::Standing;
 use crate::coordination::times::PermitTimes;
@@ -15,6 +14,7 @@ use crate::coordination::work::jobs::job_of;
 use crate::coordination::work::wire::{MAX_EXITED, WorkRequest, WorkResponse};
 use crate::hash::score;
 use crate::support::sorted::SortedMap;
+use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use crate::wire::Status;
@@ -25,8 +25,6 @@ const MAX_GROUPS: usize = 1024;
 const MAX_ENDED: usize = 256;
 /// Time for which a new leader collects candidates for leased jobs, so that it can spread the jobs.
 const GATHERING: Duration = Duration::from_millis(100);
-/// Minimum interval between two warnings about workers that take no leases.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 struct Table {
     assigner: Assigner,
@@ -56,8 +54,8 @@ pub(crate) struct Leader {
     is_waiting: bool,
     /// Set if jobs need a lease from the voters: when the first holders are nominated. It outlasts tenures.
     nominates_from: Option<Time>,
-    /// Earliest time of the next warning about a worker that takes no leases.
-    next_warning: Time,
+    /// For workers that take no leases.
+    warnings: WarningLimit,
     /// Whether the permit for a job counts only with its lock in the arbiter's store.
     requires_locks: bool,
 }
@@ -176,7 +174,7 @@ impl Leader {
         name: &str,
         WorkRequest { mut ask, standing }: WorkRequest,
     ) -> Option<WorkResponse> {
-        let worker = Arc::clone(&ctx.members.get(ctx.members.by_short_id(id)?)?.identity.name);
+        let worker = Arc::clone(&ctx.members.with_short_id(id)?.identity.name);
         let (needs_lease, hold) = (self.is_leased(name), self.tenure?.hold);
         match standing {
             Standing::Unleased if needs_lease => {
@@ -207,13 +205,11 @@ impl Leader {
     }
 
     fn warn_of_unleased(&mut self, ctx: &mut Context, now: Time, worker: &str) {
-        if now >= self.next_warning && !self.requires_locks {
-            self.next_warning = now + WARNING_INTERVAL;
-            let text = format!(
+        if !self.requires_locks && self.warnings.take(now) {
+            ctx.warn(format!(
                 "{worker} gets no jobs, because job_leases is true at the leader and not there: give all \
                  nodes the same value"
-            );
-            ctx.log(LogLevel::Warn, text);
+            ));
         }
     }
 
@@ -319,7 +315,7 @@ impl Leader {
 
 /// Returns the IP address of the member with this short id, unless it is gone.
 fn host_of(ctx: &Context, id: u32) -> Option<IpAddr> {
-    let member = ctx.members.get(ctx.members.by_short_id(id)?)?;
+    let member = ctx.members.with_short_id(id)?;
     (member.status != Status::Left).then(|| member.address().ip())
 }
 

@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::work::group::KeyWork;
 use crate::membership::members::MemberId;
@@ -65,13 +64,12 @@ impl KeyWork {
     }
 
     fn begin_yielding(&mut self, ctx: &mut Context, now: Time, rival: MemberId) {
-        let text = format!(
+        ctx.warn(format!(
             "{} calls share_exclusively in the group {:?}, and this program calls share: it gets no \
              keys until all members call the same",
             name_of(ctx, rival),
             self.name
-        );
-        ctx.log(LogLevel::Warn, text);
+        ));
         let event = self.take_shared_keys(ctx);
         let stopping = event.map(|event| Yielding::Stopping(event, now + STOP_TIME));
         self.yielding = stopping.or(Some(Yielding::Stopped));
@@ -90,13 +88,12 @@ impl KeyWork {
 
     /// Reports a member that uses `share` while this node works exclusively.
     pub(super) fn warn_of_sharer(&self, ctx: &mut Context, sharer: MemberId) {
-        let text = format!(
+        ctx.warn(format!(
             "{} calls share in the group {:?}, and this program calls share_exclusively: it gets no \
              further keys while that member has any",
             name_of(ctx, sharer),
             self.name
-        );
-        ctx.log(LogLevel::Warn, text);
+        ));
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::times::{PermitTimes, stop_time_after};
 use crate::coordination::work::assignment::{Ask, Assignment, Change, Offer, Worker};
@@ -125,12 +124,11 @@ impl Permit {
 fn warn_of_other_lease(ctx: &mut Context, permit: Duration) {
     let own = ctx.settings.leader_lease();
     if permit != PermitTimes::of(ctx, false).permit {
-        let text = format!(
+        ctx.warn(format!(
             "leader_lease_millis is {} here and {} at the leader: exclusive work and jobs use the \
              leader's value; give all nodes the same",
             own.as_millis(),
             permit.as_millis() / 2
-        );
-        ctx.log(LogLevel::Warn, text);
+        ));
     }
 }

@@ -299,7 +299,7 @@ impl KeyWork {
     }
 
     pub(super) fn divide(&mut self, ctx: &mut Context, now: Time, members: &[GroupMember]) {
-        let (me, weight) = (ctx.me().identity.name, self.own_weight());
+        let (me, weight) = (ctx.name(), self.own_weight());
         let Some(sharing) = self.sharing.as_mut().filter(|_| weight > 0) else { return };
         let workers: Vec<_> = members.iter().filter(|member| member.role.weight > 0).collect();
         if sharing.choose_companions(&workers) {

@@ -29,9 +29,9 @@ use crate::context::Context;
 use crate::coordination::job_leases::Standing;
 use crate::coordination::work::assignment::{Ask, Assignment, KeySet, Offer};
 use crate::coordination::work::jobs::is_valid_work_name;
-use crate::output::Transmit;
+use crate::membership::members::MemberId;
 use crate::time::Time;
-use crate::wire::{Message, PacketWriter, Record, RecordIter};
+use crate::wire::{Message, Record, RecordIter};
 
 /// Flag of a question: the worker accepts sets with exceptions.
 const TAKES_EXCEPTIONS: u8 = 1;
@@ -47,13 +47,6 @@ pub(super) const MAX_EXITED: usize = 8;
 const LONGEST_BYTES: u32 = 900;
 /// Duration of a permit with the longest lease that can be configured.
 const LONGEST_PERMIT: Duration = Duration::from_secs(1200);
-
-/// A member's address and short id.
-#[derive(Clone, Copy)]
-pub(crate) struct Receiver {
-    pub(crate) address: SocketAddr,
-    pub(crate) short_id: u32,
-}
 
 /// A worker's request to the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,12 +71,9 @@ pub(super) fn has_room_for_exceptions(ctx: &Context) -> bool {
 }
 
 /// Sends a question to the leader.
-pub(crate) fn send_ask(
-    ctx: &mut Context,
-    Receiver { address, short_id: to }: Receiver,
-    name: &str,
-    request: &WorkRequest,
-) {
+pub(crate) fn send_ask(ctx: &mut Context, leader: MemberId, name: &str, request: &WorkRequest) {
+    let Some(leader) = ctx.members.get(leader) else { return };
+    let (address, to) = (leader.address(), leader.short_id);
     let WorkRequest { ask, standing } = request;
     let (from, sent, version) = (ctx.short_id(), ask.sent.0, ask.version);
     let message = Message::WorkAsk { from, to, sent, version, weight: ask.offer.weight };
@@ -106,9 +96,15 @@ pub(crate) fn send_ask(
 }
 
 /// Sends an answer to a worker.
-pub(crate) fn send_answer(ctx: &mut Context, to: Receiver, name: &str, response: &WorkResponse) {
+pub(crate) fn send_answer(
+    ctx: &mut Context,
+    worker: MemberId,
+    name: &str,
+    response: &WorkResponse,
+) {
     let answer = &response.assignment;
-    let Receiver { address, short_id: to } = to;
+    let Some(worker) = ctx.members.get(worker) else { return };
+    let (address, to) = (worker.address(), worker.short_id);
     let (sent, version) = (answer.sent.0, answer.version);
     let message = Message::WorkTell { from: ctx.short_id(), to, sent, version };
     let millis = u32::try_from(answer.permit.as_millis()).unwrap_or(u32::MAX);
@@ -130,14 +126,10 @@ fn send<'a>(
     piece: Vec<u8>,
     mut details: impl Iterator<Item = &'a [u8]>,
 ) {
-    let most = ctx.settings.max_datagram_bytes as usize;
-    let mut bytes = ctx.spare.take();
-    let mut packet = PacketWriter::new(&mut bytes, ctx.cluster_tag, message, most);
-    if packet.push(&Record::Piece(piece.into()))
-        && details.any(|details| packet.push(&Record::WorkDetails(details.into())))
-    {
-        ctx.transmits.push_back(Transmit::Datagram { to, bytes });
-    }
+    ctx.send_with(to, message, |packet| {
+        packet.push(&Record::Piece(piece.into()))
+            && details.any(|details| packet.push(&Record::WorkDetails(details.into())))
+    });
 }
 
 /// Returns the details among the records of a question or an answer. If a record is malformed, they are
@@ -210,12 +202,9 @@ fn read_name(bytes: &[u8]) -> Option<&str> {
 mod tests {
     use super::*;
     use crate::coordination::work::assignment::MAX_EXCEPTIONS;
+    use crate::membership::members::SELF;
+    use crate::output::Transmit;
     use crate::wire::{Carrier, Packet};
-
-    const TO: Receiver = Receiver {
-        address: SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 1),
-        short_id: 7,
-    };
 
     /// The size, the piece and the details of the datagram that was sent.
     fn sent(ctx: &mut Context) -> (usize, Arc<[u8]>, Arc<[u8]>) {
@@ -238,7 +227,7 @@ mod tests {
         let (keys, stopping) = (largest_set(100), largest_set(200));
         let ask = Ask { sent: Time(5), term: 9, version: 8, offer, keys, stopping };
         let request = WorkRequest { ask: ask.clone(), standing: Standing::Holder };
-        send_ask(&mut ctx, TO, &name, &request);
+        send_ask(&mut ctx, SELF, &name, &request);
         let (size, piece, details) = sent(&mut ctx);
         assert!(size <= LONGEST_BYTES as usize, "{size}");
         assert_eq!(read_ask(5, 8, 3, &piece, Some(&details)), Some((&*name, request)));
@@ -253,7 +242,7 @@ mod tests {
         let (permit, own) = (Duration::from_secs(2), Duration::from_secs(12));
         let assignment = Assignment { sent: Time(5), permit, version: 8, keys: largest_set(0) };
         let answer = WorkResponse { assignment, needs_lease: true, exited: [3, 4].into() };
-        send_answer(&mut ctx, TO, "jobs", &answer);
+        send_answer(&mut ctx, SELF, "jobs", &answer);
         let (_, piece, details) = sent(&mut ctx);
         assert_eq!(read_answer(5, 8, &piece, Some(&details), own), Some(("jobs", answer)));
         let older = read_answer(5, 8, &piece, None, own).map(|(_, it)| it.assignment.permit);

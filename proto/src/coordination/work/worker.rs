@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use crate::api::error::Result;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::work::assignment::{Ask, Assignment};
 use crate::coordination::work::departures::Departures;
@@ -14,8 +13,7 @@ use crate::coordination::work::outputs::WorkOutputs;
 use crate::coordination::work::sharing::{
     Moves, Sharing, WORK_DELAY, check_weight, checked_keys, shares_otherwise,
 };
-use crate::membership::members::MemberId;
-use crate::membership::roles::{GroupMember, Role};
+use crate::membership::roles::GroupMember;
 use crate::messaging::groups::KeyListRequest;
 use crate::output::WorkNotice;
 use crate::time::Time;
@@ -85,26 +83,6 @@ impl KeyWork {
             self.warn_of_sharer(ctx, sharer.id);
         }
         Ok(self.compare_lists(ctx, now, members))
-    }
-
-    /// Reacts to a member that has joined, has left, or has changed its part in the work. `members` has the
-    /// role `after`.
-    pub(super) fn apply_role(
-        &mut self,
-        ctx: &mut Context,
-        now: Time,
-        members: &[GroupMember],
-        id: MemberId,
-        before: Role,
-        after: Role,
-    ) -> Vec<KeyListRequest> {
-        self.yield_to_exclusive_work(ctx, now, members);
-        self.note_sharer(ctx, now, id, before, after);
-        self.note_worker(ctx, now, members, id, before, after);
-        if let Some(lists) = self.lists_mut().filter(|_| after.list.is_none()) {
-            lists.forget(id);
-        }
-        self.compare_lists(ctx, now, members)
     }
 
     /// Divides the keys of `share` among the present workers.
@@ -188,13 +166,12 @@ impl KeyWork {
     /// The application cannot do its work. It gives its keys back, and takes part again after a pause.
     pub(super) fn on_failure(&mut self, ctx: &mut Context, now: Time, reason: &str) {
         let Some(pause) = self.failures.pause(now) else { return };
-        let text = format!(
+        ctx.warn(format!(
             "this program could not do its work in the group {:?}, so other members get its keys for \
              the next {} s: {reason}",
             self.name,
             pause.as_secs()
-        );
-        ctx.log(LogLevel::Warn, text);
+        ));
         ctx.timers.arm(now + pause, CoordinationTimer::GroupPause(self.id));
         self.take_keys(ctx, now);
     }

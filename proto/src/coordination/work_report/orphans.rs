@@ -56,7 +56,7 @@ impl Orphans {
 
     /// Takes note of the present candidates, and of what has become of earlier ones.
     pub(crate) fn update(&mut self, ctx: &Context, now: Time, candidates: Vec<LastCandidate>) {
-        let find = |name: &str| ctx.members.get(ctx.members.by_name(name)?);
+        let find = |name: &str| ctx.members.with_name(name);
         for LastCandidate { job, member, short_id, is_silent } in candidates {
             let has_capacity = self.0.len() < limits::JOB_RECORDS;
             match self.0.get_mut(&job) {

@@ -28,6 +28,7 @@ struct Job {
 }
 
 /// The facts of the first round.
+#[derive(Default)]
 pub(super) struct Tally {
     peers: Vec<Peer>,
     announced_leader: Option<Arc<str>>,
@@ -51,8 +52,7 @@ pub(super) struct Selection {
 
 impl Tally {
     pub(super) fn new(announced_leader: Option<Arc<str>>, peers: Vec<Peer>) -> Self {
-        let (lists, groups, jobs) = (PagedMap::new(), PagedMap::new(), PagedMap::new());
-        Self { peers, announced_leader, leader: None, silent: PagedSet::new(), lists, groups, jobs }
+        Self { peers, announced_leader, ..Self::default() }
     }
 
     pub(super) fn has_leader(&self) -> bool {

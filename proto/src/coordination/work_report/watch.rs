@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::WorkQuery;
-use crate::api::level::LogLevel;
 use crate::api::work::{GroupWork, WorkReport};
 use crate::context::Context;
 use crate::support::paged::PagedMap;
@@ -89,7 +88,7 @@ impl Watch {
             if is_idle != Some(true) {
                 period.since = None;
                 if std::mem::take(&mut period.idle_count) > 0 {
-                    ctx.log(LogLevel::Info, recovery(subject, is_idle.is_some()));
+                    ctx.info(recovery(subject, is_idle.is_some()));
                 }
             }
         }
@@ -114,9 +113,9 @@ impl Watch {
             let Some(since) = period.since.filter(|_| is_surveyed) else { continue };
             if let Some((count, text)) = warning(subject, now.since(since).as_secs(), report) {
                 (period.idle_count, period.next_survey) = (count, now + WARNING_INTERVAL);
-                ctx.log(LogLevel::Warn, text);
+                ctx.warn(text);
             } else if std::mem::take(&mut period.idle_count) > 0 {
-                ctx.log(LogLevel::Info, recovery(subject, true));
+                ctx.info(recovery(subject, true));
             }
         }
     }

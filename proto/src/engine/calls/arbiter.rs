@@ -16,7 +16,7 @@ impl Engine {
     }
 
     pub(crate) const fn has_arbiter(&self) -> bool {
-        self.coordination.has_arbiter()
+        self.coordination.arbiter.is_some()
     }
 
     /// Returns whether [`poll_store`](Self::poll_store) has an output.

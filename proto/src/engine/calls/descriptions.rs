@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::api::about::About;
 use crate::api::error::Result;
 use crate::engine::Engine;
+use crate::membership::{Membership, members::Member};
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::is_valid_name;
@@ -47,14 +48,10 @@ impl Engine {
     /// Returns all descriptions that this node has, by the name of the member.
     #[must_use]
     pub fn abouts(&self) -> BTreeMap<Arc<str>, About> {
-        let members = self.membership.ctx.members.iter();
-        members
-            .filter_map(|(id, it)| {
-                Some((
-                    Arc::clone(&it.identity.name),
-                    self.membership.descriptions.get(&self.membership.ctx, id)?,
-                ))
-            })
-            .collect()
+        let Membership { ctx, descriptions, .. } = &self.membership;
+        let named = |(id, it): (_, &Member)| {
+            Some((Arc::clone(&it.identity.name), descriptions.get(ctx, id)?))
+        };
+        ctx.members.iter().filter_map(named).collect()
     }
 }

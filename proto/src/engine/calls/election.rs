@@ -127,7 +127,7 @@ impl Engine {
     /// # Errors
     /// `not_leader`.
     pub fn resign(&mut self, now: Time, ticket: u64) -> Result<()> {
-        self.coordination.resign(&mut self.membership, now, ticket)
+        self.coordination.resign(&mut self.membership, now, None, ticket)
     }
 
     /// Gives the leadership up in favour of a member. [`Notice::Resigned`](crate::Notice::Resigned)
@@ -136,7 +136,7 @@ impl Engine {
     /// # Errors
     /// `not_leader`, `unknown_node`; `invalid_config` for a node that may not lead.
     pub fn transfer_leadership(&mut self, now: Time, node: &str, ticket: u64) -> Result<()> {
-        self.coordination.transfer_leadership(&mut self.membership, now, node, ticket)
+        self.coordination.resign(&mut self.membership, now, Some(node), ticket)
     }
 
     /// Adds one lighthouse to the list, or removes one, in the whole cluster. Only the leader can

@@ -51,7 +51,7 @@ impl Engine {
     fn join_group_as(&mut self, now: Time, name: &str, how: Participation) -> Result<u64> {
         self.finish_leaving(now, name);
         let id = self.with_groups(now, |groups, env| groups.join(env, name, how))?;
-        self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
+        self.publish_groups(now);
         self.with_groups(now, |groups, env| groups.meet_members(env, id));
         self.messaging.renew_introductions(&mut self.membership, now);
         Ok(id.0)
@@ -69,14 +69,10 @@ impl Engine {
     /// Returns the owner of `key` among the members of a group that read, by rendezvous hashing.
     #[must_use]
     pub fn group_owner(&self, group: u64, key: &[u8]) -> Option<Arc<Node>> {
-        let readers = self
-            .messaging
-            .groups
-            .get(GroupId(group))?
-            .readers()
-            .filter_map(|id| self.membership.ctx.members.get(id));
+        let (ctx, group) = (&self.membership.ctx, self.messaging.groups.get(GroupId(group))?);
+        let readers = group.readers().filter_map(|id| ctx.members.get(id));
         let name = hash::owner(key, readers.map(|member| &*member.identity.name))?;
-        self.membership.ctx.node(self.membership.ctx.members.by_name(name)?)
+        ctx.node(ctx.members.by_name(name)?)
     }
 
     /// Returns the number of members of a group, without this node.

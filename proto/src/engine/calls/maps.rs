@@ -2,6 +2,7 @@
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
+use crate::coordination::lead::Decider;
 use crate::engine::Engine;
 use crate::ids::{GroupId, PeerRef};
 use crate::maps::{
@@ -120,9 +121,7 @@ impl Engine {
         }
         let decider = match &self.coordination.machine {
             None => MapDecider::ArbiterOrVoters,
-            Some(machine) if machine.leader(&self.membership.ctx).is_none() => {
-                MapDecider::MembersWithoutLeader
-            }
+            Some(machine) if machine.reported().is_none() => MapDecider::MembersWithoutLeader,
             Some(machine) if machine.misses_process(&self.membership.ctx) => {
                 MapDecider::SomeMembers
             }

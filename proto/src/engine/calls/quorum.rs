@@ -12,7 +12,7 @@ impl Engine {
     /// require it.
     #[must_use]
     pub fn is_valid(&self) -> bool {
-        self.coordination.is_valid()
+        self.coordination.quorum.is_valid()
     }
 
     /// Whether this side of a partition may act, and which lighthouses are missing.

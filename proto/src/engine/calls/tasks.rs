@@ -157,17 +157,13 @@ impl Engine {
 
     /// Returns the tasks that this node stores, without asking any other. It stores none with an arbiter.
     pub(crate) fn kept_tasks(&self, now: Time) -> Vec<TaskRecord> {
-        self.coordination
-            .claims
-            .kept_registers(&self.membership.ctx, now)
-            .tasks(&self.membership.ctx)
+        let ctx = &self.membership.ctx;
+        self.coordination.claims.kept_registers(ctx, now).tasks(ctx)
     }
 
     /// Returns the held locks that this node stores, as [`kept_tasks`](Self::kept_tasks) does.
     pub(crate) fn kept_locks(&self, now: Time) -> Vec<LockRecord> {
-        self.coordination
-            .claims
-            .kept_registers(&self.membership.ctx, now)
-            .locks(&self.membership.ctx)
+        let ctx = &self.membership.ctx;
+        self.coordination.claims.kept_registers(ctx, now).locks(ctx)
     }
 }

@@ -38,9 +38,8 @@ impl Engine {
             .membership
             .ctx
             .members
-            .get(id)
-            .ok_or_else(|| self.membership.unknown(node))?
-            .address();
+            .address_of(id)
+            .ok_or_else(|| self.membership.unknown(node))?;
         self.send_unicast(now, to, Some(id), bytes, Ticket(ticket))
     }
 

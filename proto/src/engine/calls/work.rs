@@ -38,7 +38,7 @@ impl Engine {
         self.share_keys(now, id, |work, ctx, members| {
             work.group_mut(id).ok_or_else(left)?.share(ctx, now, members, keys, weight)
         })?;
-        self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
+        self.publish_groups(now);
         Ok(())
     }
 
@@ -82,7 +82,7 @@ impl Engine {
             work.share_exclusively(ctx, now, id, members, keys, weight)
         })?;
         self.coordination.join_machine(&mut self.membership, now);
-        self.messaging.publish_groups(&mut self.membership, &mut self.coordination.work, now);
+        self.publish_groups(now);
         Ok(())
     }
 
@@ -108,11 +108,9 @@ impl Engine {
     /// Reports that the program of a group runs: it has looked for events after a
     /// [`WorkNotice::GroupProbe`], or has asked for the number of a key.
     pub fn group_alive(&mut self, now: Time, group: u64) {
-        self.coordination
-            .work
-            .group_mut(GroupId(group))
-            .into_iter()
-            .for_each(|work| work.on_sign_of_life(now));
+        if let Some(work) = self.coordination.work.group_mut(GroupId(group)) {
+            work.on_sign_of_life(now);
+        }
     }
 
     /// Sets whether this node is a candidate for a job. [`WorkNotice::JobLease`]
@@ -155,13 +153,13 @@ impl Engine {
     /// lead. The note holds until [`handover_revision`](Self::handover_revision) changes.
     #[must_use]
     pub fn handover_note(&self, now: Time) -> Option<Vec<u8>> {
-        self.coordination.handover_note(&self.membership.ctx, now)
+        self.coordination.work.leader.lasting_note(now, self.membership.ctx.short_id())
     }
 
     /// Returns a number that changes whenever the [note](Self::handover_note) is out of date.
     #[must_use]
     pub const fn handover_revision(&self) -> u64 {
-        self.coordination.handover_revision()
+        self.coordination.work.leader.revision()
     }
 
     /// Returns the note of a leader that has given no permit.

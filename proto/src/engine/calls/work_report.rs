@@ -54,6 +54,6 @@ impl Engine {
     /// Returns the term in which this node holds a job at this moment, or `None` if it does not.
     #[must_use]
     pub fn job_term(&self, now: Time, job: &str) -> Option<u64> {
-        self.coordination.job_term(now, job)
+        self.coordination.work.job_term(now, job)
     }
 }

@@ -321,13 +321,12 @@ impl RowRegisters {
     }
 
     fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: InFlight) {
-        let token = ctx.next_token();
+        let token = self.lane.start(ctx, now, access);
         if self.in_flight.is_empty() {
             self.unhindered = token;
         }
         self.sent_at = now;
         self.in_flight.insert(token, request);
-        self.lane.start(now, token, ctx.settings.leader_lease(), access);
     }
 
     /// Handles the response to the request that began at `began`.

@@ -156,7 +156,7 @@ impl Candidate {
     /// Notes that another node leads in this term. The next term that this candidate proposes is
     /// higher.
     pub fn learn_term(&mut self, term: u64) {
-        self.term = self.term.max(term.min(self.term.saturating_add(MAX_TERM_JUMP)));
+        self.term = raise_term(self.term, term);
     }
 
     /// Starts a pre-vote: it asks whether a majority would give a promise, and changes no state of
