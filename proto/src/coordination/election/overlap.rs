@@ -10,7 +10,7 @@
 
 use std::sync::Arc;
 
-use crate::coordination::election::rules::majority;
+use super::rules::majority;
 
 /// The list with which a named voter runs, as far as this node knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::coordination::election::rules::Promise;
+use super::rules::Promise;
 use crate::time::Time;
 
 fn term_of(note: &[u8]) -> Option<u64> {

@@ -3,7 +3,7 @@
 use std::str::Lines;
 use std::time::Duration;
 
-use crate::coordination::election::rules::{HighestTerm, Owner};
+use super::rules::{HighestTerm, Owner};
 use crate::hash;
 
 /// The first line: the kind of file and the version of its format.

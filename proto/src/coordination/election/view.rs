@@ -1,9 +1,9 @@
 //! A snapshot of the election on one node, for simulators and tests.
 
+use super::owners::own_owner;
+use super::rules::{Owner, Record};
+use super::{Election, LocalState};
 use crate::context::Context;
-use crate::coordination::election::owners::own_owner;
-use crate::coordination::election::rules::{Owner, Record};
-use crate::coordination::election::{Election, LocalState};
 use crate::time::Time;
 
 /// The state of the election on one node.

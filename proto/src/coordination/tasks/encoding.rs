@@ -18,12 +18,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::task::{RunOutcome, RunRecord, TaskRecord};
-use crate::coordination::tasks::entry::{
+use super::entry::{
     Attempt, HOST_BYTES, LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, TaskEntry, WAITERS,
     Waiter,
 };
-use crate::coordination::tasks::undecided::{GAPS, Undecided};
+use super::undecided::{GAPS, Undecided};
+use crate::api::task::{RunOutcome, RunRecord, TaskRecord};
 use crate::limits;
 use crate::wire::DecodeError;
 use crate::wire::fields::{Reader, Sink};

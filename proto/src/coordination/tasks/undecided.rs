@@ -7,7 +7,7 @@
 
 use std::cmp::Reverse;
 
-use crate::coordination::tasks::encoding::gaps_bytes;
+use super::encoding::gaps_bytes;
 use crate::support::compact_sort::CompactSort;
 
 /// Maximum number of gaps.

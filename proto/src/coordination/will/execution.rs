@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use super::Will;
 use crate::context::Context;
-use crate::coordination::will::Will;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
 use crate::output::Transmit;

@@ -28,8 +28,8 @@ use std::fmt::Write;
 
 use sha2::{Digest, Sha256};
 
+use super::{Will, WillFrame};
 use crate::context::Context;
-use crate::coordination::will::{Will, WillFrame};
 use crate::secure::SecureChannel;
 use crate::wire::{Carrier, Message, Packet, PacketWriter, Record};
 

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use super::Place;
 use crate::api::level::LogLevel;
 use crate::context::Context;
-use crate::coordination::will::Place;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::compact_sort::CompactSort;

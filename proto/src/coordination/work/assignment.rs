@@ -10,9 +10,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use crate::coordination::work::key_set::{KeySet, MAX_EXCEPTIONS, SLOTS, hash_of, slot_of};
+pub use super::key_set::{KeySet, MAX_EXCEPTIONS, SLOTS, hash_of, slot_of};
 #[allow(deprecated)]
-pub use crate::coordination::work::slots::Slots;
+pub use super::slots::Slots;
 use crate::hash::score;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::assignment::{Ask, Assignment, Offer};
+use super::exclusive::warn_of_late_work;
+use super::permit::Permit;
 use crate::context::Context;
-use crate::coordination::work::assignment::{Ask, Assignment, Offer};
-use crate::coordination::work::exclusive::warn_of_late_work;
-use crate::coordination::work::permit::Permit;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
+use super::assignment::{Ask, Assignment, Change, KeySet, Offer, hash_of};
+use super::key_lists::KeyLists;
+use super::permit::Permit;
+use super::watchdog::Watchdog;
 use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::coordination::times::PermitTimes;
-use crate::coordination::work::assignment::{Ask, Assignment, Change, KeySet, Offer, hash_of};
-use crate::coordination::work::key_lists::KeyLists;
-use crate::coordination::work::permit::Permit;
-use crate::coordination::work::watchdog::Watchdog;
 use crate::time::Time;
 
 /// Warns that the application has not stopped its work in a group that it has left.

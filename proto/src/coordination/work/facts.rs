@@ -3,14 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::assignment::{Assigner, KeySet, MAX_EXCEPTIONS, Record, SLOTS, token_of};
+use super::jobs::{Job, job_of};
+use super::key_lists::MAX_LISTS;
+use super::{KeyWork, Work};
 use crate::api::work::WorkerState;
 use crate::context::Context;
-use crate::coordination::work::assignment::{
-    Assigner, KeySet, MAX_EXCEPTIONS, Record, SLOTS, token_of,
-};
-use crate::coordination::work::jobs::{Job, job_of};
-use crate::coordination::work::key_lists::MAX_LISTS;
-use crate::coordination::work::{KeyWork, Work};
 use crate::coordination::work_report::{Coverage, LastCandidate, Subject, WorkGauges};
 use crate::hash::score;
 use crate::support::compact_sort::CompactSort;

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use super::exclusive::Exclusive;
+use super::failures::Failures;
+use super::key_lists::KeyLists;
+use super::mixed_sharing::Yielding;
+use super::sharing::{Moves, Sharing, WORK_DELAY};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
-use crate::coordination::work::exclusive::Exclusive;
-use crate::coordination::work::failures::Failures;
-use crate::coordination::work::key_lists::KeyLists;
-use crate::coordination::work::mixed_sharing::Yielding;
-use crate::coordination::work::sharing::{Moves, Sharing, WORK_DELAY};
 use crate::ids::{GroupId, Ticket};
 use crate::membership::members::MemberId;
 use crate::membership::roles::{GroupMember, Role};

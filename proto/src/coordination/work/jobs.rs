@@ -8,19 +8,19 @@
 
 use std::sync::Arc;
 
+use super::assignment::{Ask, Offer, TOKENS_PER_TERM, token_of};
+use super::departures::Departures;
+use super::handover::name_hash;
+use super::job_lock::JobLock;
+use super::outputs::WorkOutputs;
+use super::permit::Permit;
+use super::wire::WorkResponse;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::coordination::arbiter::jobs::{Interest, JobView, TokenSource};
 use crate::coordination::job_leases::rules::{Intent, Lessee};
 use crate::coordination::tasks::{Io, RunId, Tasks};
 use crate::coordination::times::working_part_of;
-use crate::coordination::work::assignment::{Ask, Offer, TOKENS_PER_TERM, token_of};
-use crate::coordination::work::departures::Departures;
-use crate::coordination::work::handover::name_hash;
-use crate::coordination::work::job_lock::JobLock;
-use crate::coordination::work::outputs::WorkOutputs;
-use crate::coordination::work::permit::Permit;
-use crate::coordination::work::wire::WorkResponse;
 use crate::limits;
 use crate::membership::roles::is_valid_group_name;
 use crate::support::sorted::SortedMap;

@@ -12,9 +12,9 @@
 
 use std::sync::Arc;
 
+use super::group::KeyWork;
+use super::key_set::{KeySet, MAX_EXCEPTIONS, SLOTS, short_hash, slot_of};
 use crate::context::Context;
-use crate::coordination::work::group::KeyWork;
-use crate::coordination::work::key_set::{KeySet, MAX_EXCEPTIONS, SLOTS, short_hash, slot_of};
 use crate::hash::score;
 use crate::ids::Ticket;
 use crate::limits;

@@ -5,13 +5,13 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::assignment::{Assigner, SLOTS, Tenure};
+use super::handover::{Holders, Note, UNKNOWN, name_hash};
+use super::jobs::job_of;
+use super::wire::{MAX_EXITED, WorkRequest, WorkResponse};
 use crate::context::Context;
 use crate::coordination::job_leases::Standing;
 use crate::coordination::times::PermitTimes;
-use crate::coordination::work::assignment::{Assigner, SLOTS, Tenure};
-use crate::coordination::work::handover::{Holders, Note, UNKNOWN, name_hash};
-use crate::coordination::work::jobs::job_of;
-use crate::coordination::work::wire::{MAX_EXITED, WorkRequest, WorkResponse};
 use crate::hash::score;
 use crate::support::sorted::SortedMap;
 use crate::support::token_bucket::WarningLimit;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use crate::coordination::work::Work;
-use crate::coordination::work::handover::{Holders, Note, name_hash};
+use super::Work;
+use super::handover::{Holders, Note, name_hash};
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 

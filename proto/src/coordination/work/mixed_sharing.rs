@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
+use super::group::KeyWork;
 use crate::context::Context;
-use crate::coordination::work::group::KeyWork;
 use crate::membership::members::MemberId;
 use crate::membership::roles::{GroupMember, Role};
 use crate::time::Time;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use super::assignment::{Ask, Assignment, Change, Offer, Worker};
+use super::wire::has_room_for_exceptions;
 use crate::context::Context;
 use crate::coordination::times::{PermitTimes, stop_time_after};
-use crate::coordination::work::assignment::{Ask, Assignment, Change, Offer, Worker};
-use crate::coordination::work::wire::has_room_for_exceptions;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;

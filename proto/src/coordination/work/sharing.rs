@@ -7,10 +7,10 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::group::KeyWork;
+use super::key_lists::KeyLists;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
-use crate::coordination::work::group::KeyWork;
-use crate::coordination::work::key_lists::KeyLists;
 use crate::hash::score;
 use crate::limits;
 use crate::membership::members::MemberId;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::coordination::work::assignment::token_of;
-use crate::coordination::work::jobs::job_of;
-use crate::coordination::work::{KeyWork, Work};
+use super::assignment::token_of;
+use super::jobs::job_of;
+use super::{KeyWork, Work};
 use crate::time::Time;
 
 /// The exclusive work of this node in one group, or one of its jobs.

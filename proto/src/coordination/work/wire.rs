@@ -25,10 +25,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::assignment::{Ask, Assignment, KeySet, Offer};
+use super::jobs::is_valid_work_name;
 use crate::context::Context;
 use crate::coordination::job_leases::Standing;
-use crate::coordination::work::assignment::{Ask, Assignment, KeySet, Offer};
-use crate::coordination::work::jobs::is_valid_work_name;
 use crate::membership::members::MemberId;
 use crate::time::Time;
 use crate::wire::{Message, Record, RecordIter};

@@ -3,16 +3,14 @@
 
 use std::sync::Arc;
 
+use super::assignment::{Ask, Assignment};
+use super::departures::Departures;
+use super::exclusive::Exclusive;
+use super::group::KeyWork;
+use super::outputs::WorkOutputs;
+use super::sharing::{Moves, Sharing, WORK_DELAY, check_weight, checked_keys, shares_otherwise};
 use crate::api::error::Result;
 use crate::context::Context;
-use crate::coordination::work::assignment::{Ask, Assignment};
-use crate::coordination::work::departures::Departures;
-use crate::coordination::work::exclusive::Exclusive;
-use crate::coordination::work::group::KeyWork;
-use crate::coordination::work::outputs::WorkOutputs;
-use crate::coordination::work::sharing::{
-    Moves, Sharing, WORK_DELAY, check_weight, checked_keys, shares_otherwise,
-};
 use crate::membership::roles::GroupMember;
 use crate::messaging::groups::KeyListRequest;
 use crate::output::WorkNotice;

@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
-use crate::coordination::election::rules::flaws::Flaws;
-use crate::coordination::election::rules::timing::Timing;
+use super::flaws::Flaws;
+use super::timing::Timing;
 use crate::time::Time;
 use crate::wire::votes::{
     Accept, Accepted, Answer, Ballot, HighestTerm, Owner, Prepare, Promise, Verdict,

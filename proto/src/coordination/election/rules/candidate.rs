@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::coordination::election::rules::flaws::Flaws;
-use crate::coordination::election::rules::majority;
-use crate::coordination::election::rules::timing::Timing;
+use super::flaws::Flaws;
+use super::majority;
+use super::timing::Timing;
 use crate::time::Time;
 use crate::wire::votes::{Accept, Accepted, Answer, Ballot, Owner, Prepare, Promise, Verdict};
 
