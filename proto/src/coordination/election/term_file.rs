@@ -61,7 +61,8 @@ impl TermFile {
             None => "unknown".to_owned(),
         };
         with_checksum(&format!(
-            "{TITLE}\nconfiguration {configuration:016x}\nsilence {silence}\nterm {term}\nowner {owner}\n"
+            "{TITLE}\nconfiguration {configuration:016x}\nsilence {silence}\nterm {term}\n\
+             owner {owner}\n"
         ))
     }
 

@@ -13,7 +13,7 @@ use crate::coordination::announcements::LeaderAnnouncements;
 use crate::coordination::election::{
     Effects, Elected, Election, Incoming, Io, LocalState, Participant, refused,
 };
-use crate::coordination::lead::not_leader;
+use crate::coordination::lead::{Decider, not_leader};
 use crate::ids::Ticket;
 use crate::membership::Membership;
 use crate::membership::members::MemberId;
@@ -117,6 +117,14 @@ impl Coordination {
                 .as_ref()
                 .is_some_and(|election| election.conflicts().is_stopped()),
             has_claims: self.claims_copied(),
+        }
+    }
+
+    pub(super) fn decider(&self) -> Option<&dyn Decider> {
+        match (&self.arbiter, &self.machine) {
+            (Some(arbiter), _) => Some(&**arbiter),
+            (None, Some(machine)) => Some(&**machine),
+            (None, None) => self.election.as_deref().map(|election| election as _),
         }
     }
 

@@ -24,7 +24,6 @@ use super::claims::Claims;
 use super::election::{Election, Incoming};
 use super::holds::Holds;
 use super::job_leases::JobLeaseRequests;
-use super::lead::Decider;
 use super::machine::MachineLock;
 use super::quorum::{Beacon, Quorum};
 use super::store_policy::StorePolicy;
@@ -100,14 +99,6 @@ impl Coordination {
         if let Some(election) = self.election.as_mut().filter(|_| settings.job_leases) {
             election.use_job_leases(ctx);
             self.work.jobs.takes_leases = true;
-        }
-    }
-
-    fn decider(&self) -> Option<&dyn Decider> {
-        match (&self.arbiter, &self.machine) {
-            (Some(arbiter), _) => Some(&**arbiter),
-            (None, Some(machine)) => Some(&**machine),
-            (None, None) => self.election.as_deref().map(|election| election as _),
         }
     }
 
@@ -263,7 +254,7 @@ impl Coordination {
             | CoordinationTimer::ClaimReport(_)
             | CoordinationTimer::ClaimCopies
             | CoordinationTimer::Register(_) => {
-                self.with_claims(ctx, now, |it, ctx| it.on_timer(ctx, now, timer))
+                self.with_claims(ctx, now, |it, ctx| it.on_timer(ctx, now, timer));
             }
             CoordinationTimer::GroupWork(id) => {
                 self.key_work_timer(ctx, now, id, groups, KeyWork::division_timer);

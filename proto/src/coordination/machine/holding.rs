@@ -406,8 +406,8 @@ impl MachineLock {
         if id == SELF || (member.is_healthy() && takes_part) {
             return Ok(member.short_id);
         }
-        let more = ", and without lighthouses its program must have asked for leadership, exclusive \
-                    work or a job";
+        let more = ", and without lighthouses its program must have asked for leadership, \
+                    exclusive work or a job";
         Err(cannot_lead(node, more))
     }
 }

@@ -272,7 +272,9 @@ impl Operation {
 
     /// Returns whether a delay could end the caller's lease, or keep others waiting.
     pub(crate) fn is_urgent(&self) -> bool {
-        matches!(&self.action, Action::Map(request, _) if request.intent != Intent::Read && request.known.serial != 0)
+        let changes_map =
+            |request: &MapRequest| request.intent != Intent::Read && request.known.serial != 0;
+        matches!(&self.action, Action::Map(request, _) if changes_map(request))
             || matches!(self.step(), Some(Step::Renew(_) | Step::Yield(..) | Step::End(..)))
     }
 
