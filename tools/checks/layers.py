@@ -26,6 +26,7 @@ LAYERS: dict[str, tuple[str, ...]] = {
     "api": (*_FEATURES, "context"),
     "wire": (*_FEATURES, "context", "secure"),
     "secure": (*_FEATURES, "context"),
+    "context": ("messaging", "coordination", "maps", "engine"),
     "membership": ("messaging", "coordination", "maps", "engine"),
     "messaging": ("coordination", "maps", "engine"),
     "messaging/transport": ("messaging/groups", "messaging/subjects"),
@@ -48,8 +49,8 @@ EXCEPTIONS = {
 }
 MOST_METHODS = 50
 # The types that are larger, and the directories whose files call each other more. Only lower these.
-LARGE_TYPES = {"Membership": 380, "Coordination": 140, "Engine": 290}
-LARGE_CYCLES = {"membership": 26, "coordination/layer": 12, "engine": 6}
+LARGE_TYPES = {"Membership": 380, "Coordination": 118, "Engine": 288}
+LARGE_CYCLES = {"membership": 26, "coordination/layer": 10}
 
 
 def _method(owner: str, body: str = "") -> str:
@@ -60,6 +61,7 @@ def _method(owner: str, body: str = "") -> str:
 CONTROLS = {
     "wire/message": "use crate::election::TermFile;\n",
     "api/rules": "use crate::{limits, membership::members::Member};\n",
+    "context": "use crate::coordination::holds::HoldKey;\n",
     "membership/links": "use super::super::messaging::groups::Groups;\n",
     "membership/probe": "use crate::engine::Engine;\n",
     "membership/rtt": _method("Membership") * MOST_METHODS,
