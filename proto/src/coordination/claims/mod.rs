@@ -148,7 +148,7 @@ impl Claims {
         let io = &mut self.network.io(ctx, now);
         match timer {
             CoordinationTimer::Claim(caller) => {
-                self.calls.on_timer(io, &self.keeper.kept.table, caller)
+                self.calls.on_timer(io, &self.keeper.kept.table, caller);
             }
             CoordinationTimer::ClaimReport(caller) => self.calls.reports.transmit(io, caller),
             CoordinationTimer::Register(key) => self.proposer.on_timer(io, key),

@@ -119,7 +119,7 @@ impl Coordination {
             }
             for row in rows {
                 self.work.jobs.on_grant(ctx, &mut self.work.outputs, now, row, |it| {
-                    it.on_grant(now, voters, index, sent)
+                    it.on_grant(now, voters, index, sent);
                 });
             }
         }

@@ -242,7 +242,10 @@ impl Quorum {
             _ if self.lighthouses.is_empty() => ValidityState::Fallback,
             ValidityState::Invalid if is_enough && now < hold_end => ValidityState::Invalid,
             _ if is_enough => ValidityState::Valid,
-            _ => self.state_without_quorum(),
+            ValidityState::Fallback
+            | ValidityState::Forming
+            | ValidityState::Valid
+            | ValidityState::Invalid => self.state_without_quorum(),
         };
         let last_needed = needed.checked_sub(1).and_then(|index| count.expiries.get(index));
         self.enough_until = last_needed.copied().unwrap_or(Time::ZERO);
