@@ -10,7 +10,6 @@ from __future__ import annotations
 import argparse
 import asyncio
 import contextlib
-import math
 import signal
 import sys
 import tempfile
@@ -20,74 +19,62 @@ from pathlib import Path
 from rich.console import Console
 
 from rig.checker import problems
-from rig.fleet import AgentError, Cast, Fleet, languages
-from rig.history import SECOND, History, Mark, Tenure, now
-from rig.register import Register
+from rig.cluster import INTERRUPTED, SLACK_S, Cluster, cancel_on
+from rig.fleet import AgentError, Cast, languages
+from rig.history import SECOND, History, now
 from rig.relay import IP, Relay
-from rig.show import Show
+from rig.show import Show, print_verdict
 from rig.views import Instance, Views
 
 LEASE_MILLIS = 1000
 DEADLINE_S = 90.0
-INTERRUPTED = 130
-ELECT_S = 20.0  # enough for a busy machine; the real times are printed
 HEAL_S = 15.0
 PAUSE_S = 1.5  # makes each leader visible in the timeline
-# Agents sample every 5 ms, and may have to wait for a core.
-SLACK_S = 0.5
-# The time for which a beacon counts (docs/internals/protocol.md, "Quorum").
-EVIDENCE_S, TRAVEL_S = 5.0, 0.25
 
 
-class Demo:
+class Demo(Cluster):
     """One cluster, and the steps of the demo."""
+
+    patience_s = 20.0  # enough for a busy machine; the real times are printed
 
     def __init__(
         self, console: Console, folder: Path, spoken: Sequence[str], verbose: bool
     ) -> None:
         """Prepare one candidate in each language, and three voters."""
-        self.history = History()
-        self.show = Show(console, self.history, verbose=verbose)
-        self._relay = Relay()
-        self._register = Register(folder / "register", self.history.writes.append)
-        self._folder = folder
         eligible = [Cast(f"{each}-1", each) for each in spoken]
         voters = [
             Cast(f"voter-{number}", spoken[number % len(spoken)], lighthouse=True, eligible=False)
             for number in range(1, 4)
         ]
-        self.cast = [*voters, *eligible]
+        history = History()
+        show = Show(console, history, verbose=verbose)
+        super().__init__([*voters, *eligible], folder, history, show)
+        self._relay = Relay()
         self._views = Views()
-        self.fleet = Fleet(
-            self.history, self._settings, tell=self.show.say, worked=self._views.take
-        )
         self.failures: list[str] = []
 
-    def _settings(self, cast: Cast) -> Mapping[str, str]:
-        voters = [each.name for each in self.cast if each.lighthouse]
-        state = self._folder / cast.name
-        state.mkdir(exist_ok=True)
+    def worked(self, name: str, row: dict[str, object]) -> bool:
+        """Record a report of an agent about members or broadcasts."""
+        return self._views.take(name, row)
+
+    def settings(self, cast: Cast) -> Mapping[str, str]:
+        """Return the environment of a node."""
         advertised = {name: f"{ip}:{port}" for name, (ip, port) in self._relay.advertised.items()}
         return {
-            "SEAFOAM_CLUSTER_NAME": self._folder.name,
+            **super().settings(cast),
             "SEAFOAM_LISTEN_IP": IP,
             "SEAFOAM_LISTEN_PORT": str(self._relay.listening[cast.name][1]),
             "SEAFOAM_ADVERTISE_ADDRESS": advertised[cast.name],
-            "SEAFOAM_LIGHTHOUSES": ",".join(f"{name}={advertised[name]}" for name in voters),
-            "SEAFOAM_IS_LIGHTHOUSE": str(cast.lighthouse).lower(),
+            "SEAFOAM_LIGHTHOUSES": ",".join(f"{name}={advertised[name]}" for name in self.houses),
             "SEAFOAM_LEADER_ELIGIBLE": str(cast.eligible).lower(),
             "SEAFOAM_LEADER_LEASE_MILLIS": str(LEASE_MILLIS),
-            "SEAFOAM_MULTICAST_ENABLED": "false",
-            "SEAFOAM_STATE_DIR": str(state),
-            "SEAFOAM_LOG_LEVEL": "error",
             "LAB_WORK": "1",
-            "LAB_REGISTER": str(self._register.path),
         }
 
     async def play(self) -> None:
         """Run all steps."""
         await self._register.open()
-        await self._relay.open(each.name for each in self.cast)
+        await self._relay.open(self.names)
         await self._begin()
         await self._broadcast()
         await self._leave()
@@ -97,44 +84,42 @@ class Demo:
         self.show.quiet = True  # leaders change while all nodes quit
         self.failures += await self.fleet.quit()
 
-    async def end(self) -> None:
+    async def close(self) -> None:
         """End all processes and close all sockets."""
-        await self.fleet.end()
-        await self._register.close()
+        await super().close()
         await self._relay.close()
 
     async def _begin(self) -> None:
-        names = [each.name for each in self.cast]
-        self.act("start", f"{len(names)} processes start: {' '.join(names)}")
+        self.act("start", f"{len(self.names)} processes start: {' '.join(self.names)}")
         await self.fleet.start(*self.cast)
         started = now()
-        for name in names:
+        for name in self.names:
             await self._all_see(name, "alive")
         self._report("joined: each sees all others", started)
-        await self._all_agree("all have a quorum and name one leader", ELECT_S)
+        await self._all_agree("all have a quorum and name one leader")
         await asyncio.sleep(PAUSE_S)
 
     async def _broadcast(self) -> None:
-        senders = [each.name for each in self.cast if each.eligible]
+        senders = self.plain
         mark = self.act("broadcast", "one broadcast from each language")
         receipts, counts = self._views.receipts, self._views.broadcasts
         for name in senders:
             self.fleet.agents[name].tell("receipt")
-        await self.fleet.until("all receipts", lambda: len(receipts) == len(senders), ELECT_S)
+        await self.until("all receipts", lambda: len(receipts) == len(senders))
         self._report("delivered: all others have confirmed them", mark.at)
         for name, text in receipts.items():
             self.expect(text == f"{len(self.cast) - 1} 0", f"{name}: confirmed and missing: {text}")
         await asyncio.sleep(PAUSE_S)  # gossip goes on, and must deliver nothing twice
         for agent in self.fleet.agents.values():
             agent.tell("state")
-        await self.fleet.until("all counts", lambda: len(counts) == len(self.cast), ELECT_S)
+        await self.until("all counts", lambda: len(counts) == len(self.cast))
         for name, count in counts.items():
             wanted = len(senders) - (name in senders)
             self.expect(count == wanted, f"{name} received {count} broadcasts, not {wanted}")
 
     async def _leave(self) -> None:
-        leader = self._leading().node
-        name = next(each.name for each in self.cast if each.eligible and each.name != leader)
+        leader = self.leading().node
+        name = next(each for each in self.plain if each != leader)
         mark = self.act(f"leave {name}", f"{name} leaves")
         self.fleet.agents[name].tell("quit")
         await self._all_see(name, "left")
@@ -145,59 +130,58 @@ class Demo:
         await asyncio.sleep(PAUSE_S)
 
     async def _crash(self) -> Instance:
-        before = self._leading()
+        before = self.leading()
         killed = self._views.instance(before.node)
         mark = self.act(f"kill {before.node}", f"kill -9 {before.node}, which leads")
         self.fleet.kill(before.node)
         await self.fleet.ended(before.node)
         await self._all_see(before.node, "dead")
         self._report(f"dead: all others know that {before.node} is gone", mark.at)
-        await self.fleet.until("a successor", lambda: bool(self._elected(mark.at)), ELECT_S)
-        after = self._elected(mark.at)[0]
+        after = await self.successor(mark)
         self.expect(after.term > before.term, f"the successor's term {after.term} is not higher")
-        took = (after.begin - mark.at) / SECOND
+        took = mark.seconds_until(after.begin)
         self.show.result(f"replaced: {after.node} leads, {took:.2f} s after the kill")
-        await self._all_agree("all name the successor", ELECT_S)
+        await self._all_agree("all name the successor")
         mark = self.act(f"restart {before.node}", f"{before.node} starts again")
         await self.fleet.restart(before.node)
         await self._all_see(before.node, "alive")
         self._report("back: all others see the new process", mark.at)
-        await self._all_agree("it has a quorum again", ELECT_S)
+        await self._all_agree("it has a quorum again")
         await asyncio.sleep(PAUSE_S)
         return killed
 
     async def _cut(self) -> None:
-        before = self._leading()
+        before = self.leading()
         minority = [before.node, self.cast[0].name]
-        majority = [name for name in self._running() if name not in minority]
+        majority = [name for name in self.running() if name not in minority]
         text = f"cut: {' '.join(minority)} | {' '.join(majority)}"
         mark = self.act("cut", text)
         self._relay.cut(minority, majority)
-        promise = EVIDENCE_S + TRAVEL_S * math.ceil(math.log2(len(self.cast)))
+        promise = self.validity_s
 
         def decided() -> bool:
             valid = any(self.history.is_valid(each) for each in minority)
-            return not valid and bool(self._elected(mark.at))
+            return not valid and bool(self.history.after(mark.at))
 
-        await self.fleet.until("minority INVALID, majority has a leader", decided, ELECT_S)
-        after = self._elected(mark.at)[0]
+        await self.until("minority INVALID, majority has a leader", decided)
+        after = self.history.after(mark.at)[0]
         lost = before.end  # later reports have updated it
         self.expect(after.node in majority, f"{after.node} of the minority was elected")
         self.expect(after.term > before.term, f"term {after.term} is not above {before.term}")
         self.expect(
             before.ended and lost < after.begin, f"{before.node} led on beside {after.node}"
         )
-        down, up = ((at - mark.at) / SECOND for at in (lost, after.begin))
+        down, up = mark.seconds_until(lost), mark.seconds_until(after.begin)
         self.show.result(
             f"{before.node} led until {down:.2f} s after the cut, {after.node} from {up:.2f} s on"
         )
         for node in minority:
-            last = [it for it in self.history.verdicts if it.node == node][-1]
-            took = (last.at - mark.at) / SECOND
+            last = self.history.verdicts_of(node)[-1]
+            took = mark.seconds_until(last.at)
             self.show.result(f"{node} lost its quorum after {took:.2f} s (limit: {promise:.2f} s)")
             self.expect(took <= promise + SLACK_S, f"{node} INVALID only after {took:.2f} s")
         for node in majority:
-            invalid = [it for it in self.history.verdicts if it.node == node and it.at > mark.at]
+            invalid = self.history.verdicts_of(node, mark.at)
             self.expect(not invalid, f"{node} of the majority did not stay VALID")
         await self._heal(minority)
 
@@ -206,47 +190,21 @@ class Demo:
         self._relay.heal()
         await self._all_agree("all are VALID and name one leader", HEAL_S)
         again = [it for it in self.history.verdicts if it.at > mark.at and it.node in minority]
-        took = max((it.at - mark.at) / SECOND for it in again)
+        took = max(mark.seconds_until(it.at) for it in again)
         self.show.result(
-            f"healed: all have a quorum after {took:.2f} s; {self._leading().node} leads"
+            f"healed: all have a quorum after {took:.2f} s; {self.leading().node} leads"
         )
 
-    async def _all_agree(self, what: str, seconds: float) -> None:
-        def agree() -> bool:
-            leading = self.history.leading()
-            return leading is not None and all(
-                self.history.is_valid(name) and self.history.leader_of(name) == leading.node
-                for name in self._running()
-            )
-
-        await self.fleet.until(what, agree, seconds)
+    async def _all_agree(self, what: str, seconds: float | None = None) -> None:
+        await self.until(what, lambda: self.history.all_agree(self.running()), seconds)
 
     async def _all_see(self, node: str, status: str) -> None:
-        await self.fleet.until(
-            f"all see {node} as {status}",
-            lambda: self._views.all_see(self._running(), node, status),
-            ELECT_S,
+        await self.until(
+            f"all see {node} as {status}", lambda: self._views.all_see(self.running(), node, status)
         )
-
-    def _running(self) -> list[str]:
-        return [name for name, agent in self.fleet.agents.items() if agent.running]
 
     def _report(self, text: str, since: int) -> None:
         self.show.result(f"{text}, after {(now() - since) / SECOND:.3f} s")
-
-    def _leading(self) -> Tenure:
-        leading = self.history.leading()
-        if leading is None:
-            raise AgentError("nobody leads any more")
-        return leading
-
-    def _elected(self, since: int) -> list[Tenure]:
-        return self.history.after(since)
-
-    def act(self, what: str, text: str) -> Mark:
-        """Print a step, and record it in the history."""
-        self.show.act(text)
-        return self.history.mark(what, text)
 
     def expect(self, holds: bool, otherwise: str) -> None:
         """Record a failure unless the condition holds."""
@@ -283,9 +241,7 @@ def main(argv: Sequence[str]) -> int:
 
 
 async def _run(demo: Demo) -> None:
-    task = asyncio.current_task()
-    if task is not None:  # SIGTERM ends the demo as Ctrl-C does
-        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
+    cancel_on(signal.SIGTERM)
     try:
         await asyncio.wait_for(demo.play(), DEADLINE_S)
     except asyncio.TimeoutError:
@@ -294,24 +250,22 @@ async def _run(demo: Demo) -> None:
         demo.failures.append(str(error))
     finally:
         demo.show.quiet = True
-        await demo.end()
+        await demo.close()
 
 
 def _conclude(console: Console, demo: Demo) -> int:
     demo.show.timeline()
     wrong = demo.failures + problems(demo.history)
-    for each in wrong:
-        console.print(f"broken: {each}", style="bold red")
     history = demo.history
     accepted = sum(each.accepted for each in history.writes)
-    console.print(
+    return print_verdict(
+        console,
+        wrong,
         f"{len(history.nodes)} nodes, {len(history.tenures)} leaders with rising terms, never "
         f"two at once; {accepted} of {len(history.writes)} fenced writes accepted"
         if not wrong
         else f"{len(wrong)} promises broken",
-        style="bold red" if wrong else "bold green",
     )
-    return 1 if wrong else 0
 
 
 if __name__ == "__main__":

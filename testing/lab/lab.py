@@ -15,21 +15,21 @@ import tempfile
 import time
 from collections.abc import Sequence
 from pathlib import Path
+from statistics import median_low
 
 from rich.console import Console
-from rich.table import Table
 
 from rig import netns
 from rig.checker import problems
-from rig.fleet import TOP, AgentError, Cast, languages
+from rig.cluster import INTERRUPTED, cancel_on
+from rig.fleet import TOP, AgentError
 from rig.history import History
 from rig.picture import draw
-from rig.report import HEADINGS, markdown, rows
+from rig.report import Row, Table
 from rig.scenes import SCENES, Scene
-from rig.show import Show
-from rig.stage import Figures, Stage
+from rig.show import Show, print_table, print_verdict
+from rig.stage import Figures, Stage, casts, obstacle
 
-INTERRUPTED = 130
 HOUSES, PLAIN = 5, 3
 SCENE_S = 300.0
 LONG_SCENE_S = 1200.0
@@ -39,16 +39,8 @@ def main(argv: Sequence[str]) -> int:
     """Run the scenes that were asked for; return the exit code."""
     arguments = _arguments(argv)
     console = Console(highlight=False)
-    lacking = netns.missing()
-    if lacking is not None:
-        console.print(f"SKIP: {lacking}", style="yellow")
-        return 0
-    spoken = languages()
-    if len(spoken) < 2:
-        console.print(
-            "the agents are not there; `make -C testing/lab agents` builds them", style="red"
-        )
-        return 1
+    if (code := obstacle(console)) is not None:
+        return code
     chosen = [
         each
         for each in SCENES
@@ -56,7 +48,8 @@ def main(argv: Sequence[str]) -> int:
     ]
     with tempfile.TemporaryDirectory(prefix="seafoam-lab-") as folder:
         history = History()
-        stage = Stage(_cast(spoken), Path(folder), history, Show(console, history))
+        cast = [*casts("house", HOUSES, lighthouse=True), *casts("plain", PLAIN, HOUSES + 1)]
+        stage = Stage(cast, Path(folder), history, Show(console, history))
         figures: list[Figures] = []
         try:
             asyncio.run(_run(stage, chosen, arguments.long, figures))
@@ -66,21 +59,8 @@ def main(argv: Sequence[str]) -> int:
     return _conclude(console, history, figures, arguments.out)
 
 
-def _cast(spoken: Sequence[str]) -> list[Cast]:
-    """Return five voters and three other nodes, in all languages. Each may lead."""
-    houses = [
-        Cast(f"house-{number}", spoken[number % len(spoken)], lighthouse=True)
-        for number in range(1, HOUSES + 1)
-    ]
-    plain = [Cast(f"plain-{at}", spoken[(at + HOUSES) % len(spoken)]) for at in range(1, PLAIN + 1)]
-    return [*houses, *plain]
-
-
 async def _run(stage: Stage, chosen: Sequence[Scene], long: bool, figures: list[Figures]) -> None:
-    task = asyncio.current_task()
-    if task is not None:
-        for ending in (signal.SIGTERM, signal.SIGHUP):
-            asyncio.get_running_loop().add_signal_handler(ending, task.cancel)
+    cancel_on(signal.SIGTERM, signal.SIGHUP)
     begin = time.monotonic()
     figures.append(stage.figures)
     try:
@@ -107,27 +87,31 @@ async def _run(stage: Stage, chosen: Sequence[Scene], long: bool, figures: list[
 def _conclude(console: Console, history: History, figures: Sequence[Figures], out: Path) -> int:
     history.write(out / "history.json")
     draw(history, out / "timeline.svg")
-    (out / "report.md").write_text(markdown(figures), encoding="utf-8")
-    table = Table(title="seafoam under real faults", title_justify="left")
-    for heading in HEADINGS:
-        table.add_column(heading)
-    for row in rows(figures):
-        table.add_row(*row)
-    console.print(table)
+    table = _table(figures)
+    (out / "report.md").write_text(table.markdown(), encoding="utf-8")
+    print_table(console, table)
     wrong = [f"{each.scene}: {text}" for each in figures for text in each.failures]
     wrong += problems(history)
-    for text in wrong:
-        console.print(f"broken: {text}", style="bold red")
-    accepted = sum(each.accepted for each in history.writes)
-    console.print(
+    refused = sum(not each.accepted for each in history.writes)
+    return print_verdict(
+        console,
+        wrong,
         f"{len(history.tenures)} tenures, {len(history.writes)} fenced writes, "
-        f"{len(history.writes) - accepted} refused; history.json, timeline.svg, report.md: {out}"
-    )
-    console.print(
+        f"{refused} refused; history.json, timeline.svg, report.md: {out}",
         f"{len(wrong)} promises broken" if wrong else "every promise was kept",
-        style="bold red" if wrong else "bold green",
     )
-    return 1 if wrong else 0
+
+
+def _table(figures: Sequence[Figures]) -> Table:
+    rows: list[Row] = []
+    for each in figures:
+        for name, values in each.values.items():
+            goal, median, worst = each.goals.get(name), median_low(values), max(values)
+            verdict = "" if goal is None else f"{goal:.2f}" + " MISSED" * (worst > goal)
+            rows.append((each.scene, name, len(values), f"{median:.2f}", f"{worst:.2f}", verdict))
+        rows += [(each.scene, note, "", "", "", "") for note in each.notes]
+    headings = ("scene", "what", "times", "median, s", "worst, s", "goal, s")
+    return Table("seafoam under real faults", headings, rows)
 
 
 def _arguments(argv: Sequence[str]) -> argparse.Namespace:

@@ -17,18 +17,18 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from rich.console import Console
-from rich.table import Table
 
-from lab import INTERRUPTED
 from rig import netns
 from rig.checker import problems as problems_of_leading
+from rig.cluster import INTERRUPTED, cancel_on
 from rig.fleet import TOP, AgentError, Cast, languages
 from rig.history import SECOND, History, now
-from rig.show import Show
+from rig.show import Show, print_table, print_verdict
 from rig.soak import judge, report
 from rig.soak.cluster import SoakCluster
 from rig.soak.phases import CALM, TROUBLE, play
 from rig.soak.record import Record, read
+from rig.stage import casts, obstacle
 
 SHORT_MIN, LONG_MIN = 10.0, 120.0
 HOUSES, MOVERS = 3, 6
@@ -44,22 +44,15 @@ def main(argv: Sequence[str]) -> int:
     if arguments.report is not None:
         record = read(arguments.report)
         return _conclude(console, record, arguments.out, arguments.docs)
-    lacking = netns.missing()
-    if lacking is not None:
-        console.print(f"SKIP: {lacking}", style="yellow")
-        return 0
-    spoken = languages()
-    if len(spoken) < 2:
-        console.print(
-            "the agents are not there; `make -C testing/lab agents` builds them", style="red"
-        )
-        return 1
+    if (code := obstacle(console)) is not None:
+        return code
     console.print(f"soak: {arguments.minutes:.0f} minutes, seed {arguments.seed}")
     with tempfile.TemporaryDirectory(prefix="seafoam-soak-") as folder:
         history = History()
         record = Record(arguments.seed, arguments.minutes, history.begin)
-        cast = _cast(spoken)
-        record.steady = [each.name for each in cast if each.name.startswith("steady")]
+        steady = [Cast(f"steady-{language}", language) for language in languages()]
+        record.steady = [each.name for each in steady]
+        cast = [*casts("house", HOUSES, lighthouse=True), *steady, *casts("mover", MOVERS)]
         cluster = SoakCluster(cast, Path(folder), history, Show(console, history), record)
         try:
             asyncio.run(_run(cluster, arguments))
@@ -70,7 +63,7 @@ def main(argv: Sequence[str]) -> int:
             return INTERRUPTED
     record.about = {
         "nodes": str(len(cast)),
-        "languages": ", ".join(spoken),
+        "languages": ", ".join(languages()),
         "machine": f"{platform.system()} {platform.release()}",
     }
     history.write(arguments.out / "history.json")
@@ -79,22 +72,8 @@ def main(argv: Sequence[str]) -> int:
     return _conclude(console, record, arguments.out, arguments.docs)
 
 
-def _cast(spoken: Sequence[str]) -> list[Cast]:
-    """Return the voters, a long-lived node of each language, and nodes that come and go."""
-    houses = [
-        Cast(f"house-{number}", spoken[number % len(spoken)], lighthouse=True)
-        for number in range(1, HOUSES + 1)
-    ]
-    steady = [Cast(f"steady-{language}", language) for language in spoken]
-    movers = [Cast(f"mover-{at}", spoken[at % len(spoken)]) for at in range(1, MOVERS + 1)]
-    return [*houses, *steady, *movers]
-
-
 async def _run(cluster: SoakCluster, arguments: argparse.Namespace) -> None:
-    task = asyncio.current_task()
-    if task is not None:
-        for ending in (signal.SIGTERM, signal.SIGHUP):
-            asyncio.get_running_loop().add_signal_handler(ending, task.cancel)
+    cancel_on(signal.SIGTERM, signal.SIGHUP)
     chance = random.Random(arguments.seed)
     beside: list[asyncio.Task[None]] = []
     cluster.show.quiet = True  # the agents' reports appear only as figures
@@ -186,18 +165,10 @@ def _conclude(console: Console, record: Record, out: Path, docs: bool) -> int:
     if docs:
         report.draw(record, TOP / "docs" / "charts", "soak")
         report.put(TOP / "docs" / "internals" / "measurements.md", report.summary(record, found))
-    for title, headings, rows in report.tables(record):
-        table = Table(title=title, title_justify="left")
-        for heading in headings:
-            table.add_column(heading)
-        for row in rows:
-            table.add_row(*row)
-        console.print(table)
-    for each in found:
-        console.print(f"broken: {each}", style="bold red", soft_wrap=True)
-    console.print(f"seed {record.seed}; record.json, history.json, report.md, charts: {out}")
-    console.print(report.verdict(found), style="bold red" if found else "bold green")
-    return 1 if found else 0
+    for table in report.tables(record):
+        print_table(console, table)
+    files = f"seed {record.seed}; record.json, history.json, report.md, charts: {out}"
+    return print_verdict(console, found, files, report.verdict(found))
 
 
 def _arguments(argv: Sequence[str]) -> argparse.Namespace:

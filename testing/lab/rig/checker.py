@@ -27,7 +27,7 @@ def two_leaders(history: History) -> list[str]:
         if longest is not None and each.begin <= longest.end:
             both = (min(each.end, longest.end) - each.begin) / 1e6
             found.append(
-                f"two leaders for {both:.1f} ms from {_at(history, each.begin)}: "
+                f"two leaders for {both:.1f} ms from {history.seconds(each.begin):.3f} s: "
                 f"{_who(longest)} and {_who(each)}"
             )
         if longest is None or each.end > longest.end:
@@ -82,7 +82,3 @@ def wakings(history: History) -> list[str]:
 
 def _who(tenure: Tenure) -> str:
     return f"{tenure.node} (term {tenure.term})"
-
-
-def _at(history: History, at: int) -> str:
-    return f"{(at - history.begin) / SECOND:.3f} s"

@@ -106,9 +106,9 @@ class Fleet:
         self,
         history: History,
         settings: Callable[[Cast], Mapping[str, str]],
-        inside: Callable[[str], Sequence[str]] = lambda name: (),
-        tell: Callable[[str, str], None] = lambda name, text: None,
-        worked: Callable[[str, dict[str, object]], bool] = lambda name, row: False,
+        inside: Callable[[str], Sequence[str]],
+        tell: Callable[[str, str], None],
+        worked: Callable[[str, dict[str, object]], bool],
     ) -> None:
         """Take the settings of each node, and the command that enters its namespace.
 
@@ -166,10 +166,9 @@ class Fleet:
         await self.ended(*names)
         await self.start(*(self.agents[name].cast for name in names))
 
-    async def until(self, what: str, condition: Callable[[], bool], seconds: float) -> float:
-        """Wait until a condition holds, and return the seconds that it took."""
-        begin = now()
-        end = begin + int(seconds * 1e9)
+    async def until(self, what: str, condition: Callable[[], bool], seconds: float) -> None:
+        """Wait until a condition holds."""
+        end = now() + int(seconds * 1e9)
         while not condition():
             rest = (end - now()) / 1e9
             dead = [it.cast.name for it in self.agents.values() if not it.running]
@@ -183,7 +182,6 @@ class Fleet:
             self._changed.clear()
             with contextlib.suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(self._changed.wait(), rest)
-        return (now() - begin) / 1e9
 
     async def quit(self) -> list[str]:
         """Ask all agents to quit, and describe those that did not end cleanly."""
@@ -252,7 +250,7 @@ class Fleet:
                     self._tell(node, f"leads no more, after {(end - begin) / 1e9:.2f} s")
             case "valid":
                 history.verdicts.append(Verdict(_number(row, "at"), node, bool(row["valid"])))
-                if row["valid"] or len([it for it in history.verdicts if it.node == node]) > 1:
+                if row["valid"] or len(history.verdicts_of(node)) > 1:
                     self._tell(node, "is VALID" if row["valid"] else "is INVALID")
             case "leader":
                 leader = row["leader"]

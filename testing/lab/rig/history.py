@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import sys
 import time
-from dataclasses import asdict, dataclass, field
+from collections.abc import Iterable
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 SECOND = 1_000_000_000
@@ -84,6 +85,10 @@ class Mark:
     what: str
     text: str
 
+    def seconds_until(self, at: int) -> float:
+        """Return the seconds from this mark until a later time."""
+        return (at - self.at) / SECOND
+
 
 @dataclass
 class History:
@@ -109,12 +114,7 @@ class History:
     def lead(self, told: Tenure) -> bool:
         """Add a report, and return whether it is the first one of its tenure."""
         for known in reversed(self.tenures):
-            if (known.node, known.run, known.term, known.begin) == (
-                told.node,
-                told.run,
-                told.term,
-                told.begin,
-            ):
+            if replace(told, end=known.end, ended=known.ended) == known:
                 known.end, known.ended = max(known.end, told.end), told.ended
                 return False
         self.tenures.append(told)
@@ -132,6 +132,21 @@ class History:
         """Return the tenure with the highest term, unless it has ended."""
         last = max(self.tenures, key=lambda each: each.term, default=None)
         return None if last is None or last.ended else last
+
+    def all_agree(self, nodes: Iterable[str]) -> bool:
+        """Return whether these nodes have a quorum and name the node that leads."""
+        leading = self.leading()
+        return leading is not None and all(
+            self.is_valid(node) and self.leader_of(node) == leading.node for node in nodes
+        )
+
+    def verdicts_of(self, node: str, after: int = 0) -> list[Verdict]:
+        """Return the verdicts of a node, optionally only those after a time."""
+        return [it for it in self.verdicts if it.node == node and it.at > after]
+
+    def seconds(self, at: int) -> float:
+        """Return the seconds from the start until this time."""
+        return (at - self.begin) / SECOND
 
     def after(self, at: int) -> list[Tenure]:
         """Return the tenures that began after this time, in order."""

@@ -7,12 +7,20 @@ from pathlib import Path
 import pygal
 from pygal.style import Style
 
-from rig.history import SECOND, History
+from rig.history import History
 
 COLOURS = ("#d62728", "#1f77b4", "#444444")
 # The library's own rule for lines that react to the mouse would make all of them thin.
 WIDTHS = "inline:.serie-0 .line{stroke-width:4!important}"
 WIDTHS += ".serie-1 .line{stroke-width:10!important}"
+
+
+def new_chart(title: str, colours: tuple[str, ...], **options: object) -> pygal.XY:
+    """Return a chart of lines on a white background. Its file loads no scripts."""
+    style = Style(colors=colours, background="white", plot_background="white")
+    return pygal.XY(
+        title=title, style=style, show_dots=False, legend_at_bottom=True, js=[], **options
+    )
 
 
 def draw(history: History, path: Path) -> None:
@@ -21,29 +29,32 @@ def draw(history: History, path: Path) -> None:
     rows = {name: len(names) - number for number, name in enumerate(names)}
 
     def at(moment: int) -> float:
-        return round((moment - history.begin) / SECOND, 3)
+        return round(history.seconds(moment), 3)
 
     ends = [it.end for it in history.tenures] + [it.at for it in history.verdicts]
     last = at(max([*ends, *(mark.at for mark in history.marks)]))
-    chart = pygal.XY(
-        title="Who led when",
+    chart = new_chart(
+        "Who led when",
+        COLOURS,
         x_title="seconds",
         width=1600,
         height=90 + 34 * len(names),
         range=(0, len(names) + 1),
         xrange=(0, last),
-        style=Style(colors=COLOURS, background="white", plot_background="white"),
-        show_dots=False,
         show_y_guides=False,
-        legend_at_bottom=True,
         allow_interruptions=True,
         css=["file://style.css", "file://graph.css", WIDTHS],
-        js=[],  # the file loads no scripts
     )
     chart.y_labels = [{"label": name, "value": row} for name, row in rows.items()]
-    invalid = [
-        (name, begin, end) for name in names for begin, end in _not_valid(history, name, last, at)
-    ]
+    invalid = []
+    for name in names:
+        verdicts = history.verdicts_of(name)
+        changes = [*(at(it.at) for it in verdicts[1:]), last]
+        invalid += [
+            (name, at(verdict.at), end)
+            for verdict, end in zip(verdicts, changes, strict=False)
+            if not verdict.valid
+        ]
     chart.add("not VALID", _lines(rows, invalid))
     led = [(it.node, at(it.begin), at(it.end)) for it in history.tenures]
     chart.add("is_leader()", _lines(rows, led))
@@ -60,18 +71,3 @@ def _lines(
     for name, begin, end in spans:
         points += [(begin, rows[name]), (end, rows[name]), None]
     return points
-
-
-def _not_valid(history: History, name: str, last: float, at: object) -> list[tuple[float, float]]:
-    assert callable(at)
-    spans = []
-    since: float | None = None
-    for verdict in history.verdicts:
-        if verdict.node != name:
-            continue
-        if since is not None:
-            spans.append((since, at(verdict.at)))
-        since = None if verdict.valid else at(verdict.at)
-    if since is not None:
-        spans.append((since, last))
-    return spans

@@ -7,8 +7,9 @@ import random
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
+from rig.cluster import SLACK_S
 from rig.history import SECOND, now
-from rig.stage import LEASE_S, RECORD_S, SLACK_S, Stage
+from rig.stage import LEASE_S, RECORD_S, Stage
 
 Play = Callable[[Stage, bool], Awaitable[None]]
 
@@ -40,8 +41,8 @@ async def _cut(stage: Stage) -> None:
     after = await stage.successor(mark)
     stage.expect(after.node in majority, f"{after.node} of the minority was elected")
     stage.expect(before.end < after.begin, f"{before.node} led on beside {after.node}")
-    stage.measure("the leader of the minority leads on for", (before.end - mark.at) / SECOND)
-    stage.measure("leader of the majority after the cut", (after.begin - mark.at) / SECOND)
+    stage.measure("the leader of the minority leads on for", mark.seconds_until(before.end))
+    stage.measure("leader of the majority after the cut", mark.seconds_until(after.begin))
     stage.expect(before.end - mark.at <= (LEASE_S + SLACK_S) * SECOND, "it led on past its lease")
 
     def all_invalid() -> bool:
@@ -49,12 +50,12 @@ async def _cut(stage: Stage) -> None:
 
     await stage.until("the minority is INVALID", all_invalid)
     last = max(it.at for it in stage.history.verdicts if it.node in minority)
-    took = (last - mark.at) / SECOND
+    took = mark.seconds_until(last)
     stage.measure("minority INVALID after the cut", took, goal=stage.validity_s)
     promised = stage.validity_s + SLACK_S
     stage.expect(took <= promised, f"INVALID only after {took:.2f} s")
     for name in majority:
-        lost = [it for it in stage.history.verdicts if it.node == name and it.at > mark.at]
+        lost = stage.history.verdicts_of(name, mark.at)
         stage.expect(not lost, f"{name} of the majority did not stay VALID")
     await stage.heal()
 
@@ -74,7 +75,7 @@ async def _one_way(stage: Stage, how: str, apply: Callable[[str], None]) -> None
     mark = stage.act(how, f"{before.node}, which leads, is {how}")
     apply(before.node)
     after = await stage.successor(mark)
-    led, found = (before.end - mark.at) / SECOND, (after.begin - mark.at) / SECOND
+    led, found = mark.seconds_until(before.end), mark.seconds_until(after.begin)
     stage.measure(f"{how}: leads on for", led, goal=LEASE_S)
     stage.measure(f"{how}: another leads after", found, goal=LEASE_S + RECORD_S)
     stage.expect(led <= LEASE_S + SLACK_S, f"{how}: it led on for {led:.2f} s, past its lease")
@@ -137,7 +138,7 @@ async def _pause(stage: Stage) -> None:
     before = stage.leading()
     mark = stage.stop(before.node)
     after = await stage.successor(mark)
-    took = (after.begin - mark.at) / SECOND
+    took = mark.seconds_until(after.begin)
     stage.measure("successor of a stopped leader", took, goal=RECORD_S + 0.5)
     await stage.until(
         "the successor wrote", lambda: any(it.term == after.term for it in stage.history.writes)
@@ -201,7 +202,7 @@ async def restart(stage: Stage, long: bool) -> None:
     back = stage.history.marks[-1]
     after = await stage.successor(mark)
     stage.expect(after.term > term, f"term {after.term} is not above {term}")
-    waited = (after.begin - back.at) / SECOND
+    waited = back.seconds_until(after.begin)
     stage.measure("leader after all lighthouses started again", waited)
     stage.expect(waited >= LEASE_S - SLACK_S, f"elected after {waited:.2f} s, in their silence")
     await stage.settle()
@@ -216,7 +217,7 @@ async def move(stage: Stage, long: bool) -> None:
         # By then it has lost its lease, or the others know its new address.
         await asyncio.sleep(LEASE_S + RECORD_S)
         await stage.settle()
-        stage.measure("all VALID, with one leader", (now() - mark.at) / SECOND)
+        stage.measure("all VALID, with one leader", mark.seconds_until(now()))
         await stage.lead_from([leading.node])
 
 
@@ -247,7 +248,7 @@ async def resign(stage: Stage, long: bool) -> None:
     """The leader resigns: another leads at once."""
     for _ in range(20 if long else 5):
         _, after, mark = await stage.resign()
-        stage.measure("another leads after resign()", (after.begin - mark.at) / SECOND, goal=0.5)
+        stage.measure("another leads after resign()", mark.seconds_until(after.begin), goal=0.5)
         await stage.settle()
 
 
@@ -260,7 +261,7 @@ async def failover(stage: Stage, long: bool) -> None:
         before = stage.leading()
         mark = stage.kill(before.node)
         after = await stage.successor(mark)
-        stage.measure("successor after kill -9", (after.begin - mark.at) / SECOND)
+        stage.measure("successor after kill -9", mark.seconds_until(after.begin))
         stage.expect(after.term > before.term, f"term {after.term} is not above {before.term}")
         await stage.restart(before.node)
         await stage.settle()

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
+import rich.table
 from rich.console import Console
 from rich.text import Text
 
-from rig.history import SECOND, History, now
+from rig.history import History, now
+from rig.report import Table
 
 WIDTH = 72
 STYLES = {
@@ -51,7 +53,7 @@ class Show:
         self._line("", Text(text, "green"))
 
     def _line(self, name: str, text: Text) -> None:
-        at = (now() - self._history.begin) / SECOND
+        at = self._history.seconds(now())
         line = Text(f"{at:6.2f} s  ", "dim")
         line.append(f"{name:<10} ", _style(self._history.nodes, name))
         self._console.print(line + text, soft_wrap=True)
@@ -72,7 +74,7 @@ class Show:
         self._console.print(Text(f"{'':<11}" + "".join(ruler), "bold"), soft_wrap=True)
         for name in history.nodes:
             row = [GONE] * columns
-            verdicts = [it for it in history.verdicts if it.node == name]
+            verdicts = history.verdicts_of(name)
             ends = [it.at for it in verdicts[1:]] + [end]
             for verdict, until in zip(verdicts, ends, strict=False):
                 for at in range(column(verdict.at), column(until) + 1):
@@ -91,16 +93,35 @@ class Show:
             self._console.print(Text(f"{name:<11}", style) + "".join(row), soft_wrap=True)
         self._below(
             f"{LEADS} is_leader()  {VALID} VALID  {INVALID} not VALID; "
-            f"0 to {(end - begin) / SECOND:.1f} s"
+            f"0 to {history.seconds(end):.1f} s"
         )
         for number, mark in enumerate(history.marks, 1):
-            self._below(f"{number}  {(mark.at - begin) / SECOND:6.2f} s  {mark.text}")
+            self._below(f"{number}  {history.seconds(mark.at):6.2f} s  {mark.text}")
         for tenure in sorted(history.tenures, key=lambda each: each.begin):
-            first, last = ((at - begin) / SECOND for at in (tenure.begin, tenure.end))
+            first, last = history.seconds(tenure.begin), history.seconds(tenure.end)
             self._below(f"{first:6.2f} to {last:6.2f} s  {tenure.node:<8} term {tenure.term}")
 
     def _below(self, text: str) -> None:
         self._console.print(f"{'':<11}{text}", style="dim", soft_wrap=True)
+
+
+def print_table(console: Console, table: Table) -> None:
+    """Print a table of a report."""
+    shown = rich.table.Table(*table.headings, title=table.title, title_justify="left")
+    for row in table.rows:
+        shown.add_row(*map(str, row))
+    console.print(shown)
+
+
+def print_verdict(console: Console, broken: Sequence[str], *summary: str) -> int:
+    """Print the violations and a summary that ends with the verdict. Return the exit code."""
+    *details, verdict = summary
+    for text in broken:
+        console.print(f"broken: {text}", style="bold red", soft_wrap=True)
+    for text in details:
+        console.print(text)
+    console.print(verdict, style="bold red" if broken else "bold green")
+    return 1 if broken else 0
 
 
 def _style(nodes: Mapping[str, str], name: str) -> str:

@@ -4,27 +4,23 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import math
 import os
 import signal
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from rig.fleet import AgentError, Cast, Fleet
-from rig.history import SECOND, History, Mark, Tenure, Write, now
-from rig.netns import PORT, Network
-from rig.register import Register
+from rich.console import Console
+
+from rig.cluster import SLACK_S, Cluster
+from rig.fleet import Cast, languages
+from rig.history import SECOND, History, Mark, Tenure, now
+from rig.netns import PORT, Network, missing
 from rig.show import Show
 
 LEASE_S = 3.0  # the default
 RECORD_S = LEASE_S * 1.001 / 0.999 + 0.02  # a voter's record of a lease: docs/internals/election.md
-PATIENCE_S = 40.0
 BREATH_S = 0.05  # between two tenures of one node that goes on in a new term
-# Agents sample every 5 ms, and may have to wait for a core.
-SLACK_S = 0.5
-# The time for which a beacon counts (docs/internals/protocol.md, "Quorum").
-EVIDENCE_S, TRAVEL_S = 5.0, 0.25
 
 
 @dataclass
@@ -43,39 +39,46 @@ def fresh_key() -> str:
     return base64.b64encode(os.urandom(32)).decode()
 
 
-class Stage:
+def obstacle(console: Console) -> int | None:
+    """If this machine cannot run a stage, print the reason and return the exit code."""
+    if lacking := missing():
+        console.print(f"SKIP: {lacking}", style="yellow")
+        return 0
+    if len(languages()) < 2:
+        console.print(
+            "the agents are not there; `make -C testing/lab agents` builds them", style="red"
+        )
+        return 1
+    return None
+
+
+def casts(prefix: str, count: int, first: int = 1, *, lighthouse: bool = False) -> list[Cast]:
+    """Return numbered nodes, which take the languages in turn from the one at index `first`."""
+    spoken = languages()
+    return [
+        Cast(f"{prefix}-{index + 1}", spoken[(first + index) % len(spoken)], lighthouse)
+        for index in range(count)
+    ]
+
+
+class Stage(Cluster):
     """The cluster of all scenes. All of its nodes may lead."""
 
     def __init__(self, cast: Sequence[Cast], folder: Path, history: History, show: Show) -> None:
         """Begin without processes."""
-        self.cast = list(cast)
-        self.houses = [each.name for each in cast if each.lighthouse]
-        self.plain = [each.name for each in cast if not each.lighthouse]
-        self.names = [each.name for each in cast]
-        self.history = history
-        self.show = show
+        super().__init__(cast, folder, history, show)
         self.network = Network()
         self.figures = Figures("start")
-        self._folder = folder
-        self._register = Register(folder / "register", self.written)
         self.keys = [fresh_key()]  # the first one encrypts
-        self.fleet = Fleet(history, self.settings, self.network.inside, show.say, self.worked)
-        self.validity_s = EVIDENCE_S + TRAVEL_S * math.ceil(math.log2(len(self.cast)))
 
-    def written(self, write: Write) -> None:
-        """Keep a write that the register answered."""
-        self.history.writes.append(write)
-
-    def worked(self, name: str, row: dict[str, object]) -> bool:
-        """Record a report of an agent about its load. The lab has none."""
-        return False
+    def inside(self, name: str) -> Sequence[str]:
+        """Return the prefix that runs a command in the namespace of a node."""
+        return self.network.inside(name)
 
     def settings(self, cast: Cast) -> Mapping[str, str]:
         """Return the environment of a node."""
-        state = self._folder / cast.name
-        state.mkdir(exist_ok=True)
         return {
-            "SEAFOAM_CLUSTER_NAME": self._folder.name,
+            **super().settings(cast),
             # Some hosts get other addresses.
             "SEAFOAM_LISTEN_IP": self.network.ip(cast.name) if cast.lighthouse else "0.0.0.0",
             "SEAFOAM_LISTEN_PORT": str(PORT),
@@ -83,11 +86,6 @@ class Stage:
             "SEAFOAM_LIGHTHOUSES": ",".join(
                 f"{house}={self.network.ip(house)}:{PORT}" for house in self.houses
             ),
-            "SEAFOAM_IS_LIGHTHOUSE": str(cast.lighthouse).lower(),
-            "SEAFOAM_MULTICAST_ENABLED": "false",
-            "SEAFOAM_STATE_DIR": str(state),
-            "SEAFOAM_LOG_LEVEL": "error",
-            "LAB_REGISTER": str(self._register.path),
         }
 
     async def open(self) -> None:
@@ -104,13 +102,7 @@ class Stage:
     async def close(self) -> None:
         """Remove all processes and namespaces."""
         self.network.down()
-        await self.fleet.end()
-        await self._register.close()
-
-    def act(self, what: str, text: str) -> Mark:
-        """Print a fault or command, and record it in the history."""
-        self.show.act(text)
-        return self.history.mark(what, text)
+        await super().close()
 
     def expect(self, holds: bool, otherwise: str) -> None:
         """Record a failure unless the condition holds."""
@@ -125,45 +117,16 @@ class Stage:
             self.figures.goals[name] = goal
         self.show.act(f"{name}: {seconds:.2f} s")
 
-    def leading(self) -> Tenure:
-        """Return the current tenure."""
-        leading = self.history.leading()
-        if leading is None:
-            raise AgentError("nobody leads any more")
-        return leading
-
-    def others(self, *names: str) -> list[str]:
-        """Return all nodes except these."""
-        return [each for each in self.names if each not in names]
-
     def rotated(self, first: str) -> list[str]:
         """Return the voters in their order, beginning with this one."""
         at = self.houses.index(first)
         return self.houses[at:] + self.houses[:at]
 
-    async def successor(self, since: Mark) -> Tenure:
-        """Wait for the first tenure after this."""
-        await self.until("a leader", lambda: bool(self.history.after(since.at)))
-        return self.history.after(since.at)[0]
-
-    async def until(
-        self, what: str, condition: Callable[[], bool], seconds: float = PATIENCE_S
-    ) -> float:
-        """Wait until a condition holds."""
-        return await self.fleet.until(what, condition, seconds)
-
-    async def settle(self, but: Sequence[str] = ()) -> float:
-        """Wait until all nodes except these have a quorum and name the leader."""
-        names = self.others(*but)
-
-        def settled() -> bool:
-            leading = self.history.leading()
-            return leading is not None and all(
-                self.history.is_valid(name) and self.history.leader_of(name) == leading.node
-                for name in names
-            )
-
-        return await self.until("all are VALID and name one leader", settled)
+    async def settle(self) -> None:
+        """Wait until all nodes have a quorum and name the leader."""
+        await self.until(
+            "all are VALID and name one leader", lambda: self.history.all_agree(self.names)
+        )
 
     async def heal(self) -> None:
         """Restore all links, and wait until the cluster has recovered."""
@@ -172,7 +135,7 @@ class Stage:
         await self.settle()
         again = [it for it in self.history.verdicts if it.at > mark.at and it.valid]
         if again:
-            took = max((it.at - mark.at) / SECOND for it in again)
+            took = max(mark.seconds_until(it.at) for it in again)
             self.measure("all VALID after the heal", took, goal=4.0)
             self.expect(took <= 4.0 + SLACK_S, f"VALID only {took:.2f} s after the heal")
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from rig.production.checks import CEILINGS, CHECKS, PLAIN, idle_times
 from rig.production.history import Connections, History, MapCall
 from rig.production.map_checks import longest_call
+from rig.report import Table
 
 SHOWN = 6
 """Maximum number of printed violations for each rig and check."""
@@ -56,23 +57,24 @@ def summarize(name: str, history: History) -> Summary:
 
 def describe(summaries: Sequence[Summary]) -> str:
     """Return the tables of faults and checks, the counts, and the first violations."""
-    lines = ["", "Longest idle time in seconds, as median and maximum:", ""]
-    lines += ["| fault | times | any work | job | plain row |", "| --- " * 5 + "|"]
-    total = 0
+    faults, checks, total = [], [], 0
     for fault in sorted({fault for summary in summaries for fault in summary.idle_s}):
         idle_s = [seconds for summary in summaries for seconds in summary.idle_s.get(fault, ())]
         total += len(idle_s)
         columns = zip(*idle_s, strict=True)
         cells = (f"{statistics.median(column):.1f}, {max(column):.1f}" for column in columns)
-        lines.append(f"| {fault} | {len(idle_s)} | {' | '.join(cells)} |")
-    lines += ["", "| check | violations | excused |", "| --- " * 3 + "|"]
+        faults.append((fault, len(idle_s), *cells))
     for check in (function.__name__ for function in CHECKS):
         found = sum(len(summary.violations.get(check, ())) for summary in summaries)
-        excused = sum(summary.excused[check] for summary in summaries)
-        lines.append(f"| {check} | {found} | {excused} |")
+        checks.append((check, found, sum(summary.excused[check] for summary in summaries)))
+    lines = [
+        "\nLongest idle time in seconds, as median and maximum:\n",
+        Table("", ("fault", "times", "any work", "job", "plain row"), faults).markdown(),
+        Table("", ("check", "violations", "excused"), checks).markdown(),
+    ]
     counts = sum((summary.counts for summary in summaries), Counter[str]())
     most = max((summary.most_connections for summary in summaries), default=0)
-    lines += ["", f"{total} faults; at most {most} server connections per node"]
+    lines.append(f"{total} faults; at most {most} server connections per node")
     lines.append(", ".join(f"{kind}: {count}" for kind, count in sorted(counts.items())))
     for summary in summaries:
         for check, texts in summary.violations.items():

@@ -8,11 +8,11 @@ import random
 import re
 import signal
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from rig.fleet import AgentError, Cast
-from rig.history import SECOND, History, Mark, Write, now
+from rig.history import History, Mark, Write, now
 from rig.show import Show
 from rig.soak import proc
 from rig.soak.judge import RECOVERY_S
@@ -64,12 +64,7 @@ class SoakCluster(Stage):
         """Keep only the first of equal writes, because a long run has hundreds of thousands."""
         self.record.count("fenced writes")
         last = self.history.writes[-1] if self.history.writes else None
-        if last is None or (last.node, last.term, last.accepted, last.late) != (
-            write.node,
-            write.term,
-            write.accepted,
-            write.late,
-        ):
+        if last is None or replace(last, at=write.at) != write:
             self.history.writes.append(write)
 
     def worked(self, name: str, row: dict[str, object]) -> bool:
@@ -125,11 +120,8 @@ class SoakCluster(Stage):
 
     def running(self) -> list[str]:
         """Return the nodes whose processes are neither ended nor stopped."""
-        return [
-            name
-            for name, agent in self.fleet.agents.items()
-            if agent.running and agent.started and name not in self.stopped
-        ]
+        started = (name for name in super().running() if self.fleet.agents[name].started)
+        return [name for name in started if name not in self.stopped]
 
     def order(self, name: str, what: str, argument: str = "") -> None:
         """Send a command to an agent, which answers its commands in order."""
@@ -201,7 +193,7 @@ class SoakCluster(Stage):
             late = "; ".join(lacking[:4])
             self.show.act(f"not whole after {RECOVERY_S:.0f} s: {late}")
             await self.until(f"whole after {what}: {late}", lambda: not self.lacking(), LOST_S)
-        seconds = (now() - since.at) / SECOND
+        seconds = since.seconds_until(now())
         self.record.recoveries.append(Recovery(what, seconds, late))
         self.show.act(f"{what}: all see all after {seconds:.1f} s")
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import linear_regression, median
 
@@ -89,34 +89,19 @@ def growths(record: Record) -> list[Growth]:
     """Return the figures of all processes that lived for the whole run."""
     found = []
     for name in record.steady:
-        samples = warm(record, record.of(name))
+        samples = [each for each in record.of(name) if each.at >= _end_of_warm_up(record)]
         resting = [each for each in samples if at_rest(record, each.at)]
         if len(resting) < 2:
             continue
-        found.append(_growth(record, name, "RSS in KiB", lows(samples, _rss), RSS_SHARE, RSS_KIB))
+        found.append(_growth(record, name, "RSS in KiB", lows(samples, "rss"), RSS_SHARE, RSS_KIB))
         spare = GO_THREADS if name.endswith(GO) else 0
-        for what, value, more in (("fds", _fds, 0), ("threads", _threads, spare)):
-            points = lows(resting, value)
-            found.append(_growth(record, name, what, points, 0.0, more))
+        for what, more in (("fds", 0), ("threads", spare)):
+            found.append(_growth(record, name, what, lows(resting, what), 0.0, more))
     return found
 
 
-def _rss(sample: Sample) -> float:
-    return sample.rss
-
-
-def _fds(sample: Sample) -> float:
-    return sample.fds
-
-
-def _threads(sample: Sample) -> float:
-    return sample.threads
-
-
-def warm(record: Record, samples: Sequence[Sample]) -> list[Sample]:
-    """Return the samples after the warm-up."""
-    begin = record.begin + WARM_UP * (record.end - record.begin)
-    return [each for each in samples if each.at >= begin]
+def _end_of_warm_up(record: Record) -> float:
+    return record.begin + WARM_UP * (record.end - record.begin)
 
 
 def at_rest(record: Record, at: int) -> bool:
@@ -128,12 +113,12 @@ def at_rest(record: Record, at: int) -> bool:
     return span is not None and span.what == "calm" and at >= (span.begin + span.end) / 2
 
 
-def lows(samples: Sequence[Sample], value: Callable[[Sample], float]) -> list[tuple[int, float]]:
-    """Return the minimum of each window."""
+def lows(samples: Sequence[Sample], figure: str) -> list[tuple[int, float]]:
+    """Return the minimum of one field of the samples in each window."""
     windows: dict[int, list[Sample]] = {}
     for each in samples:
         windows.setdefault(int((each.at - samples[0].at) / SECOND / WINDOW_S), []).append(each)
-    return [(each[0].at, min(value(it) for it in each)) for each in windows.values()]
+    return [(each[0].at, min(getattr(it, figure) for it in each)) for each in windows.values()]
 
 
 def _growth(
@@ -144,7 +129,7 @@ def _growth(
     share: float,
     more: float,
 ) -> Growth:
-    warmed = record.begin + WARM_UP * (record.end - record.begin)
+    warmed = _end_of_warm_up(record)
     third = (record.end - warmed) / 3
     early = [value for at, value in points if at < warmed + third] or [points[0][1]]
     late = [value for at, value in points if at >= warmed + 2 * third] or [points[-1][1]]

@@ -2,67 +2,59 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from itertools import pairwise
 from pathlib import Path
 from statistics import median
 
 import pygal
-from pygal.style import Style
 
 from rig.history import SECOND
+from rig.picture import new_chart
+from rig.report import Table
 from rig.soak.judge import RECOVERY_S, WARM_UP, growths
-from rig.soak.record import Record, Sample
+from rig.soak.record import Record, Sample, within
 
 BEGIN, END = "<!-- soak: begin -->", "<!-- soak: end -->"
 COLOURS = ("#1f77b4", "#d62728", "#2ca02c", "#9467bd", "#ff7f0e", "#8c564b", "#888888")
 POINTS = 240  # per line of a chart
 CPU_S = 60.0
-Rows = list[tuple[str, ...]]
 
 
-def tables(record: Record) -> list[tuple[str, tuple[str, ...], Rows]]:
-    """Return title, headings and rows of each table."""
+def tables(record: Record) -> list[Table]:
+    """Return all tables of the report."""
     return [
-        (
+        Table(
             "Processes that lived for the whole run",
             ("process", "figure", "first third", "last third", "allowed", "an hour", "verdict"),
             [
                 (
                     each.name,
                     each.what,
-                    f"{each.first:.0f}",
-                    f"{each.last:.0f}",
-                    f"{each.allowed:.0f}",
+                    *(f"{value:.0f}" for value in (each.first, each.last, each.allowed)),
                     f"{each.slope:+.1f}",
                     "flat" if each.flat else "GREW",
                 )
                 for each in growths(record)
             ],
         ),
-        (
-            f"Whole again, seconds (bound {RECOVERY_S:.0f})",
-            ("after", "times", "median", "worst"),
-            _recoveries(record),
-        ),
-        ("Calm phases", ("what", "count"), _calms(record)),
-        (
-            "In all",
-            ("what", "count"),
-            [(key, str(it)) for key, it in sorted(record.totals.items())],
-        ),
+        _recoveries(record),
+        Table("Calm phases", ("what", "count"), _calms(record)),
+        Table("In all", ("what", "count"), sorted(record.totals.items())),
     ]
 
 
-def _recoveries(record: Record) -> Rows:
-    found: Rows = []
+def _recoveries(record: Record) -> Table:
+    rows = []
     for what in dict.fromkeys(each.what for each in record.recoveries):
         seconds = [each.seconds for each in record.recoveries if each.what == what]
-        found.append((what, str(len(seconds)), f"{median(seconds):.1f}", f"{max(seconds):.1f}"))
-    return found
+        rows.append((what, len(seconds), f"{median(seconds):.1f}", f"{max(seconds):.1f}"))
+    title = f"Whole again, seconds (bound {RECOVERY_S:.0f})"
+    return Table(title, ("after", "times", "median", "worst"), rows)
 
 
-def _calms(record: Record) -> Rows:
+def _calms(record: Record) -> list[tuple[str, int]]:
     numbers = {each.number for each in record.calms}
     rows = [
         ("phases", len(numbers)),
@@ -71,20 +63,19 @@ def _calms(record: Record) -> Rows:
         ("messages to be delivered", sum(each.got_wanted for each in record.calms)),
         ("delivered", sum(each.got for each in record.calms)),
     ]
-    totals: dict[str, int] = {}
+    totals = Counter[str]()
     for each in record.calms:
-        for counter, value in each.counters.items():
-            totals[counter] = totals.get(counter, 0) + value
+        totals.update(each.counters)
     rows += [(counter, value) for counter, value in totals.items() if value]
     calm = [it for it in record.spans if it.calm]
-    dead = [it for it in record.deaths if any(s.begin <= it.at < s.end for s in calm)]
+    dead = [it for it in record.deaths if within(calm, it.at)]
     rows.append(("living ones called DEAD in calm, each caller counted", len(dead)))
     rows.append(("the same amid trouble", len(record.deaths) - len(dead)))
-    return [(what, str(count)) for what, count in rows]
+    return rows
 
 
 def _head(record: Record, found: Sequence[str]) -> list[str]:
-    minutes = (record.end - record.begin) / SECOND / 60
+    minutes = record.minute(record.end)
     load = median(it for _, it in record.loads) if record.loads else 0.0
     return [
         f"{minutes:.0f} minutes, seed {record.seed}, {record.about.get('nodes', '?')} nodes in "
@@ -113,13 +104,8 @@ def summary(record: Record, found: Sequence[str]) -> str:
 
 def markdown(record: Record, found: Sequence[str]) -> str:
     """Return the whole report."""
-    lines = _head(record, found)
-    for title, headings, rows in tables(record):
-        lines += [f"### {title}", ""]
-        for row in (headings, tuple("---" for _ in headings), *rows):
-            lines.append("| " + " | ".join(row) + " |")
-        lines.append("")
-    return "\n".join(lines)
+    sections = (f"### {table.title}\n\n{table.markdown()}" for table in tables(record))
+    return "\n".join([*_head(record, found), *sections])
 
 
 def verdict(found: Sequence[str]) -> str:
@@ -175,14 +161,4 @@ def _thin(points: Sequence[tuple[float, float]]) -> list[tuple[float, float]]:
 
 
 def _chart(title: str) -> pygal.XY:
-    return pygal.XY(
-        title=title,
-        x_title="minutes",
-        width=1100,
-        height=420,
-        include_x_axis=True,
-        style=Style(colors=COLOURS, background="white", plot_background="white"),
-        show_dots=False,
-        legend_at_bottom=True,
-        js=[],  # the file loads no scripts
-    )
+    return new_chart(title, COLOURS, x_title="minutes", width=1100, height=420, include_x_axis=True)
