@@ -1,8 +1,8 @@
 //! The models to explore: the actual rules in several sizes, and models that break one rule each.
 
+use crate::Flaws;
 use crate::bounds::{Bounds, Change};
 use crate::state::Fault;
-use crate::{Flaws, state};
 
 /// A model and its expected result.
 #[derive(Clone, Debug)]
@@ -10,16 +10,37 @@ pub struct Case {
     /// The model.
     pub bounds: Bounds,
     /// The faults of which one must be found. Empty if there must be none.
-    pub expected: &'static [state::Fault],
+    pub expected: &'static [Fault],
 }
 
 const TWO: &[Fault] = &[Fault::TwoLeaders];
 const TWICE: &[Fault] = &[Fault::TermUsedTwice];
 const TERM: &[Fault] = &[Fault::TermUsedTwice, Fault::TermFell];
+const TWO_OR_TERM: &[Fault] = &[Fault::TwoLeaders, Fault::TermUsedTwice, Fault::TermFell];
 const LOCKED: &[Fault] = &[Fault::LockedOut];
 
+fn case(bounds: Bounds, expected: &'static [Fault]) -> Case {
+    Case { bounds, expected }
+}
+
 fn right(bounds: Bounds) -> Case {
-    Case { bounds, expected: &[] }
+    case(bounds, &[])
+}
+
+/// Creates a model with two ballots, and without releases, restarts and losses.
+fn quiet(name: &'static str) -> Bounds {
+    Bounds {
+        ballots: 2,
+        releases: 0,
+        candidate_restarts: 0,
+        lighthouse_restarts: 0,
+        lost_grants: 0,
+        ..Bounds::right(name)
+    }
+}
+
+fn flawed(name: &'static str, flaws: Flaws) -> Bounds {
+    Bounds { flaws, ..quiet(name) }
 }
 
 fn none() -> Flaws {
@@ -32,19 +53,8 @@ pub fn rules() -> Vec<Case> {
     let small = |name| Bounds { ballots: 2, ..Bounds::right(name) };
     vec![
         right(Bounds { renewal: true, ..small("two ballots, a restart on each side") }),
-        right(Bounds {
-            candidate_restarts: 0,
-            lighthouse_restarts: 0,
-            lost_grants: 0,
-            ..Bounds::right("three ballots, no restart")
-        }),
-        right(Bounds {
-            pauses: 2,
-            candidate_restarts: 0,
-            lost_grants: 0,
-            releases: 0,
-            ..small("two pauses and a restart")
-        }),
+        right(Bounds { ballots: 3, releases: 1, ..quiet("three ballots, no restart") }),
+        right(Bounds { pauses: 2, lighthouse_restarts: 1, ..quiet("two pauses and a restart") }),
         right(Bounds { lighthouses: 1, ballots: 3, ..Bounds::right("one lighthouse") }),
         right(Bounds { lighthouses: 2, candidate_restarts: 0, ..small("two lighthouses") }),
         right(Bounds {
@@ -61,14 +71,7 @@ pub fn rules() -> Vec<Case> {
             lost_grants: 0,
             ..small("no disk, the clock as floor")
         }),
-        right(Bounds {
-            lost_disks: 1,
-            candidate_restarts: 0,
-            lighthouse_restarts: 0,
-            lost_grants: 0,
-            renewal: true,
-            ..small("a disk is lost")
-        }),
+        right(Bounds { lost_disks: 1, releases: 1, renewal: true, ..quiet("a disk is lost") }),
         right(Bounds { flaws: none(), ..reported("broken clocks, a disk is lost") }),
         with_restart(&changing("one is added, then the first one removed", &[1, 0b11, 0b10], 2)),
         changing("a third one is added", &[0b011, 0b111], 3),
@@ -78,16 +81,7 @@ pub fn rules() -> Vec<Case> {
 
 /// Creates a model in which the list of lighthouses changes, with two ballots and no restart.
 fn changing(name: &'static str, lists: &'static [u8], lighthouses: u8) -> Case {
-    right(Bounds {
-        lighthouses,
-        change: Some(Change::right(lists)),
-        ballots: 2,
-        releases: 0,
-        candidate_restarts: 0,
-        lighthouse_restarts: 0,
-        lost_grants: 0,
-        ..Bounds::right(name)
-    })
+    right(Bounds { lighthouses, change: Some(Change::right(lists)), ..quiet(name) })
 }
 
 /// Adds the restart of a lighthouse. If the lighthouse has not stored the current list on disk, it
@@ -125,34 +119,15 @@ pub fn rules_at_length() -> Vec<Case> {
 /// Returns models with broken rules. A fault must be found in each of them.
 #[must_use]
 pub fn broken() -> Vec<Case> {
-    let plain = |name, ballots| Bounds {
-        ballots,
-        releases: 0,
-        candidate_restarts: 0,
-        lighthouse_restarts: 0,
-        lost_grants: 0,
-        ..Bounds::right(name)
-    };
-    let case = |bounds, expected| Case { bounds, expected };
     let mut cases = vec![
-        case(Bounds { pauses: 1, trusts_jumps: true, ..plain("a pause counts", 2) }, TWO),
-        case(Bounds { spans: (2, 1, 2), ..plain("a record shorter than the lease", 2) }, TWO),
-        case(Bounds { spans: (2, 2, 0), lighthouse_restarts: 1, ..plain("no silence", 2) }, TWO),
-        case(
-            Bounds { spans: (2, 2, 1), lighthouse_restarts: 1, ..plain("a short silence", 2) },
-            TWO,
-        ),
-    ];
-    let flawed = |name, ballots, flaws| Bounds { flaws, ..plain(name, ballots) };
-    cases.extend([
-        case(
-            flawed("lease from the grants", 2, Flaws { lease_from_accepted: true, ..none() }),
-            TWO,
-        ),
+        case(Bounds { pauses: 1, trusts_jumps: true, ..quiet("a pause counts") }, TWO),
+        case(Bounds { spans: (2, 1, 2), ..quiet("a record shorter than the lease") }, TWO),
+        case(Bounds { spans: (2, 2, 0), lighthouse_restarts: 1, ..quiet("no silence") }, TWO),
+        case(Bounds { spans: (2, 2, 1), lighthouse_restarts: 1, ..quiet("a short silence") }, TWO),
+        case(flawed("lease from the grants", Flaws { lease_from_accepted: true, ..none() }), TWO),
         case(
             flawed(
                 "a live foreign record is nothing",
-                2,
                 Flaws { prepare_ignores_foreign: true, accept_replaces_foreign: true, ..none() },
             ),
             TWO,
@@ -161,23 +136,23 @@ pub fn broken() -> Vec<Case> {
             Bounds {
                 releases: 1,
                 head_start: 2,
+                ballots: 3,
                 ..flawed(
                     "release matches the owner only",
-                    3,
                     Flaws { release_by_owner: true, ..none() },
                 )
             },
             TWO,
         ),
         case(
-            flawed("votes by message", 2, Flaws { promises_by_message: true, ..none() }),
+            flawed("votes by message", Flaws { promises_by_message: true, ..none() }),
             &[Fault::ClaimedWithoutMajority],
         ),
         case(
-            flawed("grants by message", 2, Flaws { accepted_by_message: true, ..none() }),
+            flawed("grants by message", Flaws { accepted_by_message: true, ..none() }),
             &[Fault::TwoLeaders, Fault::TermUsedTwice],
         ),
-    ]);
+    ];
     cases.extend(broken_terms());
     cases.extend(broken_changes());
     cases.extend(broken_liveness());
@@ -191,26 +166,12 @@ fn reported(name: &'static str) -> Bounds {
         broken_clocks: true,
         spans: (2, 1, 0),
         ballots: 3,
-        releases: 0,
-        candidate_restarts: 0,
-        lighthouse_restarts: 0,
         lost_disks: 1,
-        lost_grants: 0,
-        flaws: Flaws { owner_of_one_report: true, ..none() },
-        ..Bounds::right(name)
+        ..flawed(name, Flaws { owner_of_one_report: true, ..none() })
     }
 }
 
 fn broken_terms() -> Vec<Case> {
-    let quiet = |name| Bounds {
-        ballots: 2,
-        releases: 0,
-        candidate_restarts: 0,
-        lighthouse_restarts: 0,
-        lost_grants: 0,
-        ..Bounds::right(name)
-    };
-    let case = |bounds, expected| Case { bounds, expected };
     vec![
         case(
             Bounds {
@@ -241,10 +202,7 @@ fn broken_terms() -> Vec<Case> {
         ),
         case(reported("the owner of a term is taken from one report"), TWICE),
         case(
-            Bounds {
-                flaws: Flaws { renewal_after_expiry: true, ..none() },
-                ..quiet("a renewal after the end")
-            },
+            flawed("a renewal after the end", Flaws { renewal_after_expiry: true, ..none() }),
             TWICE,
         ),
     ]
@@ -252,17 +210,8 @@ fn broken_terms() -> Vec<Case> {
 
 fn broken_changes() -> Vec<Case> {
     let case = |name, lighthouses, change| Case {
-        bounds: Bounds {
-            lighthouses,
-            change: Some(change),
-            ballots: 2,
-            releases: 0,
-            candidate_restarts: 0,
-            lighthouse_restarts: 0,
-            lost_grants: 0,
-            ..Bounds::right(name)
-        },
-        expected: &[Fault::TwoLeaders, Fault::TermUsedTwice, Fault::TermFell],
+        bounds: Bounds { lighthouses, change: Some(change), ..quiet(name) },
+        expected: TWO_OR_TERM,
     };
     let right = Change::right;
     // A new lighthouse that asks for the highest term would avoid this fault. It does not ask here,
@@ -302,27 +251,19 @@ fn broken_changes() -> Vec<Case> {
 }
 
 fn broken_liveness() -> Vec<Case> {
-    let quiet = |name, flaws| Bounds {
-        ballots: 3,
-        releases: 0,
-        candidate_restarts: 0,
-        lighthouse_restarts: 0,
-        lost_grants: 1,
-        renewal: true,
-        flaws,
-        ..Bounds::right(name)
-    };
-    let case = |bounds, expected| Case { bounds, expected };
+    let renewing =
+        |name, flaws| Bounds { ballots: 3, lost_grants: 1, renewal: true, ..flawed(name, flaws) };
+
     vec![
         case(
-            quiet(
+            renewing(
                 "a renewal counts the exact ballot only",
                 Flaws { renewal_of_exact_ballot: true, ..none() },
             ),
             LOCKED,
         ),
         case(
-            quiet("a renewal keeps its term", Flaws { renewal_keeps_term: true, ..none() }),
+            renewing("a renewal keeps its term", Flaws { renewal_keeps_term: true, ..none() }),
             LOCKED,
         ),
     ]
@@ -336,13 +277,10 @@ pub fn broken_at_length() -> Vec<Case> {
             bounds: Bounds {
                 ballots: 4,
                 releases: 1,
-                candidate_restarts: 0,
-                lighthouse_restarts: 0,
-                lost_grants: 0,
                 flaws: Flaws { accept_ignores_promise: true, accept_ignores_term: true, ..none() },
-                ..Bounds::right("claims without regard to promise and term")
+                ..quiet("claims without regard to promise and term")
             },
-            expected: &[Fault::TwoLeaders, Fault::TermUsedTwice, Fault::TermFell],
+            expected: TWO_OR_TERM,
         },
         Case {
             bounds: Bounds {
