@@ -7,6 +7,14 @@ fn config() -> Config {
     Config::new().without_env()
 }
 
+fn key_named(name: &str) -> &'static ConfigKey {
+    ALL_CONFIG_KEYS.iter().find(|key| key.name == name).unwrap()
+}
+
+fn assert_accepted(key: &ConfigKey, value: &str) {
+    assert_eq!(config().set(key.name, value), Ok(()), "{} = {value:?}", key.name);
+}
+
 fn refused(key: &ConfigKey, value: &str) -> String {
     let error = config().set(key.name, value).expect_err(&format!("{} = {value:?}", key.name));
     assert_eq!(error.code(), ErrorCode::InvalidConfig, "{error}");
@@ -44,12 +52,7 @@ fn numbers_outside_their_range_are_rejected() {
     for key in ALL_CONFIG_KEYS {
         let Accepts::Range(low, high) = key.accepts else { continue };
         for value in [low, high] {
-            assert_eq!(
-                config().set(key.name, &value.to_string()),
-                Ok(()),
-                "{} = {value}",
-                key.name
-            );
+            assert_accepted(key, &value.to_string());
         }
         let above = high.checked_add(1).map(|value| value.to_string());
         let below = low.checked_sub(1).map(|value| value.to_string());
@@ -69,7 +72,7 @@ fn numbers_outside_their_range_are_rejected() {
 fn quotes_and_white_space_around_a_value_are_ignored() {
     for key in ALL_CONFIG_KEYS.iter().filter(|key| !key.default.is_empty()) {
         for value in [format!(" {}\r\n", key.default), format!("\"{}\"", key.default)] {
-            assert_eq!(config().set(key.name, &value), Ok(()), "{} = {value:?}", key.name);
+            assert_accepted(key, &value);
         }
     }
     let settings = config()
@@ -158,7 +161,7 @@ fn a_port_is_one_number_or_a_bounded_range() {
     assert_eq!((port, settings.listen_ports), (9999, 9999..=10_030));
     assert_eq!(config().listen_port(7).resolve().unwrap().listen_port, 7);
 
-    let key = ALL_CONFIG_KEYS.iter().find(|key| key.name == "listen_port").unwrap();
+    let key = key_named("listen_port");
     for value in
         ["65536", "-1", "1-", "-", "0-9", "9-8", "9999-10063", "1-2-3", "1:2", "65530-65536"]
     {
@@ -182,18 +185,13 @@ fn words_are_case_insensitive_and_errors_list_the_choices() {
     for key in ALL_CONFIG_KEYS {
         let Accepts::OneOf(words) = key.accepts else { continue };
         for word in words {
-            assert_eq!(
-                config().set(key.name, &word.to_uppercase()),
-                Ok(()),
-                "{} = {word}",
-                key.name
-            );
+            assert_accepted(key, &word.to_uppercase());
         }
         assert!(refused(key, "neither").ends_with(&format!("one of {}", words.join(", "))));
     }
     for key in ALL_CONFIG_KEYS.iter().filter(|key| key.accepts == Accepts::Bool) {
         for word in ["true", "FALSE", "1", "0", "yes", "no", "on", "off"] {
-            assert_eq!(config().set(key.name, word), Ok(()), "{} = {word}", key.name);
+            assert_accepted(key, word);
         }
         assert!(refused(key, "maybe").ends_with("it takes true or false"));
     }
@@ -308,10 +306,10 @@ fn lists_are_accepted_as_text_or_as_values() {
     assert_eq!(seeds, ["a:1", "b:2", "c"]);
     let seeds = config().initial_hosts(["a:1", "b:2"]).resolve().unwrap().initial_hosts;
     assert_eq!(seeds, ["a:1", "b:2"]);
-    let key = ALL_CONFIG_KEYS.iter().find(|key| key.name == "initial_hosts").unwrap();
+    let key = key_named("initial_hosts");
     let many = vec!["a"; seafoam_proto::limits::INITIAL_HOSTS + 1].join(",");
     assert!(refused(key, &many).contains("at most 256"));
     assert!(refused(key, "a:1,b:x").contains("comma list"));
-    let key = ALL_CONFIG_KEYS.iter().find(|key| key.name == "prefer_datacenters").unwrap();
+    let key = key_named("prefer_datacenters");
     assert!(refused(key, "1,255").contains("from 0 to 254"));
 }

@@ -1,41 +1,38 @@
 //! What a node says about itself: its metadata at the start, and the description of its process.
 
-use std::time::Duration;
+use seafoam_proto::wire::{Message, Record};
+use seafoam_proto::{About, Config, ErrorCode};
 
-use seafoam_proto::wire::{Carrier, Message, Packet, Record, Status};
-use seafoam_proto::{About, Config, ErrorCode, hash};
-
-use crate::support::{Bench, PEER, identity, member};
+use crate::support::{Bench, alive, decode, identity, millis, peer_id, seconds};
 
 /// Removes the sent datagrams and returns their ABOUT records.
 fn take_descriptions(bench: &mut Bench) -> Vec<Record> {
-    let decode = |bytes| Packet::decode(bytes, hash::cluster_tag("seafoam"), Carrier::Datagram);
     let sent = std::mem::take(&mut bench.sent);
-    let records = sent.iter().flat_map(|(_, bytes)| decode(bytes).unwrap().records.flatten());
+    let records = sent.iter().flat_map(|(_, bytes)| decode(bytes).records.flatten());
     records.filter(|record| matches!(record, Record::About(_))).collect()
 }
 
 #[test]
 fn a_description_is_requested_only_when_needed_and_sent_only_to_members() {
     let about = About { program: "shop 2".into(), pid: 7, ..About::default() };
-    let gossip = Message::Gossip { from: identity("peer").short_id() };
+
     let mut bench = Bench::new();
     bench.engine.set_about(&about);
-    bench.meet(&member("peer", Status::Alive, 0));
-    bench.wait(Duration::from_millis(100));
+    bench.meet(&alive("peer"));
+    bench.wait(millis(100));
     assert_eq!(take_descriptions(&mut bench), []);
 
     bench.engine.collect_abouts(bench.now);
     bench.drain();
     let request = take_descriptions(&mut bench);
-    bench.hear("127.0.0.1:3000", &gossip, &request);
+    bench.hear("127.0.0.1:3000", &Message::Gossip { from: peer_id() }, &request);
     assert_eq!(take_descriptions(&mut bench), []);
-    bench.hear(PEER, &gossip, &request);
+    bench.gossip(&request);
     let answer = take_descriptions(&mut bench);
-    bench.hear(PEER, &gossip, &answer);
+    bench.gossip(&answer);
     assert_eq!(bench.engine.about("peer").unwrap(), Some(about));
 
-    bench.wait(Duration::from_secs(1));
+    bench.wait(seconds(1));
     assert_eq!(take_descriptions(&mut bench), []);
     assert!(!bench.engine.awaits_abouts());
 }
@@ -43,8 +40,8 @@ fn a_description_is_requested_only_when_needed_and_sent_only_to_members() {
 #[test]
 fn a_node_with_an_endpoint_asks_a_silent_member_three_times() {
     let mut bench = Bench::with(Config::new().admin_address("127.0.0.1:0"));
-    bench.meet(&member("peer", Status::Alive, 0));
-    bench.wait(Duration::from_secs(1));
+    bench.meet(&alive("peer"));
+    bench.wait(seconds(1));
     bench.engine.collect_abouts(bench.now);
     assert!(!bench.engine.awaits_abouts());
     assert_eq!(take_descriptions(&mut bench).len(), 3);

@@ -1,11 +1,11 @@
 //! Forgetting members in the whole cluster.
 
-use std::time::Duration;
-
 use seafoam_proto::wire::{Identity, MemberRecord, Message, Record, Status, Tombstone};
-use seafoam_proto::{ErrorCode, NodeStatus};
+use seafoam_proto::{ErrorCode, NodeStatus, limits};
 
-use crate::support::{Bench, PEER, identity, me, member, own_claim};
+use crate::support::{
+    Bench, PEER, STRANGER, identity, me, member, millis, own_claim, own_identity, seconds,
+};
 
 const GONE: &str = "127.0.0.1:3000";
 
@@ -22,16 +22,11 @@ fn tombstone(identity: Identity, age_millis: u32) -> Record {
     })
 }
 
-fn from_peer(bench: &mut Bench, record: Record) {
-    bench.hear(PEER, &Message::Gossip { from: identity("peer").short_id() }, &[record]);
-}
-
 /// Returns a node that knows `peer`, and `gone` with this status.
 fn bench_with(status: Status) -> Bench {
-    let mut bench = Bench::new();
-    bench.meet(&member("peer", Status::Alive, 0));
-    from_peer(&mut bench, Record::Member(gone(Status::Alive, 0)));
-    from_peer(&mut bench, Record::Member(gone(status, 0)));
+    let mut bench = Bench::with_peer();
+    bench.gossip(&[Record::Member(gone(Status::Alive, 0))]);
+    bench.gossip(&[Record::Member(gone(status, 0))]);
     bench
 }
 
@@ -52,7 +47,7 @@ fn healthy_and_unknown_members_are_refused() {
     ] {
         assert_eq!(bench.engine.forget(bench.now, name).unwrap_err().code(), code);
     }
-    assert_eq!(bench.engine.stats().tombstones, 0);
+    assert_eq!(bench.stats().tombstones, 0);
 }
 
 #[test]
@@ -60,7 +55,7 @@ fn the_tombstone_is_gossiped_and_removes_the_member_there() {
     let mut bench = bench_that_forgot();
     assert!(!bench.nodes.contains_key("gone"));
     bench.sent.clear();
-    bench.wait(Duration::from_millis(50));
+    bench.wait(millis(50));
     let mut other = bench_with(Status::Left);
     for (_, bytes) in &bench.sent {
         other.hear_bytes(PEER, bytes);
@@ -73,7 +68,7 @@ fn a_table_exchange_removes_the_member_where_the_gossip_was_missed() {
     let (mut bench, mut missed) = (bench_that_forgot(), bench_with(Status::Left));
     let mut unaware = bench_with(Status::Alive);
     for other in [&mut missed, &mut unaware] {
-        other.engine.exchange_with(other.now, "127.0.0.1:4000".parse().unwrap());
+        other.engine.exchange_with(other.now, STRANGER.parse().unwrap());
         let Some(seafoam_proto::Transmit::Stream { token, request, .. }) =
             other.engine.poll_transmit()
         else {
@@ -86,7 +81,7 @@ fn a_table_exchange_removes_the_member_where_the_gossip_was_missed() {
     bench.drain();
     assert!(!bench.nodes.contains_key("gone") && !missed.nodes.contains_key("gone"));
     assert_eq!(unaware.nodes["gone"], NodeStatus::Alive, "only the failure detector ends it");
-    unaware.wait(Duration::from_secs(60));
+    unaware.wait(seconds(60));
     assert_eq!(unaware.nodes.get("peer"), Some(&NodeStatus::Dead));
     assert!(!unaware.nodes.contains_key("gone"));
 }
@@ -101,7 +96,7 @@ fn old_gossip_does_not_bring_it_back_but_a_refutation_or_a_restart_does() {
         (MemberRecord { identity: restarted, ..gone(Status::Alive, 0) }, true),
     ] {
         let mut bench = bench_that_forgot();
-        from_peer(&mut bench, Record::Member(record.clone()));
+        bench.gossip(&[Record::Member(record.clone())]);
         assert_eq!(bench.nodes.contains_key("gone"), returns, "{record:?}");
     }
 }
@@ -109,29 +104,28 @@ fn old_gossip_does_not_bring_it_back_but_a_refutation_or_a_restart_does() {
 #[test]
 fn a_forgotten_process_that_sends_packets_is_accepted_and_outlives_its_tombstone() {
     let mut bench = bench_that_forgot();
-    bench.wait(Duration::from_millis(100));
+    bench.wait(millis(100));
     let own = Message::Gossip { from: identity("gone").short_id() };
     for _ in 0..2 {
         bench.hear(GONE, &own, &[Record::Member(gone(Status::Alive, 0))]);
     }
-    from_peer(&mut bench, tombstone(identity("gone"), 100));
-    assert_eq!((bench.nodes["gone"], bench.engine.stats().tombstones), (NodeStatus::Alive, 0));
+    bench.gossip(&[tombstone(identity("gone"), 100)]);
+    assert_eq!((bench.nodes["gone"], bench.stats().tombstones), (NodeStatus::Alive, 0));
 }
 
 #[test]
 fn a_node_refutes_its_own_tombstone() {
     let mut bench = bench_with(Status::Alive);
-    let own = Identity::new(&me().name, me().generation, me().instance).unwrap();
-    from_peer(&mut bench, tombstone(own, 0));
-    bench.wait(Duration::from_millis(50));
+    bench.gossip(&[tombstone(own_identity(), 0)]);
+    bench.wait(millis(50));
     assert_eq!(own_claim(&mut bench), (me().generation, 1025));
 }
 
 #[test]
 fn the_number_of_tombstones_is_limited() {
     let mut bench = bench_with(Status::Alive);
-    for number in 0..seafoam_proto::limits::TOMBSTONES + 5 {
-        from_peer(&mut bench, tombstone(identity(&format!("n{number}")), 0));
+    for number in 0..limits::TOMBSTONES + 5 {
+        bench.gossip(&[tombstone(identity(&format!("n{number}")), 0)]);
     }
-    assert_eq!(bench.engine.stats().tombstones, seafoam_proto::limits::TOMBSTONES as u64);
+    assert_eq!(bench.stats().tombstones, limits::TOMBSTONES as u64);
 }

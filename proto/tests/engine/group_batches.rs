@@ -1,25 +1,21 @@
 //! A batch of messages has the same effects as its frames, one by one.
 
-use crate::groups::{chat, ids, open};
+use crate::groups::{chat, deliver, encoded, frame, open_chat};
 use crate::support::Bench;
-use seafoam_proto::{GroupEvent, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, Notice, limits};
+use seafoam_proto::{GroupEvent, GroupFrame, GroupFrameKind, GroupRun, Notice, limits};
 
 fn message(number: u64, length: usize) -> GroupFrame {
-    GroupFrame { kind: GroupFrameKind::Message, number, payload: vec![number as u8; length].into() }
-}
-
-fn encode(frames: &[GroupFrame]) -> Vec<u8> {
-    frames.iter().flat_map(|frame| [&frame.head()[..], &frame.payload].concat()).collect()
+    frame(GroupFrameKind::Message, number, &vec![number as u8; length])
 }
 
 fn batch_of(frames: &[GroupFrame]) -> GroupRun {
-    GroupRun::find(&encode(frames)).unwrap()
+    GroupRun::find(&encoded(frames)).unwrap()
 }
 
 /// Returns a node without notices, its group, and a connection from the other member.
 fn receiver() -> (Bench, u64, u64) {
-    let ((mut bench, group), (peer, me)) = (chat(), ids());
-    let token = open(&mut bench, peer, me, "chat").unwrap();
+    let (mut bench, group) = chat();
+    let token = open_chat(&mut bench);
     events(&mut bench);
     (bench, group, token)
 }
@@ -36,11 +32,11 @@ fn events(bench: &mut Bench) -> Vec<GroupEvent> {
 
 #[test]
 fn a_batch_ends_before_the_first_frame_that_is_not_the_next_complete_message() {
-    let front = encode(&[message(7, 3), message(8, 0)]);
+    let front = encoded(&[message(7, 3), message(8, 0)]);
     let request = GroupFrame { kind: GroupFrameKind::Request, ..message(9, 1) };
     let others = [message(8, 1), message(10, 1), message(9, 1 << 20), request];
-    let cut = encode(&[message(9, 5)])[..17].to_vec();
-    for rest in others.map(|frame| encode(&[frame])).into_iter().chain([cut, vec![0xff; 20]]) {
+    let cut = encoded(&[message(9, 5)])[..17].to_vec();
+    for rest in others.map(|frame| encoded(&[frame])).into_iter().chain([cut, vec![0xff; 20]]) {
         let batch = GroupRun::find(&[&front[..], &rest].concat()).unwrap();
         assert_eq!((batch.length(), batch.payload_bytes()), (front.len(), 3));
     }
@@ -53,13 +49,12 @@ fn a_batch_gives_the_events_and_the_acknowledgement_of_its_frames() {
     let frames = [message(1, 100), message(2, 0), message(3, 70_000)];
     let ((mut single, _, token), (mut together, group, _)) = (receiver(), receiver());
     for frame in frames.clone() {
-        let flow = single.engine.handle_group_frame(single.now, token, frame);
-        assert_eq!(flow, GroupFlow::Continue);
+        deliver(&mut single, token, frame);
     }
     let batch = batch_of(&frames);
     let (of_group, sender) = together.engine.handle_group_run(token, batch).unwrap();
     assert_eq!(of_group, group);
-    assert!(batch.events(sender, encode(&frames)).eq(events(&mut single)));
+    assert!(batch.events(sender, encoded(&frames)).eq(events(&mut single)));
     assert_eq!(together.engine.stats(), single.engine.stats());
     let ack = together.engine.next_group_frame(token).unwrap();
     assert_eq!((ack.kind, ack.number), (GroupFrameKind::Ack, 3));
@@ -73,8 +68,7 @@ fn a_batch_is_refused_if_it_is_not_next_or_would_overtake_an_event() {
     };
     assert!(!accepts(&mut bench, token, 0) && !accepts(&mut bench, token, 2));
     assert!(!accepts(&mut bench, token + 1, 1), "no such connection");
-    let flow = bench.engine.handle_group_frame(bench.now, token, message(1, 1));
-    assert_eq!(flow, GroupFlow::Continue);
+    deliver(&mut bench, token, message(1, 1));
     assert!(!accepts(&mut bench, token, 2), "the first message is still a notice");
     events(&mut bench);
     assert!(accepts(&mut bench, token, 2));

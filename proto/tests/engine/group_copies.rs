@@ -2,24 +2,16 @@
 
 use std::time::Duration;
 
-use crate::groups::{chat, chat_with, ids, open};
-use crate::support::{Bench, PEER, member};
-use seafoam_proto::wire::{Carrier, MemberRecord, Message, Packet, PacketWriter, Record, Status};
+use crate::groups::{accept, chat, chat_with, connecting, encoded, frame, ids, open_chat};
+use crate::support::{Bench, PEER, datagram, decode, member, millis, seconds, xorshift};
+use seafoam_proto::GroupFrameKind::{Ack, Answer, Refusal, Request, Want};
+use seafoam_proto::wire::{MemberRecord, Message, Packet, Record, Status};
 use seafoam_proto::{
-    GroupAction, GroupEvent, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, Notice,
-    Transmit, hash, limits,
+    GroupEvent, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, Notice, Transmit, limits,
 };
 
 /// The epoch of the connections that `open` opens.
 const EPOCH: u64 = 5;
-
-fn frame(kind: GroupFrameKind, number: u64, payload: &[u8]) -> GroupFrame {
-    GroupFrame { kind, number, payload: payload.into() }
-}
-
-fn encoded(frames: &[GroupFrame]) -> Vec<u8> {
-    frames.iter().flat_map(|frame| [&frame.head(), &*frame.payload].concat()).collect()
-}
 
 fn decoded(mut bytes: &[u8]) -> Vec<GroupFrame> {
     let mut frames = Vec::new();
@@ -32,20 +24,18 @@ fn decoded(mut bytes: &[u8]) -> Vec<GroupFrame> {
 }
 
 fn receive(bench: &mut Bench, from: &str, message: &Message, payload: &[u8]) {
-    let mut bytes = Vec::new();
-    let tag = hash::cluster_tag("seafoam");
-    let mut packet = PacketWriter::new(&mut bytes, tag, message, 65_000);
-    for piece in payload.chunks(1024) {
-        assert!(packet.push(&Record::Piece(piece.into())));
-    }
-    bench.engine.handle_datagram(bench.now, from.parse().unwrap(), &bytes);
+    let pieces = Vec::from_iter(payload.chunks(1024).map(|piece| Record::Piece(piece.into())));
+    bench.engine.handle_datagram(bench.now, from.parse().unwrap(), &datagram(message, &pieces));
+}
+
+fn copy_header(epoch: u64, acknowledged: u64) -> Message {
+    let (from, to) = ids();
+    Message::GroupCopy { from, to, epoch, acknowledged }
 }
 
 /// Passes frames of the other member to the node in a datagram.
 fn copy(bench: &mut Bench, epoch: u64, frames: &[GroupFrame]) {
-    let (from, to) = ids();
-    let message = Message::GroupCopy { from, to, epoch, acknowledged: 0 };
-    receive(bench, PEER, &message, &[b"\x04chat", &*encoded(frames)].concat());
+    receive(bench, PEER, &copy_header(epoch, 0), &[b"\x04chat", &*encoded(frames)].concat());
 }
 
 fn events(bench: &mut Bench) -> Vec<GroupEvent> {
@@ -63,8 +53,7 @@ fn sent(bench: &mut Bench) -> Vec<(u64, Vec<GroupFrame>)> {
     let mut all = Vec::new();
     while let Some(transmit) = bench.engine.poll_transmit() {
         let Transmit::Datagram { bytes, .. } = transmit else { continue };
-        let packet = Packet::decode(&bytes, hash::cluster_tag("seafoam"), Carrier::Datagram);
-        let Packet { message, records, .. } = packet.unwrap();
+        let Packet { message, records, .. } = decode(&bytes);
         let payload = records.flatten().find_map(|record| match record {
             Record::Piece(piece) => Some(piece),
             _ => None,
@@ -89,25 +78,24 @@ fn request_id(events: &[GroupEvent]) -> u64 {
 #[test]
 fn a_copy_is_delivered_once_and_its_answer_is_repeated() {
     let (mut bench, _) = chat();
-    let question = frame(GroupFrameKind::Request, 1, b"load?");
+    let question = frame(Request, 1, b"load?");
     copy(&mut bench, EPOCH, std::slice::from_ref(&question));
     let id = request_id(&events(&mut bench));
     assert_eq!(sent(&mut bench), [], "the answer acknowledges the request");
     copy(&mut bench, EPOCH, std::slice::from_ref(&question));
     assert_eq!((events(&mut bench), sent(&mut bench)), (vec![], vec![(1, vec![])]));
 
-    let answer = frame(GroupFrameKind::Answer, 1, b"7");
+    let answer = frame(Answer, 1, b"7");
     bench.engine.reply(bench.now, id, Ok(b"7"[..].into())).unwrap();
     assert_eq!(sent(&mut bench), [(1, vec![answer.clone()])]);
-    copy(&mut bench, EPOCH, &[frame(GroupFrameKind::Want, 1, b"")]);
+    copy(&mut bench, EPOCH, &[want(1)]);
     assert_eq!(sent(&mut bench), [(1, vec![answer.clone()])]);
 
-    let (peer, me) = ids();
-    let token = open(&mut bench, peer, me, "chat").unwrap();
+    let token = open_chat(&mut bench);
     let flow = bench.engine.handle_group_frame(bench.now, token, question);
     assert_eq!((flow, events(&mut bench)), (GroupFlow::Continue, vec![]));
     let kinds = std::iter::from_fn(|| bench.engine.next_group_frame(token)).map(|it| it.kind);
-    assert!(kinds.eq([GroupFrameKind::Ack, GroupFrameKind::Answer]), "the connection has all");
+    assert!(kinds.eq([Ack, Answer]), "the connection has all");
 }
 
 #[test]
@@ -123,14 +111,14 @@ fn a_copy_cannot_leave_out_a_number_or_return_to_an_earlier_numbering() {
 
     let (from, to) = ids();
     let wrong = Message::GroupCopy { from, to: to ^ 1, epoch: EPOCH, acknowledged: 0 };
-    let right = Message::GroupCopy { from, to, epoch: EPOCH, acknowledged: 0 };
+    let right = copy_header(EPOCH, 0);
     let payload = [b"\x04chat", &*encoded(&[message(2)])].concat();
     receive(&mut bench, PEER, &wrong, &payload);
     receive(&mut bench, "127.0.0.1:2001", &right, &payload);
     assert_eq!(events(&mut bench), [], "another receiver, and a stranger's address");
     receive(&mut bench, PEER, &right, &payload[..payload.len() - 1]);
     receive(&mut bench, PEER, &right, b"\x05chat");
-    assert_eq!((events(&mut bench), bench.engine.stats().dropped_malformed), (vec![], 2));
+    assert_eq!((events(&mut bench), bench.stats().dropped_malformed), (vec![], 2));
     receive(&mut bench, PEER, &right, &payload);
     assert_eq!(events(&mut bench).len(), 1);
     copy(&mut bench, EPOCH + 1, &[message(1), message(2)]);
@@ -154,14 +142,6 @@ fn a_program_without_room_gets_no_copies() {
     assert_eq!(events(&mut bench).len(), 1, "the program has read");
 }
 
-/// Returns the token of the connection that the node wants to open.
-fn connecting(bench: &mut Bench) -> Option<u64> {
-    std::iter::from_fn(|| bench.engine.poll_group_action()).find_map(|action| match action {
-        GroupAction::Connect { token, .. } => Some(token),
-        _ => None,
-    })
-}
-
 #[test]
 fn one_small_message_does_not_wait_for_a_connection() {
     let send = |bench: &mut Bench, group, length| {
@@ -173,7 +153,7 @@ fn one_small_message_does_not_wait_for_a_connection() {
         let (mut bench, group) = chat();
         let connects = lengths.iter().map(|length| send(&mut bench, group, *length));
         assert_eq!(connects.last(), Some(connects_at_once), "{lengths:?}");
-        sent_within(&mut bench, Duration::from_millis(40));
+        sent_within(&mut bench, millis(40));
         assert_eq!(connecting(&mut bench).is_some(), !connects_at_once, "{lengths:?}");
     }
 }
@@ -196,13 +176,13 @@ fn a_request_is_repeated_until_it_is_answered() {
     let (mut bench, group) = chat();
     sent(&mut bench);
     let ask = |bench: &mut Bench, ticket| {
-        let until = (ticket, Duration::from_secs(600));
+        let until = (ticket, seconds(600));
         bench.engine.ask_group(bench.now, (group, None), &b"load?"[..].into(), until).unwrap();
     };
     ask(&mut bench, 1);
-    let question = frame(GroupFrameKind::Request, 1, b"load?");
+    let question = frame(Request, 1, b"load?");
     assert_eq!(sent(&mut bench), [(0, vec![question.clone()])], "no connection is open");
-    let again = sent_within(&mut bench, Duration::from_millis(100));
+    let again = sent_within(&mut bench, millis(100));
     assert_eq!(again.first(), Some(&(40, vec![question])));
 
     // The receiver has the request, but its program takes its time.
@@ -211,42 +191,36 @@ fn a_request_is_repeated_until_it_is_answered() {
     let epoch = epoch_of_last_copy(&mut bench);
     let copied = Message::GroupCopied { from, to, epoch, delivered: 1 };
     receive(&mut bench, PEER, &copied, &[]);
-    let slow = sent_within(&mut bench, Duration::from_millis(800));
-    let want = frame(GroupFrameKind::Want, 1, b"");
-    assert!((2..6).contains(&slow.len()), "the interval doubles: {slow:?}");
-    assert!(slow.iter().all(|(_, frames)| *frames == [want.clone()]), "{slow:?}");
+    let slow = sent_within(&mut bench, millis(800));
 
-    receive(&mut bench, PEER, &copied, &encoded(&[frame(GroupFrameKind::Answer, 1, b"7")]));
+    assert!((2..6).contains(&slow.len()), "the interval doubles: {slow:?}");
+    assert!(slow.iter().all(|(_, frames)| *frames == [want(1)]), "{slow:?}");
+
+    receive(&mut bench, PEER, &copied, &encoded(&[frame(Answer, 1, b"7")]));
     let answers = events(&mut bench);
     assert!(
         matches!(&answers[..], [GroupEvent::Answer { bytes, .. }] if **bytes == *b"7"),
         "{answers:?}"
     );
-    assert_eq!(sent_within(&mut bench, Duration::from_millis(300)), []);
+    assert_eq!(sent_within(&mut bench, millis(300)), []);
 
-    let mut opened = Vec::new();
-    let message = Message::GroupOpened { from, delivered: 1 };
-    let tag = hash::cluster_tag("seafoam");
-    seafoam_proto::wire::FrameWriter::new(&mut opened, tag, &message, 2048).finish();
-    assert!(bench.engine.group_connected(bench.now, token, &Ok(opened)));
+    accept(&mut bench, token, 1);
     ask(&mut bench, 2);
     assert_eq!(sent(&mut bench), [], "the connection is open");
-    let late = sent_within(&mut bench, Duration::from_millis(50));
-    assert_eq!(late, [(40, vec![frame(GroupFrameKind::Request, 2, b"load?")])]);
+    let late = sent_within(&mut bench, millis(50));
+    assert_eq!(late, [(40, vec![frame(Request, 2, b"load?")])]);
 }
 
 fn want(number: u64) -> GroupFrame {
-    frame(GroupFrameKind::Want, number, b"")
+    frame(Want, number, b"")
 }
 
 /// Passes the reply to a poll to the node, and lets it react.
 fn reply_to_poll(bench: &mut Bench, acknowledged: u64, lacks: &[GroupFrame]) -> Vec<GroupFrame> {
-    let (from, to) = ids();
-    let message = Message::GroupCopy { from, to, epoch: EPOCH, acknowledged };
     let payload = [b"\x04chat", &*encoded(&[want(0)]), &*encoded(lacks)].concat();
-    receive(bench, PEER, &message, &payload);
+    receive(bench, PEER, &copy_header(EPOCH, acknowledged), &payload);
     let answers = sent(bench).into_iter().flat_map(|(_, frames)| frames).collect();
-    sent_within(bench, Duration::from_millis(20));
+    sent_within(bench, millis(20));
     answers
 }
 
@@ -254,15 +228,15 @@ fn reply_to_poll(bench: &mut Bench, acknowledged: u64, lacks: &[GroupFrame]) -> 
 fn a_node_that_leaves_waits_for_delayed_requests_and_until_its_answers_have_arrived() {
     let (mut bench, group) = chat_with("chat ~");
     bench.engine.leave_group(bench.now, group);
-    let polls = sent_within(&mut bench, Duration::from_millis(300));
+    let polls = sent_within(&mut bench, millis(300));
     assert!(polls.len() > 5 && polls.iter().all(|(_, frames)| frames.is_empty()), "{polls:?}");
-    copy(&mut bench, EPOCH, &[frame(GroupFrameKind::Request, 1, b"load?")]);
+    copy(&mut bench, EPOCH, &[frame(Request, 1, b"load?")]);
     let id = request_id(&events(&mut bench));
     bench.engine.reply(bench.now, id, Ok(b"7"[..].into())).unwrap();
-    sent_within(&mut bench, Duration::from_millis(260));
+    sent_within(&mut bench, millis(260));
     assert_eq!(events(&mut bench), []);
 
-    let answer = frame(GroupFrameKind::Answer, 1, b"7");
+    let answer = frame(Answer, 1, b"7");
     assert_eq!(reply_to_poll(&mut bench, 1, &[want(1)]), std::slice::from_ref(&answer));
     assert_eq!(events(&mut bench), [GroupEvent::Closed { error: None }]);
     bench.engine.group_read_to_end(bench.now, group);
@@ -282,7 +256,7 @@ fn a_poll_is_answered_when_the_leave_is_known_and_nothing_is_queued() {
         sent(bench)
     };
     assert_eq!(poll(&mut bench), []);
-    let until = (1, Duration::from_secs(600));
+    let until = (1, seconds(600));
     bench.engine.ask_group(bench.now, (group, None), &b"load?"[..].into(), until).unwrap();
     let ((from, to), epoch) = (ids(), epoch_of_last_copy(&mut bench));
     // Version 2 of its tags, without groups.
@@ -292,7 +266,7 @@ fn a_poll_is_answered_when_the_leave_is_known_and_nothing_is_queued() {
     let copied = Message::GroupCopied { from, to, epoch, delivered: 1 };
     receive(&mut bench, PEER, &copied, &[]);
     assert_eq!(poll(&mut bench), [(1, vec![want(0), want(1)])]);
-    receive(&mut bench, PEER, &copied, &encoded(&[frame(GroupFrameKind::Answer, 1, b"7")]));
+    receive(&mut bench, PEER, &copied, &encoded(&[frame(Answer, 1, b"7")]));
     assert_eq!(poll(&mut bench), [(1, vec![want(0)])]);
 }
 
@@ -302,10 +276,10 @@ fn a_node_that_only_sends_drops_messages_and_refuses_requests() {
     bench.engine.abandon_group(bench.now, group);
     bench.engine.join_group_for_sending(bench.now, "chat").unwrap();
     events(&mut bench);
-    let frames = [frame(GroupFrameKind::Message, 1, b"1"), frame(GroupFrameKind::Request, 2, b"2")];
+    let frames = [frame(GroupFrameKind::Message, 1, b"1"), frame(Request, 2, b"2")];
     copy(&mut bench, EPOCH, &frames);
     assert_eq!(events(&mut bench), []);
-    let refusal = frame(GroupFrameKind::Refusal, 2, b"it has joined the group only to send");
+    let refusal = frame(Refusal, 2, b"it has joined the group only to send");
     assert_eq!(sent(&mut bench).last(), Some(&(2, vec![refusal])));
 }
 
@@ -316,8 +290,7 @@ fn epoch_of_last_copy(bench: &mut Bench) -> u64 {
         bench.engine.handle_timeout(bench.now);
         while let Some(transmit) = bench.engine.poll_transmit() {
             let Transmit::Datagram { bytes, .. } = transmit else { continue };
-            let packet = Packet::decode(&bytes, hash::cluster_tag("seafoam"), Carrier::Datagram);
-            if let Message::GroupCopy { epoch, .. } = packet.unwrap().message {
+            if let Message::GroupCopy { epoch, .. } = decode(&bytes).message {
                 return epoch;
             }
         }
@@ -330,12 +303,10 @@ fn random_copies_deliver_each_number_once_and_fill_no_memory() {
     let mut word = 0x9e37_79b9_7f4a_7c15_u64;
     let mut next = 1_u64;
     for _ in 0..20_000 {
-        word ^= word << 13;
-        word ^= word >> 7;
-        word ^= word << 17;
+        word = xorshift(word);
         let first = (next + (word >> 8 & 3)).saturating_sub(2);
         let frames = (0..word & 3).map(|offset| {
-            use GroupFrameKind::{Ack, Message, Request, State, Want};
+            use GroupFrameKind::{Message, State};
             let kinds = [Message, Message, Request, Request, Request, State, Want, Ack];
             let kind = kinds[(word >> (16 + 3 * offset) & 7) as usize];
             frame(kind, first + offset, &(first + offset).to_le_bytes())
@@ -345,9 +316,7 @@ fn random_copies_deliver_each_number_once_and_fill_no_memory() {
             let place = (word >> 32) as usize % payload.len();
             payload.truncate(place);
         }
-        let (from, to) = ids();
-        let message = Message::GroupCopy { from, to, epoch: EPOCH, acknowledged: 0 };
-        receive(&mut bench, PEER, &message, &payload);
+        receive(&mut bench, PEER, &copy_header(EPOCH, 0), &payload);
         for event in events(&mut bench) {
             assert_eq!(event.payload(), Some(&next.to_le_bytes()[..]), "in order and once");
             next += 1;
@@ -358,7 +327,7 @@ fn random_copies_deliver_each_number_once_and_fill_no_memory() {
         bench.engine.group_read(group, 8 + limits::GROUP_ITEM_BYTES);
         assert!(sent(&mut bench).len() < 6);
     }
-    assert!(next > 1000 && bench.engine.stats().dropped_malformed > 1000, "{next}");
+    assert!(next > 1000 && bench.stats().dropped_malformed > 1000, "{next}");
     for size in bench.engine.sizes() {
         assert!(size.now <= size.most, "{}: {} of {}", size.name, size.now, size.most);
     }

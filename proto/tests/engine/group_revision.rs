@@ -1,33 +1,22 @@
 //! What versions 0.2.0 and 0.3.0 add to the frames of groups, and that earlier members get none of it.
 
-use std::time::Duration;
-
-use crate::groups::{chat_at, chat_with, ids, open};
-use crate::support::{Bench, member};
+use crate::groups::{accept, chat_at, chat_with, deliver, frame, open_chat};
+use crate::support::{Bench, member, millis};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
 use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
-use seafoam_proto::wire::{self, FrameWriter, MAX_FRAME_BYTES};
-use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Transmit, hash};
+use seafoam_proto::wire::{self};
+use seafoam_proto::{GroupAction, GroupFrame, GroupFrameKind, Transmit};
 
 const REVISION_3: &str = "chat & ; ~";
 const CURRENT: &str = "chat & ~";
 const RELEASED: &str = "chat ~";
 
-fn wait(bench: &mut Bench, millis: u64) {
-    bench.now = bench.now + Duration::from_millis(millis);
-    bench.engine.handle_timeout(bench.now);
-}
-
 /// Accepts the connection that the node opens.
-fn accept(bench: &mut Bench) -> u64 {
+fn accept_next(bench: &mut Bench) -> u64 {
     let Some(GroupAction::Connect { token, .. }) = bench.engine.poll_group_action() else {
         panic!("the node opens no connection")
     };
-    let (mut response, opened) =
-        (Vec::new(), wire::Message::GroupOpened { from: ids().0, delivered: 0 });
-    FrameWriter::new(&mut response, hash::cluster_tag("seafoam"), &opened, MAX_FRAME_BYTES)
-        .finish();
-    assert!(bench.engine.group_connected(bench.now, token, &Ok(response)));
+    accept(bench, token, 0);
     token
 }
 
@@ -37,15 +26,20 @@ fn written(bench: &mut Bench, token: u64) -> Vec<GroupFrame> {
     frames
 }
 
-fn frame(kind: GroupFrameKind, number: u64, payload: &[u8]) -> GroupFrame {
-    GroupFrame { kind, number, payload: payload.into() }
+/// Passes empty frames to the node. Before each one, its driver does all that is due.
+fn receive(bench: &mut Bench, token: u64, frames: [(GroupFrameKind, u64); 3]) {
+    for (kind, number) in frames {
+        written(bench, token);
+        while bench.engine.poll_group_action().is_some() {}
+        deliver(bench, token, frame(kind, number, b""));
+    }
 }
 
 #[test]
 fn the_first_short_message_to_a_new_member_opens_a_connection_immediately() {
     let (mut bench, group) = chat_with(CURRENT);
     bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
-    let token = accept(&mut bench);
+    let token = accept_next(&mut bench);
     assert_eq!(written(&mut bench, token), [frame(Message, 1, b"")]);
 }
 
@@ -54,7 +48,7 @@ fn a_sender_allows_delays_only_while_no_call_waits() {
     for (roles, permits) in [(CURRENT, [vec![1], vec![0]]), (RELEASED, [vec![], vec![]])] {
         let (mut bench, group) = chat_with(roles);
         bench.engine.post_to_group(bench.now, group, &vec![[].into(); 20]).unwrap();
-        let token = accept(&mut bench);
+        let token = accept_next(&mut bench);
         let posted = written(&mut bench, token);
         bench.engine.send_to_group(bench.now, (group, None), &[[].into()], 1).unwrap();
         let found = [posted, written(&mut bench, token)].map(|frames| {
@@ -73,13 +67,8 @@ fn a_receiver_with_a_permit_acknowledges_once_per_interval() {
 #[test]
 fn a_sender_that_leaves_gets_its_acknowledgement_immediately() {
     let (mut bench, _) = chat_with(CURRENT);
-    let token = open(&mut bench, ids().0, ids().1, "chat").unwrap();
-    for (kind, number) in [(Want, 1), (Message, 1), (Message, 2)] {
-        written(&mut bench, token);
-        while bench.engine.poll_group_action().is_some() {}
-        let flow = bench.engine.handle_group_frame(bench.now, token, frame(kind, number, b""));
-        assert_eq!(flow, GroupFlow::Continue);
-    }
+    let token = open_chat(&mut bench);
+    receive(&mut bench, token, [(Want, 1), (Message, 1), (Message, 2)]);
     assert_eq!(bench.engine.poll_group_action(), None);
     let tags = Some([2, 0, 0, 0, 0, 0, 3, 0, b'&', b' ', b'~'][..].into()); // no group
     bench.meet(&wire::MemberRecord { tags, ..member("peer", wire::Status::Alive, 1) });
@@ -87,20 +76,21 @@ fn a_sender_that_leaves_gets_its_acknowledgement_immediately() {
     assert_eq!(written(&mut bench, token), [frame(Ack, 2, b"")]);
 }
 
-fn check_interval(sender: &str, millis: u64) {
+fn check_interval(sender: &str, interval_millis: u64) {
     let (mut bench, _) = chat_at(sender, CURRENT);
-    let token = open(&mut bench, ids().0, ids().1, "chat").unwrap();
+    let token = open_chat(&mut bench);
     written(&mut bench, token);
-    let mut step = |received: Option<GroupFrame>, millis| {
-        let flow = received.map(|it| bench.engine.handle_group_frame(bench.now, token, it));
-        assert!(flow.is_none_or(|flow| flow == GroupFlow::Continue));
-        wait(&mut bench, millis);
+    let mut step = |received: Option<GroupFrame>, later_millis| {
+        if let Some(frame) = received {
+            deliver(&mut bench, token, frame);
+        }
+        bench.jump(millis(later_millis));
         bench.engine.poll_group_action().map_or(vec![], |_| written(&mut bench, token))
     };
     assert_eq!(step(Some(frame(Want, 1, b"")), 0), []);
     assert_eq!(step(Some(frame(Message, 1, b"")), 0), [frame(Ack, 1, b"")]);
     assert_eq!(step(Some(frame(Message, 2, b"")), 0), []);
-    assert_eq!(step(Some(frame(Message, 3, b"")), millis - 1), []);
+    assert_eq!(step(Some(frame(Message, 3, b"")), interval_millis - 1), []);
     assert_eq!(step(None, 1), [frame(Ack, 3, b"")]);
     assert_eq!(step(Some(frame(Message, 4, &[0; 1 << 18])), 0), [frame(Ack, 4, b"")]);
     assert_eq!(step(Some(frame(Message, 5, b"")), 0), []);
@@ -112,7 +102,7 @@ fn check_interval(sender: &str, millis: u64) {
 fn no_post_of_a_tight_loop_waits_for_a_timer() {
     let (mut bench, group) = chat_with(CURRENT);
     bench.engine.subject_call(bench.now, group, SubjectCall::Watch { pattern: "a" }).unwrap();
-    let (token, message) = (accept(&mut bench), SubjectMessage::new("a", b"").unwrap());
+    let (token, message) = (accept_next(&mut bench), SubjectMessage::new("a", b"").unwrap());
     for _ in 0..100 {
         written(&mut bench, token);
         bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
@@ -125,15 +115,15 @@ fn the_last_post_of_a_stream_is_copied_as_early_as_a_single_one() {
     const LAST: &[u8] = b"the last post";
     let (mut bench, group) = chat_at("127.0.0.2:2000", REVISION_3);
     bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
-    let token = accept(&mut bench);
+    let token = accept_next(&mut bench);
     for _ in 1..50 {
         bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
     }
     let ack = frame(Ack, written(&mut bench, token).pop().unwrap().number, b"");
-    assert_eq!(bench.engine.handle_group_frame(bench.now, token, ack), GroupFlow::Continue);
+    deliver(&mut bench, token, ack);
     bench.engine.post_to_group(bench.now, group, &[LAST.into()]).unwrap();
     let millis_until_copy = (1..1000).find(|_| {
-        wait(&mut bench, 1);
+        bench.jump(millis(1));
         std::iter::from_fn(|| bench.engine.poll_transmit()).any(|transmit| {
             let Transmit::Datagram { bytes, .. } = transmit else { return false };
             bytes.windows(LAST.len()).any(|part| part == LAST)
@@ -145,20 +135,13 @@ fn the_last_post_of_a_stream_is_copied_as_early_as_a_single_one() {
 #[test]
 fn a_receiver_that_leaves_delays_no_acknowledgement() {
     let (mut bench, group) = chat_with(REVISION_3);
-    let token = open(&mut bench, ids().0, ids().1, "chat").unwrap();
-    let receive = |bench: &mut Bench, frames: [(GroupFrameKind, u64); 3]| {
-        for (kind, number) in frames {
-            written(bench, token);
-            while bench.engine.poll_group_action().is_some() {}
-            let flow = bench.engine.handle_group_frame(bench.now, token, frame(kind, number, b""));
-            assert_eq!(flow, GroupFlow::Continue);
-        }
-    };
-    receive(&mut bench, [(Want, 1), (Message, 1), (Message, 2)]);
+    let token = open_chat(&mut bench);
+
+    receive(&mut bench, token, [(Want, 1), (Message, 1), (Message, 2)]);
     assert_eq!(bench.engine.poll_group_action(), None);
     bench.engine.leave_group(bench.now, group);
     assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
-    receive(&mut bench, [(Want, 1), (Message, 3), (Message, 4)]);
+    receive(&mut bench, token, [(Want, 1), (Message, 3), (Message, 4)]);
     assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
 }
 
@@ -176,8 +159,8 @@ fn a_released_member_gets_messages_to_subjects_only_on_demand_and_without_the_su
             bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
             bench.engine.subject_call(bench.now, group, SubjectCall::IncludeOlderMembers).unwrap();
         }
-        wait(&mut bench, 40);
-        let token = accept(&mut bench);
+        bench.jump(millis(40));
+        let token = accept_next(&mut bench);
         assert_eq!(written(&mut bench, token), expected);
     }
 }

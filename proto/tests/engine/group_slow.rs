@@ -3,13 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::groups::{chat, chat_with, ids, open};
-use crate::support::{Bench, me};
-use seafoam_proto::wire::{FrameWriter, MAX_FRAME_BYTES, Message};
-use seafoam_proto::{
-    GroupAction, GroupEvent, GroupFlow, GroupFrame, GroupFrameKind, LogLevel, NodeStatus, Notice,
-    hash, limits,
-};
+use crate::groups::{accept, chat, chat_with, connecting, deliver, frame, open_chat};
+use crate::support::{Bench, me, millis, seconds};
+use seafoam_proto::GroupFrameKind::{Ack, Full};
+use seafoam_proto::{GroupEvent, GroupFlow, GroupFrameKind, LogLevel, NodeStatus, Notice, limits};
 
 const MIB: usize = 1 << 20;
 
@@ -25,29 +22,17 @@ impl Sender {
     fn new() -> Self {
         let (mut bench, group) = chat_with("chat ~");
         bench.engine.send_to_group(bench.now, (group, None), &[vec![0; 5000].into()], 0).unwrap();
-        let token =
-            std::iter::from_fn(|| bench.engine.poll_group_action()).find_map(|it| match it {
-                GroupAction::Connect { token, .. } => Some(token),
-                _ => None,
-            });
-        let (peer, _) = ids();
-        let mut answer = Vec::new();
-        let message = Message::GroupOpened { from: peer, delivered: 0 };
-        let tag = hash::cluster_tag("seafoam");
-        FrameWriter::new(&mut answer, tag, &message, MAX_FRAME_BYTES).finish();
-        let connection = token.expect("a long message needs a connection");
-        assert!(bench.engine.group_connected(bench.now, connection, &Ok(answer)));
+        let connection = connecting(&mut bench).expect("a long message needs a connection");
+        accept(&mut bench, connection, 0);
         let mut sender = Self { bench, group, connection, tickets: 0 };
-        sender.receive(GroupFrameKind::Ack, 1);
+        sender.receive(Ack, 1);
         assert_eq!(sender.outcomes(), [(0, 1, 0)]);
         sender
     }
 
     /// The other member sends a frame about the message with this number.
     fn receive(&mut self, kind: GroupFrameKind, number: u64) {
-        let frame = GroupFrame { kind, number, payload: Arc::default() };
-        let flow = self.bench.engine.handle_group_frame(self.bench.now, self.connection, frame);
-        assert_eq!(flow, GroupFlow::Continue);
+        deliver(&mut self.bench, self.connection, frame(kind, number, b""));
     }
 
     fn publish(&mut self, length: usize, timeout: Option<Duration>) -> u64 {
@@ -56,11 +41,6 @@ impl Sender {
         let call = (self.tickets, timeout);
         self.bench.engine.send_to_group_within(self.bench.now, to, &payload, call).unwrap();
         self.tickets
-    }
-
-    fn wait(&mut self, millis: u64) {
-        self.bench.now = self.bench.now + Duration::from_millis(millis);
-        self.bench.engine.handle_timeout(self.bench.now);
     }
 
     /// The groups from which the program of the other member does not read.
@@ -95,50 +75,50 @@ impl Sender {
 fn calls_wait_a_tenth_of_a_second_for_a_program_that_does_not_read() {
     let mut sender = Sender::new();
     let first = sender.publish(100, None);
-    sender.wait(90);
+    sender.bench.jump(millis(90));
     assert_eq!(sender.outcomes(), [], "the network can be slow");
-    sender.receive(GroupFrameKind::Full, 1);
-    sender.wait(70);
+    sender.receive(Full, 1);
+    sender.bench.jump(millis(70));
     assert_eq!(sender.outcomes(), []);
-    sender.wait(10);
+    sender.bench.jump(millis(10));
     assert_eq!(sender.outcomes(), [(first, 0, 1)]);
-    sender.wait(920);
+    sender.bench.jump(millis(920));
     assert!(sender.outcomes().is_empty());
     let warnings: Vec<_> = sender.bench.logged.iter().map(|(_, text)| text).collect();
     let [returned, stuck] = &warnings[..] else { panic!("{warnings:?}") };
     assert!(returned.contains(r#""chat" returned without waiting for peer"#), "{returned}");
     assert!(stuck.contains(r#"peer has read nothing from the group "chat""#), "{stuck}");
-    assert_eq!(sender.bench.engine.stats().group_members_stuck, 1);
+    assert_eq!(sender.bench.stats().group_members_stuck, 1);
     assert_eq!(sender.stuck_groups(), ["chat"]);
     let second = sender.publish(100, None);
     assert_eq!(sender.outcomes(), [(second, 0, 1)], "after a second, calls do not wait at all");
     assert_eq!(sender.bench.logged.len(), 2, "the warning is not repeated for each call");
-    sender.receive(GroupFrameKind::Ack, 3);
+    sender.receive(Ack, 3);
     let third = sender.publish(100, None);
-    sender.wait(200);
+    sender.bench.jump(millis(200));
     assert_eq!(sender.outcomes(), [], "the program reads again");
-    sender.receive(GroupFrameKind::Ack, 4);
+    sender.receive(Ack, 4);
     assert_eq!(sender.outcomes(), [(third, 1, 0)]);
-    assert_eq!(sender.bench.engine.stats().group_members_stuck, 0);
+    assert_eq!(sender.bench.stats().group_members_stuck, 0);
     assert_eq!(sender.stuck_groups(), [""; 0]);
 }
 
 #[test]
 fn a_call_with_a_timeout_waits_that_long() {
     let mut sender = Sender::new();
-    sender.receive(GroupFrameKind::Full, 1);
-    let ticket = sender.publish(100, Some(Duration::from_secs(3)));
-    sender.wait(2900);
+    sender.receive(Full, 1);
+    let ticket = sender.publish(100, Some(seconds(3)));
+    sender.bench.jump(millis(2900));
     assert_eq!(sender.outcomes(), []);
-    sender.wait(100);
+    sender.bench.jump(millis(100));
     assert_eq!(sender.outcomes(), [(ticket, 0, 1)]);
 }
 
 #[test]
 fn a_member_misses_messages_once_too_much_waits_for_it_and_learns_how_many() {
     let mut sender = Sender::new();
-    sender.receive(GroupFrameKind::Full, 1);
-    sender.wait(1000);
+    sender.receive(Full, 1);
+    sender.bench.jump(millis(1000));
     let fits = limits::GROUP_QUEUE_BYTES / MIB - 1;
     for _ in 0..fits + 5 {
         sender.publish(MIB, None);
@@ -146,8 +126,8 @@ fn a_member_misses_messages_once_too_much_waits_for_it_and_learns_how_many() {
     assert!(
         sender.outcomes().iter().all(|(_, confirmed, missing)| (*confirmed, *missing) == (0, 1))
     );
-    assert_eq!(sender.bench.engine.stats().group_messages_missed, 5);
-    sender.receive(GroupFrameKind::Ack, 1 + fits as u64);
+    assert_eq!(sender.bench.stats().group_messages_missed, 5);
+    sender.receive(Ack, 1 + fits as u64);
     let frames: Vec<_> =
         std::iter::from_fn(|| sender.bench.engine.next_group_frame(sender.connection)).collect();
     let [missed] = &frames[..] else { panic!("{} frames", frames.len()) };
@@ -164,7 +144,7 @@ fn a_fast_sender_must_wait_for_a_program_that_reads() {
     assert_eq!(refused.code().word(), "busy");
     let posted = sender.bench.engine.post_to_group(now, sender.group, &payload);
     assert_eq!(posted.unwrap_err().code().word(), "busy");
-    assert_eq!(sender.bench.engine.stats().group_messages_missed, 0);
+    assert_eq!(sender.bench.stats().group_messages_missed, 0);
 }
 
 #[test]
@@ -179,23 +159,21 @@ fn pending_calls_within_the_limit_are_never_busy_although_earlier_ones_returned_
             sent += 1;
         }
         most = most.max((sent + 1 - acknowledged) * MIB);
-        sender.receive(GroupFrameKind::Full, acknowledged as u64);
-        sender.wait(80);
+        sender.receive(Full, acknowledged as u64);
+        sender.bench.jump(millis(80));
         acknowledged += 10;
-        sender.receive(GroupFrameKind::Ack, acknowledged as u64);
+        sender.receive(Ack, acknowledged as u64);
         returned += sender.outcomes().len();
     }
     assert!((limits::GROUP_QUEUE_BYTES..2 * limits::GROUP_QUEUE_BYTES).contains(&most), "{most}");
-    assert_eq!(sender.bench.engine.stats().group_messages_missed, 0);
+    assert_eq!(sender.bench.stats().group_messages_missed, 0);
 }
 
 /// Passes messages to a node whose program does not read. Returns the kinds of frames that it answers.
 fn fill(mut bench: Bench) -> (Bench, u64, Vec<GroupFrameKind>) {
-    let (peer, me) = ids();
-    let token = open(&mut bench, peer, me, "chat").unwrap();
+    let token = open_chat(&mut bench);
     for number in 1.. {
-        let (kind, payload) = (GroupFrameKind::Message, vec![0; MIB].into());
-        let frame = GroupFrame { kind, number, payload };
+        let frame = frame(GroupFrameKind::Message, number, &vec![0; MIB]);
         if let GroupFlow::Full(_) = bench.engine.handle_group_frame(bench.now, token, frame) {
             break;
         }
@@ -209,29 +187,25 @@ fn fill(mut bench: Bench) -> (Bench, u64, Vec<GroupFrameKind>) {
 fn a_node_reports_that_its_program_has_no_room() {
     let (bench, _) = chat_with("chat ~");
     let (mut bench, token, kinds) = fill(bench);
-    assert_eq!(kinds, [GroupFrameKind::Ack, GroupFrameKind::Full]);
-    let missed = |number, payload: &[u8]| GroupFrame {
-        kind: GroupFrameKind::Missed,
-        number,
-        payload: payload.into(),
-    };
+    assert_eq!(kinds, [Ack, Full]);
+
     let group = bench.engine.joined_group("chat").unwrap();
     bench.engine.group_read(group, 5 * MIB);
-    let flow = bench.engine.handle_group_frame(bench.now, token, missed(5, &9_u64.to_le_bytes()));
-    assert_eq!(flow, GroupFlow::Continue);
+    deliver(&mut bench, token, frame(GroupFrameKind::Missed, 5, &9_u64.to_le_bytes()));
     let mut notices = std::iter::from_fn(|| bench.engine.poll_notice());
     assert!(notices.any(|notice| matches!(
         notice,
         Notice::Group { event: GroupEvent::Lagged { missed: 9 }, .. }
     )));
-    let flow = bench.engine.handle_group_frame(bench.now, token, missed(6, b"9"));
+    let flow =
+        bench.engine.handle_group_frame(bench.now, token, frame(GroupFrameKind::Missed, 6, b"9"));
     assert_eq!(flow, GroupFlow::Close, "it is malformed");
 }
 
 #[test]
 fn a_member_of_the_first_version_gets_no_newer_frames() {
     let (bench, _) = chat();
-    assert_eq!(fill(bench).2, [GroupFrameKind::Ack]);
+    assert_eq!(fill(bench).2, [Ack]);
 }
 
 #[test]
@@ -244,10 +218,10 @@ fn a_message_to_one_member_counts_as_delivered_once_it_waits_for_its_program() {
     };
     send(1, 40);
     send(2, 40);
-    sender.receive(GroupFrameKind::Full, 1);
+    sender.receive(Full, 1);
     assert_eq!(sender.outcomes(), [], "more than the limit waits");
-    sender.receive(GroupFrameKind::Ack, 2);
+    sender.receive(Ack, 2);
     assert_eq!(sender.outcomes(), [(1, 1, 0)]);
-    sender.receive(GroupFrameKind::Full, 2);
+    sender.receive(Full, 2);
     assert_eq!(sender.outcomes(), [(2, 1, 0)]);
 }

@@ -1,16 +1,13 @@
 //! Group connections that are dead although TCP reports nothing, and those that only look so.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::time::Duration;
 
-use crate::groups::{chat_with, ids, open};
-use crate::support::{Bench, PEER};
+use crate::groups::{accept, chat_with, deliver, frame, ids, open_chat};
+use crate::support::{Bench, PEER, decode, millis, peer_id, seconds};
+use seafoam_proto::GroupFrameKind::{Ack, Full};
 use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::wire::{
-    Carrier, FrameWriter, MAX_FRAME_BYTES, MemberRecord, Message, Packet, Record, Status,
-};
-use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, hash};
+use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
+use seafoam_proto::{GroupAction, GroupFrameKind};
 
 /// A node that has written a long message to a connection. The other member responds to pings and
 /// accepts connections, but acknowledges nothing by itself.
@@ -37,20 +34,17 @@ impl Sender {
 
     /// Does the work of the driver and of the other member.
     fn drive(&mut self) {
-        let (tag, from, bench) = (hash::cluster_tag("seafoam"), ids().0, &mut self.bench);
+        let (from, bench) = (peer_id(), &mut self.bench);
         while let Some(action) = bench.engine.poll_group_action() {
             if let GroupAction::Connect { token, to, .. } = action {
-                let (mut answer, opened) =
-                    (Vec::new(), Message::GroupOpened { from, delivered: 0 });
-                FrameWriter::new(&mut answer, tag, &opened, MAX_FRAME_BYTES).finish();
-                assert!(bench.engine.group_connected(bench.now, token, &Ok(answer)));
+                accept(bench, token, 0);
                 assert_eq!(bench.engine.next_group_frame(token).map(|it| it.number), Some(1));
                 self.connection = token;
                 self.reconnects.push((bench.now.millis(), to));
             }
         }
         for (_, bytes) in std::mem::take(&mut bench.sent) {
-            let message = Packet::decode(&bytes, tag, Carrier::Datagram).unwrap().message;
+            let message = decode(&bytes).message;
             if let (Message::Ping { sequence, .. }, true) = (message, self.responds) {
                 let ack = Message::Ack { sequence, from, incarnation: self.peer.incarnation };
                 bench.hear(&self.peer.address.to_string(), &ack, &[]);
@@ -58,17 +52,15 @@ impl Sender {
         }
     }
 
-    fn run(&mut self, millis: u64) {
-        for _ in 0..millis / 50 {
-            self.bench.wait(Duration::from_millis(50));
+    fn run(&mut self, span_millis: u64) {
+        for _ in 0..span_millis / 50 {
+            self.bench.wait(millis(50));
             self.drive();
         }
     }
 
     fn receive(&mut self, kind: GroupFrameKind, number: u64) {
-        let frame = GroupFrame { kind, number, payload: Arc::default() };
-        let flow = self.bench.engine.handle_group_frame(self.bench.now, self.connection, frame);
-        assert_eq!(flow, GroupFlow::Continue);
+        deliver(&mut self.bench, self.connection, frame(kind, number, b""));
     }
 
     fn times(&self) -> Vec<u64> {
@@ -81,7 +73,7 @@ fn a_connection_without_acknowledgements_is_replaced_at_growing_intervals() {
     let mut sender = Sender::new(2000);
     sender.run(30_000);
     assert_eq!(sender.times(), [3500, 10_000, 22_500]);
-    sender.receive(GroupFrameKind::Ack, 1);
+    sender.receive(Ack, 1);
     sender.run(120_000);
     assert_eq!(sender.times().len(), 3, "nothing is owed any more");
 }
@@ -103,7 +95,7 @@ fn a_connection_is_replaced_when_either_address_changes() {
 #[test]
 fn a_slow_reader_causes_no_storm_of_connections() {
     let mut sender = Sender::new(2000);
-    sender.receive(GroupFrameKind::Full, 0);
+    sender.receive(Full, 0);
     sender.run(200_000);
     assert_eq!(sender.times(), [30_500, 91_000]);
 }
@@ -114,7 +106,7 @@ fn a_slow_transfer_keeps_its_connection() {
     for second in 0..20 {
         sender.run(1000);
         match second < 10 {
-            true => sender.receive(GroupFrameKind::Ack, 0), // the message is arriving
+            true => sender.receive(Ack, 0), // the message is arriving
             false => sender.bench.engine.group_frame_arriving(sender.connection), // a long answer is
         }
     }
@@ -128,18 +120,18 @@ fn a_slow_transfer_keeps_its_connection() {
 
 #[test]
 fn the_receiver_of_a_slow_transfer_repeats_its_acknowledgement() {
-    let ((mut bench, _), (peer, me)) = (chat_with("chat ~"), ids());
-    let token = open(&mut bench, peer, me, "chat").unwrap();
+    let (mut bench, _) = chat_with("chat ~");
+    let token = open_chat(&mut bench);
     assert_eq!(bench.engine.next_group_frame(token), None);
     bench.engine.group_frame_arriving(token);
     let frame = bench.engine.next_group_frame(token).unwrap();
-    assert_eq!((frame.kind, frame.number), (GroupFrameKind::Ack, 0));
+    assert_eq!((frame.kind, frame.number), (Ack, 0));
 }
 
 #[test]
 fn a_pause_of_either_process_is_no_stall() {
     let mut sender = Sender::new(2000);
-    sender.bench.now = sender.bench.now + Duration::from_secs(20);
+    sender.bench.skip(seconds(20));
     sender.run(1000);
     assert_eq!(sender.times(), [0; 0], "frames may have waited in the kernel");
 
@@ -153,7 +145,7 @@ fn a_pause_of_either_process_is_no_stall() {
 fn the_checks_of_an_idle_connection_resume_with_its_next_frame() {
     for has_moved in [false, true] {
         let mut sender = Sender::new(2000);
-        sender.receive(GroupFrameKind::Ack, 1);
+        sender.receive(Ack, 1);
         sender.run(1000);
         if has_moved {
             sender.bench.engine.move_to(sender.bench.now, "127.0.0.9:1000".parse().unwrap());
@@ -164,7 +156,7 @@ fn the_checks_of_an_idle_connection_resume_with_its_next_frame() {
         let group = bench.engine.joined_group("chat").unwrap();
         bench.engine.post_to_group(bench.now, group, &[vec![0; 2000].into()]).unwrap();
         sender.run(if has_moved { 0 } else { 3450 });
-        sender.bench.wait(Duration::from_millis(50));
+        sender.bench.wait(millis(50));
         assert_eq!(sender.bench.engine.group_route(token), None);
         assert_eq!(sender.bench.engine.has_group_stalled(token), !has_moved);
     }
@@ -177,7 +169,7 @@ fn only_progress_keeps_a_member_reachable_while_its_connections_are_replaced() {
         let mut sender = Sender::new(2000);
         for second in 1..=12 {
             if has_progress {
-                sender.receive(GroupFrameKind::Ack, 0);
+                sender.receive(Ack, 0);
             }
             sender.bench.engine.group_disconnected(sender.bench.now, sender.connection);
             sender.run(1000);
@@ -190,7 +182,7 @@ fn only_progress_keeps_a_member_reachable_while_its_connections_are_replaced() {
 #[test]
 fn a_member_is_reachable_while_its_own_long_message_delays_its_acknowledgements() {
     let mut sender = Sender::new(2000);
-    let incoming = open(&mut sender.bench, ids().0, ids().1, "chat").unwrap();
+    let incoming = open_chat(&mut sender.bench);
     for _ in 0..12 {
         sender.bench.engine.group_frame_arriving(incoming);
         sender.run(1000);

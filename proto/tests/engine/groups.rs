@@ -1,10 +1,8 @@
 //! The connections of groups: only members can open them, and only valid frames keep them open.
 
-use crate::support::{Bench, identity, me, member};
-use seafoam_proto::wire::{
-    FrameWriter, Identity, MAX_FRAME_BYTES, MemberRecord, Message, Record, Status,
-};
-use seafoam_proto::{GroupFlow, GroupFrame, GroupFrameKind, Notice, hash, limits};
+use crate::support::{Bench, alive, own_identity, peer_id, stream, xorshift};
+use seafoam_proto::wire::{MemberRecord, Message, Record};
+use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Notice, limits};
 
 /// A node in the group "chat", which knows another member of it, of the first version with groups.
 /// Returns the id of the group, too.
@@ -22,7 +20,7 @@ pub fn chat_at(address: &str, entries: &str) -> (Bench, u64) {
     let group = bench.engine.join_group(bench.now, "chat", false).unwrap();
     // Version 1, the empty key and the entries.
     let tags = [&[1, 0, 0, 0, 0, 0, entries.len() as u8, 0][..], entries.as_bytes()].concat();
-    let peer = member("peer", Status::Alive, 0);
+    let peer = alive("peer");
     let peer = MemberRecord { tags: Some(tags.into()), address: address.parse().unwrap(), ..peer };
     bench.hear(address, &Message::Gossip { from: ids().0 }, &[Record::Member(peer)]);
     assert_eq!(bench.engine.group_members(group).len(), 2);
@@ -31,19 +29,46 @@ pub fn chat_at(address: &str, entries: &str) -> (Bench, u64) {
 
 pub fn open(bench: &mut Bench, from: u32, to: u32, name: &str) -> Option<u64> {
     let message = Message::GroupOpen { from, to, epoch: 5, acknowledged: 0 };
-    let mut bytes = Vec::new();
-    let tag = hash::cluster_tag("seafoam");
-    let mut writer = FrameWriter::new(&mut bytes, tag, &message, MAX_FRAME_BYTES);
-    assert!(writer.push(&Record::Piece(name.as_bytes().into())));
-    writer.finish();
+    let bytes = stream(&message, &[Record::Piece(name.as_bytes().into())]);
     bench.engine.accept_group_connection(bench.now, &bytes).map(|(token, _)| token)
 }
 
 /// The short ids of the other member and of this node.
 pub fn ids() -> (u32, u32) {
-    let me = me();
-    let me = Identity::new(&me.name, me.generation, me.instance).unwrap();
-    (identity("peer").short_id(), me.short_id())
+    (peer_id(), own_identity().short_id())
+}
+
+/// Lets the other member open a connection, and returns its token.
+pub fn open_chat(bench: &mut Bench) -> u64 {
+    open(bench, ids().0, ids().1, "chat").unwrap()
+}
+
+/// Returns the token of the connection that the node wants to open.
+pub fn connecting(bench: &mut Bench) -> Option<u64> {
+    std::iter::from_fn(|| bench.engine.poll_group_action()).find_map(|action| match action {
+        GroupAction::Connect { token, .. } => Some(token),
+        _ => None,
+    })
+}
+
+/// Lets the other member accept a connection of the node.
+pub fn accept(bench: &mut Bench, token: u64, delivered: u64) {
+    let response = stream(&Message::GroupOpened { from: peer_id(), delivered }, &[]);
+    assert!(bench.engine.group_connected(bench.now, token, &Ok(response)));
+}
+
+pub fn frame(kind: GroupFrameKind, number: u64, payload: &[u8]) -> GroupFrame {
+    GroupFrame { kind, number, payload: payload.into() }
+}
+
+pub fn encoded(frames: &[GroupFrame]) -> Vec<u8> {
+    frames.iter().flat_map(|frame| [&frame.head(), &*frame.payload].concat()).collect()
+}
+
+/// Passes a frame to the node, which must be ready for the next one afterwards.
+#[track_caller]
+pub fn deliver(bench: &mut Bench, token: u64, frame: GroupFrame) {
+    assert_eq!(bench.engine.handle_group_frame(bench.now, token, frame), GroupFlow::Continue);
 }
 
 #[test]
@@ -57,7 +82,7 @@ fn a_connection_needs_a_member_and_a_group_that_exist() {
     assert!(open(&mut bench, peer, me, "chat").is_some());
 }
 
-fn frame(kind: u64, number: u64, length: usize) -> GroupFrame {
+fn numbered_frame(kind: u64, number: u64, length: usize) -> GroupFrame {
     let kind = [
         GroupFrameKind::Message,
         GroupFrameKind::Request,
@@ -66,7 +91,7 @@ fn frame(kind: u64, number: u64, length: usize) -> GroupFrame {
         GroupFrameKind::Answer,
         GroupFrameKind::Refusal,
     ][kind as usize % 6];
-    GroupFrame { kind, number, payload: vec![0; length].into() }
+    frame(kind, number, &vec![0; length])
 }
 
 #[test]
@@ -78,14 +103,12 @@ fn a_sender_with_random_frames_loses_its_connection_and_fills_no_memory() {
     for round in 0..300 {
         let token = open(&mut bench, peer, me, "chat").expect("a member may return");
         for _ in 0..100 {
-            word ^= word << 13;
-            word ^= word >> 7;
-            word ^= word << 17;
+            word = xorshift(word);
             // Most frames are in order. The others repeat or leave out a number, or have a kind that
             // only a receiver sends.
             let number = if word.is_multiple_of(37) { word >> 60 } else { next };
             let kind = if word.is_multiple_of(41) { word >> 20 } else { word >> 20 & 1 };
-            let sent = frame(kind, number, 1 << (word >> 32 & 15));
+            let sent = numbered_frame(kind, number, 1 << (word >> 32 & 15));
             match bench.engine.handle_group_frame(bench.now, token, sent) {
                 GroupFlow::Continue => {}
                 GroupFlow::Full(_) => {
@@ -110,8 +133,8 @@ fn a_sender_with_random_frames_loses_its_connection_and_fills_no_memory() {
         }
     }
     assert!(closed > 50 && full > 50, "{closed} {full}");
-    assert_eq!(bench.engine.stats().dropped_malformed, closed);
+    assert_eq!(bench.stats().dropped_malformed, closed);
     let token = open(&mut bench, peer, me, "chat").expect("a member may return");
-    let flow = bench.engine.handle_group_frame(bench.now, token, frame(0, next, 1));
+    let flow = bench.engine.handle_group_frame(bench.now, token, numbered_frame(0, next, 1));
     assert_eq!(flow, GroupFlow::Continue, "the group works after the program has read");
 }

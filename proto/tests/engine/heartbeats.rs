@@ -3,16 +3,11 @@
 
 use std::time::Duration;
 
-use crate::support::{Bench, member};
-use seafoam_proto::wire::{Carrier, MemberRecord, Message, Packet, Record, Status};
-use seafoam_proto::{Time, hash};
+use crate::support::{Bench, decode, member_at, millis, seconds};
+use seafoam_proto::Time;
+use seafoam_proto::wire::{MemberRecord, Message, Record};
 
-const STEP: Duration = Duration::from_millis(10);
-
-fn at(port: u16) -> MemberRecord {
-    let record = member(&format!("n{port}"), Status::Alive, 0);
-    MemberRecord { address: format!("127.0.0.1:{port}").parse().unwrap(), ..record }
-}
+const STEP: Duration = millis(10);
 
 /// Three members that answer the pings of the engine.
 struct Others {
@@ -31,20 +26,18 @@ struct Others {
 impl Others {
     /// Starts a cluster and waits until it is at rest.
     fn new(interval: Option<u32>) -> Self {
-        let members = vec![at(3001), at(3002), at(3003)];
+        let members = vec![member_at(3001), member_at(3002), member_at(3003)];
         let mut bench = Bench::new();
         members.iter().for_each(|member| bench.meet(member));
         let mut others =
             Self { bench, members, interval, beats: true, watch: None, pings: Vec::new() };
-        others.run(Duration::from_secs(60));
+        others.run(seconds(60));
         others.pings.clear();
         others
     }
 
     fn ack(&mut self, member: usize, sequence: u32, records: &[Record]) {
-        let sender = &self.members[member];
-        let message = Message::Ack { sequence, from: sender.identity.short_id(), incarnation: 0 };
-        self.bench.hear(&sender.address.to_string(), &message, records);
+        self.bench.ack(&self.members[member], sequence, records);
     }
 
     fn run(&mut self, span: Duration) {
@@ -52,8 +45,7 @@ impl Others {
         while self.bench.now < end {
             self.bench.wait(STEP);
             for (to, bytes) in std::mem::take(&mut self.bench.sent) {
-                let tag = hash::cluster_tag("seafoam");
-                let packet = Packet::decode(&bytes, tag, Carrier::Datagram).unwrap();
+                let packet = decode(&bytes);
                 let Message::Ping { sequence, .. } = packet.message else { continue };
                 let member = self.members.iter().position(|member| member.address == to).unwrap();
                 self.pings.push((member, self.bench.now));
@@ -83,7 +75,7 @@ impl Others {
 #[test]
 fn a_member_that_sends_heartbeats_is_pinged_rarely() {
     let mut others = Others::new(Some(700));
-    others.run(Duration::from_secs(70));
+    others.run(seconds(70));
     let pings = others.pings.len();
     // One member in turn every 3.5 s, and the watched one after some 60 heartbeats.
     assert!((20..=26).contains(&pings), "{pings} pings in 70 s");
@@ -93,7 +85,7 @@ fn a_member_that_sends_heartbeats_is_pinged_rarely() {
 fn a_member_without_heartbeats_is_pinged_every_second() {
     for interval in [None, Some(5000)] {
         let mut others = Others::new(interval);
-        others.run(Duration::from_secs(70));
+        others.run(seconds(70));
         let pings = others.pings.len();
         assert!((96..=100).contains(&pings), "{pings} pings in 70 s with {interval:?}");
     }
@@ -104,10 +96,10 @@ fn a_member_whose_heartbeat_is_late_is_pinged_at_once() {
     let mut others = Others::new(Some(700));
     let (watched, _, next) = others.watch.unwrap();
     others.beats = false;
-    others.run(Duration::from_millis(1000));
+    others.run(millis(1000));
     let (_, at) = others.pings.iter().find(|(member, _)| *member == watched).unwrap();
     let late = at.since(next);
-    assert!(late <= Duration::from_millis(50) + STEP * 2, "pinged after {late:?}");
+    assert!(late <= millis(50) + STEP * 2, "pinged after {late:?}");
 }
 
 /// The times of the ACKs that the engine sent to `to` within `span`, in milliseconds.
@@ -115,8 +107,7 @@ fn acks(bench: &mut Bench, to: &str, span: Duration) -> Vec<u128> {
     let (began, end, mut times) = (bench.now, bench.now + span, Vec::new());
     while bench.now < end {
         for (address, bytes) in std::mem::take(&mut bench.sent) {
-            let tag = hash::cluster_tag("seafoam");
-            let packet = Packet::decode(&bytes, tag, Carrier::Datagram).unwrap();
+            let packet = decode(&bytes);
             let is_ack = matches!(packet.message, Message::Ack { sequence: 5, .. });
             if is_ack && address.to_string() == to {
                 times.push(bench.now.since(began).as_millis());
@@ -135,29 +126,29 @@ fn ask(bench: &mut Bench, watcher: &MemberRecord, millis: u32, times: u8) {
 #[test]
 fn a_node_repeats_its_ack_as_often_as_it_was_asked() {
     let mut bench = Bench::new();
-    let (one, other) = (at(3001), at(3002));
+    let (one, other) = (member_at(3001), member_at(3002));
     ask(&mut bench, &one, 700, 3);
-    let from_a_stranger = acks(&mut bench, "127.0.0.1:3001", Duration::from_secs(4));
+    let from_a_stranger = acks(&mut bench, "127.0.0.1:3001", seconds(4));
     assert_eq!(from_a_stranger, [0], "only members receive heartbeats");
 
     bench.meet(&one);
     bench.meet(&other);
     ask(&mut bench, &one, 700, 3);
-    let times = acks(&mut bench, "127.0.0.1:3001", Duration::from_secs(4));
+    let times = acks(&mut bench, "127.0.0.1:3001", seconds(4));
     assert_eq!(times.len(), 4, "{times:?}");
     assert!(times.windows(2).all(|pair| pair[1] - pair[0] <= 700), "{times:?}");
 
     ask(&mut bench, &one, 2000, 255);
-    let times = acks(&mut bench, "127.0.0.1:3001", Duration::from_secs(7));
+    let times = acks(&mut bench, "127.0.0.1:3001", seconds(7));
     assert_eq!(times.len(), 4, "as often as promised: {times:?}");
 
     for unwanted in [0, 100, 400] {
         ask(&mut bench, &other, unwanted, 255);
-        let times = acks(&mut bench, "127.0.0.1:3002", Duration::from_secs(4));
+        let times = acks(&mut bench, "127.0.0.1:3002", seconds(4));
         assert_eq!(times.len(), 1, "not more often than this node probes");
     }
 
     ask(&mut bench, &other, 700, 3);
     bench.sent.clear();
-    assert_eq!(acks(&mut bench, "127.0.0.1:3001", Duration::from_secs(4)), [], "one watcher");
+    assert_eq!(acks(&mut bench, "127.0.0.1:3001", seconds(4)), [], "one watcher");
 }

@@ -1,35 +1,15 @@
 //! Instances of a node: how the engine tells them apart by name, address and short id.
 
-use std::time::Duration;
-
-use crate::support::{Bench, PEER, member, own_claim};
-use seafoam_proto::Event;
-use seafoam_proto::wire::{
-    Carrier, FrameReader, FrameStep, FrameWriter, Identity, MAX_FRAME_BYTES, MemberRecord, Message,
-    Packet, Record, Status,
-};
-use seafoam_proto::{StreamFailure, hash};
+use crate::support::{Bench, PEER, alive, first_message, millis, own_claim, seconds, stream};
+use seafoam_proto::wire::{Identity, MemberRecord, Message, Record, Status};
+use seafoam_proto::{Event, StreamFailure};
 
 const RIVAL: &str = "127.0.0.1:3000";
-
-/// Encodes one side of a table exchange.
-fn table(message: &Message, members: &[MemberRecord]) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let tag = hash::cluster_tag("seafoam");
-    let mut frames = FrameWriter::new(&mut bytes, tag, message, MAX_FRAME_BYTES);
-    for member in members {
-        frames.push(&Record::Member(member.clone()));
-    }
-    frames.finish();
-    bytes
-}
 
 /// Completes the table exchange that this node started last.
 fn answer(bench: &mut Bench, from: &Identity, flags: u8, members: &[MemberRecord]) {
     let token = bench.streams.pop().expect("a table exchange was started");
-    let answer = table(&Message::SyncResponse { from: from.short_id(), flags }, members);
-    bench.engine.handle_stream(bench.now, token, Ok(answer));
-    bench.drain();
+    bench.respond_with_table(token, from, flags, members);
 }
 
 /// Returns the record of another process with this node's name, "me". This node has generation
@@ -42,12 +22,11 @@ fn rival(generation: u64) -> MemberRecord {
 /// Returns a member that has a peer, and that has learned from it of a process with its own name.
 fn established(rival: &MemberRecord) -> Bench {
     let mut bench = Bench::new();
-    let peer = member("peer", Status::Alive, 0);
+    let peer = alive("peer");
     bench.engine.contact(bench.now, &[PEER.parse().unwrap()]);
     bench.drain();
     answer(&mut bench, &peer.identity, 0, std::slice::from_ref(&peer));
-    let gossip = Message::Gossip { from: peer.identity.short_id() };
-    bench.hear(PEER, &gossip, &[Record::Member(rival.clone())]);
+    bench.gossip(&[Record::Member(rival.clone())]);
     bench
 }
 
@@ -57,14 +36,10 @@ fn conflicts(bench: &Bench) -> usize {
 
 /// Returns the flags in this node's answer to a table request of `asker`.
 fn flags_for(bench: &mut Bench, asker: &Identity) -> u8 {
-    let request = table(&Message::SyncRequest { from: asker.short_id(), flags: 0 }, &[]);
+    let request = stream(&Message::SyncRequest { from: asker.short_id(), flags: 0 }, &[]);
     let from = RIVAL.parse().unwrap();
     let answer = bench.engine.serve_stream(bench.now, from, &request).unwrap();
-    let mut bytes = &*answer;
-    let mut reader = FrameReader::new();
-    let Ok(FrameStep::Frame(frame)) = reader.step(&mut bytes) else { panic!("no frame") };
-    let tag = hash::cluster_tag("seafoam");
-    match Packet::decode(frame, tag, Carrier::Stream).unwrap().message {
+    match first_message(&answer) {
         Message::SyncResponse { flags, .. } => flags,
         other => panic!("{other:?}"),
     }
@@ -100,9 +75,8 @@ fn only_a_process_that_answers_competes_for_a_name() {
     bench.engine.handle_stream(bench.now, token, Err(StreamFailure::Refused));
     bench.drain();
     let dead = MemberRecord { status: Status::Dead, source: 5, ..gone };
-    let gossip = Message::Gossip { from: member("peer", Status::Alive, 0).identity.short_id() };
-    bench.hear(PEER, &gossip, &[Record::Member(dead)]);
-    bench.wait(Duration::from_millis(200));
+    bench.gossip(&[Record::Member(dead)]);
+    bench.wait(millis(200));
     assert_eq!(own_claim(&mut bench), (2001, 0));
     assert_eq!(conflicts(&bench), 0);
 }
@@ -118,7 +92,7 @@ fn a_running_process_at_the_same_address_is_not_an_earlier_instance() {
         bench.engine.contact(bench.now, &[PEER.parse().unwrap()]);
         bench.drain();
         answer(&mut bench, &twin.identity, 0, std::slice::from_ref(&twin));
-        bench.now = bench.now + Duration::from_secs(1);
+        bench.skip(seconds(1));
     }
     assert_eq!(conflicts(&bench), 0);
     let record = bench.engine.record_of("me").unwrap();
@@ -128,12 +102,12 @@ fn a_running_process_at_the_same_address_is_not_an_earlier_instance() {
 #[test]
 fn a_message_for_another_instance_is_answered_with_this_nodes_record() {
     let mut bench = Bench::new();
-    let peer = member("peer", Status::Alive, 0);
+    let peer = alive("peer");
     bench.meet(&peer);
     bench.sent.clear();
     let from = peer.identity.short_id();
     let piece = Record::Piece(b"x"[..].into());
     bench.hear(PEER, &Message::Direct { sequence: 1, from, to: 77 }, &[piece]);
-    assert_eq!(bench.engine.stats().messages_received, 0);
+    assert_eq!(bench.stats().messages_received, 0);
     assert_eq!(own_claim(&mut bench), (1000, 0));
 }

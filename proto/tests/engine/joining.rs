@@ -1,19 +1,15 @@
 //! Joining: seeds, added nodes and announcements.
 
-use std::time::Duration;
-
 use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::wire::{
-    Carrier, FrameReader, FrameStep, FrameWriter, MAX_FRAME_BYTES, MemberRecord, Message, Packet,
-    PacketWriter, Status,
-};
-use seafoam_proto::{Config, NodeStatus};
-use seafoam_proto::{Engine, LocalNode, StreamFailure, Time, Transmit, hash};
+use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
+use seafoam_proto::{Config, Engine, LocalNode, NodeStatus, StreamFailure, Time, Transmit};
 
-use crate::support::{Bench, PEER, me, member};
+use crate::support::{
+    Bench, PEER, alive, datagram, first_message, me, member, millis, peer_id, seconds,
+};
 
 /// Returns the seconds between `from` and `until` in which the node announces itself.
-fn announced(engine: &mut Engine, from: u64, until: u64) -> Vec<u64> {
+pub fn announced(engine: &mut Engine, from: u64, until: u64) -> Vec<u64> {
     let mut times = Vec::new();
     for second in from..until {
         let now = Time(second * 1_000_000);
@@ -43,11 +39,7 @@ fn a_node_that_knows_a_member_stops_its_announcements() {
     let settings = Config::new().without_env().heartbeat_millis(60_000_u32).resolve().unwrap();
     let mut engine = Engine::new(Time::ZERO, 0, &settings, me());
     assert_eq!(announced(&mut engine, 0, 2), [0, 1]);
-    let mut bytes = Vec::new();
-    let tag = hash::cluster_tag("seafoam");
-    let peer = member("peer", Status::Alive, 0);
-    let gossip = Message::Gossip { from: peer.identity.short_id() };
-    PacketWriter::new(&mut bytes, tag, &gossip, 1200).push_member(&peer);
+    let bytes = datagram(&Message::Gossip { from: peer_id() }, &[Record::Member(alive("peer"))]);
     engine.handle_datagram(Time(2_000_000), PEER.parse().unwrap(), &bytes);
     assert_eq!(announced(&mut engine, 2, 20), [0; 0]);
     engine.announce_again(Time(20_000_000));
@@ -62,9 +54,9 @@ fn an_added_node_is_contacted_at_once() {
     bench.drain();
     assert_eq!(bench.streams.len(), 1);
     bench.engine.handle_stream(bench.now, bench.streams[0], Err(StreamFailure::Refused));
-    bench.wait(Duration::from_millis(400));
+    bench.wait(millis(400));
     assert_eq!(bench.streams.len(), 1);
-    bench.wait(Duration::from_secs(1));
+    bench.wait(seconds(1));
     assert_eq!(bench.streams.len(), 2, "the node is contacted again after a pause");
 }
 
@@ -76,12 +68,11 @@ fn a_change_of_address_applies_only_to_members_on_the_same_machine() {
     let at = |text: &str| text.parse().unwrap();
     let here = LocalNode { address: at("172.17.0.1:9999"), ..me() };
     let mut engine = Engine::new(Time::ZERO, 5_000_000, &settings, here);
-    let tag = hash::cluster_tag("seafoam");
+
     for (name, address) in [("elsewhere", "172.17.0.1:9999"), ("here", "172.17.0.1:9998")] {
-        let member = MemberRecord { address: at(address), ..member(name, Status::Alive, 0) };
-        let mut bytes = Vec::new();
+        let member = MemberRecord { address: at(address), ..alive(name) };
         let gossip = Message::Gossip { from: member.identity.short_id() };
-        PacketWriter::new(&mut bytes, tag, &gossip, 1200).push_member(&member);
+        let bytes = datagram(&gossip, &[Record::Member(member)]);
         engine.handle_datagram(Time::ZERO, at("10.0.0.2:9999"), &bytes);
     }
     engine.move_to(Time(1_000_000), at("10.0.0.1:9999"));
@@ -93,10 +84,8 @@ fn a_change_of_address_applies_only_to_members_on_the_same_machine() {
 #[test]
 fn an_announcement_with_this_nodes_address_is_answered_at_its_source() {
     let mut bench = Bench::new();
-    let twin = MemberRecord { address: me().address, ..member("twin", Status::Alive, 0) };
-    let mut bytes = Vec::new();
-    let tag = hash::cluster_tag("seafoam");
-    PacketWriter::new(&mut bytes, tag, &Message::Announce {}, 1200).push_member(&twin);
+    let twin = MemberRecord { address: me().address, ..alive("twin") };
+    let bytes = datagram(&Message::Announce {}, &[Record::Member(twin)]);
     let from = "127.0.0.2:9998".parse().unwrap();
     bench.engine.handle_announcement(bench.now, from, &bytes);
     let mut asked = Vec::new();
@@ -115,12 +104,11 @@ fn an_announcement_with_this_nodes_address_is_answered_at_its_source() {
 fn only_announcements_from_this_host_get_an_immediate_response_at_a_limited_rate() {
     for (ip, expected) in [(me().address.ip(), 1..=10), ([127, 0, 0, 9].into(), 0..=0)] {
         let mut bench = Bench::new();
-        let tag = hash::cluster_tag("seafoam");
+
         for port in 5000..5030 {
             let address = (ip, port).into();
-            let new = MemberRecord { address, ..member("new", Status::Alive, 0) };
-            let mut bytes = Vec::new();
-            PacketWriter::new(&mut bytes, tag, &Message::Announce {}, 1200).push_member(&new);
+            let new = MemberRecord { address, ..alive("new") };
+            let bytes = datagram(&Message::Announce {}, &[Record::Member(new)]);
             bench.engine.handle_announcement(bench.now, address, &bytes);
         }
         let sent = std::iter::from_fn(|| bench.engine.poll_transmit());
@@ -132,23 +120,14 @@ fn only_announcements_from_this_host_get_an_immediate_response_at_a_limited_rate
 /// Completes a table exchange with `PEER`, where a member responds with these flags. Returns the
 /// flags of this node's request.
 fn exchange(bench: &mut Bench, with: &MemberRecord, flags: u8) -> u8 {
-    let tag = hash::cluster_tag("seafoam");
     bench.engine.exchange_with(bench.now, PEER.parse().unwrap());
     let stream = std::iter::from_fn(|| bench.engine.poll_transmit()).find_map(|it| match it {
         Transmit::Stream { token, request, .. } => Some((token, request)),
         _ => None,
     });
     let (token, request) = stream.unwrap();
-    let (mut answer, from) = (Vec::new(), with.identity.short_id());
-    let mut frames =
-        FrameWriter::new(&mut answer, tag, &Message::SyncResponse { from, flags }, MAX_FRAME_BYTES);
-    frames.push_member(with);
-    frames.finish();
-    bench.engine.handle_stream(bench.now, token, Ok(answer));
-    bench.drain();
-    let mut reader = FrameReader::new();
-    let Ok(FrameStep::Frame(frame)) = reader.step(&mut &request[..]) else { panic!("no frame") };
-    match Packet::decode(frame, tag, Carrier::Stream).unwrap().message {
+    bench.respond_with_table(token, &with.identity, flags, std::slice::from_ref(with));
+    match first_message(&request) {
         Message::SyncRequest { flags, .. } => flags,
         other => panic!("{other:?}"),
     }
@@ -157,7 +136,7 @@ fn exchange(bench: &mut Bench, with: &MemberRecord, flags: u8) -> u8 {
 #[test]
 fn only_a_member_that_has_settled_its_own_seeds_ends_the_wait_for_seeds() {
     const SETTLED: u8 = 4;
-    let (mut bench, peer) = (Bench::new(), member("peer", Status::Alive, 0));
+    let (mut bench, peer) = (Bench::new(), alive("peer"));
     assert_eq!(exchange(&mut bench, &peer, 0), 0, "a node without seeds proves nothing");
     bench.engine.set_unreached_seeds(bench.now, Some("silent".into()));
     assert_eq!(exchange(&mut bench, &peer, 0), 0);
@@ -176,11 +155,11 @@ fn only_a_member_that_has_settled_its_own_seeds_ends_the_wait_for_seeds() {
 #[test]
 fn a_member_is_known_at_a_port_that_it_has_taken_over() {
     let mut bench = Bench::new();
-    bench.meet(&member("old", Status::Alive, 0));
+    bench.meet(&alive("old"));
     bench.meet(&member("old", Status::Left, 1));
     assert!(!bench.engine.knows_at(PEER.parse().unwrap()));
     let address = "127.0.0.1:40000".parse().unwrap();
-    exchange(&mut bench, &MemberRecord { address, ..member("new", Status::Alive, 0) }, 0);
+    exchange(&mut bench, &MemberRecord { address, ..alive("new") }, 0);
     assert!(bench.engine.knows_at(PEER.parse().unwrap()));
     assert_eq!(bench.engine.name_at(PEER.parse().unwrap()).as_deref(), Some("new"));
 }

@@ -1,22 +1,15 @@
 //! Keys in the text forms and file encodings that `keys` and `keys_file` accept.
 
-use std::fmt::Write as _;
-
 use seafoam_proto::secure::KeyList;
 use seafoam_proto::{Config, ErrorCode};
+
+use crate::wire_support::json::hex;
 
 /// A key whose text contains a plus sign and a slash, so that the two alphabets of base64 differ.
 const KEY: &str = "+/v7+/v7+/v7+/v7+/v7+/v7+/v7+/v7+/v7+/v7+/s=";
 
 fn bytes() -> Vec<u8> {
     [0xfb].repeat(32)
-}
-
-fn hex() -> String {
-    bytes().iter().fold(String::new(), |mut text, byte| {
-        write!(text, "{byte:02x}").unwrap();
-        text
-    })
 }
 
 /// Returns what the configuration shows of its keys, or the error message.
@@ -37,8 +30,8 @@ fn every_text_form_gives_the_same_key() {
         KEY.trim_end_matches('=').to_owned(),
         url.trim_end_matches('=').to_owned(),
         url,
-        hex(),
-        hex().to_uppercase(),
+        hex(&bytes()),
+        hex(&bytes()).to_uppercase(),
         format!("\"{KEY}\""),
         format!("'{KEY}'\n"),
         format!("\u{feff}{KEY}\r\n"),
@@ -56,7 +49,7 @@ fn an_error_names_the_mistake_and_does_not_quote_the_key() {
     let mixed = KEY.replacen('+', "-", 1);
     let cases = [
         (KEY[..40].to_owned(), "a key has 32 bytes, and this one has 30"),
-        (hex()[..32].to_owned(), "32 hexadecimal digits are 16 bytes"),
+        (hex(&bytes())[..32].to_owned(), "32 hexadecimal digits are 16 bytes"),
         (mixed, "both alphabets of base64"),
         (again.to_owned(), "encoded twice"),
         (format!("SEAFOAM_KEYS={KEY}"), "without a name and an equals sign"),

@@ -1,24 +1,16 @@
 //! Queries about links from other members: only members get a reply, and the number of monitored
 //! links is limited.
 
-use std::time::Duration;
-
-use crate::support::{Bench, PEER, member};
-use seafoam_proto::hash;
+use crate::support::{Bench, PEER, alive, decode, member_at, millis, seconds};
 use seafoam_proto::limits;
-use seafoam_proto::wire::{Carrier, MemberRecord, Message, Packet, Record, Status};
-
-fn at(port: u16) -> MemberRecord {
-    let record = member(&format!("n{port}"), Status::Alive, 0);
-    MemberRecord { address: format!("127.0.0.1:{port}").parse().unwrap(), ..record }
-}
+use seafoam_proto::wire::{MemberRecord, Message, Record};
 
 /// The link records in all datagrams that the engine sent to `to`.
 fn link_records(bench: &Bench, to: &str) -> Vec<Record> {
     let to: std::net::SocketAddr = to.parse().unwrap();
-    let tag = hash::cluster_tag("seafoam");
+
     let sent = bench.sent.iter().filter(|(address, _)| *address == to);
-    let packets = sent.map(|(_, bytes)| Packet::decode(bytes, tag, Carrier::Datagram).unwrap());
+    let packets = sent.map(|(_, bytes)| decode(bytes));
     let records = packets.flat_map(|packet| packet.records.flatten());
     records.filter(|r| matches!(r, Record::Ask { .. } | Record::Heard { .. })).collect()
 }
@@ -36,25 +28,25 @@ fn links(bench: &Bench) -> usize {
 #[test]
 fn a_query_through_a_relay_returns_the_time_of_the_last_direct_datagram() {
     let mut bench = Bench::new();
-    let (relay, requester) = (member("relay", Status::Alive, 0), at(3000));
+    let (relay, requester) = (alive("relay"), member_at(3000));
     let peer = requester.identity.short_id();
     bench.meet(&relay);
     bench.meet(&requester);
     bench.sent.clear();
     query(&mut bench, PEER, &relay, peer);
-    bench.wait(Duration::from_millis(100));
+    bench.wait(millis(100));
     let never = Record::Heard { peer, millis: u32::MAX };
     assert!(link_records(&bench, PEER).contains(&never), "no datagram arrived directly so far");
 
     bench.hear("127.0.0.1:3000", &Message::Gossip { from: peer }, &[]);
-    bench.wait(Duration::from_millis(40));
+    bench.wait(millis(40));
     bench.sent.clear();
     query(&mut bench, PEER, &relay, peer);
     assert!(link_records(&bench, PEER).contains(&Record::Heard { peer, millis: 40 }));
 
     // A datagram from the address of the relay is not a direct one.
     bench.hear(PEER, &Message::Gossip { from: peer }, &[]);
-    bench.wait(Duration::from_millis(5));
+    bench.wait(millis(5));
     bench.sent.clear();
     query(&mut bench, PEER, &relay, peer);
     assert!(link_records(&bench, PEER).contains(&Record::Heard { peer, millis: 45 }));
@@ -63,13 +55,13 @@ fn a_query_through_a_relay_returns_the_time_of_the_last_direct_datagram() {
 #[test]
 fn only_members_at_their_own_address_get_a_reply() {
     let mut bench = Bench::new();
-    let (relay, requester) = (member("relay", Status::Alive, 0), at(3000));
+    let (relay, requester) = (alive("relay"), member_at(3000));
     bench.meet(&relay);
     bench.meet(&requester);
-    let me = member("me", Status::Alive, 0).identity.short_id();
+    let me = alive("me").identity.short_id();
     for (from, relay, peer) in [
         ("127.0.0.1:9", &relay, requester.identity.short_id()),
-        (PEER, &at(4000), requester.identity.short_id()),
+        (PEER, &member_at(4000), requester.identity.short_id()),
         (PEER, &relay, 12345),
         (PEER, &relay, me),
     ] {
@@ -83,16 +75,16 @@ fn only_members_at_their_own_address_get_a_reply() {
 #[test]
 fn the_number_of_monitored_links_is_limited() {
     let mut bench = Bench::new();
-    let relay = member("relay", Status::Alive, 0);
+    let relay = alive("relay");
     bench.meet(&relay);
     for number in 0..limits::LINKS + 5 {
-        let requester = at(10_000 + u16::try_from(number).unwrap());
+        let requester = member_at(10_000 + u16::try_from(number).unwrap());
         bench.meet(&requester);
         query(&mut bench, PEER, &relay, requester.identity.short_id());
     }
     assert_eq!(links(&bench), limits::LINKS);
-    assert_eq!(bench.engine.stats().links_unwatched, 5);
+    assert_eq!(bench.stats().links_unwatched, 5);
     // Without answers there is no result, and the monitoring ends.
-    bench.wait(Duration::from_secs(30));
-    assert_eq!((links(&bench), bench.engine.stats().links_one_way), (0, 0));
+    bench.wait(seconds(30));
+    assert_eq!((links(&bench), bench.stats().links_one_way), (0, 0));
 }

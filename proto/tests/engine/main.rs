@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
 #![allow(clippy::wildcard_enum_match_arm)] // a test looks for one kind
 
+mod seal_support;
 mod support;
 mod wire_support;
 

@@ -1,47 +1,42 @@
 //! The rules of one engine: restarts, leaving, named addresses, seeds, announcements and messages.
 
-use crate::support::{Bench, PEER, accusation, identity, me, member, newest, own_claim};
-use std::net::SocketAddr;
-use std::time::Duration;
-
-use seafoam_proto::wire::{
-    BroadcastRecord, FrameWriter, Identity, MAX_FRAME_BYTES, MemberRecord, Message, PacketWriter,
-    Record, Status,
+use crate::joining::announced;
+use crate::support::{
+    Bench, PEER, STRANGER, accusation, alive, broadcast_of_peer, datagram, identity, me, member,
+    millis, newest, own_claim, own_identity, peer_id, seconds,
 };
-use seafoam_proto::{Config, NodeStatus, limits};
-use seafoam_proto::{Engine, LocalNode, Time, Transmit, hash};
+use std::net::SocketAddr;
+
+use seafoam_proto::wire::{BroadcastRecord, Identity, MemberRecord, Message, Record, Status};
+use seafoam_proto::{Config, Engine, ErrorCode, LocalNode, NodeStatus, Time, Transmit, limits};
 
 #[test]
 fn a_node_declares_nobody_dead_right_after_a_process_pause() {
-    let mut bench = Bench::new();
-    bench.meet(&member("peer", Status::Alive, 0));
-    bench.now = bench.now + Duration::from_secs(30);
-    bench.engine.handle_timeout(bench.now); // 30 s late: this process was stopped
+    let mut bench = Bench::with_peer();
+    bench.jump(seconds(30)); // 30 s late: this process was stopped
     bench.drain();
-    assert_eq!(bench.engine.stats().stalls, 1);
+    assert_eq!(bench.stats().stalls, 1);
     assert_eq!(bench.nodes["peer"], NodeStatus::Alive);
 }
 
 #[test]
 fn removed_instances_stay_removed_and_tombstones_are_limited() {
     let mut bench = Bench::new();
-    let gossip = Message::Gossip { from: 9 };
+
     for number in 0..limits::NEW_MEMBERS_BURST + 100 {
-        bench.now = bench.now + Duration::from_millis(2);
-        let record = member(&format!("n{number}"), Status::Alive, 0);
-        bench.hear("127.0.0.1:4000", &gossip, &[Record::Member(record.clone())]);
+        bench.skip(millis(2));
+        let record = alive(&format!("n{number}"));
+        bench.hear_rumour(record.clone());
         bench.engine.remove_node(bench.now, &format!("n{number}")).unwrap();
-        bench.hear("127.0.0.1:4000", &gossip, &[Record::Member(record)]);
+        bench.hear_rumour(record);
     }
-    let stats = bench.engine.stats();
+    let stats = bench.stats();
     assert_eq!(stats.members, 1, "late gossip restores no removed member");
     assert_eq!(stats.tombstones, limits::TOMBSTONES as u64);
-    let newer = MemberRecord {
-        identity: Identity::new("n4100", 901, 1).unwrap(),
-        ..member("n4100", Status::Alive, 0)
-    };
-    bench.hear("127.0.0.1:4000", &gossip, &[Record::Member(newer)]);
-    assert_eq!(bench.engine.stats().members, 2, "a newer instance is accepted");
+    let newer =
+        MemberRecord { identity: Identity::new("n4100", 901, 1).unwrap(), ..alive("n4100") };
+    bench.hear_rumour(newer);
+    assert_eq!(bench.stats().members, 2, "a newer instance is accepted");
 }
 
 #[test]
@@ -55,7 +50,7 @@ fn an_added_address_can_be_touched_and_removed_before_it_answers() {
     bench.drain();
     assert!(!bench.nodes.contains_key("harbour:7"));
     let error = bench.engine.touch_node(bench.now, "harbour:7").unwrap_err();
-    assert_eq!(error.code(), seafoam_proto::ErrorCode::UnknownNode);
+    assert_eq!(error.code(), ErrorCode::UnknownNode);
 }
 
 #[test]
@@ -63,10 +58,9 @@ fn the_same_input_gives_the_same_packets() {
     let run = || {
         let mut bench = Bench::new();
         for number in 0..20 {
-            let record = member(&format!("n{number}"), Status::Alive, 0);
-            bench.hear("127.0.0.1:4000", &Message::Gossip { from: 9 }, &[Record::Member(record)]);
+            bench.hear_rumour(alive(&format!("n{number}")));
         }
-        bench.wait(Duration::from_secs(20));
+        bench.wait(seconds(20));
         bench.sent
     };
     let (one, other) = (run(), run());
@@ -95,23 +89,17 @@ fn all_seeds_are_contacted_at_the_same_time() {
 
 #[test]
 fn records_with_an_irrefutable_generation_are_dropped() {
-    let mut bench = Bench::new();
-    bench.meet(&member("peer", Status::Alive, 0));
-    let from = identity("peer").short_id();
+    let mut bench = Bench::with_peer();
     let far = |run| Identity::new("me", u64::MAX, run).unwrap();
     for lie in [
         accusation(&far(0), Status::Dead, 0),
         accusation(&far(1), Status::Suspected, u32::MAX),
         accusation(&far(u64::MAX), Status::Alive, 0),
     ] {
-        bench.hear(PEER, &Message::Gossip { from }, &[lie]);
+        bench.gossip(&[lie]);
     }
-    assert_eq!(bench.engine.stats().dropped_malformed, 3);
-    bench.hear(
-        PEER,
-        &Message::Gossip { from },
-        &[accusation(&Identity::new("me", 1000, 1).unwrap(), Status::Suspected, 0)],
-    );
+    assert_eq!(bench.stats().dropped_malformed, 3);
+    bench.gossip(&[accusation(&own_identity(), Status::Suspected, 0)]);
     assert_eq!(own_claim(&mut bench), (1000, 1), "the generation is unchanged");
 }
 
@@ -120,54 +108,44 @@ fn one_datagram_causes_at_most_one_correction() {
     for status in [Status::Dead, Status::Left] {
         let mut bench = Bench::new();
         let old = accusation(&Identity::new("me", 1, 1).unwrap(), status, 0);
-        bench.hear("127.0.0.1:4000", &Message::Gossip { from: 9 }, &vec![old; 500]);
-        assert_eq!(bench.sent.iter().filter(|(to, _)| to.port() == 4000).count(), 1, "{status:?}");
+        bench.hear(STRANGER, &Message::Gossip { from: 9 }, &vec![old; 500]);
+        assert_eq!(bench.sent_to(4000).len(), 1, "{status:?}");
     }
 }
 
 #[test]
 fn a_table_exchange_does_not_use_up_the_correction_of_a_datagram() {
-    let mut bench = Bench::new();
-    bench.meet(&member("peer", Status::Alive, 0));
-    let (from, streams) = (identity("peer").short_id(), bench.streams.len());
+    let mut bench = Bench::with_peer();
+    let (from, streams) = (peer_id(), bench.streams.len());
     // A later process with this node's name, which this node asks in a table exchange.
     let rival = Identity::new("me", 2000, 1).unwrap();
     let rival = MemberRecord::bare(rival, "127.0.0.1:5000".parse().unwrap(), Status::Alive);
     let old = accusation(&Identity::new("me", 1, 1).unwrap(), Status::Dead, 0);
-    bench.hear("127.0.0.1:4000", &Message::Gossip { from }, &[Record::Member(rival), old]);
+    bench.hear(STRANGER, &Message::Gossip { from }, &[Record::Member(rival), old]);
     assert!(bench.streams.len() > streams);
-    assert_eq!(bench.sent.iter().filter(|(to, _)| to.port() == 4000).count(), 1);
+    assert_eq!(bench.sent_to(4000).len(), 1);
 }
 
 #[test]
 fn pings_of_the_program_do_not_stop_failure_detection() {
-    let mut bench = Bench::new();
-    bench.meet(&member("peer", Status::Alive, 0));
+    let mut bench = Bench::with_peer();
     for ticket in 0..=limits::PROBES_WAITING as u64 {
         let to = "127.0.0.1:9".parse().unwrap();
-        let begun = bench.engine.ping(bench.now, to, ticket, Duration::from_secs(3600));
+        let begun = bench.engine.ping(bench.now, to, ticket, seconds(3600));
         assert_eq!(begun.is_ok(), ticket < limits::PROBES_WAITING as u64);
     }
     bench.drain();
-    bench.wait(Duration::from_secs(30));
+    bench.wait(seconds(30));
     assert!(matches!(bench.nodes["peer"], NodeStatus::Suspected | NodeStatus::Dead));
 }
 
 #[test]
 fn a_broadcast_that_is_too_long_to_forward_is_delivered_but_not_queued() {
     let mut bench = Bench::with(Config::new().max_datagram_bytes(508_u32));
-    bench.meet(&member("peer", Status::Alive, 0));
-    let record = BroadcastRecord {
-        origin: identity("peer"),
-        address: PEER.parse().unwrap(),
-        index: 1,
-        receipt: false,
-        bytes: vec![0; 1024].into(),
-    };
-    let from = identity("peer").short_id();
-    bench.hear(PEER, &Message::Gossip { from }, &[Record::Broadcast(record)]);
-    assert_eq!(bench.engine.stats().broadcasts_received, 1);
-    assert_eq!(bench.engine.stats().broadcast_queue, 0);
+    bench.meet(&alive("peer"));
+    bench.gossip(&[broadcast_of_peer(1, &[0; 1024])]);
+    assert_eq!(bench.stats().broadcasts_received, 1);
+    assert_eq!(bench.stats().broadcast_queue, 0);
 }
 
 /// In a large cluster, all members can broadcast at almost the same time. The engine must still
@@ -181,7 +159,7 @@ fn duplicates_are_recognized_for_as_many_senders_as_there_are_members() {
         let known = MemberRecord::bare(origin.clone(), address, Status::Alive);
         let bytes = vec![0; 8].into();
         let broadcast = BroadcastRecord { origin, address, index: 1, receipt: false, bytes };
-        bench.now = bench.now + Duration::from_millis(2);
+        bench.skip(millis(2));
         let records = [Record::Member(known), Record::Broadcast(broadcast)];
         bench.hear(PEER, &Message::Gossip { from }, &records);
         bench.hear(PEER, &Message::Direct { sequence: 1, from, to: 0 }, &[]);
@@ -189,30 +167,27 @@ fn duplicates_are_recognized_for_as_many_senders_as_there_are_members() {
     let count = limits::BROADCAST_ORIGINS as u64 + 100;
     (0..count).for_each(|number| speak(&mut bench, number));
     speak(&mut bench, 0);
-    let stats = bench.engine.stats();
+    let stats = bench.stats();
     assert_eq!((stats.broadcasts_received, stats.messages_received), (count, count));
 }
 
 #[test]
 fn a_false_leave_is_refuted_with_a_new_generation() {
-    let mut bench = Bench::new();
-    bench.meet(&member("peer", Status::Alive, 0));
-    let lie = accusation(&Identity::new("me", 1000, 1).unwrap(), Status::Left, 0);
-    bench.hear(PEER, &Message::Gossip { from: identity("peer").short_id() }, &[lie]);
+    let mut bench = Bench::with_peer();
+    let lie = accusation(&own_identity(), Status::Left, 0);
+    bench.gossip(&[lie]);
     assert_eq!(own_claim(&mut bench), (1001, 0));
 }
 
 /// Such a record comes from a damaged packet, or from a forged one in an unencrypted cluster.
 #[test]
 fn a_false_newer_record_of_this_node_is_superseded() {
-    let mut bench = Bench::new();
-    bench.meet(&member("peer", Status::Alive, 0));
+    let mut bench = Bench::with_peer();
     let base = member("me", Status::Alive, 7);
-    let identity = Identity::new("me", 1000, 1).unwrap();
+    let identity = own_identity();
     let lie = MemberRecord { identity, tags: Some([9, 0, 0, 0][..].into()), ..base };
-    let from = member("peer", Status::Alive, 0).identity.short_id();
-    bench.hear(PEER, &Message::Gossip { from }, &[Record::Member(lie)]);
-    bench.wait(Duration::from_secs(1));
+    bench.gossip(&[Record::Member(lie)]);
+    bench.wait(seconds(1));
     let claim = newest(&bench, "me").unwrap();
     assert_eq!(claim.incarnation, 8);
     assert_eq!(claim.tags.as_deref(), Some(&[10, 0, 0, 0][..]));
@@ -221,8 +196,8 @@ fn a_false_newer_record_of_this_node_is_superseded() {
 #[test]
 fn an_added_address_does_not_hide_the_member_with_that_name() {
     let mut bench = Bench::new();
-    bench.meet(&member(PEER, Status::Alive, 0));
-    bench.wait(Duration::from_secs(30));
+    bench.meet(&alive(PEER));
+    bench.wait(seconds(30));
     assert_eq!(bench.nodes[PEER], NodeStatus::Dead);
     bench.engine.add_node(bench.now, PEER, &[PEER.parse().unwrap()]).unwrap();
     bench.engine.remove_node(bench.now, PEER).unwrap();
@@ -232,12 +207,11 @@ fn an_added_address_does_not_hide_the_member_with_that_name() {
 
 #[test]
 fn a_node_that_left_reports_it_in_every_answer() {
-    let mut bench = Bench::new();
-    bench.meet(&member("peer", Status::Alive, 0));
+    let mut bench = Bench::with_peer();
     bench.engine.leave(bench.now);
-    bench.wait(Duration::from_secs(10)); // nothing is passed on any more
+    bench.wait(seconds(10)); // nothing is passed on any more
     bench.sent.clear();
-    bench.hear(PEER, &Message::Ping { sequence: 1, from: identity("peer").short_id(), to: 0 }, &[]);
+    bench.hear(PEER, &Message::Ping { sequence: 1, from: peer_id(), to: 0 }, &[]);
     assert_eq!(newest(&bench, "me").map(|me| me.status), Some(Status::Left));
 }
 
@@ -247,24 +221,14 @@ fn a_changed_interval_does_not_duplicate_announcements() {
         Config::new().without_env().multicast_announce_interval_seconds(seconds).resolve().unwrap()
     };
     let mut engine = Engine::new(Time::ZERO, 0, &config(10), me());
-    let (mut now, mut announced) = (Time::ZERO, 0);
-    for second in 0..134 {
-        now = Time(second * 1_000_000);
-        if (1..=3).contains(&second) {
-            engine.apply_settings(now, &config(10 + second as u32));
+    let mut count = announced(&mut engine, 0, 1).len();
+    for second in 1..134 {
+        if second <= 3 {
+            engine.apply_settings(Time(second * 1_000_000), &config(10 + second as u32));
         }
-        while engine.next_deadline() <= now {
-            engine.handle_timeout(now);
-        }
-        while let Some(transmit) = engine.poll_transmit() {
-            announced += usize::from(matches!(transmit, Transmit::Announce { .. }));
-        }
+        count += announced(&mut engine, second, second + 1).len();
     }
-    assert_eq!(
-        announced,
-        4 + 10,
-        "one at start and at each change, then one in 13 s until {now:?}"
-    );
+    assert_eq!(count, 4 + 10, "one at start and at each change, then one in 13 s");
 }
 
 /// Requests the table of a seed and passes the engine an answer with these members.
@@ -272,26 +236,14 @@ fn take_table(bench: &mut Bench, members: impl IntoIterator<Item = MemberRecord>
     bench.engine.contact(bench.now, &["127.0.0.1:3000".parse().unwrap()]);
     bench.drain();
     let token = bench.streams.pop().expect("the seed is contacted");
-    let message = Message::SyncResponse { from: identity("n0").short_id(), flags: 0 };
-    let mut answer = Vec::new();
-    let tag = hash::cluster_tag("seafoam");
-    let mut frames = FrameWriter::new(&mut answer, tag, &message, MAX_FRAME_BYTES);
-    for member in members {
-        frames.push(&Record::Member(member));
-    }
-    frames.finish();
-    bench.engine.handle_stream(bench.now, token, Ok(answer));
-    bench.drain();
+    bench.respond_with_table(token, &identity("n0"), 0, &Vec::from_iter(members));
 }
 
 /// For example, a seed behind a published port or behind the address of a service.
 #[test]
 fn a_seed_that_advertises_another_address_is_contacted_again() {
     let mut bench = Bench::new();
-    take_table(
-        &mut bench,
-        [MemberRecord { identity: identity("n0"), ..member("n0", Status::Alive, 0) }],
-    );
+    take_table(&mut bench, [alive("n0")]);
     assert!(bench.engine.contact(bench.now, &["127.0.0.1:3000".parse().unwrap()]));
     bench.drain();
     assert_eq!(bench.streams.len(), 1, "another node can respond next time");
@@ -301,38 +253,36 @@ fn a_seed_that_advertises_another_address_is_contacted_again() {
 #[test]
 fn messages_to_a_member_that_left_fail_at_once() {
     let mut bench = Bench::new();
-    let peer = member("peer", Status::Alive, 0);
+    let peer = alive("peer");
     bench.meet(&peer);
     let to = PEER.parse().unwrap();
     bench.engine.send(bench.now, to, b"before", 1).unwrap();
-    assert_eq!(bench.engine.stats().messages_failed, 0);
-    let left = MemberRecord { status: Status::Left, ..peer.clone() };
-    let from = peer.identity.short_id();
-    bench.hear(PEER, &Message::Gossip { from }, &[Record::Member(left)]);
-    assert_eq!(bench.engine.stats().messages_failed, 1);
+    assert_eq!(bench.stats().messages_failed, 0);
+    bench.meet(&MemberRecord { status: Status::Left, ..peer });
+    assert_eq!(bench.stats().messages_failed, 1);
     bench.engine.send(bench.now, to, b"after", 2).unwrap();
-    let stats = bench.engine.stats();
+    let stats = bench.stats();
     assert_eq!((stats.messages_failed, stats.messages_waiting), (2, 0));
 }
 
 #[test]
 fn an_earlier_instance_in_a_table_learns_of_the_dead_later_one() {
     let mut bench = Bench::new();
-    let later = member("peer", Status::Alive, 0);
+    let later = alive("peer");
     bench.meet(&later);
     let record = accusation(&later.identity, Status::Dead, 0);
-    bench.hear("127.0.0.1:4000", &Message::Gossip { from: 9 }, &[record]);
-    bench.wait(Duration::from_secs(60)); // it finds that itself
+    bench.hear(STRANGER, &Message::Gossip { from: 9 }, &[record]);
+    bench.wait(seconds(60)); // it finds that itself
     assert_eq!(bench.nodes["peer"], NodeStatus::Dead);
     let earlier = MemberRecord {
         identity: Identity::new("peer", later.identity.generation - 1, 5).unwrap(),
         address: "127.0.0.1:5000".parse().unwrap(),
-        ..member("peer", Status::Alive, 0)
+        ..alive("peer")
     };
     bench.sent.clear();
     take_table(&mut bench, [earlier]);
     assert_eq!(bench.nodes["peer"], NodeStatus::Dead, "it needs a higher generation first");
-    let told = bench.sent.iter().filter(|(to, _)| to.port() == 5000).count();
+    let told = bench.sent_to(5000).len();
     assert_eq!(told, 1);
     let record = newest(&bench, "peer").expect("the DEAD record is sent");
     assert_eq!(
@@ -345,16 +295,16 @@ fn an_earlier_instance_in_a_table_learns_of_the_dead_later_one() {
 fn a_newcomer_accepts_the_whole_table_and_gossips_none_of_it() {
     const THERE: u32 = limits::NEW_MEMBERS_BURST + 2000;
     let mut bench = Bench::new();
-    let there = (0..THERE).map(|number| member(&format!("n{number}"), Status::Alive, 0));
+    let there = (0..THERE).map(|number| alive(&format!("n{number}")));
     take_table(&mut bench, there);
-    let stats = bench.engine.stats();
+    let stats = bench.stats();
     assert_eq!((stats.members, stats.members_refused), (u64::from(THERE) + 1, 0));
     assert!(stats.update_queue <= 1, "only this node's own record: {}", stats.update_queue);
     // The requested table does not use up the rate limit for members that arrive unrequested.
     for number in THERE..THERE + 10 {
-        bench.meet(&member(&format!("n{number}"), Status::Alive, 0));
+        bench.meet(&alive(&format!("n{number}")));
     }
-    assert_eq!(bench.engine.stats().members, u64::from(THERE) + 11);
+    assert_eq!(bench.stats().members, u64::from(THERE) + 11);
 }
 
 #[test]
@@ -363,10 +313,10 @@ fn all_addresses_of_a_name_are_contacted() {
     let addresses: Vec<SocketAddr> =
         ["127.0.0.1:2001", "127.0.0.1:2002"].map(|text| text.parse().unwrap()).into();
     bench.engine.add_node(bench.now, "harbour:7", &addresses).unwrap();
-    bench.wait(Duration::from_millis(600));
+    bench.wait(millis(600));
     assert_eq!(bench.streams.len(), 2);
     // The node that answers replaces the named entry, at whichever address it is.
-    let there = MemberRecord { address: addresses[1], ..member("peer", Status::Alive, 0) };
+    let there = MemberRecord { address: addresses[1], ..alive("peer") };
     bench.hear("127.0.0.1:2002", &Message::Gossip { from: 9 }, &[Record::Member(there)]);
     assert!(!bench.nodes.contains_key("harbour:7") && bench.nodes.contains_key("peer"));
 }
@@ -374,15 +324,12 @@ fn all_addresses_of_a_name_are_contacted() {
 /// If a message is repeated after 1024 later ones, the engine cannot know whether it was delivered.
 #[test]
 fn a_message_behind_the_window_is_neither_delivered_nor_acknowledged() {
-    let mut bench = Bench::new();
-    let peer = member("peer", Status::Alive, 0);
-    bench.meet(&peer);
-    let from = peer.identity.short_id();
+    let (mut bench, from) = (Bench::with_peer(), peer_id());
     let mut answered = |sequence| {
         bench.sent.clear();
         let piece = Record::Piece(b"x"[..].into());
         bench.hear(PEER, &Message::Direct { sequence, from, to: 0 }, &[piece]);
-        (bench.engine.stats().messages_received, bench.sent.len())
+        (bench.stats().messages_received, bench.sent.len())
     };
     assert_eq!(answered(5000), (1, 1));
     assert_eq!(answered(5000), (1, 1));
@@ -393,29 +340,26 @@ fn a_message_behind_the_window_is_neither_delivered_nor_acknowledged() {
 /// A sender numbers its messages to all members in one sequence, which wraps.
 #[test]
 fn a_message_after_two_billion_messages_to_other_members_is_delivered() {
-    let mut bench = Bench::new();
-    let peer = member("peer", Status::Alive, 0);
-    bench.meet(&peer);
-    let from = peer.identity.short_id();
+    let (mut bench, from) = (Bench::with_peer(), peer_id());
     for sequence in [7, 8 + (1 << 31)] {
         let piece = Record::Piece(b"x"[..].into());
         bench.hear(PEER, &Message::Direct { sequence, from, to: 0 }, &[piece]);
-        bench.now = bench.now + Duration::from_secs(86_400);
+        bench.skip(seconds(86_400));
     }
-    assert_eq!(bench.engine.stats().messages_received, 2);
+    assert_eq!(bench.stats().messages_received, 2);
 }
 
 #[test]
 fn a_shorter_probe_interval_takes_effect_at_once() {
     let rare = || Config::new().without_env().heartbeat_millis(60_000_u32);
     let mut bench = Bench::with(rare());
-    bench.meet(&member("peer", Status::Alive, 0));
-    bench.wait(Duration::from_secs(1));
+    bench.meet(&alive("peer"));
+    bench.wait(seconds(1));
     let often = rare().heartbeat_millis(100_u32).resolve().unwrap();
-    let before = bench.engine.stats().probes_sent;
+    let before = bench.stats().probes_sent;
     bench.engine.apply_settings(bench.now, &often);
-    bench.wait(Duration::from_millis(150));
-    assert_eq!(bench.engine.stats().probes_sent, before + 1);
+    bench.wait(millis(150));
+    assert_eq!(bench.stats().probes_sent, before + 1);
 }
 
 /// Returns true if a member with this name contacts the node that announces itself.
@@ -424,10 +368,7 @@ fn answers(seed: u64, name: &str, others: &[Record], announcement: &[u8]) -> boo
     let address = PEER.parse().unwrap();
     let me = LocalNode { name: name.into(), address, generation: 1000, instance: seed, seed };
     let mut engine = Engine::new(Time::ZERO, 5_000_000, &settings, me);
-    let tag = hash::cluster_tag("seafoam");
-    let mut gossip = Vec::new();
-    let mut packet = PacketWriter::new(&mut gossip, tag, &Message::Gossip { from: 9 }, 65_000);
-    others.iter().for_each(|other| assert!(packet.push(other)));
+    let gossip = datagram(&Message::Gossip { from: 9 }, others);
     engine.handle_datagram(Time::ZERO, address, &gossip);
     engine.handle_announcement(Time::ZERO, address, announcement);
     while engine.next_deadline() <= Time(500_000) {
@@ -441,13 +382,11 @@ fn answers(seed: u64, name: &str, others: &[Record], announcement: &[u8]) -> boo
 #[test]
 fn three_members_answer_an_announcement() {
     let names: Vec<_> = (0..20).map(|number| format!("n{number}")).collect();
-    let there: Vec<_> =
-        names.iter().map(|name| Record::Member(member(name, Status::Alive, 0))).collect();
+    let there: Vec<_> = names.iter().map(|name| Record::Member(alive(name))).collect();
     for run in 0..100 {
         let late = Identity::new("late", 900, run).unwrap();
         let late = MemberRecord::bare(late, "127.0.0.1:3000".parse().unwrap(), Status::Alive);
-        let (mut bytes, tag) = (Vec::new(), hash::cluster_tag("seafoam"));
-        PacketWriter::new(&mut bytes, tag, &Message::Announce {}, 1200).push_member(&late);
+        let bytes = datagram(&Message::Announce {}, &[Record::Member(late)]);
         let asks = |(place, name): &(usize, &String)| {
             answers(run * 20 + *place as u64, name, &there, &bytes)
         };

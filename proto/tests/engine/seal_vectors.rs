@@ -9,13 +9,11 @@ use seafoam_proto::secure::{
 };
 use serde_json::{Value, json};
 
+use crate::wire_support::json::hex;
+
 const NAME: &str = "reef";
 /// A PING of `wire.json` without its header.
 const BODY: [u8; 14] = [1, 12, 1, 0, 0, 0, 4, 3, 2, 1, 8, 7, 6, 5];
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
 
 fn key(first: u8) -> (Key, [u8; 32]) {
     let bytes = std::array::from_fn(|place| first.wrapping_add(place as u8));

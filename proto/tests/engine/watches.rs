@@ -1,25 +1,13 @@
 //! Watch connections: which ones a node accepts, and what it does when one ends.
 
-use std::time::Duration;
-
-use crate::support::{Bench, me, member};
+use crate::support::{Bench, decode, member_at, millis, own_identity, seconds, stream};
 use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::wire::{
-    Carrier, FrameWriter, Identity, MemberRecord, Message, Packet, Record, Status,
-};
+use seafoam_proto::wire::{Identity, MemberRecord, Message, Record, Status};
 use seafoam_proto::{NodeStatus, WatchAction, WatchEnd, hash};
-
-fn own_identity() -> Identity {
-    let me = me();
-    Identity { name: me.name, generation: me.generation, instance: me.instance }
-}
 
 /// Returns a node and two members. The first one is nearer before it on the ring.
 fn bench() -> (Bench, [MemberRecord; 2]) {
-    let mut members = [3001, 3002].map(|port| MemberRecord {
-        address: ([127, 0, 0, 1], port).into(),
-        ..member(&format!("n{port}"), Status::Alive, 0)
-    });
+    let mut members = [3001, 3002].map(member_at);
     let own = hash::ring_position(&own_identity());
     members.sort_by_key(|member| own.wrapping_sub(hash::ring_position(&member.identity)));
     let mut bench = Bench::new();
@@ -30,14 +18,17 @@ fn bench() -> (Bench, [MemberRecord; 2]) {
 }
 
 fn request(from: u32, to: u32) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let message = Message::WatchOpen { from, to };
-    FrameWriter::new(&mut bytes, hash::cluster_tag("seafoam"), &message, 2048).finish();
-    bytes
+    stream(&Message::WatchOpen { from, to }, &[])
 }
 
 fn accept(bench: &mut Bench, from: &MemberRecord) -> Option<u64> {
     bench.engine.accept_watch(&request(from.identity.short_id(), own_identity().short_id()))
+}
+
+/// Accepts a connection of a member, which then ends.
+fn end_connection(bench: &mut Bench, from: &MemberRecord, end: WatchEnd) {
+    let token = accept(bench, from).unwrap();
+    bench.engine.handle_watch_end(bench.now, token, end);
 }
 
 /// Returns the sequence number of each PING that was sent to a member since the last call, and
@@ -45,18 +36,12 @@ fn accept(bench: &mut Bench, from: &MemberRecord) -> Option<u64> {
 fn pings(bench: &mut Bench, member: &MemberRecord) -> Vec<(u32, bool)> {
     bench.drain();
     let ping = |bytes: &[u8]| {
-        let mut packet =
-            Packet::decode(bytes, hash::cluster_tag("seafoam"), Carrier::Datagram).unwrap();
+        let mut packet = decode(bytes);
         let Message::Ping { sequence, .. } = packet.message else { return None };
         Some((sequence, packet.records.any(|record| record == Ok(Record::Watch))))
     };
     let sent = bench.sent.extract_if(.., |(to, _)| *to == member.address);
     sent.filter_map(|(_, bytes)| ping(&bytes)).collect()
-}
-
-fn ack(bench: &mut Bench, member: &MemberRecord, sequence: u32, records: &[Record]) {
-    let message = Message::Ack { sequence, from: member.identity.short_id(), incarnation: 0 };
-    bench.hear(&member.address.to_string(), &message, records);
 }
 
 #[test]
@@ -78,16 +63,15 @@ fn a_node_keeps_one_incoming_connection_of_the_nearest_member() {
 fn a_lost_connection_starts_a_tcp_probe_only_after_two_unanswered_pings() {
     for is_answered in [true, false] {
         let (mut bench, [near, _]) = bench();
-        let token = accept(&mut bench, &near).unwrap();
-        bench.engine.handle_watch_end(bench.now, token, WatchEnd::Lost);
-        bench.wait(Duration::from_millis(15));
+        end_connection(&mut bench, &near, WatchEnd::Lost);
+        bench.wait(millis(15));
         let sent = pings(&mut bench, &near);
-        assert_eq!((sent.len(), bench.engine.stats().knocks_sent), (2, 0));
+        assert_eq!((sent.len(), bench.stats().knocks_sent), (2, 0));
         if is_answered {
-            ack(&mut bench, &near, sent[1].0, &[]);
+            bench.ack(&near, sent[1].0, &[]);
         }
-        bench.wait(Duration::from_millis(10));
-        assert_eq!(bench.engine.stats().knocks_sent, u64::from(!is_answered));
+        bench.wait(millis(10));
+        assert_eq!(bench.stats().knocks_sent, u64::from(!is_answered));
     }
 }
 
@@ -97,12 +81,12 @@ fn a_node_connects_only_to_a_member_that_has_agreed() {
         let (mut bench, members) = bench();
         let mut requests = 0;
         for _ in 0..1000 {
-            bench.wait(Duration::from_millis(10));
+            bench.wait(millis(10));
             for member in &members {
                 for (sequence, asks) in pings(&mut bench, member) {
                     requests += usize::from(asks);
                     let consent = (asks && agrees).then_some(Record::Watch);
-                    ack(&mut bench, member, sequence, consent.as_slice());
+                    bench.ack(member, sequence, consent.as_slice());
                 }
             }
         }
@@ -126,8 +110,7 @@ fn only_a_mark_that_was_seen_and_is_gone_proves_an_exit() {
             let (mut bench, [near, far]) = bench();
             assert_eq!(find_marks(&mut bench, before), 2);
             if is_watcher {
-                let token = accept(&mut bench, &near).unwrap();
-                bench.engine.handle_watch_end(bench.now, token, WatchEnd::Lost);
+                end_connection(&mut bench, &near, WatchEnd::Lost);
             } else {
                 let dead = Record::Member(MemberRecord { status: Status::Dead, ..near.clone() });
                 let gossip = Message::Gossip { from: far.identity.short_id() };
@@ -150,13 +133,12 @@ fn only_a_mark_that_was_seen_and_is_gone_proves_an_exit() {
 fn most_marks_of_a_crowded_host_are_looked_for_after_the_joins() {
     let (mut bench, _) = bench();
     for port in 4000..4098 {
-        let address = ([127, 0, 0, 1], port).into();
-        bench.meet(&MemberRecord { address, ..member(&format!("n{port}"), Status::Alive, 0) });
+        bench.meet(&member_at(port));
     }
     assert_eq!(find_marks(&mut bench, true), 64);
-    bench.wait(Duration::from_secs(4));
+    bench.wait(seconds(4));
     assert_eq!(find_marks(&mut bench, true), 0);
-    bench.wait(Duration::from_secs(10));
+    bench.wait(seconds(10));
     assert_eq!(find_marks(&mut bench, true), 36);
 }
 
@@ -164,10 +146,9 @@ fn most_marks_of_a_crowded_host_are_looked_for_after_the_joins() {
 fn endless_joins_do_not_defer_marks_for_ever() {
     let (mut bench, _) = bench();
     for port in 4000..4110 {
-        let address = ([127, 0, 0, 1], port).into();
-        bench.meet(&MemberRecord { address, ..member(&format!("n{port}"), Status::Alive, 0) });
+        bench.meet(&member_at(port));
         if port >= 4098 {
-            bench.wait(Duration::from_secs(4));
+            bench.wait(seconds(4));
         }
     }
     assert!(find_marks(&mut bench, true) >= 100);
@@ -177,8 +158,7 @@ fn endless_joins_do_not_defer_marks_for_ever() {
 fn the_mark_of_a_member_that_leaves_is_not_checked() {
     let (mut bench, [near, _]) = bench();
     find_marks(&mut bench, true);
-    let token = accept(&mut bench, &near).unwrap();
-    bench.engine.handle_watch_end(bench.now, token, WatchEnd::Declined);
+    end_connection(&mut bench, &near, WatchEnd::Declined);
     assert_eq!(find_marks(&mut bench, false), 0);
 }
 
@@ -186,8 +166,7 @@ fn the_mark_of_a_member_that_leaves_is_not_checked() {
 fn the_mark_of_an_earlier_process_proves_nothing_about_its_successor() {
     let (mut bench, [near, _]) = bench();
     find_marks(&mut bench, true);
-    let token = accept(&mut bench, &near).unwrap();
-    bench.engine.handle_watch_end(bench.now, token, WatchEnd::Lost);
+    end_connection(&mut bench, &near, WatchEnd::Lost);
     let mark = bench.engine.poll_exit_mark().unwrap();
     let identity = Identity::new(&near.identity.name, 950, 6).unwrap();
     bench.meet(&MemberRecord { identity, ..near.clone() });
@@ -207,8 +186,7 @@ fn an_exit_is_reported_only_after_the_last_messages_were_read() {
         "chat",
     );
     find_marks(&mut bench, true);
-    let token = accept(&mut bench, &near).unwrap();
-    bench.engine.handle_watch_end(bench.now, token, WatchEnd::Lost);
+    end_connection(&mut bench, &near, WatchEnd::Lost);
     assert_eq!(find_marks(&mut bench, false), 1);
     assert_ne!(bench.nodes[&*near.identity.name], NodeStatus::Dead);
     bench.engine.group_disconnected(bench.now, connection.unwrap());

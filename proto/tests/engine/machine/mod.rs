@@ -86,6 +86,11 @@ fn the_checks_of_deployments_find_defects() {
     }
 }
 
+/// Returns a machine without defects, whose processes do their work themselves.
+fn without_children() -> World {
+    World::new(1, Workers::Itself, None)
+}
+
 fn spec(subjects: &[&'static str]) -> Spec {
     Spec { subjects: subjects.to_vec(), ..Spec::default() }
 }
@@ -117,7 +122,7 @@ fn last_deputy(world: &World) -> Rc<Process> {
 
 #[test]
 fn a_deputy_keeps_and_starts_jobs_while_the_leader_is_paused_but_does_not_lead() {
-    let world = World::new(1, Workers::Itself, None);
+    let world = without_children();
     let leader = start(&world, spec(&[LEAD, "reports"]));
     for _ in 0..3 {
         start(&world, spec(&[LEAD, "reports"]));
@@ -143,7 +148,7 @@ fn a_deputy_keeps_and_starts_jobs_while_the_leader_is_paused_but_does_not_lead()
 
 #[test]
 fn clusters_with_different_keys_are_independent_and_users_with_one_key_are_not() {
-    let world = World::new(1, Workers::Itself, None);
+    let world = without_children();
     let both = spec(&[LEAD, "mailer"]);
     let first = start(&world, both.clone());
     let foreign = start(&world, Spec { cluster: 1, ..both.clone() });
@@ -160,7 +165,7 @@ fn clusters_with_different_keys_are_independent_and_users_with_one_key_are_not()
 
 #[test]
 fn a_leader_excludes_nodes_with_any_of_its_present_or_retired_keys() {
-    let world = World::new(1, Workers::Itself, None);
+    let world = without_children();
     let (old, new) = (world.keys.borrow()[0].clone(), KeyList(vec![world.new_key()]));
     let leader = start(&world, spec(&[LEAD]));
     let term = leader.term(&world, LEAD).expect("a term");
@@ -173,7 +178,7 @@ fn a_leader_excludes_nodes_with_any_of_its_present_or_retired_keys() {
 
 #[test]
 fn a_node_of_the_old_version_makes_all_keys_share_one_lock_until_it_exits() {
-    let world = World::new(1, Workers::Itself, None);
+    let world = without_children();
     let foreign = start(&world, Spec { cluster: 1, ..spec(&[LEAD]) });
     let new = start(&world, spec(&[LEAD]));
     assert!(new.term(&world, LEAD).is_some());
@@ -220,7 +225,7 @@ fn a_process_without_a_will_hands_over_immediately_if_it_leaves() {
 #[test]
 fn terms_rise_after_the_clock_was_set_back_only_with_a_disk() {
     for disk in [Some(0), None] {
-        let world = World::new(1, Workers::Itself, None);
+        let world = without_children();
         let spec = Spec { disk, ..spec(&[LEAD, "mailer"]) };
         world.kill(&start(&world, spec.clone()));
         world.clock_set_back.set(130_000);
@@ -232,7 +237,7 @@ fn terms_rise_after_the_clock_was_set_back_only_with_a_disk() {
 
 #[test]
 fn a_node_that_cannot_store_its_term_leaves_the_lock_to_others() {
-    let world = World::new(1, Workers::Itself, None);
+    let world = without_children();
     world.is_disk_broken.set(true);
     let broken = start(&world, Spec { disk: Some(0), ..spec(&[LEAD]) });
     let other = start(&world, spec(&[LEAD]));
@@ -244,7 +249,7 @@ fn a_node_that_cannot_store_its_term_leaves_the_lock_to_others() {
 
 #[test]
 fn a_leader_whose_seed_is_on_another_machine_gives_the_lock_up_for_good() {
-    let world = World::new(1, Workers::Itself, None);
+    let world = without_children();
     let [first, second] = [(); 2].map(|()| start(&world, spec(&[LEAD])));
     assert!(first.term(&world, LEAD).is_some() && first.engine.borrow().has_machine_lock());
     first.feed(&world, |engine, now| engine.rule_out_lock(now, "far:9999"));
@@ -277,7 +282,7 @@ fn a_punctual_timer_renews_a_lease_that_is_not_divisible_by_three() {
 
 #[test]
 fn jobs_continue_beside_a_paused_leader_although_all_other_processes_stall_briefly() {
-    let world = World::new(1, Workers::Itself, None);
+    let world = without_children();
     world.lease_millis.set(Some(2000));
     let leader = start(&world, spec(&[LEAD]));
     let others = ["mailer", "beat", "reports"].map(|job| start(&world, spec(&[job])));

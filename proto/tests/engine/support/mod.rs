@@ -1,24 +1,21 @@
 //! A test bench for one engine. It records the packets, events and log lines of the engine, and its
 //! member table.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::wildcard_enum_match_arm,
-    dead_code,
-    missing_docs
-)]
-
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use seafoam_proto::wire::{
-    Evidence, Identity, MemberRecord, Message, PacketWriter, Record, Status, WitnessSet,
+    BroadcastRecord, Carrier, Evidence, FrameReader, FrameStep, FrameWriter, Identity,
+    MAX_FRAME_BYTES, MemberRecord, Message, Packet, PacketWriter, Record, Status, WitnessSet,
 };
-use seafoam_proto::{Change, Engine, LocalNode, Notice, Time, Transmit, hash};
-use seafoam_proto::{Config, Event, LogLevel, NodeStatus};
+use seafoam_proto::{
+    Change, Config, Engine, Event, LocalNode, LogLevel, NodeStatus, Notice, Stats, Time, Transmit,
+    hash,
+};
 
 pub const PEER: &str = "127.0.0.1:2000";
+/// The address of a sender that is no member.
+pub const STRANGER: &str = "127.0.0.1:4000";
 
 pub struct Bench {
     pub engine: Engine,
@@ -44,6 +41,13 @@ pub fn me() -> LocalNode {
 impl Bench {
     pub fn new() -> Self {
         Self::with(Config::new())
+    }
+
+    /// Returns a node that has met the member "peer".
+    pub fn with_peer() -> Self {
+        let mut bench = Self::new();
+        bench.meet(&alive("peer"));
+        bench
     }
 
     pub fn with(config: Config) -> Self {
@@ -93,13 +97,36 @@ impl Bench {
     }
 
     pub fn hear(&mut self, from: &str, message: &Message, records: &[Record]) {
-        let mut bytes = Vec::new();
-        let mut packet =
-            PacketWriter::new(&mut bytes, hash::cluster_tag("seafoam"), message, 65_000);
-        for record in records {
-            assert!(packet.push(record), "{record:?} does not fit");
-        }
-        self.hear_bytes(from, &bytes);
+        self.hear_bytes(from, &datagram(message, records));
+    }
+
+    /// Passes the engine a gossip datagram of the member "peer".
+    pub fn gossip(&mut self, records: &[Record]) {
+        self.hear(PEER, &Message::Gossip { from: peer_id() }, records);
+    }
+
+    /// Passes the engine what a stranger gossips about a member.
+    pub fn hear_rumour(&mut self, member: MemberRecord) {
+        self.hear(STRANGER, &Message::Gossip { from: 9 }, &[Record::Member(member)]);
+    }
+
+    pub fn ack(&mut self, from: &MemberRecord, sequence: u32, records: &[Record]) {
+        let message = Message::Ack { sequence, from: from.identity.short_id(), incarnation: 0 };
+        self.hear(&from.address.to_string(), &message, records);
+    }
+
+    /// Completes a table exchange that the engine has started.
+    pub fn respond_with_table(
+        &mut self,
+        token: u64,
+        from: &Identity,
+        flags: u8,
+        members: &[MemberRecord],
+    ) {
+        let records = Vec::from_iter(members.iter().cloned().map(Record::Member));
+        let response = stream(&Message::SyncResponse { from: from.short_id(), flags }, &records);
+        self.engine.handle_stream(self.now, token, Ok(response));
+        self.drain();
     }
 
     pub fn hear_bytes(&mut self, from: &str, bytes: &[u8]) {
@@ -117,6 +144,26 @@ impl Bench {
         self.now = end;
     }
 
+    /// Lets time pass without running timers, as in a pause of the process.
+    pub fn skip(&mut self, span: Duration) {
+        self.now = self.now + span;
+    }
+
+    /// Runs the timers once after this time, and leaves their outputs in the engine.
+    pub fn jump(&mut self, span: Duration) {
+        self.skip(span);
+        self.engine.handle_timeout(self.now);
+    }
+
+    pub fn stats(&self) -> Stats {
+        self.engine.stats()
+    }
+
+    /// Returns the datagrams that the engine has sent to a port.
+    pub fn sent_to(&self, port: u16) -> Vec<&[u8]> {
+        self.sent.iter().filter(|(to, _)| to.port() == port).map(|(_, bytes)| &bytes[..]).collect()
+    }
+
     /// Introduces a peer to the engine with a gossip datagram.
     pub fn meet(&mut self, peer: &MemberRecord) {
         let from = peer.identity.short_id();
@@ -129,6 +176,26 @@ pub fn member(name: &str, status: Status, incarnation: u32) -> MemberRecord {
     MemberRecord { incarnation, ..MemberRecord::bare(identity, PEER.parse().unwrap(), status) }
 }
 
+pub fn alive(name: &str) -> MemberRecord {
+    member(name, Status::Alive, 0)
+}
+
+/// Returns a member with its own port, after which it is named.
+pub fn member_at(port: u16) -> MemberRecord {
+    MemberRecord { address: ([127, 0, 0, 1], port).into(), ..alive(&format!("n{port}")) }
+}
+
+pub fn broadcast_of_peer(index: u32, bytes: &[u8]) -> Record {
+    let (origin, address) = (identity("peer"), PEER.parse().unwrap());
+    Record::Broadcast(BroadcastRecord {
+        origin,
+        address,
+        index,
+        receipt: false,
+        bytes: bytes.into(),
+    })
+}
+
 pub fn accusation(of: &Identity, status: Status, incarnation: u32) -> Record {
     let witnesses = WitnessSet::from_iter([(77, Evidence::Silent)]);
     let base = member("x", status, incarnation);
@@ -136,16 +203,70 @@ pub fn accusation(of: &Identity, status: Status, incarnation: u32) -> Record {
 }
 
 pub fn identity(name: &str) -> Identity {
-    member(name, Status::Alive, 0).identity
+    alive(name).identity
+}
+
+pub fn own_identity() -> Identity {
+    let me = me();
+    Identity::new(&me.name, me.generation, me.instance).unwrap()
+}
+
+pub fn peer_id() -> u32 {
+    identity("peer").short_id()
+}
+
+pub const fn seconds(count: u64) -> Duration {
+    Duration::from_secs(count)
+}
+
+pub const fn millis(count: u64) -> Duration {
+    Duration::from_millis(count)
+}
+
+/// Returns the next number of a random sequence.
+pub const fn xorshift(mut word: u64) -> u64 {
+    word ^= word << 13;
+    word ^= word >> 7;
+    word ^ (word << 17)
+}
+
+/// Returns the tag of the default cluster name.
+pub fn tag() -> u32 {
+    hash::cluster_tag("seafoam")
+}
+
+pub fn datagram(message: &Message, records: &[Record]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let mut packet = PacketWriter::new(&mut bytes, tag(), message, 65_000);
+    for record in records {
+        assert!(packet.push(record), "{record:?} does not fit");
+    }
+    bytes
+}
+
+pub fn decode(datagram: &[u8]) -> Packet<'_> {
+    Packet::decode(datagram, tag(), Carrier::Datagram).unwrap()
+}
+
+/// Encodes one side of a TCP exchange.
+pub fn stream(message: &Message, records: &[Record]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let mut frames = FrameWriter::new(&mut bytes, tag(), message, MAX_FRAME_BYTES);
+    assert!(records.iter().all(|record| frames.push(record)));
+    frames.finish();
+    bytes
+}
+
+pub fn first_message(mut stream: &[u8]) -> Message {
+    let mut reader = FrameReader::new();
+    let Ok(FrameStep::Frame(frame)) = reader.step(&mut stream) else { panic!("no frame") };
+    Packet::decode(frame, tag(), Carrier::Stream).unwrap().message
 }
 
 /// Returns the newest record about `name` that the engine sent.
 pub fn newest(bench: &Bench, name: &str) -> Option<MemberRecord> {
-    use seafoam_proto::wire::{Carrier, Packet};
-    let tag = hash::cluster_tag("seafoam");
     bench.sent.iter().rev().find_map(|(_, bytes)| {
-        let packet = Packet::decode(bytes, tag, Carrier::Datagram).unwrap();
-        packet.records.flatten().find_map(|record| match record {
+        decode(bytes).records.flatten().find_map(|record| match record {
             Record::Member(member) if &*member.identity.name == name => Some(member),
             _ => None,
         })

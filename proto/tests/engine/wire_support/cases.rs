@@ -8,7 +8,8 @@ use seafoam_proto::election::rules::{
 use seafoam_proto::hash;
 use seafoam_proto::wire::{
     BroadcastRecord, Candidacy, DatacenterRecord, ElectionMessage, Evidence, Identity, IndexSet,
-    LeaderAnnouncement, MemberRecord, Message, NO_DATACENTER, Record, Status, WitnessSet,
+    LeaderAnnouncement, MemberRecord, Message, NO_DATACENTER, Record, Status, Tally, Tombstone,
+    WitnessSet,
 };
 use std::time::Duration;
 
@@ -322,17 +323,11 @@ fn other_records() -> Vec<Case> {
         ),
         case(
             "tally",
-            Record::Tally(seafoam_proto::wire::Tally {
-                origin: 7,
-                member: 8,
-                after: 3,
-                last: 200,
-                age_millis: 15_000,
-            }),
+            Record::Tally(Tally { origin: 7, member: 8, after: 3, last: 200, age_millis: 15_000 }),
         ),
         case(
             "tombstone",
-            Record::Tombstone(seafoam_proto::wire::Tombstone {
+            Record::Tombstone(Tombstone {
                 identity: full().identity,
                 address: full().address,
                 incarnation: 1027,
