@@ -3,19 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::support::{in_some_phase, joined, millis, plain, seconds};
+use crate::steps::Steps;
+use crate::support::{heard, in_some_phase, joined, millis, plain, seconds, split};
 use seafoam_proto::Event;
 use seafoam_sim::World;
 
-fn broadcast(world: &mut World, origin: usize, text: &str) {
-    let sent = world.command(origin, |engine, now| engine.broadcast(now, text.as_bytes()));
-    sent.unwrap().unwrap();
-}
-
 /// Returns the number of deliveries of `text` to a node.
 fn deliveries(world: &World, by: usize, text: &str) -> usize {
-    let is_one = |event: &Event| matches!(event, Event::Broadcast { bytes, .. } if **bytes == *text.as_bytes());
-    world.seen.iter().filter(|seen| seen.by == by && is_one(&seen.event)).count()
+    heard(world, by).iter().filter(|heard| *heard == text).count()
 }
 
 /// Returns what each node learned about missed broadcasts.
@@ -39,12 +34,11 @@ fn a_member_that_was_cut_off_for_seconds_gets_the_missed_broadcasts() {
         for cut in [2000, 4000, 6000] {
             for seed in 0..10 {
                 let mut world = in_some_phase(seed, count);
-                let others: Vec<_> = (0..count - 1).collect();
-                world.network.partition(&[count - 1], &others);
+                world.isolate(count - 1);
                 world.run(millis(300));
-                broadcast(&mut world, 0, "early");
+                world.broadcast(0, "early");
                 world.run(millis(cut - 600));
-                broadcast(&mut world, 0, "late");
+                world.broadcast(0, "late");
                 world.run(millis(300));
                 world.network.heal();
                 world.run(seconds(30));
@@ -71,7 +65,7 @@ fn a_paused_member_gets_the_missed_broadcasts() {
         let mut world = in_some_phase(seed, 5);
         world.pause(4, seconds(6));
         world.run(millis(300));
-        broadcast(&mut world, 0, "missed");
+        world.broadcast(0, "missed");
         world.run(seconds(30));
         assert_eq!(deliveries(&world, 4, "missed"), 1, "seed {seed}");
         assert_eq!(lagged(&world), each([], &[]), "seed {seed}");
@@ -85,13 +79,13 @@ fn a_member_learns_of_each_long_absence_once() {
         for absence in [11, 30, 70] {
             for seed in 0..6 {
                 let mut world = in_some_phase(seed, count);
-                let (last, others) = (count - 1, (0..count - 1).collect::<Vec<_>>());
+                let last = count - 1;
                 for round in 1..=2 {
                     let is_paused = seed % 3 == 0;
                     if is_paused {
                         world.pause(last, seconds(absence));
                     } else {
-                        world.network.partition(&[last], &others);
+                        world.isolate(last);
                     }
                     world.run(seconds(absence));
                     world.network.heal();
@@ -122,7 +116,7 @@ fn both_sides_of_a_partition_learn_that_they_missed_broadcasts() {
         for cut in cuts.iter().copied() {
             for seed in 0..6 {
                 let mut world = in_some_phase(seed, count);
-                let (one, other): (Vec<_>, Vec<_>) = (0..count).partition(|node| *node < side);
+                let (one, other) = split(count, side);
                 world.network.partition(&one, &other);
                 world.run(seconds(cut));
                 world.network.heal();
@@ -138,7 +132,7 @@ fn both_sides_of_a_partition_learn_that_they_missed_broadcasts() {
 fn a_member_learns_of_its_absence_if_a_newcomer_reaches_it_first() {
     for seed in 0..5 {
         let mut world = in_some_phase(seed, 4);
-        world.network.partition(&[3], &[0, 1, 2]);
+        world.isolate(3);
         world.run(seconds(12));
         world.start(&[3]);
         world.run(seconds(1));
@@ -154,7 +148,7 @@ fn loss_restarts_and_a_new_member_cause_no_report() {
         let mut world = joined(seed, plain(), 8);
         world.network.loss_permille = 200;
         for round in 0..20 {
-            broadcast(&mut world, round % 5, "regular");
+            world.broadcast(round % 5, "regular");
             world.run(seconds(1));
         }
         world.crash(6);
@@ -163,7 +157,7 @@ fn loss_restarts_and_a_new_member_cause_no_report() {
         world.start(&[1]);
         (1..5).for_each(|node| world.crash(node));
         world.run(seconds(20));
-        broadcast(&mut world, 0, "after");
+        world.broadcast(0, "after");
         world.run(seconds(30));
         assert_eq!(lagged(&world), each([], &[]), "seed {seed}");
     }
@@ -174,15 +168,15 @@ fn loss_restarts_and_a_new_member_cause_no_report() {
 fn the_others_learn_that_they_missed_the_broadcasts_of_a_member_that_was_cut_off() {
     for seed in 0..10 {
         let mut world = in_some_phase(seed, 5);
-        broadcast(&mut world, 4, "first");
+        world.broadcast(4, "first");
         world.run(seconds(20));
-        world.network.partition(&[4], &[0, 1, 2, 3]);
+        world.isolate(4);
         world.run(seconds(1));
-        (0..3).for_each(|_| broadcast(&mut world, 4, "unheard"));
+        (0..3).for_each(|_| world.broadcast(4, "unheard"));
         world.run(seconds(20));
         world.network.heal();
         world.run(seconds(seed % 2 * 5)); // the gap comes before the tally, or after it
-        broadcast(&mut world, 4, "next");
+        world.broadcast(4, "next");
         world.run(seconds(25));
         let mut all = each(0..4, &[3]);
         all.insert(4, vec![0]);
@@ -195,8 +189,8 @@ fn members_learn_of_missed_broadcasts_although_a_newcomer_reached_both_sides() {
     for seed in 0..5 {
         let mut world = in_some_phase(seed, 6);
         world.network.partition(&[4, 5], &[0, 1, 2, 3]);
-        broadcast(&mut world, 0, "first");
-        broadcast(&mut world, 0, "second");
+        world.broadcast(0, "first");
+        world.broadcast(0, "second");
         world.run(seconds(1));
         world.start(&[0, 4]);
         world.run(seconds(12));
@@ -214,8 +208,8 @@ fn members_learn_of_missed_broadcasts_although_a_newcomer_reached_both_sides() {
 #[test]
 fn members_learn_of_the_last_broadcast_of_one_that_was_cut_off() {
     let mut world = in_some_phase(1, 5);
-    world.network.partition(&[4], &[0, 1, 2, 3]);
-    broadcast(&mut world, 4, "unheard");
+    world.isolate(4);
+    world.broadcast(4, "unheard");
     world.run(seconds(30));
     world.network.heal();
     world.run(seconds(90));
@@ -229,7 +223,7 @@ fn members_learn_of_the_last_broadcast_of_one_that_was_cut_off() {
 fn a_new_process_ignores_the_tally_for_its_predecessor() {
     for seed in 0..5 {
         let mut world = joined(seed, plain(), 3);
-        broadcast(&mut world, 0, "before");
+        world.broadcast(0, "before");
         world.run(seconds(1));
         world.pause(0, seconds(16));
         world.run(seconds(3));

@@ -6,9 +6,10 @@ use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, Time, ValidityState};
 use seafoam_sim::World;
 
-use crate::support::{millis, plain, seconds};
+use crate::steps::Steps;
+use crate::support::{has_leader, listing, millis, plain, seconds, started};
 
-pub const LEASE: Duration = Duration::from_secs(5);
+pub const LEASE: Duration = seconds(5);
 pub const JOB: &str = "mailer";
 
 pub fn config() -> Config {
@@ -17,7 +18,7 @@ pub fn config() -> Config {
 
 pub fn start(world: &mut World) -> usize {
     let node = world.start(&[]);
-    world.command(node, |engine, now| engine.want_job(now, JOB, true)).unwrap().unwrap();
+    world.want_job(node, JOB);
     node
 }
 
@@ -30,7 +31,7 @@ pub fn running_with(seed: u64, count: usize, config: Config) -> World {
     for _ in 0..count {
         start(&mut world);
     }
-    time_until(&mut world, |it| it.is_whole() && leader(it).is_some() && worker(it).is_some());
+    time_until(&mut world, |world| world.is_whole() && is_working(world));
     world.run(seconds(3) + millis(seed * 137));
     world
 }
@@ -47,16 +48,23 @@ pub fn worker(world: &World) -> Option<usize> {
     world.running().find(|node| term_of_job(world, *node, JOB).is_some())
 }
 
+pub fn has_worker(world: &World) -> bool {
+    worker(world).is_some()
+}
+
+fn is_working(world: &World) -> bool {
+    has_leader(world) && has_worker(world)
+}
+
 #[track_caller]
 pub fn time_until(world: &mut World, done: impl FnMut(&World) -> bool) -> Duration {
-    let began = world.now;
-    assert!(world.run_until(seconds(60), done), "it never happened");
-    assert_eq!(world.leader_violations(), [""; 0]);
-    world.now.since(began)
+    let took = world.wait_until(seconds(60), done);
+    world.assert_sound_leaders();
+    took
 }
 
 pub fn leave(world: &mut World, node: usize) {
-    world.command(node, |engine, now| engine.leave(now));
+    world.leave(node);
     time_until(world, |world| world.has_left(node));
     world.crash(node);
 }
@@ -69,7 +77,7 @@ pub fn trouble(world: &World, node: usize) -> Option<&'static str> {
 fn the_first_start_waits_a_lease_and_later_ones_do_not() {
     let mut world = World::new(1, config());
     start(&mut world);
-    let first = time_until(&mut world, |world| worker(world).is_some());
+    let first = time_until(&mut world, has_worker);
     assert!((LEASE..LEASE + millis(500)).contains(&first), "{first:?}");
     leave(&mut world, 0);
     world.run(millis(200));
@@ -85,12 +93,9 @@ fn the_lead_and_the_job_of_a_node_that_leaves_move_immediately() {
         for _ in 0..3 {
             let (old, began) = (leader(&world).unwrap(), world.now);
             leave(&mut world, old);
-            time_until(&mut world, |world| leader(world).is_some() && worker(world).is_some());
-            assert!(
-                world.now.since(began) < millis(200),
-                "seed {seed}: {:?}",
-                world.now.since(began)
-            );
+            time_until(&mut world, is_working);
+            let took = world.now.since(began);
+            assert!(took < millis(200), "seed {seed}: {took:?}");
             world.run(seconds(1));
         }
     }
@@ -102,7 +107,7 @@ fn after_a_crash_the_work_of_the_leader_moves_within_a_lease_and_other_work_cont
         let mut world = running(seed, 4);
         let (old, other) = (leader(&world).unwrap(), (leader(&world).unwrap() + 1) % 4);
         let want = |world: &mut World, node, job| {
-            world.command(node, |engine, now| engine.want_job(now, job, true));
+            world.want_job(node, job);
             world.run(seconds(1));
         };
         want(&mut world, old, "own");
@@ -126,7 +131,7 @@ fn a_last_will_moves_the_lead_and_the_job_immediately() {
     world.run(seconds(10));
     for _ in 0..2 {
         world.crash(leader(&world).unwrap());
-        let took = time_until(&mut world, |it| leader(it).is_some() && worker(it).is_some());
+        let took = time_until(&mut world, is_working);
         assert!(took < millis(200), "{took:?}");
         world.run(seconds(5));
     }
@@ -173,7 +178,7 @@ fn without_the_store_nothing_is_decided_and_the_members_stay_together() {
     }
     assert!(world.is_whole());
     world.store().down_until = Time::ZERO;
-    let took = time_until(&mut world, |world| leader(world).is_some() && worker(world).is_some());
+    let took = time_until(&mut world, is_working);
     assert!(took < LEASE + seconds(1), "{took:?}");
     time_until(&mut world, |world| (0..3).all(|node| trouble(world, node).is_none()));
 }
@@ -185,7 +190,7 @@ fn a_leader_that_loses_the_store_is_replaced() {
     world.store().unreachable_from.insert(old);
     let took = time_until(&mut world, |world| leader(world).is_some_and(|node| node != old));
     assert!(took < LEASE + millis(200), "{took:?}");
-    let took = time_until(&mut world, |world| worker(world).is_some());
+    let took = time_until(&mut world, has_worker);
     assert!(took < millis(500), "{took:?}");
 }
 
@@ -211,7 +216,7 @@ fn frequent_handovers_do_not_let_the_terms_run_ahead_of_the_clocks() {
         world.restart(node, &[]);
     }
     for _ in 0..50 {
-        time_until(&mut world, |world| leader(world).is_some());
+        time_until(&mut world, has_leader);
         world.command(leader(&world).unwrap(), |engine, now| engine.resign(now, 0));
     }
     let term_millis = world.tenures().last().unwrap().term / 16;
@@ -222,9 +227,7 @@ fn frequent_handovers_do_not_let_the_terms_run_ahead_of_the_clocks() {
 /// last.
 #[test]
 fn a_migration_from_voters_never_has_two_leaders() {
-    let voters = Vec::from_iter((0..3).map(|node| World::address(node).to_string()));
-    let mut world = World::new(1, plain().lighthouses(voters));
-    world.start_many(3);
+    let mut world = started(1, listing(0..3), 3);
     world.run(seconds(15));
     world.configure(config());
     for _ in 0..2 {
@@ -232,7 +235,7 @@ fn a_migration_from_voters_never_has_two_leaders() {
         world.command(node, |engine, now| engine.set_unreached_seeds(now, Some("seeds".into())));
         time_until(&mut world, World::is_whole);
         world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
-        world.command(node, |engine, now| engine.want_job(now, JOB, true));
+        world.want_job(node, JOB);
     }
     world.run(LEASE * 3);
     assert!(leader(&world) < Some(3) && worker(&world).is_some());
@@ -249,7 +252,7 @@ fn a_lost_record_is_awaited_for_the_longest_lease_that_a_node_has_learned_of() {
         world.store().replicate();
         world.configure(config().leader_lease_millis(30_000_u32));
         let patient = world.start(&[]);
-        world.command(patient, |engine, now| engine.set_wants_leadership(now, true));
+        world.want_leadership(patient);
         time_until(&mut world, |world| leader(world) == Some(patient));
         world.run(millis(300 + seed % 2 * 3000));
         world.store().unreachable_from.insert(patient);

@@ -4,15 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::support::{joined, millis, plain};
-use seafoam_proto::Notice;
-use seafoam_proto::{Config, ErrorCode, Event, limits};
+use crate::steps::Steps;
+use crate::support::{heard, joined, millis, name_of, plain, total};
+use seafoam_proto::{ErrorCode, Event, Notice, limits};
 use seafoam_sim::World;
-
-fn broadcast(world: &mut World, origin: usize, text: &str) {
-    let sent = world.command(origin, |engine, now| engine.broadcast(now, text.as_bytes()));
-    sent.unwrap().unwrap();
-}
 
 /// Returns the number of deliveries of `text` at each node.
 fn deliveries(world: &World, text: &str) -> BTreeMap<usize, usize> {
@@ -38,7 +33,7 @@ fn a_broadcast_right_after_a_mass_join_reaches_all() {
         world.network.loss_permille = loss;
         for round in 0..10 {
             let text = format!("round {round}");
-            broadcast(&mut world, round * 7, &text);
+            world.broadcast(round * 7, &text);
             world.run(millis(1500));
             let all = once_each((0..100).filter(|node| *node != round * 7));
             assert_eq!(deliveries(&world, &text), all, "seed {seed}, round {round}");
@@ -51,11 +46,8 @@ fn a_member_that_was_isolated_receives_the_broadcast_afterwards() {
     for seed in 0..10 {
         let mut world = joined(seed, plain(), 20);
         world.run(millis(3000));
-        let others: Vec<_> = (0..19).collect();
-        for other in &others {
-            world.network.cut_one_way(*other, 19);
-        }
-        broadcast(&mut world, 3, "missed");
+        (0..19).for_each(|other| world.network.cut_one_way(other, 19));
+        world.broadcast(3, "missed");
         world.run(millis(900));
         assert!(
             !deliveries(&world, "missed").contains_key(&19),
@@ -72,10 +64,10 @@ fn a_member_that_was_isolated_receives_the_broadcast_afterwards() {
 fn a_member_receives_all_broadcasts_that_it_missed() {
     let mut world = joined(5, plain(), 10);
     world.run(millis(3000));
-    world.network.partition(&[9], &(0..9).collect::<Vec<_>>());
+    world.isolate(9);
     let texts: Vec<_> = (0..60).map(|number| format!("number {number}")).collect();
     for (number, text) in texts.iter().enumerate() {
-        broadcast(&mut world, number % 3, text);
+        world.broadcast(number % 3, text);
         world.run(millis(10));
     }
     world.network.heal();
@@ -88,7 +80,7 @@ fn a_member_receives_all_broadcasts_that_it_missed() {
 #[test]
 fn a_newcomer_does_not_receive_earlier_broadcasts() {
     let mut world = joined(8, plain(), 10);
-    broadcast(&mut world, 0, "before");
+    world.broadcast(0, "before");
     world.run(millis(600));
     let late = world.start(&[0]);
     world.run(millis(12_000));
@@ -102,11 +94,11 @@ fn a_newcomer_does_not_receive_a_broadcast_that_is_still_spreading() {
     for seed in 0..10 {
         let mut world = joined(seed, plain(), 2);
         world.run(millis(3000));
-        broadcast(&mut world, 0, "before");
+        world.broadcast(0, "before");
         world.run(millis(60));
         let late = world.start(&[0]);
-        assert!(world.run_until(millis(3000), World::is_whole), "seed {seed}");
-        broadcast(&mut world, 1, "after");
+        world.wait_until_whole(millis(3000));
+        world.broadcast(1, "after");
         world.run(millis(12_000));
         assert_eq!(heard(&world, late), ["after"], "seed {seed}");
     }
@@ -126,7 +118,7 @@ fn a_broadcast_during_a_wave_of_joins_reaches_the_members_that_its_origin_lists(
         while (1..NODES).any(|node| world.status(node, 0).is_none()) {
             world.run(millis(2));
         }
-        broadcast(&mut world, 0, "go");
+        world.broadcast(0, "go");
         world.run(millis(2000));
         world.start(&[0]);
         world.run(millis(1000));
@@ -139,12 +131,10 @@ fn a_network_without_loss_needs_almost_no_repair() {
     let mut world = joined(9, plain(), 30);
     world.run(millis(3000));
     for round in 0..10 {
-        broadcast(&mut world, round, "calm");
+        world.broadcast(round, "calm");
         world.run(millis(1000));
     }
-    let repaired: u64 = (0..30)
-        .map(|node| world.command(node, |engine, _| engine.stats().broadcasts_repaired).unwrap())
-        .sum();
+    let repaired = total(&world, |stats| stats.broadcasts_repaired);
     assert!(
         repaired <= 3,
         "{repaired} of 290 deliveries by repair on a network that loses nothing"
@@ -152,10 +142,8 @@ fn a_network_without_loss_needs_almost_no_repair() {
 }
 
 fn with_receipt(world: &mut World, origin: usize, ticket: u64, timeout: Duration) {
-    let sent = world.command(origin, |engine, now| {
-        engine.broadcast_with_receipt(now, b"heard?", ticket, timeout)
-    });
-    sent.unwrap().unwrap();
+    world
+        .call(origin, |engine, now| engine.broadcast_with_receipt(now, b"heard?", ticket, timeout));
 }
 
 /// Returns the members that a receipt names: those that confirmed the broadcast, and the missing
@@ -178,8 +166,7 @@ fn a_receipt_arrives_as_soon_as_all_members_have_confirmed() {
         let mut world = joined(seed, plain(), 50);
         world.network.loss_permille = loss;
         with_receipt(&mut world, 7, 1, millis(10_000));
-        let done = world.run_until(millis(within), |world| receipt(world, 1).is_some());
-        assert!(done, "seed {seed}");
+        world.wait_until(millis(within), |world| receipt(world, 1).is_some());
         let (confirmed, missing) = receipt(&world, 1).unwrap();
         assert_eq!((confirmed.len(), missing.len()), (49, 0), "seed {seed}");
         assert_eq!(deliveries(&world, "heard?"), once_each((0..50).filter(|node| *node != 7)));
@@ -193,19 +180,19 @@ fn a_receipt_names_the_members_that_did_not_confirm() {
     world.vanish(9);
     with_receipt(&mut world, 0, 1, millis(1000));
     assert!(!world.run_until(millis(900), |world| receipt(world, 1).is_some()));
-    assert!(world.run_until(millis(200), |world| receipt(world, 1).is_some()));
+    world.wait_until(millis(200), |world| receipt(world, 1).is_some());
     let (confirmed, missing) = receipt(&world, 1).unwrap();
     assert_eq!(confirmed.len(), 8);
-    assert_eq!(missing, [World::address(9).to_string()]);
+    assert_eq!(missing, [name_of(9)]);
     // A receipt does not wait for dead members.
     with_receipt(&mut world, 0, 2, millis(60_000));
-    assert!(world.run_until(millis(5000), |world| receipt(world, 2).is_some()));
-    assert_eq!(receipt(&world, 2).unwrap().1, [World::address(9).to_string()]);
+    world.wait_until(millis(5000), |world| receipt(world, 2).is_some());
+    assert_eq!(receipt(&world, 2).unwrap().1, [name_of(9)]);
 }
 
 #[test]
 fn a_lone_node_gets_its_receipt_at_once() {
-    let mut world = World::new(1, Config::new().insecure(true).listen_ip("10.0.0.0"));
+    let mut world = World::new(1, plain());
     world.start(&[]);
     with_receipt(&mut world, 0, 1, millis(1000));
     assert_eq!(receipt(&world, 1), Some((Vec::new(), Vec::new())));
@@ -220,7 +207,7 @@ fn a_burst_of_broadcasts_from_one_node_reaches_all_members() {
         let mut world = joined(1, plain(), count);
         let all = limits::BROADCASTS_KEPT;
         for _ in 0..all {
-            world.command(0, |engine, now| engine.broadcast(now, &[7; 64])).unwrap().unwrap();
+            world.broadcast(0, [7; 64]);
         }
         let full = world.command(0, |engine, now| engine.broadcast(now, b"one more")).unwrap();
         assert_eq!(full.unwrap_err().code(), ErrorCode::Busy);
@@ -257,23 +244,13 @@ fn a_node_sends_hundreds_of_broadcasts_per_second() {
     }
 }
 
-/// Returns the broadcasts that a node received, in order.
-fn heard(world: &World, by: usize) -> Vec<String> {
-    let of_this = world.seen.iter().filter(|seen| seen.by == by);
-    let texts = of_this.filter_map(|seen| match &seen.event {
-        Event::Broadcast { bytes, .. } => String::from_utf8(bytes.to_vec()).ok(),
-        _ => None,
-    });
-    texts.collect()
-}
-
 #[test]
 fn consecutive_broadcasts_arrive_in_order() {
     let mut world = joined(11, plain(), 30);
     world.run(millis(3000));
     let texts: Vec<_> = (0..9).map(|number| format!("number {number}")).collect();
     for text in &texts {
-        broadcast(&mut world, 4, text);
+        world.broadcast(4, text);
     }
     world.run(millis(1500));
     for node in (0..30).filter(|node| *node != 4) {
@@ -296,7 +273,7 @@ fn a_member_that_broadcasts_in_a_loop_does_not_affect_the_others() {
             }
             if round % 5 == 0 {
                 let text = format!("notice {round}");
-                broadcast(&mut world, 1 + texts.len() % (count - 1), &text);
+                world.broadcast(1 + texts.len() % (count - 1), &text);
                 texts.push(text);
             }
             world.run(millis(10));

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use crate::arbiter::leave;
-use crate::support::{millis, seconds};
+use crate::steps::Steps;
+use crate::support::{listing, millis, seconds, started, wait_for_leader};
 use crate::task_calls::{Call, timed};
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, ErrorCode, LogLevel, Result, limits};
@@ -25,12 +26,23 @@ fn claim_for(
     time: Option<Duration>,
 ) -> Result<bool> {
     let ticket = cluster.claim_with(node, name, time, None)?;
-    cluster.run_until(seconds(31), |cluster| cluster.claimed(ticket).is_some()).unwrap();
-    cluster.claimed(ticket).unwrap()
+    result(cluster, ticket)
 }
 
 fn claim(cluster: &mut Cluster, node: &str, name: &str) -> Result<bool> {
     claim_for(cluster, node, name, None)
+}
+
+fn result(cluster: &mut Cluster, ticket: Ticket) -> Result<bool> {
+    cluster.run_until(seconds(31), |cluster| cluster.claimed(ticket).is_some()).unwrap();
+    cluster.claimed(ticket).unwrap()
+}
+
+/// Starts a cluster with three voters, in which "d" has won a claim.
+fn after_a_claim(disks: bool) -> Cluster {
+    let mut cluster = start(3, disks);
+    assert_eq!(claim(&mut cluster, "d", "first"), Ok(true));
+    cluster
 }
 
 /// Lets each node claim a name twice at the same instant. Returns the number of winners.
@@ -107,8 +119,7 @@ fn only_disks_keep_claims_if_all_nodes_restart_at_once() {
 
 #[test]
 fn a_voter_without_its_memory_waits_for_the_one_that_has_the_claim() {
-    let mut cluster = start(3, false);
-    assert_eq!(claim(&mut cluster, "d", "first"), Ok(true));
+    let mut cluster = after_a_claim(false);
     cluster.advance(seconds(2));
     cluster.cut(&["b", "e"], &["a", "c", "d"]).unwrap();
     assert_eq!(claim(&mut cluster, "d", "job"), Ok(true));
@@ -141,8 +152,7 @@ fn a_claim_expires_although_it_is_requested_continuously() {
 
 #[test]
 fn a_caller_that_crashes_with_all_votes_keeps_the_claim() {
-    let mut cluster = start(3, true);
-    assert_eq!(claim(&mut cluster, "d", "first"), Ok(true));
+    let mut cluster = after_a_claim(true);
     cluster.advance(seconds(2));
     cluster.claim("d", "job").unwrap();
     cluster.crash("d").unwrap();
@@ -152,8 +162,7 @@ fn a_caller_that_crashes_with_all_votes_keeps_the_claim() {
 
 #[test]
 fn a_caller_that_leaves_returns_its_votes() {
-    let mut cluster = start(3, true);
-    assert_eq!(claim(&mut cluster, "d", "first"), Ok(true));
+    let mut cluster = after_a_claim(true);
     cluster.cut(&["d"], &["b", "c"]).unwrap();
     let ticket = cluster.claim("d", "job").unwrap();
     cluster.advance(millis(100));
@@ -166,8 +175,7 @@ fn a_caller_that_leaves_returns_its_votes() {
 
 /// Waits for a call that must fail, restores all nodes and links, and claims the name again.
 fn retry_after_timeout(mut cluster: Cluster, ticket: Ticket, by: &str) -> Result<bool> {
-    cluster.run_until(seconds(31), |cluster| cluster.claimed(ticket).is_some()).unwrap();
-    assert!(cluster.claimed(ticket).unwrap().is_err());
+    assert!(result(&mut cluster, ticket).is_err());
     cluster.advance(seconds(5));
     cluster.heal();
     for node in NAMES {
@@ -198,8 +206,7 @@ fn a_call_that_fails_does_not_take_the_name() {
     ];
     for (number, (before, pause, during)) in faults.into_iter().enumerate() {
         for by in ["d", "e"] {
-            let mut cluster = start(3, true);
-            assert_eq!(claim(&mut cluster, "d", "first"), Ok(true));
+            let mut cluster = after_a_claim(true);
             cluster.advance(seconds(3));
             before(&mut cluster);
             let ticket = cluster.claim("d", "job").unwrap();
@@ -212,8 +219,7 @@ fn a_call_that_fails_does_not_take_the_name() {
 
 #[test]
 fn no_caller_loses_to_a_call_that_can_still_fail() {
-    let mut cluster = start(3, true);
-    assert_eq!(claim(&mut cluster, "d", "first"), Ok(true));
+    let mut cluster = after_a_claim(true);
     cluster.advance(seconds(3));
     cluster.cut_one_way(&["a", "b", "c"], &["d"]).unwrap();
     let ticket = cluster.claim("d", "job").unwrap();
@@ -226,8 +232,7 @@ fn no_caller_loses_to_a_call_that_can_still_fail() {
 
 #[test]
 fn a_win_is_reported_after_a_long_cut() {
-    let mut cluster = start(3, true);
-    assert_eq!(claim(&mut cluster, "d", "first"), Ok(true));
+    let mut cluster = after_a_claim(true);
     cluster.advance(seconds(3));
     cluster.claim("d", "job").unwrap();
     cluster.cut_one_way(&["d"], &["a", "b", "c"]).unwrap();
@@ -365,7 +370,7 @@ fn wins_after_replacing_all_voters(claims: usize) -> usize {
             cluster.advance(millis(50));
         }
         cluster.advance(seconds(1));
-        cluster.run_until(seconds(30), |cluster| cluster.leader().is_some()).unwrap();
+        wait_for_leader(&mut cluster, seconds(30));
         names[..voters.start].iter().for_each(|node| drop(cluster.leave(node)));
     }
     cluster.set_loss(0, 0).unwrap();
@@ -383,17 +388,12 @@ fn thirty_thousand_claims_survive_the_replacement_of_all_voters() {
     assert_eq!(wins_after_replacing_all_voters(30_000), 0);
 }
 
-fn listing(voters: usize) -> Config {
-    let list: Vec<_> = (0..voters).map(|node| World::address(node).to_string()).collect();
-    Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list)
-}
-
 fn wins_of_node_0(world: &mut World, count: usize) -> usize {
     for number in 0..count as u64 {
         let (name, times) = (format!("job {number}"), (seconds(3600), seconds(10)));
-        world.command(0, |engine, now| engine.claim(now, &name, times, number)).unwrap().unwrap();
+        world.call(0, |engine, now| engine.claim(now, &name, times, number));
     }
-    assert!(world.run_until(seconds(11), |world| world.claimed.len() == count));
+    world.wait_until(seconds(11), |world| world.claimed.len() == count);
     let results = std::mem::take(&mut world.claimed).into_iter();
     results.map(|(_, result)| usize::from(result.unwrap())).sum()
 }
@@ -402,11 +402,10 @@ fn wins_of_node_0(world: &mut World, count: usize) -> usize {
 fn voters_without_disks_keep_claims_when_their_configuration_changes() {
     for (before, after, order) in [(3, 4, [3, 2, 1, 0]), (3, 4, [0, 1, 2, 3]), (4, 3, [3, 0, 1, 2])]
     {
-        let mut world = World::new(1, listing(before));
-        world.start_many(4);
+        let mut world = started(1, listing(0..before), 4);
         assert_eq!(wins_of_node_0(&mut world, 40), 40);
         world.run(seconds(10));
-        world.configure(listing(after));
+        world.configure(listing(0..after));
         for node in order {
             world.restart(node, &[0, 1, 2, 3]);
             world.run(seconds(5));
@@ -422,10 +421,9 @@ fn voters_without_disks_keep_claims_when_their_configuration_changes() {
 #[test]
 fn new_voters_without_disks_copy_the_claims_of_a_list_that_lacks_them() {
     for (before, after) in [(1, 2), (1, 3), (2, 5)] {
-        let world = &mut World::new(1, listing(before));
-        world.start_many(before);
+        let world = &mut started(1, listing(0..before), before);
         assert_eq!(wins_of_node_0(world, 40), 40);
-        world.configure(listing(after));
+        world.configure(listing(0..after));
         (before..after).for_each(|_| _ = world.start(&[0]));
         world.run(seconds(5));
         (0..before).for_each(|node| world.restart(node, &[before]));
@@ -437,10 +435,10 @@ fn new_voters_without_disks_copy_the_claims_of_a_list_that_lacks_them() {
 #[test]
 fn a_sole_voter_without_a_disk_hands_its_latest_claims_and_locks_to_a_new_voter() {
     for wait in [millis(300), seconds(5), seconds(15)] {
-        let world = &mut World::new(1, listing(1));
+        let world = &mut World::new(1, listing(0..1));
         world.start(&[]);
         assert_eq!(wins_of_node_0(world, 20), 20);
-        world.configure(listing(2));
+        world.configure(listing(0..2));
         world.start(&[0]);
         world.run(wait);
         assert_eq!(wins_of_node_0(world, 40), 20);

@@ -1,18 +1,19 @@
 //! Clusters in virtual time on a network with faults: joining, failure detection, restarts and
 //! partitions.
 
-use std::time::Duration;
-
-use crate::support::{assert_repeats, cluster, deaths, plain, seconds, status_events};
-use seafoam_proto::{Config, Event, NodeStatus};
+use crate::steps::Steps;
+use crate::support::{
+    assert_crash_is_reported, assert_repeats, cluster, deaths, heard, is_death, joined, millis,
+    name_of, plain, restart_unnoticed, seconds, split, started, status_events, traffic,
+};
+use seafoam_proto::{Event, EventKind, NodeStatus};
 use seafoam_sim::{Bursts, World};
 
 #[test]
 fn nodes_that_know_one_seed_find_each_other() {
     for count in [2, 3, 6, 20, 100] {
-        let mut world = World::new(7, Config::new().insecure(true).listen_ip("10.0.0.0"));
-        world.start_many(count);
-        assert!(world.run_until(seconds(2), World::is_whole), "{count} nodes");
+        let mut world = started(7, plain(), count);
+        world.wait_until_whole(seconds(2));
         assert_eq!(deaths(&world), 0);
     }
 }
@@ -26,13 +27,7 @@ fn the_same_seed_gives_the_same_world() {
 fn a_crash_is_reported_by_all_within_three_seconds() {
     for (count, runs) in [(2, 20), (3, 20), (6, 20), (20, 5), (100, 2)] {
         for seed in 0..runs {
-            let mut world = cluster(seed, count);
-            world.crash(count - 1);
-            let all_know = |world: &World| {
-                (0..count - 1).all(|by| world.status(count - 1, by) == Some(NodeStatus::Dead))
-            };
-            assert!(world.run_until(seconds(3), all_know), "seed {seed}, {count} nodes");
-            assert_eq!(deaths(&world), count - 1, "seed {seed}: each survivor reports it once");
+            assert_crash_is_reported(cluster(seed, count));
         }
     }
 }
@@ -61,26 +56,14 @@ fn a_process_paused_for_a_second_is_not_declared_dead() {
 #[test]
 fn a_restarted_process_is_reported_as_a_new_instance() {
     let mut world = cluster(3, 6);
-    let name = World::address(2).to_string();
-    let before = world.view(0, &name).unwrap().generation;
-    world.crash(2);
-    world.run(Duration::from_millis(300)); // nobody can know yet
-    world.restart(2, &[0]);
-    let all_know = |world: &World| {
-        (0..6).all(|by| world.view(by, &name).is_some_and(|node| node.generation > before))
-    };
-    assert!(world.run_until(seconds(1), all_know));
+    restart_unnoticed(&mut world);
     assert!(world.is_whole());
     for by in [0, 1, 3, 4, 5] {
-        let seen: Vec<_> = world
-            .seen
-            .iter()
-            .filter(|seen| seen.by == by)
-            .filter_map(|seen| match &seen.event {
-                Event::Status { node, status, .. } if *node.name == *name => Some(*status),
-                _ => None,
-            })
-            .collect();
+        let status = |event: &Event| match event {
+            Event::Status { node, status, .. } if *node.name == *name_of(2) => Some(*status),
+            _ => None,
+        };
+        let seen = Vec::from_iter(world.events_at(by).filter_map(status));
         let end = &seen[seen.len() - 2..];
         assert_eq!(end, [NodeStatus::Dead, NodeStatus::Alive], "node {by} saw {seen:?}");
     }
@@ -93,7 +76,7 @@ fn a_dead_node_rejoins_at_once_with_a_new_generation() {
     world.run(seconds(20));
     assert_eq!(status_events(&world, 2, NodeStatus::Dead).len(), 5);
     world.restart(2, &[0]);
-    assert!(world.run_until(seconds(1), World::is_whole));
+    world.wait_until_whole(seconds(1));
 }
 
 #[test]
@@ -103,19 +86,11 @@ fn a_broadcast_reaches_every_other_member_once() {
         world.network.loss_permille = loss;
         world.network.duplicate_permille = 200;
         for sender in [0, count - 1] {
-            world.command(sender, |engine, now| engine.broadcast(now, b"tide").unwrap());
+            world.broadcast(sender, b"tide");
         }
         world.run(seconds(1));
         for by in 0..count {
-            let delivered: Vec<_> = world
-                .seen
-                .iter()
-                .filter(|seen| seen.by == by)
-                .filter_map(|seen| match &seen.event {
-                    Event::Broadcast { origin, .. } => Some(origin.name.clone()),
-                    _ => None,
-                })
-                .collect();
+            let delivered = heard(&world, by);
             let expected = usize::from(by != 0) + usize::from(by != count - 1);
             assert_eq!(
                 delivered.len(),
@@ -130,7 +105,7 @@ fn a_broadcast_reaches_every_other_member_once() {
 fn members_merge_after_a_partition_of_any_length() {
     for length in [5, 60, 600] {
         let mut world = cluster(8, 12);
-        let (left, right) = ([0, 1, 2, 3, 4, 5], [6, 7, 8, 9, 10, 11]);
+        let (left, right) = split(12, 6);
         world.network.partition(&left, &right);
         world.run(seconds(length));
         if length >= 60 {
@@ -157,17 +132,12 @@ fn members_merge_after_a_partition_of_any_length() {
 #[test]
 fn an_isolated_node_does_not_declare_the_others_dead_at_once() {
     let mut world = cluster(9, 12);
-    world.network.partition(&[0], &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
+    world.isolate(0);
     world.run(seconds(8));
-    let own: Vec<_> = world
-        .seen
-        .iter()
-        .filter(|seen| seen.by == 0)
-        .filter(|seen| matches!(seen.event, Event::Status { status: NodeStatus::Dead, .. }))
-        .collect();
+    let own = Vec::from_iter(world.events_at(0).filter(|event| is_death(event)));
     assert!(own.is_empty(), "an isolated node declares nobody dead: {own:?}");
     world.network.heal();
-    assert!(world.run_until(seconds(15), World::is_whole));
+    world.wait_until_whole(seconds(15));
 }
 
 #[test]
@@ -188,8 +158,8 @@ fn the_last_running_node_eventually_declares_all_others_dead() {
 #[test]
 fn a_node_without_any_answers_first_assumes_that_it_is_isolated() {
     let mut world = cluster(4, 12);
-    let rest: Vec<_> = (1..12).collect();
-    world.network.partition(&[0], &rest);
+
+    world.isolate(0);
     world.run(seconds(29));
     assert!(
         (1..12).all(|of| world.status(of, 0) != Some(NodeStatus::Dead)),
@@ -203,7 +173,7 @@ fn a_node_without_any_answers_first_assumes_that_it_is_isolated() {
 fn a_running_process_whose_clock_was_set_back_is_not_reported_as_left() {
     let mut world = cluster(21, 3);
     world.run(seconds(2));
-    world.command(2, |engine, now| engine.leave(now));
+    world.leave(2);
     world.run(seconds(2));
     world.crash(2);
     // Node 3 knows no earlier instance of node 2. It meets the new instance before the members that
@@ -216,7 +186,7 @@ fn a_running_process_whose_clock_was_set_back_is_not_reported_as_left() {
     assert_eq!(world.status(2, 3), Some(NodeStatus::Alive));
     world.seen.clear();
     world.network.heal();
-    assert!(world.run_until(seconds(20), World::is_whole));
+    world.wait_until_whole(seconds(20));
     // Node 3 may learn first that node 2 took a later generation. It must never report node 2 as
     // LEFT.
     assert!(status_events(&world, 2, NodeStatus::Left).iter().all(|by| *by != 3));
@@ -225,16 +195,16 @@ fn a_running_process_whose_clock_was_set_back_is_not_reported_as_left() {
 #[test]
 fn an_isolated_node_does_not_spread_its_suspicions() {
     let mut world = cluster(17, 12);
-    let rest: Vec<_> = (1..12).collect();
-    world.network.partition(&[0], &rest);
-    world.run(Duration::from_millis(900)); // too short for anybody to be called dead
+
+    world.isolate(0);
+    world.run(millis(900)); // too short for anybody to be called dead
     world.network.heal();
     world.run(seconds(5));
     world.seen.clear();
-    world.network.partition(&[0], &rest);
+    world.isolate(0);
     world.run(seconds(7));
     world.network.heal();
-    assert!(world.run_until(seconds(10), World::is_whole));
+    world.wait_until_whole(seconds(10));
     world.run(seconds(5));
     for of in 1..12 {
         let by_others: Vec<_> = status_events(&world, of, NodeStatus::Suspected)
@@ -252,8 +222,8 @@ fn a_removed_node_returns_only_if_it_is_running() {
     world.crash(5);
     world.run(seconds(5));
     for node in [4, 5] {
-        let name = World::address(node).to_string();
-        world.command(0, |engine, now| engine.remove_node(now, &name).unwrap());
+        let name = name_of(node);
+        world.call(0, |engine, now| engine.remove_node(now, &name));
         assert_eq!(world.status(node, 0), None);
     }
     world.run(seconds(20));
@@ -264,11 +234,9 @@ fn a_removed_node_returns_only_if_it_is_running() {
 #[test]
 fn a_suspicion_is_refuted_with_a_higher_incarnation() {
     let mut world = cluster(12, 6);
-    let name = World::address(3).to_string();
+    let name = name_of(3);
     let before = world.view(0, &name).unwrap().incarnation;
-    world.command(0, |engine, now| {
-        engine.update_node_status(now, &name, NodeStatus::Dead).unwrap();
-    });
+    world.call(0, |engine, now| engine.update_node_status(now, &name, NodeStatus::Dead));
     assert_eq!(world.status(3, 0), Some(NodeStatus::Suspected));
     world.run(seconds(5));
     assert_eq!(deaths(&world), 0);
@@ -280,17 +248,16 @@ fn a_suspicion_is_refuted_with_a_higher_incarnation() {
 fn a_newcomer_learns_that_its_name_is_the_address_of_another_member() {
     let mut world = cluster(13, 4);
     let newcomer = world.start(&[]);
-    world.start_as(newcomer, &World::address(1).to_string(), &[0]);
+    world.start_as(newcomer, &name_of(1), &[0]);
     world.run(seconds(5));
-    let conflicts: Vec<_> =
-        world.seen.iter().filter(|seen| matches!(seen.event, Event::Conflict { .. })).collect();
+    let conflicts = world.seen_of(EventKind::Conflict);
     assert_eq!(conflicts.len(), 1, "{conflicts:#?}");
     assert_eq!(conflicts[0].by, newcomer);
 }
 
 #[test]
 fn an_added_address_is_unknown_until_it_answers() {
-    let mut world = World::new(14, Config::new().insecure(true).listen_ip("10.0.0.0"));
+    let mut world = World::new(14, plain());
     world.start(&[]);
     let address = World::address(1);
     let text = address.to_string();
@@ -300,9 +267,9 @@ fn an_added_address_is_unknown_until_it_answers() {
     world.run(seconds(30));
     assert_eq!(world.status(1, 0), Some(NodeStatus::Unknown));
     world.start(&[]);
-    assert!(world.run_until(seconds(12), World::is_whole));
+    world.wait_until_whole(seconds(12));
     let told = |event: &Event| matches!(event, Event::Node { node } if *node.name == *text);
-    assert!(world.seen.iter().any(|seen| seen.by == 0 && told(&seen.event)));
+    assert!(world.events_at(0).any(told));
 }
 
 #[test]
@@ -310,10 +277,7 @@ fn traffic_per_node_at_rest_does_not_grow_with_the_cluster() {
     let rate = |count: usize| {
         let mut world = cluster(15, count);
         world.run(seconds(30));
-        let (datagrams, bytes) = (world.datagrams, world.bytes);
-        world.run(seconds(60));
-        let per = |total: u64| total as f64 / (count as f64 * 60.0);
-        (per(world.datagrams - datagrams), per(world.bytes - bytes))
+        traffic(&mut world)
     };
     let (small, large) = (rate(10), rate(100));
     println!("datagrams, payload bytes per node and second: {small:?} at 10, {large:?} at 100");
@@ -328,16 +292,15 @@ fn traffic_per_node_at_rest_does_not_grow_with_the_cluster() {
 fn a_failed_probe_is_ignored_after_an_answer_to_a_later_one() {
     for seed in 0..4 {
         let mut world = cluster(seed, 25);
-        let (good, bad) = (Duration::from_millis(750), Duration::from_millis(4700));
+        let (good, bad) = (millis(750), millis(4700));
         world.network.bursts = Some(Bursts { good, bad, loss_permille: 700 });
         world.run(seconds(30));
         world.network.bursts = None;
-        assert!(world.run_until(seconds(30), World::is_whole), "seed {seed}");
+        world.wait_until_whole(seconds(30));
         world.run(seconds(12));
         world.seen.clear();
         world.run(seconds(50));
-        let suspected = |event: &Event| matches!(event, Event::Status { .. });
-        let late: Vec<_> = world.seen.iter().filter(|seen| suspected(&seen.event)).collect();
+        let late = world.seen_of(EventKind::Status);
         assert!(late.is_empty(), "seed {seed}: {late:?}");
     }
 }
@@ -346,11 +309,7 @@ fn a_failed_probe_is_ignored_after_an_answer_to_a_later_one() {
 /// dead members.
 #[test]
 fn dead_members_are_reaped_and_the_seeds_still_heal_a_partition() {
-    let config =
-        Config::new().insecure(true).listen_ip("10.0.0.0").forget_dead_after_seconds(60_u32);
-    let mut world = World::new(3, config);
-    world.start_many(10);
-    assert!(world.run_until(seconds(10), World::is_whole));
+    let mut world = joined(3, plain().forget_dead_after_seconds(60_u32), 10);
     world.crash(9);
     world.run(seconds(50));
     assert_eq!(world.status(9, 4), Some(NodeStatus::Dead));

@@ -1,14 +1,14 @@
 //! Clusters of several datacenters, in virtual time.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
-use crate::support::{deaths, seconds};
-use seafoam_proto::{Config, Event, NodeStatus};
+use crate::steps::Steps;
+use crate::support::{deaths, millis, name_of, plain, seconds, split, started};
+use seafoam_proto::{Config, Event, EventKind, NodeStatus};
 use seafoam_sim::{Delay, World};
 
 fn config(datacenter: u8) -> Config {
-    Config::new().insecure(true).listen_ip("10.0.0.0").datacenter(datacenter)
+    plain().datacenter(datacenter)
 }
 
 /// Starts one datacenter for each entry of `sizes`, with that number of nodes. The first datacenter
@@ -24,15 +24,11 @@ fn world_of(seed: u64, sizes: &[usize]) -> World {
             }
         }
     }
-    assert!(world.run_until(seconds(20), World::is_whole), "seed {seed}: never whole");
+    world.wait_until_whole(seconds(20));
     world.run(seconds(10));
     assert_eq!(deaths(&world), 0, "seed {seed}");
     world.seen.clear();
     world
-}
-
-fn halves(size: usize) -> (Vec<usize>, Vec<usize>) {
-    ((0..size).collect(), (size..2 * size).collect())
 }
 
 /// Returns the datacenter events of one node: the number, whether the datacenter was lost, and how
@@ -40,8 +36,8 @@ fn halves(size: usize) -> (Vec<usize>, Vec<usize>) {
 fn told(world: &World, by: usize) -> Vec<(u8, bool, usize)> {
     let mut dead = 0;
     let mut told = Vec::new();
-    for seen in world.seen.iter().filter(|seen| seen.by == by) {
-        match &seen.event {
+    for event in world.events_at(by) {
+        match event {
             Event::Status { status: NodeStatus::Dead, .. } => dead += 1,
             Event::Datacenter { number, lost } => told.push((*number, *lost, dead)),
             _ => {}
@@ -53,8 +49,7 @@ fn told(world: &World, by: usize) -> Vec<(u8, bool, usize)> {
 #[test]
 fn a_single_datacenter_behaves_like_none() {
     let run = |datacenter| {
-        let mut world = World::new(3, config(datacenter));
-        world.start_many(12);
+        let mut world = started(3, config(datacenter), 12);
         world.run(seconds(10));
         world.crash(4);
         world.run(seconds(10));
@@ -85,11 +80,7 @@ fn both_datacenters_report_a_death_within_three_seconds() {
         for victim in [5, 25] {
             world.seen.clear();
             world.crash(victim);
-            let all_know = |world: &World| {
-                let mut others = (0..40).filter(|by| world.runs(*by));
-                others.all(|by| world.status(victim, by) == Some(NodeStatus::Dead))
-            };
-            assert!(world.run_until(seconds(3), all_know), "seed {seed}, {victim}");
+            world.wait_until_dead(victim, seconds(3));
             assert!((0..40).all(|by| told(&world, by).is_empty()));
         }
     }
@@ -99,7 +90,7 @@ fn both_datacenters_report_a_death_within_three_seconds() {
 fn an_isolated_datacenter_is_reported_once_and_before_its_members() {
     for seed in 0..4 {
         let mut world = world_of(seed, &[20, 20]);
-        let (left, right) = halves(20);
+        let (left, right) = split(40, 20);
         world.network.partition(&left, &right);
         world.run(seconds(60));
         for by in 0..40 {
@@ -115,9 +106,8 @@ fn an_isolated_datacenter_is_reported_once_and_before_its_members() {
         assert_eq!(deaths(&world), 2 * 20 * 20, "seed {seed}");
         world.seen.clear();
         world.network.heal();
-        let healed = world.now;
-        assert!(world.run_until(seconds(30), World::is_whole), "seed {seed}: never whole");
-        println!("seed {seed}: whole after {:?}", world.now.since(healed));
+        let took = world.wait_until_whole(seconds(30));
+        println!("seed {seed}: whole after {took:?}");
         world.run(seconds(10));
         assert_eq!(deaths(&world), 0, "seed {seed}");
         for by in 0..40 {
@@ -130,18 +120,16 @@ fn an_isolated_datacenter_is_reported_once_and_before_its_members() {
 #[test]
 fn broadcasts_reach_all_members_over_a_slow_lossy_link() {
     let mut world = world_of(2, &[30, 30]);
-    world.network.far_delay =
-        Some(Delay::Uniform(Duration::from_millis(40), Duration::from_millis(45)));
+    world.network.far_delay = Some(Delay::Uniform(millis(40), millis(45)));
     world.network.far_loss_permille = 50;
     world.run(seconds(20));
     assert_eq!(deaths(&world), 0);
     for trial in 0..20 {
         world.seen.clear();
         let origin = trial * 7 % 60;
-        world.command(origin, |engine, now| engine.broadcast(now, b"to all").map(drop));
+        world.broadcast(origin, b"to all");
         world.run(seconds(4));
-        let got = world.seen.iter().filter(|seen| matches!(seen.event, Event::Broadcast { .. }));
-        let got: Vec<_> = got.map(|seen| seen.by).collect();
+        let got = Vec::from_iter(world.seen_of(EventKind::Broadcast).iter().map(|seen| seen.by));
         let distinct: BTreeSet<_> = got.iter().copied().collect();
         assert_eq!((got.len(), distinct.len()), (59, 59), "from {origin}");
         assert!(!distinct.contains(&origin));
@@ -155,7 +143,7 @@ fn a_datacenter_is_not_lost_if_all_its_bridges_fail_at_once() {
         let number = 1;
         let mut names: Vec<_> = (12..24).collect();
         names.sort_by_key(|node| {
-            let name = World::address(*node).to_string();
+            let name = name_of(*node);
             std::cmp::Reverse(seafoam_proto::hash::bridge(number, &name))
         });
         for node in names.into_iter().take(3) {
@@ -187,7 +175,7 @@ fn a_datacenter_is_lost_if_all_its_processes_die_and_back_after_their_restart() 
         for node in 6..12 {
             world.restart(node, &[0]);
         }
-        assert!(world.run_until(seconds(20), World::is_whole), "seed {seed}");
+        world.wait_until_whole(seconds(20));
         world.run(seconds(5));
         for by in 0..6 {
             assert_eq!(told(&world, by), [(2, false, 0)], "seed {seed}, node {by}");
@@ -206,16 +194,13 @@ fn a_newcomer_does_not_keep_a_datacenter_that_fails_while_it_joins() {
             world.vanish(4);
             world
         };
-        let mut world = silent();
-        let began = world.now;
-        assert!(world.run_until(seconds(30), |world| !told(world, 0).is_empty()), "seed {seed}");
-        let took = world.now.since(began);
+        let took = silent().wait_until(seconds(30), |world| !told(world, 0).is_empty());
         // Repeats the run. One of the three members crashes just before it would agree, and a
         // newcomer joins.
         let mut world = silent();
-        world.run(took - Duration::from_millis(1000));
+        world.run(took - millis(1000));
         world.crash(2);
-        world.run(Duration::from_millis(900 + seed * 20));
+        world.run(millis(900 + seed * 20));
         world.configure(config(1));
         let newcomer = world.start(&[0]);
         world.run(seconds(60));
@@ -232,14 +217,12 @@ fn a_newcomer_does_not_keep_a_datacenter_that_fails_while_it_joins() {
 fn another_datacenter_detects_the_death_of_a_member_that_its_own_removed() {
     for seed in 0..5 {
         let mut world = world_of(seed, &[2, 3]);
-        let name = World::address(2).to_string();
-        for neighbour in [3, 4] {
-            world.command(neighbour, |engine, now| engine.remove_node(now, &name).unwrap());
-        }
+        let name = name_of(2);
+        remove(&mut world, 3..5, &name);
         world.crash(2);
         let all_know =
             |world: &World| (0..2).all(|by| world.status(2, by) == Some(NodeStatus::Dead));
-        assert!(world.run_until(seconds(60), all_know), "seed {seed}");
+        world.wait_until(seconds(60), all_know);
         assert!((0..2).all(|by| told(&world, by).is_empty()), "seed {seed}");
     }
 }
@@ -250,11 +233,11 @@ fn another_datacenter_detects_the_death_of_a_member_that_its_own_removed() {
 fn another_datacenter_detects_a_death_after_a_removal_during_the_suspicion() {
     for seed in 0..5 {
         let mut world = world_of(seed, &[6, 6]);
-        let (gone, name) = (11, World::address(11).to_string());
+        let (gone, name) = (11, name_of(11));
         world.crash(gone);
         let held = Some(NodeStatus::Suspected);
         let heard = |world: &World| (0..6).any(|by| world.status(gone, by) == held);
-        assert!(world.run_until(seconds(20), heard), "seed {seed}");
+        world.wait_until(seconds(20), heard);
         remove(&mut world, 6..11, &name);
         world.run(seconds(60));
         let healthy = |by: &usize| world.status(gone, *by).is_some_and(NodeStatus::is_healthy);
@@ -269,19 +252,19 @@ fn another_datacenter_detects_a_death_after_a_removal_during_the_suspicion() {
 fn another_datacenter_detects_a_death_after_a_removal_by_a_large_datacenter() {
     for seed in 0..5 {
         let mut world = world_of(seed, &[6, 6]);
-        let (gone, name) = (11, World::address(11).to_string());
+        let (gone, name) = (11, name_of(11));
         remove(&mut world, 6..11, &name);
         world.crash(gone);
         let all_know =
             |world: &World| (0..6).all(|by| world.status(gone, by) == Some(NodeStatus::Dead));
-        assert!(world.run_until(seconds(90), all_know), "seed {seed}");
+        world.wait_until(seconds(90), all_know);
         assert!((0..6).all(|by| told(&world, by).is_empty()), "seed {seed}");
     }
 }
 
 fn remove(world: &mut World, by: std::ops::Range<usize>, name: &str) {
     for node in by {
-        world.command(node, |engine, now| engine.remove_node(now, name).unwrap());
+        world.call(node, |engine, now| engine.remove_node(now, name));
     }
 }
 
@@ -290,9 +273,7 @@ fn the_death_of_the_only_node_of_a_datacenter_is_reported_for_the_node() {
     for seed in 0..5 {
         let mut world = world_of(seed, &[8, 1]);
         world.vanish(8);
-        let all_know =
-            |world: &World| (0..8).all(|by| world.status(8, by) == Some(NodeStatus::Dead));
-        assert!(world.run_until(seconds(6), all_know), "seed {seed}");
+        world.wait_until_dead(8, seconds(6));
         assert!((0..8).all(|by| told(&world, by).is_empty()), "seed {seed}");
     }
 }
@@ -300,17 +281,12 @@ fn the_death_of_the_only_node_of_a_datacenter_is_reported_for_the_node() {
 #[test]
 fn datacenters_of_one_node_each_detect_deaths_and_forward_broadcasts() {
     let mut world = world_of(1, &[1; 12]);
-    world.command(3, |engine, now| engine.broadcast(now, b"to all").map(drop));
+    world.broadcast(3, b"to all");
     world.run(seconds(3));
-    let got = world.seen.iter().filter(|seen| matches!(seen.event, Event::Broadcast { .. }));
-    assert_eq!(got.count(), 11);
+    assert_eq!(world.seen_of(EventKind::Broadcast).len(), 11);
     world.seen.clear();
     world.crash(5);
-    let all_know = |world: &World| {
-        let mut others = (0..12).filter(|by| *by != 5);
-        others.all(|by| world.status(5, by) == Some(NodeStatus::Dead))
-    };
-    assert!(world.run_until(seconds(6), all_know));
+    world.wait_until_dead(5, seconds(6));
     world.run(seconds(10));
     assert_eq!(deaths(&world), 11);
 }
@@ -318,20 +294,19 @@ fn datacenters_of_one_node_each_detect_deaths_and_forward_broadcasts() {
 #[test]
 fn a_third_datacenter_connects_two_partitioned_ones() {
     let mut world = world_of(4, &[6, 6, 6]);
-    let (first, second): (Vec<_>, Vec<_>) = ((0..6).collect(), (6..12).collect());
+    let (first, second) = split(12, 6);
     world.network.partition(&first, &second);
     world.run(seconds(60));
     assert_eq!(deaths(&world), 0);
-    assert!(world.seen.iter().all(|seen| !matches!(seen.event, Event::Datacenter { .. })));
+    assert!(world.seen_of(EventKind::Datacenter).is_empty());
     world.seen.clear();
-    world.command(2, |engine, now| engine.broadcast(now, b"around").map(drop));
+    world.broadcast(2, b"around");
     world.run(seconds(10));
-    let got = world.seen.iter().filter(|seen| matches!(seen.event, Event::Broadcast { .. }));
-    assert_eq!(got.count(), 17);
+    assert_eq!(world.seen_of(EventKind::Broadcast).len(), 17);
     world.seen.clear();
     world.crash(8);
     world.run(seconds(10));
-    assert!((0..18).filter(|by| *by != 8).all(|by| world.status(8, by) == Some(NodeStatus::Dead)));
+    assert!(world.is_dead_everywhere(8));
 }
 
 #[test]
@@ -353,7 +328,7 @@ fn a_one_way_partition_is_reported_by_the_side_that_receives_nothing() {
     }
     assert_eq!(deaths(&world), 100);
     world.network.heal();
-    assert!(world.run_until(seconds(30), World::is_whole));
+    world.wait_until_whole(seconds(30));
 }
 
 /// All members of the datacenter were reaped, and a seed finds them again. The datacenter must be
@@ -367,13 +342,13 @@ fn a_reaped_datacenter_returns_through_the_seeds() {
             world.start(&[0]);
         }
     }
-    assert!(world.run_until(seconds(20), World::is_whole));
-    let (left, right) = halves(5);
+    world.wait_until_whole(seconds(20));
+    let (left, right) = split(10, 5);
     world.network.partition(&left, &right);
     world.run(seconds(300));
     assert!((0..10).all(|by| world.table(by).count() == 5));
     world.network.heal();
-    assert!(world.run_until(seconds(90), World::is_whole));
+    world.wait_until_whole(seconds(90));
     let told = told(&world, 1).into_iter().map(|(number, lost, _)| (number, lost));
     assert_eq!(told.collect::<Vec<_>>(), [(2, true), (2, false)]);
 }

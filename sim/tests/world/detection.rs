@@ -2,27 +2,15 @@
 
 use std::time::Duration;
 
-use crate::support::{deaths, in_some_phase, millis, plain, seconds, status_events, whole};
+use crate::steps::Steps;
+use crate::support::{deaths, in_some_phase, millis, plain, seconds, split, status_events, whole};
 use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::{Event, LogLevel, NodeStatus};
-use seafoam_proto::{Notice, TcpProbeResult};
-use seafoam_sim::{Delay, Happened, Happening, World};
+use seafoam_proto::{Event, NodeStatus, TcpProbeResult};
+use seafoam_sim::{Delay, World};
 
 /// Returns true if all members of `by` have reported all members of `of` as DEAD.
 fn all_dead(world: &World, of: &[usize], by: &[usize]) -> bool {
     by.iter().all(|by| of.iter().all(|of| world.status(*of, *by) == Some(NodeStatus::Dead)))
-}
-
-/// Returns the time until `done` holds. Fails if that takes longer than `most`.
-fn time_until(world: &mut World, most: Duration, done: impl FnMut(&World) -> bool) -> Duration {
-    let since = world.now;
-    assert!(world.run_until(most, done), "{world:?}: not done after {most:?}");
-    world.now.since(since)
-}
-
-/// Returns the nodes `0..first`, and the others below `count`.
-fn split(count: usize, first: usize) -> (Vec<usize>, Vec<usize>) {
-    (0..count).partition(|node| *node < first)
 }
 
 /// Prints the median and the maximum, which docs/internals/measurements.md states.
@@ -43,7 +31,7 @@ fn any_number_of_killed_processes_is_declared_dead_within_three_seconds() {
             let mut world = in_some_phase(seed, count);
             let (left, gone) = split(count, count - killed);
             gone.iter().for_each(|node| world.crash(*node));
-            time_until(&mut world, seconds(3), |world| all_dead(world, &gone, &left))
+            world.wait_until(seconds(3), |world| all_dead(world, &gone, &left))
         });
         print(&format!("{killed} of {count} killed"), times.collect());
     }
@@ -60,11 +48,10 @@ fn both_sides_of_a_partition_report_the_other_within_the_documented_times() {
             let mut world = in_some_phase(seed, count);
             let (others, cut) = split(count, count - 1);
             world.network.partition(&cut, &others);
-            let took =
-                time_until(&mut world, seconds(most), |world| all_dead(world, &cut, &others));
+            let took = world.wait_until(seconds(most), |world| all_dead(world, &cut, &others));
             majority.push(took);
             let rest = seconds(alone) - took;
-            let rest = time_until(&mut world, rest, |world| all_dead(world, &others, &cut));
+            let rest = world.wait_until(rest, |world| all_dead(world, &others, &cut));
             minority.push(if rest.is_zero() { took } else { took + rest });
         }
         print(&format!("1 of {count} cut off, seen by the others"), majority);
@@ -102,9 +89,7 @@ fn a_repeatedly_isolated_host_is_detected_equally_fast_each_time() {
             let (others, cut) = split(count, count - 1);
             for _ in 0..8 {
                 world.network.partition(&cut, &others);
-                times.push(time_until(&mut world, seconds(5), |world| {
-                    all_dead(world, &cut, &others)
-                }));
+                times.push(world.wait_until(seconds(5), |world| all_dead(world, &cut, &others)));
                 world.run(millis(lasts));
                 world.network.heal();
                 world.run(millis(pause));
@@ -130,10 +115,10 @@ fn with_sidecars_killed_processes_are_declared_dead_and_paused_ones_are_not() {
             let mut world = begin();
             world.crash(count - 1);
             let dead = |world: &World| all_dead(world, &last, &others);
-            killed.push(time_until(&mut world, seconds(3), dead));
+            killed.push(world.wait_until(seconds(3), dead));
             let mut world = begin();
             world.vanish(count - 1);
-            vanished.push(time_until(&mut world, seconds(14), dead));
+            vanished.push(world.wait_until(seconds(14), dead));
             let mut world = begin();
             world.pause(count - 1, seconds(8));
             world.run(seconds(20));
@@ -142,17 +127,6 @@ fn with_sidecars_killed_processes_are_declared_dead_and_paused_ones_are_not() {
         print(&format!("1 of {count} killed behind sidecars"), killed);
         print(&format!("1 of {count} vanished behind sidecars"), vanished);
     }
-}
-
-/// Takes the recorded log warnings that contain `text`, each with the node that logged it.
-fn warnings(world: &mut World, text: &str) -> Vec<(usize, String)> {
-    let logged = |happened: Happened| match happened.what {
-        Happening::Told(Notice::Log(LogLevel::Warn, line)) if line.contains(text) => {
-            Some((happened.by, line))
-        }
-        _ => None,
-    };
-    world.take_happened().into_iter().filter_map(logged).collect()
 }
 
 #[test]
@@ -164,21 +138,21 @@ fn a_member_behind_a_firewall_that_drops_udp_is_logged_once() {
             world.watch();
             world.network.close_udp(1, true);
             world.run(seconds(120));
-            let seen = warnings(&mut world, "UDP between");
+            let seen = world.take_warnings("UDP between");
             let by_first: Vec<_> = seen
                 .iter()
                 .filter(|(by, line)| *by == 0 && line.contains("10.0.0.1:7000 answers"))
                 .collect();
             assert_eq!(by_first.len(), 1, "seed {seed}, {count} nodes: {seen:?}");
             world.network.close_udp(1, false);
-            assert!(world.run_until(seconds(60), World::is_whole), "seed {seed}, {count} nodes");
+            world.wait_until_whole(seconds(60));
             world.run(seconds(20));
-            warnings(&mut world, "");
+            world.take_warnings("");
             // After a recovery, the next failure is logged again. Chance decides with which members the
             // node exchanges its table.
             world.network.close_udp(1, true);
             world.run(seconds(120));
-            let again = warnings(&mut world, "10.0.0.1:7000 answers");
+            let again = world.take_warnings("10.0.0.1:7000 answers");
             let had_logged = |node: usize| seen.iter().any(|(by, _)| *by == node);
             assert!(again.iter().any(|(by, _)| had_logged(*by)), "seed {seed}, {count} nodes");
         }
@@ -195,14 +169,14 @@ fn pauses_deaths_and_partitions_cause_no_udp_warning() {
         world.crash(2);
         world.run(seconds(30));
         world.restart(2, &[0]);
-        world.network.partition(&[3], &[0, 1, 2, 4, 5, 6, 7, 8, 9]);
+        world.isolate(3);
         world.run(seconds(30));
         world.network.heal();
         world.run(seconds(30));
         world.network.loss_permille = 200;
         world.network.spoil(5, 800, 0);
         world.run(seconds(60));
-        assert_eq!(warnings(&mut world, "UDP between"), [], "seed {seed}");
+        assert_eq!(world.take_warnings("UDP between"), [], "seed {seed}");
     }
 }
 
@@ -242,7 +216,7 @@ fn a_process_that_was_paused_is_declared_dead_as_fast_as_others() {
             world.pause(count - 1, millis(pause));
             world.run(millis(pause + after));
             world.crash(count - 1);
-            time_until(&mut world, millis(1400), |world| all_dead(world, &gone, &others))
+            world.wait_until(millis(1400), |world| all_dead(world, &gone, &others))
         });
         print(
             &format!("1 of {count} killed {after} ms after a pause of {pause} ms"),

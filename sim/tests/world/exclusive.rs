@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::{millis, seconds};
+use crate::steps::Steps;
+use crate::support::{listing, millis, name_of, seconds, started, with_disks};
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, ErrorCode, GroupEvent, Time};
 use seafoam_sim::World;
@@ -31,13 +32,9 @@ fn idle(workers: &mut Workers, span: Duration) -> Duration {
     workers.longest_idle(span).expect("one worker")
 }
 
-fn leader(workers: &Workers) -> usize {
-    workers.world.leading().next().expect("a leader").0
-}
-
 /// Returns a node that neither leads nor votes.
 fn follower(workers: &Workers) -> usize {
-    (3..NODES).find(|node| *node != leader(workers)).expect("a follower")
+    (3..NODES).find(|node| *node != workers.world.leader()).expect("a follower")
 }
 
 fn keys_of(workers: &Workers, node: usize) -> Vec<Arc<str>> {
@@ -47,7 +44,7 @@ fn keys_of(workers: &Workers, node: usize) -> Vec<Arc<str>> {
 #[test]
 fn workers_keep_their_keys_when_the_leader_is_lost() {
     let mut workers = working(1);
-    let (lost, before) = (leader(&workers), workers.last.clone());
+    let (lost, before) = (workers.world.leader(), workers.last.clone());
     workers.world.crash(lost);
     assert!(idle(&mut workers, seconds(12)) < seconds(11));
     for (key, (node, token)) in before.iter().filter(|(_, (node, _))| *node != lost) {
@@ -96,7 +93,7 @@ fn leave_slowly(
 fn the_keys_of_a_slow_worker_move_when_it_has_stopped_after_leaving() {
     for (how, leads) in [("group", false), ("cluster", false), ("cluster", true)] {
         let mut workers = working(13);
-        let node = if leads { leader(&workers) } else { follower(&workers) };
+        let node = if leads { workers.world.leader() } else { follower(&workers) };
         let moved = leave_slowly(&mut workers, node, how, seconds(18)).expect("one worker");
         assert!((seconds(18)..millis(18_500)).contains(&moved), "{how}: {moved:?}");
         run(&mut workers, seconds(1));
@@ -125,28 +122,18 @@ fn the_keys_of_a_worker_that_leaves_and_never_stops_move_after_the_work_timeout(
 
 /// Starts three voters and two other nodes. `holder` gets a job for which node 4 waits too.
 fn holding_a_job(holder: impl Fn(&World) -> usize) -> (World, usize) {
-    let list: Vec<_> = (0..3).map(|node| World::address(node).to_string()).collect();
-    let mut world =
-        World::new(16, Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list));
-    world.give_disks();
-    (0..5).for_each(|_| _ = world.start(&[0]));
+    let mut world = with_disks(16, listing(0..3), 5);
     world.run(seconds(12));
     let holder = holder(&world);
     for node in [holder, 4] {
-        let wanted = world.command(node, |engine, now| {
+        world.call(node, |engine, now| {
             engine.confirm_lost_jobs();
             engine.want_job(now, "mailer", true)
         });
-        assert_eq!(wanted, Some(Ok(())));
         world.run(seconds(2));
     }
     assert!(holder != 4 && job_term(&mut world, holder).is_some());
     (world, holder)
-}
-
-fn cut_off(world: &mut World, node: usize) {
-    let others: Vec<_> = (0..5).filter(|other| *other != node).collect();
-    world.network.partition(&[node], &others);
 }
 
 fn job_term(world: &mut World, node: usize) -> Option<u64> {
@@ -168,7 +155,7 @@ fn after_a_healed_partition_a_job_moves_when_its_work_has_stopped() {
     let (mut world, holder) =
         holding_a_job(|world| usize::from(world.leading().any(|(node, _)| node == 0)));
     let term = job_term(&mut world, holder).expect("a tenure");
-    cut_off(&mut world, holder);
+    world.isolate(holder);
     assert!(time_until(&mut world, holder, false) <= millis(6010), "two leases");
     world.network.heal();
     world.run(seconds(10));
@@ -179,8 +166,8 @@ fn after_a_healed_partition_a_job_moves_when_its_work_has_stopped() {
 
 #[test]
 fn a_job_whose_holder_also_leads_moves_one_lease_later() {
-    let (mut world, holder) = holding_a_job(|world| world.leading().next().expect("a leader").0);
-    cut_off(&mut world, holder);
+    let (mut world, holder) = holding_a_job(World::leader);
+    world.isolate(holder);
     let kept = time_until(&mut world, holder, false);
     let moved = kept + time_until(&mut world, 4, true);
     assert!((seconds(6)..=millis(9010)).contains(&kept), "{kept:?}");
@@ -198,7 +185,7 @@ fn a_rolling_restart_leaves_no_key_idle_for_a_second() {
         workers.add(nodes);
         run(&mut workers, seconds(15));
         for node in 0..nodes {
-            workers.world.command(node, |engine, now| engine.leave(now));
+            workers.world.leave(node);
             longest = longest.max(idle(&mut workers, millis(400)));
             assert!(workers.world.has_left(node));
             workers.restart(node);
@@ -213,8 +200,9 @@ fn a_rolling_restart_leaves_no_key_idle_for_a_second() {
 fn keys_move_at_once_after_an_orderly_change_of_the_leader() {
     let mut workers = working(3);
     for change in ["resign", "transfer", "relist"] {
-        let (old, node, before) = (leader(&workers), follower(&workers), workers.last.clone());
-        let name = World::address(node).to_string();
+        let (old, node, before) =
+            (workers.world.leader(), follower(&workers), workers.last.clone());
+        let name = name_of(node);
         let done = match change {
             "resign" => workers.world.command(old, |engine, now| engine.resign(now, 0)),
             "transfer" => {
@@ -239,7 +227,7 @@ fn work_begins_although_no_leader_stays_for_long() {
     let mut workers = Workers::start(4, 3, 3, seconds(3));
     run(&mut workers, seconds(4));
     for _ in 0..5 {
-        workers.world.command(leader(&workers), |engine, now| engine.resign(now, 0));
+        workers.world.command(workers.world.leader(), |engine, now| engine.resign(now, 0));
         run(&mut workers, seconds(2));
     }
     assert_eq!(workers.idle(), []);
@@ -282,7 +270,7 @@ fn a_leader_with_a_shorter_lease_waits_for_the_permits_of_its_predecessor() {
     workers.world.give_disks();
     workers.add(4);
     run(&mut workers, seconds(40));
-    let node = (1..4).find(|node| *node != leader(&workers)).expect("a follower");
+    let node = (1..4).find(|node| *node != workers.world.leader()).expect("a follower");
     assert!(!keys_of(&workers, node).is_empty());
     workers.world.network.partition(&[node], &[0, 1, 2, 3]);
     workers.set_lease(millis(500));
@@ -299,7 +287,7 @@ fn voters_without_disks_wait_for_the_leader_and_the_permits_of_a_longer_lease() 
             let mut workers = Workers::new(seed, 3, before);
             workers.add(4);
             run(&mut workers, before * 5);
-            let old = leader(&workers);
+            let old = workers.world.leader();
             let voters: Vec<_> = (0..3).filter(|node| *node != old).collect();
             workers.set_lease(millis(after));
             workers.restart(voters[0]);
@@ -310,7 +298,7 @@ fn voters_without_disks_wait_for_the_leader_and_the_permits_of_a_longer_lease() 
             workers.restart(voters[1]);
             run(&mut workers, before * 5);
             assert_eq!(workers.world.leader_violations(), [""; 0], "{before:?} to {after} ms");
-            assert!(voters.contains(&leader(&workers)));
+            assert!(voters.contains(&workers.world.leader()));
             assert_eq!(workers.idle(), []);
         }
     }
@@ -383,9 +371,7 @@ fn members_that_use_share_yield_to_exclusive_work() {
         let (program, keys) = (&mut workers.programs[node], keys.clone());
         (program.list, program.stop_time) = (keys.clone(), seconds(2));
         let group = program.group;
-        let shared =
-            workers.world.command(node, |engine, now| engine.share_work(now, group, keys, 1));
-        assert_eq!(shared, Some(Ok(())));
+        workers.world.call(node, |engine, now| engine.share_work(now, group, keys, 1));
     }
     // The programs of the simulator do not tolerate two workers, so only the events are read here.
     let events_until = |workers: &mut Workers, end: Time| {
@@ -438,8 +424,7 @@ fn a_restarted_application_gets_no_events_of_its_predecessor() {
 
 #[test]
 fn exclusive_work_needs_lighthouses() {
-    let mut world = World::new(1, Config::new());
-    world.start_many(1);
+    let mut world = started(1, Config::new(), 1);
     let refused = world.command(0, |engine, now| {
         let group = engine.join_group(now, "jobs", false)?;
         engine.share_work_exclusively(now, group, vec!["job".into()], 1)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::support::seconds;
+use crate::support::{seconds, wait_for_leader};
 use seafoam_proto::{Config, ErrorCode, Event, EventKinds, GroupEvent, NodeStatus};
 use seafoam_sim::cluster::{HoldState, LockOptions, TaskOptions};
 use seafoam_sim::{Cluster, Options};
@@ -59,7 +59,7 @@ fn lighthouses_may_be_any_nodes_in_any_datacenters() {
         .node("d", Config::new().datacenter(3_u8))
         .disks();
     let mut cluster = settled(options);
-    cluster.run_until(seconds(20), |cluster| cluster.leader().is_some()).unwrap();
+    wait_for_leader(&mut cluster, seconds(20));
     cluster.advance(seconds(1));
     let leader = cluster.leader().unwrap().to_owned();
     for name in ["a", "b", "c", "d"] {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::support::{millis, seconds};
-use seafoam_proto::Config;
+use crate::steps::Steps;
+use crate::support::{has_leader, listing, millis, seconds};
 use seafoam_sim::World;
 
 /// Starts lighthouses with empty disks one after the other, then two more nodes. Returns the time from the
@@ -14,17 +14,8 @@ fn begin(world: &mut World, lighthouses: usize, pause: impl Fn(u64) -> Duration)
         world.run(if node == 0 { Duration::ZERO } else { pause(node as u64) });
         world.start(&[0]);
     }
-    let last = world.now;
     world.start_many(2);
-    let led = world.run_until(seconds(12), |world| world.leading().next().is_some());
-    assert!(led, "there is no leader");
-    world.now.since(last)
-}
-
-fn new_world(seed: u64, lighthouses: usize) -> World {
-    let list: Vec<_> = (0..lighthouses).map(|node| World::address(node).to_string()).collect();
-    let config = Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list);
-    World::new(seed, config)
+    world.wait_until(seconds(12), has_leader)
 }
 
 /// A lighthouse that finishes its start after the first election learns the term from the others. It must
@@ -36,12 +27,12 @@ fn the_first_leader_of_a_new_cluster_keeps_its_term() {
         let mut cancelled = Vec::new();
         let mut slowest = Duration::ZERO;
         for seed in 0..100 {
-            let mut world = new_world(seed, lighthouses);
+            let mut world = World::new(seed, listing(0..lighthouses));
             world.network.loss_permille = loss;
             let pause = |place: u64| millis((seed * 377 + place * 4111) % longest_pause);
             slowest = slowest.max(begin(&mut world, lighthouses, pause));
             world.run(seconds(10));
-            assert_eq!(world.leader_violations(), &[] as &[String], "seed {seed}");
+            world.assert_sound_leaders();
             if world.tenures().len() != 1 {
                 cancelled.push((seed, world.tenures().to_vec()));
             }
@@ -62,18 +53,18 @@ fn the_first_leader_of_a_new_cluster_keeps_its_term() {
 #[test]
 fn a_lighthouse_that_lost_its_disk_does_not_end_the_term() {
     for seed in 0..20 {
-        let mut world = new_world(seed, 3);
+        let mut world = World::new(seed, listing(0..3));
         begin(&mut world, 3, millis);
         world.run(seconds(10));
-        let (leader, _) = world.leading().next().unwrap();
+        let leader = world.leader();
         let node = (0..3).find(|node| *node != leader).unwrap();
         world.crash(node);
         world.wipe_disk(node);
         world.restart(node, &[(node + 1) % 3]);
         world.run(seconds(20));
         assert!(world.has_term(node), "seed {seed}");
-        assert_eq!(world.tenures().len(), 1, "seed {seed}: {:?}", world.tenures());
-        assert_eq!(world.leader_violations(), &[] as &[String], "seed {seed}");
+        world.assert_tenures(1);
+        world.assert_sound_leaders();
     }
 }
 
@@ -81,13 +72,13 @@ fn a_lighthouse_that_lost_its_disk_does_not_end_the_term() {
 #[test]
 fn the_first_leader_after_a_change_of_the_list_keeps_its_term() {
     for seed in 0..20 {
-        let mut world = new_world(seed, 3);
+        let mut world = World::new(seed, listing(0..3));
         begin(&mut world, 3, millis);
         world.run(seconds(10));
-        let (leader, _) = world.leading().next().unwrap();
+        let leader = world.leader();
         world.relist(leader, &[0, 1, 2, 3]).unwrap();
         world.run(seconds(30));
-        assert_eq!(world.tenures().len(), 2, "seed {seed}: {:?}", world.tenures());
-        assert_eq!(world.leader_violations(), &[] as &[String], "seed {seed}");
+        world.assert_tenures(2);
+        world.assert_sound_leaders();
     }
 }

@@ -1,18 +1,18 @@
 //! Flap damping: a host loses most of the packets that it sends, or receives nothing for a while.
 
-use std::time::Duration;
-
-use seafoam_proto::{Config, Event, NodeStatus};
+use seafoam_proto::{Event, NodeStatus};
 use seafoam_sim::World;
+
+use crate::steps::Steps;
+use crate::support::{name_of, plain, seconds, started};
 
 const NODES: usize = 40;
 const GRAY: usize = NODES - 1;
 
 fn cluster(seed: u64) -> World {
-    let mut world = World::new(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
-    world.start_many(NODES);
-    assert!(world.run_until(Duration::from_secs(30), World::is_whole), "seed {seed}");
-    world.run(Duration::from_secs(10));
+    let mut world = started(seed, plain(), NODES);
+    world.wait_until_whole(seconds(30));
+    world.run(seconds(10));
     world.seen.clear();
     world
 }
@@ -34,12 +34,12 @@ fn a_host_with_heavy_outbound_loss_causes_little_traffic() {
         let mut world = cluster(seed);
         let minute = |world: &mut World| {
             let before = world.datagrams;
-            world.run(Duration::from_secs(60));
+            world.run(seconds(60));
             world.datagrams - before
         };
         let rest = minute(&mut world);
         world.network.spoil(GRAY, 800, 0);
-        world.run(Duration::from_secs(20));
+        world.run(seconds(20));
         world.seen.clear();
         let busy = minute(&mut world);
         assert!(busy < rest * 5, "seed {seed}: {rest} datagrams in a minute at rest, then {busy}");
@@ -55,11 +55,9 @@ fn a_flapping_host_that_dies_is_declared_dead() {
     for seed in 0..3 {
         let mut world = cluster(seed);
         world.network.spoil(GRAY, 800, 0);
-        world.run(Duration::from_secs(60));
+        world.run(seconds(60));
         world.vanish(GRAY);
-        let dead =
-            |world: &World| (0..GRAY).all(|by| world.status(GRAY, by) == Some(NodeStatus::Dead));
-        assert!(world.run_until(Duration::from_secs(20), dead), "seed {seed}");
+        world.wait_until_dead(GRAY, seconds(20));
     }
 }
 
@@ -71,12 +69,12 @@ fn each_outage_causes_one_dead_event_at_each_other_member() {
         let mut world = cluster(seed);
         for _ in 0..3 {
             world.network.spoil(GRAY, 0, 1000);
-            world.run(Duration::from_secs(20));
+            world.run(seconds(20));
             world.network.spoil(GRAY, 0, 0);
-            world.run(Duration::from_secs(20));
+            world.run(seconds(20));
         }
         let dead = told(&world, NodeStatus::Dead);
-        let gray = World::address(GRAY).to_string();
+        let gray = name_of(GRAY);
         assert!(dead.iter().all(|name| *name == gray), "seed {seed}: {dead:?}");
         assert_eq!(dead.len(), 3 * (NODES - 1), "seed {seed}");
         assert!(world.is_whole(), "seed {seed}");

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::reachability::CUTS;
-use crate::support::{millis, plain, seconds};
+use crate::steps::Steps;
+use crate::support::{millis, name_of, plain, seconds};
 use seafoam_proto::{GroupEvent, Notice};
 use seafoam_sim::{Delay, Random, World};
 
@@ -44,8 +45,8 @@ impl Programs {
     /// Starts a process that joins the group at once.
     fn add(&mut self, seeds: &[usize]) -> usize {
         let node = self.world.start(seeds);
-        let joined = self.world.command(node, |engine, now| engine.join_group(now, "cache", true));
-        self.groups.push(joined.unwrap().unwrap());
+        self.groups
+            .push(self.world.call(node, |engine, now| engine.join_group(now, "cache", true)));
         self.states.push(BTreeSet::new());
         node
     }
@@ -57,10 +58,8 @@ impl Programs {
     fn publish(&mut self, node: usize, number: u16) {
         self.states[node].insert(number);
         let (to, bytes) = ((self.groups[node], None), [number.to_le_bytes().into()]);
-        let sent = self
-            .world
-            .command(node, |engine, now| engine.send_to_group(now, to, &bytes, u64::from(number)));
-        assert_eq!(sent, Some(Ok(())));
+        self.world
+            .call(node, |engine, now| engine.send_to_group(now, to, &bytes, u64::from(number)));
     }
 
     fn run(&mut self, span: Duration) {
@@ -106,6 +105,10 @@ impl Programs {
         self.read = (self.world.seen_in_groups.len(), self.world.notices.len());
     }
 
+    fn leave_group(&mut self, node: usize) {
+        self.world.leave_group(node, self.groups[node]);
+    }
+
     /// Runs until a node has the state. Returns the time that this took.
     fn run_until_current(&mut self, node: usize, limit: Duration) -> Option<Duration> {
         let start = self.now();
@@ -116,10 +119,6 @@ impl Programs {
             self.run(millis(2));
         }
         Some(self.now() - start)
-    }
-
-    fn leave(&mut self, node: usize) {
-        self.world.command(node, seafoam_proto::Engine::leave);
     }
 }
 
@@ -149,7 +148,7 @@ fn rollout(seed: u64) -> Result<(), String> {
         let stay = if seed.is_multiple_of(2) { 2 - ready } else { 2 * usize::from(ready < 2) };
         while old.len() > stay {
             let node = old.pop().unwrap();
-            all.leave(node);
+            all.world.leave(node);
         }
         if all.now() > began + seconds(30) {
             return Err(format!("seed {seed}: only {ready} processes are ready"));
@@ -172,7 +171,7 @@ fn a_newcomer_asks_a_member_that_leaves_for_the_last_entries() {
     let new = all.add(&[0]);
     all.run_until_current(new, seconds(5)).expect("it gets the state");
     all.states[0].insert(5); // from a member that does not know the newcomer yet
-    all.leave(0);
+    all.world.leave(0);
     all.run(seconds(2));
     assert!(all.states[new].contains(&5));
 }
@@ -239,7 +238,7 @@ fn few_members_of_a_large_group_exchange_their_state_with_a_newcomer() {
     let new = all.add(&[0]);
     all.run(seconds(5));
     assert!(all.current.contains_key(&new));
-    let name = World::address(new).to_string();
+    let name = name_of(new);
     let count = all.exchanges.iter().filter(|(from, to)| *from == name || *to == new).count();
     assert!((1..=4).contains(&count), "{count}");
 }
@@ -284,7 +283,7 @@ fn a_member_that_leaves_gives_its_last_entries_to_a_newcomer() {
     all.run(millis(60));
     assert!(all.states[newcomer].is_empty());
     all.world.crash(0);
-    all.world.command(publisher, |engine, now| engine.leave(now));
+    all.world.leave(publisher);
     all.run(seconds(1));
     assert_eq!(all.states[newcomer], BTreeSet::from([7]));
     assert!(!all.current.contains_key(&publisher), "a newcomer's answer is not the group's state");
@@ -306,7 +305,7 @@ fn one_has_an_entry(seed: u64, count: usize) -> Programs {
 fn a_slow_member_hands_its_state_over_when_it_leaves() {
     let mut all = one_has_an_entry(1, 2);
     all.slowness.insert(0, seconds(7));
-    all.world.command(0, |engine, now| engine.leave_group(now, all.groups[0]));
+    all.leave_group(0);
     all.run(seconds(8));
     assert!(all.states[1].contains(&7));
 }
@@ -315,9 +314,9 @@ fn a_slow_member_hands_its_state_over_when_it_leaves() {
 fn an_entry_survives_members_that_leave_at_about_the_same_time() {
     for delay in (0..400).step_by(20) {
         let mut all = one_has_an_entry(delay, 3);
-        all.world.command(0, |engine, now| engine.leave_group(now, all.groups[0]));
+        all.leave_group(0);
         all.run(millis(delay));
-        all.world.command(2, |engine, now| engine.leave_group(now, all.groups[2]));
+        all.leave_group(2);
         all.run(seconds(2));
         assert!(all.states[1].contains(&7), "the second one leaves {delay} ms later");
     }
@@ -328,7 +327,7 @@ fn another_member_gets_the_last_state_if_the_first_one_hangs() {
     for hangs in [false, true] {
         let mut all = one_has_an_entry(2, 3);
         all.slowness.insert(2, seconds(if hangs { 1000 } else { 0 }));
-        all.world.command(0, |engine, now| engine.leave_group(now, all.groups[0]));
+        all.leave_group(0);
         all.run(seconds(2));
         assert_eq!(all.states[1].contains(&7), hangs);
     }
@@ -372,7 +371,7 @@ fn a_newcomer_that_has_waited_long_asks_a_member_that_gets_the_state() {
 fn calls_do_not_wait_for_a_member_that_sends_after_it_has_left() {
     let mut all = one_has_an_entry(4, 2);
     all.slowness.insert(0, seconds(5));
-    all.world.command(0, |engine, now| engine.leave_group(now, all.groups[0]));
+    all.leave_group(0);
     all.run(seconds(1));
     let new = all.add(&[0]);
     all.run(seconds(1));
@@ -395,7 +394,7 @@ fn parts_that_began_separately_exchange_their_state_when_they_meet() {
         }
         all.run(seconds(4));
         assert!(all.states.iter().all(|state| state.len() == 1), "{:?}", all.states);
-        all.world.command(0, |engine, now| engine.contact(now, &[2, 4].map(World::address)));
+        all.world.contact(0, &[2, 4]);
         all.run(seconds(3));
         assert!(all.states.iter().all(|state| state.len() == 3), "seed {seed}: {:?}", all.states);
         let exchanges = all.exchanges.len();
@@ -415,8 +414,7 @@ fn a_newcomer_gets_the_state_although_its_link_to_the_oldest_member_is_cut() {
         }
         all.publish(1, 7);
         all.world.restart(0, &[1]);
-        let joined = all.world.command(0, |engine, now| engine.join_group(now, "cache", true));
-        all.groups[0] = joined.unwrap().unwrap();
+        all.groups[0] = all.world.call(0, |engine, now| engine.join_group(now, "cache", true));
         all.run(seconds(3));
         cut(&mut all.world.network);
         let newcomer = all.add(&[0]);

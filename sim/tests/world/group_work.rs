@@ -2,12 +2,17 @@
 //! their keys back.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::{millis, plain, seconds};
+use crate::steps::Steps;
+use crate::support::{listing, millis, plain, seconds};
 use seafoam_proto::{Config, GroupEvent};
 use seafoam_sim::World;
+
+/// The numbers of the keys that the workers usually list.
+const KEYS: Range<usize> = 0..40;
 
 /// Programs that share keys. They begin and end their work at once.
 struct Workers {
@@ -23,7 +28,7 @@ struct Workers {
     shared: BTreeMap<Arc<str>, Duration>,
 }
 
-fn keys(numbers: impl Iterator<Item = usize>) -> Vec<Arc<str>> {
+fn keys(numbers: Range<usize>) -> Vec<Arc<str>> {
     numbers.map(|number| format!("job {number}").into()).collect()
 }
 
@@ -43,23 +48,31 @@ impl Workers {
     fn start(seed: u64, count: usize) -> Self {
         let mut all = Self::new(seed, plain());
         for _ in 0..count {
-            let node = all.add();
-            all.share(node, keys(0..40));
+            all.add_worker();
         }
         all
     }
 
     fn add(&mut self) -> usize {
         let node = self.world.start(&[0]);
-        let joined = self.world.command(node, |engine, now| engine.join_group(now, "jobs", false));
-        self.groups.push(joined.unwrap().unwrap());
+        self.groups
+            .push(self.world.call(node, |engine, now| engine.join_group(now, "jobs", false)));
         node
+    }
+
+    fn add_worker(&mut self) {
+        let node = self.add();
+        self.share(node, keys(KEYS));
+    }
+
+    fn leave(&mut self, node: usize) {
+        self.world.leave_group(node, self.groups[node]);
+        self.work.remove(&node);
     }
 
     fn share(&mut self, node: usize, keys: Vec<Arc<str>>) {
         let group = self.groups[node];
-        let shared = self.world.command(node, |engine, now| engine.share_work(now, group, keys, 1));
-        assert_eq!(shared, Some(Ok(())));
+        self.world.call(node, |engine, now| engine.share_work(now, group, keys, 1));
     }
 
     fn run(&mut self, span: Duration) {
@@ -100,8 +113,8 @@ impl Workers {
         work.map(|(node, _)| *node).filter(|node| self.world.engine(*node).is_some()).collect()
     }
 
-    fn longest_idle(&self, keys: &[Arc<str>]) -> Duration {
-        keys.iter().filter_map(|key| self.idle.get(key)).max().copied().unwrap_or_default()
+    fn longest_idle(&self, numbers: Range<usize>) -> Duration {
+        keys(numbers).iter().filter_map(|key| self.idle.get(key)).max().copied().unwrap_or_default()
     }
 
     fn forget(&mut self) {
@@ -110,8 +123,8 @@ impl Workers {
     }
 
     /// Checks that each of these keys has exactly one worker.
-    fn assert_divided(&self, keys: &[Arc<str>]) {
-        for key in keys {
+    fn assert_divided(&self, numbers: Range<usize>) {
+        for key in &keys(numbers) {
             assert_eq!(self.holders(key).len(), 1, "{key}: {:?}", self.holders(key));
         }
     }
@@ -122,16 +135,15 @@ fn no_key_is_without_a_worker_when_others_start() {
     for seed in 0..20 {
         let mut all = Workers::start(seed, 3);
         all.run(seconds(5));
-        all.assert_divided(&keys(0..40));
+        all.assert_divided(KEYS);
         all.forget();
         for pause in [0, 300, 700, 2000] {
-            let node = all.add();
-            all.share(node, keys(0..40));
+            all.add_worker();
             all.run(millis(pause + seed * 10));
         }
         all.run(seconds(4));
-        all.assert_divided(&keys(0..40));
-        assert_eq!(all.longest_idle(&keys(0..40)), Duration::ZERO, "seed {seed}");
+        all.assert_divided(KEYS);
+        assert_eq!(all.longest_idle(KEYS), Duration::ZERO, "seed {seed}");
         let shared = all.shared.values().max().copied().unwrap_or_default();
         assert!(shared < millis(800), "seed {seed}: two workers for {shared:?}");
     }
@@ -142,14 +154,13 @@ fn processes_that_start_together_begin_with_their_own_keys() {
     for seed in 0..20 {
         let mut all = Workers::new(seed, plain());
         for _ in 0..5 {
-            let node = all.add();
-            all.share(node, keys(0..40));
+            all.add_worker();
             all.run(millis(seed * 9));
         }
         all.run(seconds(4));
-        all.assert_divided(&keys(0..40));
+        all.assert_divided(KEYS);
         assert_eq!(all.shared, BTreeMap::new(), "seed {seed}");
-        assert!(all.longest_idle(&keys(0..40)) < millis(2100), "seed {seed}");
+        assert!(all.longest_idle(KEYS) < millis(2100), "seed {seed}");
     }
 }
 
@@ -158,24 +169,19 @@ fn the_keys_of_a_lost_worker_move_at_once() {
     let mut all = Workers::start(3, 3);
     all.run(seconds(5));
     all.forget();
-    let group = all.groups[2];
-    all.world.command(2, |engine, now| engine.leave_group(now, group));
-    all.work.remove(&2);
+    all.leave(2);
     all.run(seconds(2));
-    all.assert_divided(&keys(0..40));
-    assert!(all.longest_idle(&keys(0..40)) < millis(100), "{:?}", all.idle);
+    all.assert_divided(KEYS);
+    assert!(all.longest_idle(KEYS) < millis(100), "{:?}", all.idle);
     // The only worker leaves when its successor has joined.
     let mut all = Workers::start(4, 1);
     all.run(seconds(5));
-    let node = all.add();
-    all.share(node, keys(0..40));
+    all.add_worker();
     all.run(millis(100));
     all.forget();
-    let group = all.groups[0];
-    all.world.command(0, |engine, now| engine.leave_group(now, group));
-    all.work.remove(&0);
+    all.leave(0);
     all.run(seconds(2));
-    assert!(all.longest_idle(&keys(0..40)) < millis(100), "{:?}", all.idle);
+    assert!(all.longest_idle(KEYS) < millis(100), "{:?}", all.idle);
 }
 
 #[test]
@@ -187,14 +193,14 @@ fn a_key_goes_to_a_worker_that_lists_it() {
     let node = all.add();
     all.share(node, keys(10..50));
     all.run(seconds(4));
-    all.assert_divided(&keys(0..50));
-    assert_eq!(all.longest_idle(&keys(0..40)), Duration::ZERO);
+    all.assert_divided(0..50);
+    assert_eq!(all.longest_idle(KEYS), Duration::ZERO);
     assert!(keys(40..50).iter().all(|key| all.holders(key) == [node]));
     // The others learn of the new keys one after the other.
     for other in 0..3 {
         all.share(other, keys(10..50));
         all.run(seconds(1));
-        all.assert_divided(&keys(if other == 2 { 10..50 } else { 0..50 }));
+        all.assert_divided(if other == 2 { 10..50 } else { 0..50 });
     }
     all.run(seconds(1));
     assert!((1..40).contains(&all.work[&node].len()));
@@ -222,14 +228,14 @@ fn a_program_that_fails_gives_its_keys_back_and_tries_again_later() {
     let mut all = Workers::start(7, 3);
     all.failing.insert(1, 0);
     all.run(seconds(3));
-    all.assert_divided(&keys(0..40));
+    all.assert_divided(KEYS);
     all.forget();
     all.run(seconds(60));
     assert!((3..=5).contains(&all.failing[&1]), "{:?}", all.failing);
-    assert!(all.longest_idle(&keys(0..40)) < millis(100), "{:?}", all.idle);
+    assert!(all.longest_idle(KEYS) < millis(100), "{:?}", all.idle);
     all.failing.clear();
     all.run(seconds(61));
-    all.assert_divided(&keys(0..40));
+    all.assert_divided(KEYS);
     assert!(!all.work[&1].is_empty());
 }
 
@@ -240,38 +246,32 @@ fn a_lone_program_that_fails_tries_again() {
     all.run(seconds(4));
     all.failing.clear();
     all.run(seconds(7));
-    all.assert_divided(&keys(0..40));
+    all.assert_divided(KEYS);
 }
 
 #[test]
 fn exclusive_work_goes_to_others_if_a_program_fails() {
-    let list: Vec<_> = (0..3).map(|node| World::address(node).to_string()).collect();
-    let mut all = Workers::new(9, plain().lighthouses(list));
+    let mut all = Workers::new(9, listing(0..3));
     all.world.give_disks();
     for _ in 0..4 {
-        let (node, keys) = (all.add(), keys(0..40));
+        let (node, keys) = (all.add(), keys(KEYS));
         let group = all.groups[node];
-        let shared = all
-            .world
-            .command(node, |engine, now| engine.share_work_exclusively(now, group, keys, 1));
-        assert_eq!(shared, Some(Ok(())));
+        all.world.call(node, |engine, now| engine.share_work_exclusively(now, group, keys, 1));
     }
     all.run(seconds(20));
-    all.assert_divided(&keys(0..40));
+    all.assert_divided(KEYS);
     all.forget();
     // The program fails when it gets the keys of another one, and loses those that it has.
     all.failing.insert(3, 0);
-    let group = all.groups[0];
-    all.world.command(0, |engine, now| engine.leave_group(now, group));
-    all.work.remove(&0);
+    all.leave(0);
     all.run(seconds(4));
     assert_eq!(all.failing[&3], 1);
     assert!(all.work[&3].is_empty());
-    all.assert_divided(&keys(0..40));
+    all.assert_divided(KEYS);
     assert_eq!(all.shared, BTreeMap::new());
-    assert!(all.longest_idle(&keys(0..40)) < seconds(3), "{:?}", all.idle);
+    assert!(all.longest_idle(KEYS) < seconds(3), "{:?}", all.idle);
     all.failing.clear();
     all.run(seconds(10));
-    all.assert_divided(&keys(0..40));
+    all.assert_divided(KEYS);
     assert!(!all.work[&3].is_empty());
 }

@@ -7,28 +7,35 @@ use std::time::Duration;
 use seafoam_proto::{Config, GroupEvent, NodeStatus, Notice};
 use seafoam_sim::{Delay, Random, World};
 
-const LONG: Duration = Duration::from_secs(20);
+use crate::steps::Steps;
+use crate::support::{joined, millis, name_of, node_named, seconds};
+
+const LONG: Duration = seconds(20);
 
 /// Starts nodes that know each other and are all in the group "chat". Returns the id of the group
 /// on each node.
 pub(crate) fn chat(seed: u64, count: usize) -> (World, Vec<u64>) {
-    let mut world = World::new(seed, Config::new());
-    world.start_many(count);
-    assert!(world.run_until(LONG, World::is_whole));
+    let mut world = joined(seed, Config::new(), count);
     let groups = (0..count).map(|node| join(&mut world, node)).collect();
-    world.run(Duration::from_secs(1));
+    world.run(seconds(1));
     (world, groups)
 }
 
 pub(crate) fn join(world: &mut World, node: usize) -> u64 {
-    match world.command(node, |engine, now| engine.join_group(now, "chat", false)) {
-        Some(Ok(group)) => group,
-        refused => panic!("node {node} did not join: {refused:?}"),
-    }
+    world.call(node, |engine, now| engine.join_group(now, "chat", false))
 }
 
 fn members(world: &World, node: usize, group: u64) -> usize {
     world.engine(node).map_or(0, |engine| engine.group_members(group).len())
+}
+
+/// Returns the id of the first request that a node has received.
+fn first_request(world: &World, node: usize) -> u64 {
+    let id = world.seen_in_groups.iter().find_map(|seen| match seen.event {
+        GroupEvent::Request { id, .. } if seen.by == node => Some(id),
+        _ => None,
+    });
+    id.unwrap()
 }
 
 /// The messages that each node has received from each other one, in order.
@@ -47,22 +54,22 @@ fn members_of_a_group_find_each_other() {
     let (mut world, groups) = chat(1, 4);
     assert!((0..4).all(|node| members(&world, node, groups[node]) == 4));
     let outsider = world.start(&[0]);
-    world.run(Duration::from_secs(2));
+    world.run(seconds(2));
     assert_eq!(members(&world, 0, groups[0]), 4);
     let group = join(&mut world, outsider);
-    assert!(world.run_until(LONG, |world| members(world, 0, groups[0]) == 5));
-    world.command(1, |engine, now| engine.leave_group(now, groups[1]));
+    world.wait_until(LONG, |world| members(world, 0, groups[0]) == 5);
+    world.leave_group(1, groups[1]);
     world.crash(2);
-    assert!(world.run_until(LONG, |world| members(world, 0, groups[0]) == 3));
-    assert!(world.run_until(LONG, |world| members(world, outsider, group) == 3));
-    world.run(Duration::from_secs(1)); // the event about a leave follows the member's last messages
+    world.wait_until(LONG, |world| members(world, 0, groups[0]) == 3);
+    world.wait_until(LONG, |world| members(world, outsider, group) == 3);
+    world.run(seconds(1)); // the event about a leave follows the member's last messages
     let changes = world.seen_in_groups.iter().filter(|seen| seen.by == 0).filter_map(|seen| {
         let GroupEvent::Member { node, joined } = &seen.event else { return None };
         Some((node.address.to_string(), *joined))
     });
     let changes: Vec<_> = changes.collect();
     for (node, joined) in [(1, true), (2, true), (3, true), (4, true), (1, false), (2, false)] {
-        let change = (World::address(node).to_string(), joined);
+        let change = (name_of(node), joined);
         assert_eq!(changes.iter().filter(|other| **other == change).count(), 1, "{change:?}");
     }
 }
@@ -79,14 +86,13 @@ fn messages_of_any_size_arrive_in_order() {
         for (node, group) in groups.iter().enumerate() {
             let bytes: Arc<[u8]> = payload(node, number).into();
             let ticket = (node * 100 + number) as u64;
-            let sent = world.command(node, |engine, now| {
+            world.call(node, |engine, now| {
                 engine.send_to_group(now, (*group, None), &[bytes], ticket)
             });
-            assert_eq!(sent, Some(Ok(())));
         }
-        world.run(Duration::from_millis(5));
+        world.run(millis(5));
     }
-    assert!(world.run_until(LONG, |world| world.notices.len() == 80));
+    world.wait_until(LONG, |world| world.notices.len() == 80);
     for (_, notice) in &world.notices {
         assert!(matches!(notice, Notice::GroupSent { confirmed, missing, .. }
             if confirmed.len() == 3 && missing.is_empty()));
@@ -95,7 +101,7 @@ fn messages_of_any_size_arrive_in_order() {
     for node in 0..4 {
         for from in (0..4).filter(|from| *from != node) {
             let expected: Vec<_> = (0..20).map(|number| payload(from, number)).collect();
-            assert!(all[&(node, World::address(from).to_string())] == expected, "{from} to {node}");
+            assert!(all[&(node, name_of(from))] == expected, "{from} to {node}");
         }
     }
 }
@@ -114,8 +120,8 @@ fn no_fault_loses_a_confirmed_message_or_changes_the_order() {
         let (mut runs, mut sent) = ([0_u64; 5], 0_u64);
         let mut confirmed = BTreeSet::new();
         for _ in 0..120 {
-            let node = usize::try_from(random.below(5)).unwrap();
-            let other = usize::try_from(random.below(5)).unwrap();
+            let node = random.place(5);
+            let other = random.place(5);
             match random.below(40) {
                 0 => {
                     world.restart(node, &[(node + 1) % 5]);
@@ -123,10 +129,10 @@ fn no_fault_loses_a_confirmed_message_or_changes_the_order() {
                     groups[node] = join(&mut world, node);
                 }
                 1 => world.network.partition(&[node], &[other]),
-                2 => world.pause(node, Duration::from_millis(random.below(15_000))),
+                2 => world.pause(node, millis(random.below(15_000))),
                 3..=6 => world.network.heal(),
                 7 => {
-                    world.command(node, |engine, now| engine.leave_group(now, groups[node]));
+                    world.leave_group(node, groups[node]);
                     runs[node] += 1;
                     groups[node] = join(&mut world, node);
                 }
@@ -142,11 +148,11 @@ fn no_fault_loses_a_confirmed_message_or_changes_the_order() {
                     });
                 }
             }
-            world.run(Duration::from_millis(random.below(1000)));
+            world.run(millis(random.below(1000)));
         }
         world.network.calm();
         world.wake_all();
-        world.run(Duration::from_secs(30));
+        world.run(seconds(30));
         for (_, notice) in &world.notices {
             if let Notice::GroupSent { ticket, confirmed: nodes, .. } = notice {
                 confirmed.extend(nodes.iter().map(|node| (node.address.to_string(), *ticket)));
@@ -164,7 +170,7 @@ fn no_fault_loses_a_confirmed_message_or_changes_the_order() {
             let number: u64 = number.parse().unwrap();
             let before = last.insert((seen.by, from.to_owned()), number);
             assert!(before < Some(number), "seed {seed}: {number} after {before:?} from {from}");
-            confirmed.remove(&(World::address(seen.by).to_string(), number));
+            confirmed.remove(&(name_of(seen.by), number));
         }
         assert!(confirmed.is_empty(), "seed {seed}: confirmed, but not received: {confirmed:?}");
         assert!(sent > 50 && last.len() > 10, "seed {seed}: hardly anything was sent");
@@ -175,13 +181,12 @@ fn no_fault_loses_a_confirmed_message_or_changes_the_order() {
 fn a_question_returns_an_answer_or_an_error_for_each_member() {
     let (mut world, groups) = chat(4, 6);
     let ask = |world: &mut World, ticket, timeout| {
-        let asked = world.command(0, |engine, now| {
+        world.call(0, |engine, now| {
             engine.ask_group(now, (groups[0], None), &b"load?"[..].into(), (ticket, timeout))
         });
-        assert_eq!(asked, Some(Ok(())));
     };
     ask(&mut world, 1, LONG);
-    world.run(Duration::from_millis(100));
+    world.run(millis(100));
     let requests: Vec<_> = world
         .seen_in_groups
         .iter()
@@ -194,12 +199,12 @@ fn a_question_returns_an_answer_or_an_error_for_each_member() {
     let silent = requests[4].0;
     for (node, id) in requests.into_iter().take(4) {
         let answer = if node == 2 { Err("busy") } else { Ok(vec![node as u8].into()) };
-        world.command(node, |engine, now| engine.reply(now, id, answer)).unwrap().unwrap();
+        world.call(node, |engine, now| engine.reply(now, id, answer));
     }
-    world.run(Duration::from_millis(100));
+    world.run(millis(100));
     world.crash(silent);
     let is_last = |notice: &Notice| matches!(notice, Notice::GroupAnswer { is_last: true, .. });
-    assert!(world.run_until(LONG / 4, |world| world.notices.iter().any(|(_, it)| is_last(it))));
+    world.wait_until(LONG / 4, |world| world.notices.iter().any(|(_, it)| is_last(it)));
     let answers = |world: &World, wanted| {
         let answers = world.notices.iter().filter_map(|(_, notice)| match notice {
             Notice::GroupAnswer {
@@ -217,15 +222,15 @@ fn a_question_returns_an_answer_or_an_error_for_each_member() {
     let answers_to_first = answers(&world, 1);
     assert_eq!(answers_to_first.len(), 5);
     for (address, (bytes, error)) in answers_to_first {
-        let node = (0..6).find(|node| World::address(*node).to_string() == address).unwrap();
+        let node = node_named(&address);
         match node {
             2 => assert_eq!(error, Some("not_available")),
             node if node == silent => assert_eq!(error, Some("timeout")),
             node => assert_eq!((bytes, error), (vec![node as u8], None)),
         }
     }
-    ask(&mut world, 2, Duration::from_secs(1));
-    world.run(Duration::from_secs(2));
+    ask(&mut world, 2, seconds(1));
+    world.run(seconds(2));
     assert!(answers(&world, 2).values().all(|(_, error)| *error == Some("timeout")));
     assert_eq!(answers(&world, 2).len(), 4);
 }
@@ -248,34 +253,27 @@ fn a_reply_arrives_if_its_program_leaves_right_after_it() {
         let (mut world, groups) = chat(8, 4);
         let reply: Arc<[u8]> = vec![7; length].into();
         for node in 1..4 {
-            let to = Some(World::address(node).to_string());
-            let asked = world.command(0, |engine, now| {
+            let to = Some(name_of(node));
+            world.call(0, |engine, now| {
                 let until = (node as u64, LONG);
                 engine.ask_group(now, (groups[0], to.as_deref()), &b"load?"[..].into(), until)
             });
-            assert_eq!(asked, Some(Ok(())));
             // One request comes by datagram before there is a connection, the others by connection.
-            world.run(Duration::from_millis(if node == 1 { 5 } else { 200 }));
-            let id = world.seen_in_groups.iter().find_map(|seen| match seen.event {
-                GroupEvent::Request { id, .. } if seen.by == node => Some(id),
-                _ => None,
-            });
+            world.run(millis(if node == 1 { 5 } else { 200 }));
+            let id = first_request(&world, node);
             world.command(node, |engine, now| {
-                engine.reply(now, id.unwrap(), Ok(Arc::clone(&reply))).unwrap();
+                engine.reply(now, id, Ok(Arc::clone(&reply))).unwrap();
                 match leaves {
                     Leaves::Cluster => engine.leave(now),
                     Leaves::Group => engine.leave_group(now, groups[node]),
                 }
             });
             if leaves == Leaves::Cluster {
-                assert!(world.run_until(Duration::from_secs(2), |world| world.has_left(node)));
+                world.wait_until_left(node, seconds(2));
                 world.crash(node);
             }
-            world.run(Duration::from_secs(2));
-            assert_eq!(
-                world.command(0, |engine, _| engine.group_members(groups[0]).len()),
-                Some(4 - node)
-            );
+            world.run(seconds(2));
+            assert_eq!(members(&world, 0, groups[0]), 4 - node);
         }
         let answers = world.notices.iter().filter(|(_, notice)| {
             matches!(notice, Notice::GroupAnswer {
@@ -289,77 +287,69 @@ fn a_reply_arrives_if_its_program_leaves_right_after_it() {
 #[test]
 fn a_member_that_does_not_read_delays_a_leave_by_a_second() {
     let (mut world, groups) = chat(8, 3);
-    let asked = world.command(0, |engine, now| {
+    world.call(0, |engine, now| {
         engine.ask_group(now, (groups[0], None), &b"load?"[..].into(), (1, LONG))
     });
-    assert_eq!(asked, Some(Ok(())));
-    world.run(Duration::from_millis(5));
-    let id = world.seen_in_groups.iter().find_map(|seen| match seen.event {
-        GroupEvent::Request { id, .. } if seen.by == 1 => Some(id),
-        _ => None,
-    });
+    world.run(millis(5));
+    let id = first_request(&world, 1);
     world.vanish(0);
     world.command(1, |engine, now| {
-        engine.reply(now, id.unwrap(), Ok(vec![7; 5000].into())).unwrap();
+        engine.reply(now, id, Ok(vec![7; 5000].into())).unwrap();
         engine.leave(now);
     });
     let is_left = |world: &World| world.status(1, 2) == Some(NodeStatus::Left);
-    assert!(!world.run_until(Duration::from_millis(900), is_left));
-    assert!(world.run_until(Duration::from_secs(2), is_left));
+    assert!(!world.run_until(millis(900), is_left));
+    world.wait_until(seconds(2), is_left);
 }
 
 #[test]
 fn a_call_ends_soon_if_its_receiver_has_left_before_the_message_came() {
     let (mut world, groups) = chat(9, 2);
     world.network.partition(&[0], &[1]);
-    world.command(1, |engine, now| engine.leave_group(now, groups[1]));
+    world.leave_group(1, groups[1]);
     let has_left = |world: &World| world.engine(1).unwrap().joined_group("chat").is_none();
-    assert!(world.run_until(Duration::from_secs(3), has_left));
+    world.wait_until(seconds(3), has_left);
     world.network.heal();
     let payload = [vec![7; 5000].into()];
-    let sent =
-        world.command(0, |engine, now| engine.send_to_group(now, (groups[0], None), &payload, 1));
-    assert_eq!(sent, Some(Ok(())));
+    world.call(0, |engine, now| engine.send_to_group(now, (groups[0], None), &payload, 1));
     let has_ended = |world: &World| {
         let is_end = |notice: &Notice| matches!(notice, Notice::GroupSent { missing, .. } if missing.len() == 1);
         world.notices.iter().any(|(_, notice)| is_end(notice))
     };
-    assert!(world.run_until(Duration::from_secs(3), has_ended));
+    world.wait_until(seconds(3), has_ended);
 }
 
 #[test]
 fn a_member_whose_message_comes_before_its_record_does_not_count_as_gone() {
-    let mut world = World::new(11, Config::new());
-    world.start_many(2);
-    assert!(world.run_until(LONG, World::is_whole));
+    let mut world = joined(11, Config::new(), 2);
     let groups = [join(&mut world, 0), join_when_cut_off(&mut world)];
     let payload = [b"first"[..].into()];
     world.network.heal();
     world.command(1, |engine, now| engine.post_to_group(now, groups[1], &payload));
     world.network.partition(&[0], &[1]);
-    world.run(Duration::from_millis(500));
+    world.run(millis(500));
     assert_eq!(received(&world).len(), 1, "the datagram was on its way");
     assert_eq!(members(&world, 0, groups[0]), 2);
 }
 
 /// Lets node 1 learn of the group of node 0, and join it unnoticed.
 fn join_when_cut_off(world: &mut World) -> u64 {
-    world.run(Duration::from_secs(1));
+    world.run(seconds(1));
     world.network.partition(&[0], &[1]);
     let group = join(world, 1);
-    world.run(Duration::from_millis(1));
+    world.run(millis(1));
     group
 }
 
 #[test]
 fn the_first_connection_does_not_wait_for_the_ping_time() {
     let (mut world, groups) = chat(10, 2);
-    let slow = Duration::from_millis(100);
+    let slow = millis(100);
     world.network.delay = Delay::Uniform(slow, slow * 2);
     world.run(LONG * 3);
     let payload = [b"short"[..].into()];
     world.command(0, |engine, now| engine.send_to_group(now, (groups[0], None), &payload, 1));
-    world.run(Duration::from_millis(50));
+    world.run(millis(50));
     let sizes = world.engine(0).map(|engine| engine.sizes()).unwrap();
     let connections = sizes.into_iter().find(|size| size.name == "connections of groups").unwrap();
     assert_eq!(connections.now, 1, "only a connection reports that a program has no room");
@@ -379,20 +369,18 @@ fn serve_state(world: &mut World, states: &mut [BTreeSet<u8>], from: usize) -> u
 
 #[test]
 fn newcomers_and_both_sides_of_a_cut_get_the_state_of_others() {
-    let mut world = World::new(6, Config::new());
-    world.start_many(6);
-    assert!(world.run_until(LONG, World::is_whole));
+    let mut world = joined(6, Config::new(), 6);
     let mut states: Vec<BTreeSet<u8>> = vec![BTreeSet::new(); 6];
     states[0].insert(b'a');
     let mut read = 0;
     let mut run = |world: &mut World, states: &mut Vec<BTreeSet<u8>>, seconds: u64| {
         for _ in 0..seconds * 20 {
-            world.run(Duration::from_millis(50));
+            world.run(millis(50));
             read = serve_state(world, states, read);
         }
     };
     for node in 0..6 {
-        world.command(node, |engine, now| engine.join_group(now, "cache", true).unwrap());
+        world.call(node, |engine, now| engine.join_group(now, "cache", true));
         run(&mut world, &mut states, 1);
         assert!(states[node].contains(&b'a'), "node {node} is not up to date");
     }
@@ -428,9 +416,7 @@ fn work_is_divided_among_the_live_members() {
     let keys: Vec<Arc<str>> = (0..1000).map(|number| format!("feed {number}").into()).collect();
     let share = |world: &mut World, node: usize, weight| {
         let keys = keys.clone();
-        let shared =
-            world.command(node, |engine, now| engine.share_work(now, groups[node], keys, weight));
-        assert_eq!(shared, Some(Ok(())));
+        world.call(node, |engine, now| engine.share_work(now, groups[node], keys, weight));
     };
     (0..4).for_each(|node| share(&mut world, node, if node == 0 { 2 } else { 1 }));
     let is_complete = |world: &World, workers: usize| {
@@ -441,7 +427,7 @@ fn work_is_divided_among_the_live_members() {
             && sum == 1000
             && work.values().filter(|it| !it.is_empty()).count() == workers
     };
-    assert!(world.run_until(Duration::from_secs(2), |world| is_complete(world, 4)));
+    world.wait_until(seconds(2), |world| is_complete(world, 4));
     let first = work(&world);
     assert!((330..470).contains(&first[&0].len()), "{}", first[&0].len());
     let removes = |event: &GroupEvent| matches!(event, GroupEvent::Work { removed, .. } if !removed.is_empty());
@@ -452,17 +438,16 @@ fn work_is_divided_among_the_live_members() {
         let work = work(world);
         gone.iter().all(|key| (0..3).any(|node| work[&node].contains(key)))
     };
-    assert!(world.run_until(Duration::from_secs(3), is_taken));
+    world.wait_until(seconds(3), is_taken);
     for node in 0..3 {
         assert!(first[&node].is_subset(&work(&world)[&node]), "only the keys of the dead one move");
     }
     share(&mut world, 4, 1);
-    world.run(Duration::from_secs(2));
+    world.run(seconds(2));
     let last = work(&world);
     assert_eq!((0..3).map(|node| last[&node].len()).sum::<usize>() + last[&4].len(), 1000);
-    let empty = world.command(4, |engine, now| engine.share_work(now, groups[4], Vec::new(), 1));
-    assert_eq!(empty, Some(Ok(())));
-    world.run(Duration::from_secs(2));
+    world.call(4, |engine, now| engine.share_work(now, groups[4], Vec::new(), 1));
+    world.run(seconds(2));
     assert!(work(&world)[&4].is_empty());
 }
 
@@ -470,32 +455,29 @@ fn work_is_divided_among_the_live_members() {
 #[test]
 fn an_exchange_of_state_ends_no_call_of_the_program() {
     for place in 0..2 {
-        let mut world = World::new(9, Config::new());
-        world.start_many(3);
-        assert!(world.run_until(LONG, World::is_whole));
-        let join = |it: &mut World, node| it.command(node, |it, now| it.join_group(now, "a", true));
-        let groups: Vec<_> = (0..3).map(|node| join(&mut world, node).unwrap().unwrap()).collect();
+        let mut world = joined(9, Config::new(), 3);
+        let groups =
+            [0, 1, 2].map(|node| world.call(node, |it, now| it.join_group(now, "a", true)));
         let begun = |world: &World| {
             world.seen_in_groups.iter().find_map(|seen| match seen.event {
                 GroupEvent::State { node: None, id, .. } => Some((seen.by, id)),
                 _ => None,
             })
         };
-        assert!(world.run_until(LONG, |world| begun(world).is_some()));
+        world.wait_until(LONG, |world| begun(world).is_some());
         let (node, id) = begun(&world).unwrap();
         // Only one of the two others takes part in the exchange. The other one gets no message.
         let other = (0..3).filter(|other| *other != node).nth(place).unwrap();
         world.network.partition(&[node], &[other]);
-        let to = World::address(other).to_string();
+        let to = name_of(other);
         for ticket in 0..2000 {
             let message = [b"x"[..].into()];
-            let sent = world.command(node, |engine, now| {
+            world.call(node, |engine, now| {
                 engine.send_to_group(now, (groups[node], Some(&to)), &message, ticket)
             });
-            assert_eq!(sent, Some(Ok(())));
         }
         world.command(node, |engine, now| engine.reply(now, id, Ok(b"state"[..].into())));
-        world.run(Duration::from_millis(300));
+        world.run(millis(300));
         let is_outcome = |notice: &Notice| matches!(notice, Notice::GroupSent { .. });
         assert!(!world.notices.iter().any(|(_, notice)| is_outcome(notice)));
     }
@@ -507,33 +489,28 @@ fn a_node_that_leaves_accepts_a_late_connection_for_its_reply() {
     for (stall, requests) in [(400, 1), (1200, 1), (3000, 1), (1200, 2), (3000, 2)] {
         for is_paused in [true, false] {
             let (mut world, groups) = chat(stall, 3);
-            world.run(Duration::from_secs(2));
-            let (to, stall) = (World::address(1).to_string(), Duration::from_millis(stall));
+            world.run(seconds(2));
+            let (to, stall) = (name_of(1), millis(stall));
             for ticket in 0..requests {
-                world.command(0, |engine, now| {
-                    engine
-                        .ask_group(now, (groups[0], Some(&to)), &[1].into(), (ticket, LONG))
-                        .unwrap();
+                world.call(0, |engine, now| {
+                    engine.ask_group(now, (groups[0], Some(&to)), &[1].into(), (ticket, LONG))
                 });
                 if ticket == 0 {
-                    world.run(Duration::from_millis(3));
+                    world.run(millis(3));
                     world.network.clog(0, 1, world.now + stall);
                 }
             }
             if is_paused {
                 world.pause(0, stall);
             }
-            let id = world.seen_in_groups.iter().find_map(|seen| match seen.event {
-                GroupEvent::Request { id, .. } => Some(id),
-                _ => None,
-            });
+            let id = first_request(&world, 1);
             world.command(1, |engine, now| {
-                engine.reply(now, id.unwrap(), Ok([7; 5000].into())).unwrap();
+                engine.reply(now, id, Ok([7; 5000].into())).unwrap();
                 engine.leave(now);
             });
-            assert!(world.run_until(LONG, |world| world.has_left(1)));
+            world.wait_until_left(1, LONG);
             world.crash(1);
-            world.run(Duration::from_secs(2));
+            world.run(seconds(2));
             let has_arrived = world.notices.iter().any(|(_, notice)| {
                 matches!(
                     notice,

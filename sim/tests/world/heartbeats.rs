@@ -1,7 +1,8 @@
 //! Heartbeats between members at rest, also in clusters with nodes that do not know them.
 
-use crate::support::{deaths, millis, plain, seconds, whole};
-use seafoam_proto::{Config, Engine, Event, NodeStatus};
+use crate::steps::Steps;
+use crate::support::{deaths, listing, millis, plain, seconds, traffic, whole};
+use seafoam_proto::{Config, Event};
 use seafoam_sim::World;
 
 /// Starts a cluster and waits until it is at rest. `is_old` selects the nodes that probe like
@@ -13,25 +14,18 @@ fn at_rest(seed: u64, count: usize, is_old: impl Fn(usize) -> bool) -> World {
 fn at_rest_with(config: Config, seed: u64, count: usize, is_old: impl Fn(usize) -> bool) -> World {
     let mut world = whole(seed, config, count);
     for node in (0..count).filter(|node| is_old(*node)) {
-        world.command(node, |engine: &mut Engine, _| engine.disable_heartbeats());
+        world.command(node, |engine, _| engine.disable_heartbeats());
     }
     world.run(seconds(40) + millis(seed * 137));
     world.seen.clear();
     world
 }
 
-/// Datagrams that each node sends per second.
-fn rate(world: &mut World) -> f64 {
-    let (before, span) = (world.datagrams, 60);
-    world.run(seconds(span));
-    (world.datagrams - before) as f64 / (span as f64 * world.nodes() as f64)
-}
-
 #[test]
 fn heartbeats_halve_the_traffic_at_rest_once_all_nodes_know_them() {
-    let new = rate(&mut at_rest(1, 30, |_| false));
-    let mixed = rate(&mut at_rest(1, 30, |node| node % 2 == 0));
-    let old = rate(&mut at_rest(1, 30, |_| true));
+    let new = traffic(&mut at_rest(1, 30, |_| false)).0;
+    let mixed = traffic(&mut at_rest(1, 30, |node| node % 2 == 0)).0;
+    let old = traffic(&mut at_rest(1, 30, |_| true)).0;
     assert!((3.95..4.05).contains(&old), "{old}");
     assert!((1.95..2.1).contains(&new), "{new}");
     assert!(new < mixed && mixed < old, "{new} {mixed} {old}");
@@ -43,14 +37,9 @@ fn detection(is_old: impl Fn(usize) -> bool) -> (f64, f64) {
         .map(|seed| {
             let count = 12;
             let mut world = at_rest(seed, count, &is_old);
-            let (victim, began) = (seed as usize % count, world.now);
+            let victim = seed as usize % count;
             world.vanish(victim);
-            let dead = |world: &World| {
-                let mut others = (0..count).filter(|by| *by != victim);
-                others.all(|by| world.status(victim, by) == Some(NodeStatus::Dead))
-            };
-            assert!(world.run_until(seconds(5), dead), "seed {seed}");
-            let took = world.now.since(began).as_secs_f64();
+            let took = world.wait_until_dead(victim, seconds(5)).as_secs_f64();
             world.run(seconds(5));
             assert_eq!(deaths(&world), count - 1, "seed {seed}: only the victim is DEAD");
             took
@@ -87,24 +76,20 @@ fn the_probe_interval_may_differ_between_members() {
         world.run(seconds(60));
         assert_eq!(deaths(&world), 0, "seed {seed}");
         world.vanish(3);
-        let dead = |world: &World| {
-            [0, 1, 2, 4, 5].iter().all(|by| world.status(3, *by) == Some(NodeStatus::Dead))
-        };
-        assert!(world.run_until(seconds(12), dead), "seed {seed}");
+        world.wait_until_dead(3, seconds(12));
     }
 }
 
 /// Three voters, all of which a node needs to be VALID.
 fn with_voters() -> Config {
-    let names: Vec<_> = (0..3).map(|node| World::address(node).to_string()).collect();
-    plain().lighthouses(names).validity_rule("all")
+    listing(0..3).validity_rule("all")
 }
 
 #[test]
 fn a_cluster_with_voters_comes_to_rest() {
     for count in [3, 10, 40] {
         let config = with_voters().leader_eligible(false);
-        let rate = rate(&mut at_rest_with(config, 1, count, |_| false));
+        let rate = traffic(&mut at_rest_with(config, 1, count, |_| false)).0;
         assert!(rate < 2.5, "{count} nodes: {rate}");
     }
 }

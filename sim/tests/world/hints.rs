@@ -1,13 +1,9 @@
 //! TCP probes of silent members, in virtual time: dead processes are reported early, and paused
 //! ones are not reported.
 
+use crate::steps::Steps;
 use crate::support::{deaths, in_some_phase, millis};
-use seafoam_proto::NodeStatus;
 use seafoam_sim::World;
-
-fn is_dead(world: &World, of: usize) -> bool {
-    world.running().filter(|by| *by != of).all(|by| world.status(of, by) == Some(NodeStatus::Dead))
-}
 
 #[test]
 fn a_killed_process_is_declared_dead_by_all_within_two_seconds() {
@@ -15,8 +11,7 @@ fn a_killed_process_is_declared_dead_by_all_within_two_seconds() {
         for seed in 0..seeds {
             let mut world = in_some_phase(seed, count);
             world.crash(count - 1);
-            let done = world.run_until(millis(2000), |world| is_dead(world, count - 1));
-            assert!(done, "seed {seed}, {count} nodes");
+            world.wait_until_dead(count - 1, millis(2000));
             assert_eq!(deaths(&world), count - 1, "seed {seed}, {count} nodes");
         }
     }
@@ -42,11 +37,7 @@ fn a_hung_process_is_declared_dead_after_the_suspicion_timeout_and_rejoins() {
         world.pause(4, millis(30_000));
         let spared = world.run_until(millis(9_500), |world| deaths(world) > 0);
         assert!(!spared, "seed {seed}: declared dead too early");
-        let dead = |world: &World| {
-            let dead = |by| world.status(4, by) == Some(NodeStatus::Dead);
-            (0..10).filter(|by| *by != 4).all(dead)
-        };
-        assert!(world.run_until(millis(6000), dead), "seed {seed}: declared dead too late");
+        world.wait_until_dead(4, millis(6000));
         assert!(world.run_until(millis(30_000), World::is_whole), "seed {seed}: did not rejoin");
     }
 }
@@ -55,8 +46,7 @@ fn a_hung_process_is_declared_dead_after_the_suspicion_timeout_and_rejoins() {
 fn a_briefly_isolated_host_is_not_declared_dead() {
     for seed in 0..20 {
         let mut world = in_some_phase(seed, 20);
-        let others: Vec<_> = (0..19).collect();
-        world.network.partition(&[19], &others);
+        world.isolate(19);
         world.run(millis(1400));
         world.network.heal();
         world.run(millis(10_000));
@@ -70,6 +60,6 @@ fn a_vanished_host_is_declared_dead_by_all_within_three_seconds() {
     for seed in 0..20 {
         let mut world = in_some_phase(seed, 20);
         world.vanish(19);
-        assert!(world.run_until(millis(3000), |world| is_dead(world, 19)), "seed {seed}");
+        world.wait_until_dead(19, millis(3000));
     }
 }

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use crate::support::{cluster, millis, plain, seconds, whole};
-use seafoam_proto::Notice;
-use seafoam_proto::{Config, Event, NodeStatus};
+use crate::steps::Steps;
+use crate::support::{cluster, millis, name_of, plain_or_encrypted, seconds, whole};
+use seafoam_proto::{Event, NodeStatus, Notice};
 use seafoam_sim::World;
 
-const KEY: &str = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=";
 const TWIN: &str = "twin";
 const HOUR_MILLIS: i64 = 3_600_000;
 
@@ -21,12 +20,6 @@ fn start_named(world: &mut World, name: &str, seeds: &[usize], ahead: i64) -> us
 
 fn status(world: &World, by: usize, name: &str) -> Option<NodeStatus> {
     world.view(by, name).map(|node| node.status)
-}
-
-/// Starts nodes that know each other, unencrypted for even seeds and encrypted for odd ones.
-fn some(seed: u64, count: usize) -> World {
-    let sealed = || Config::new().listen_ip("10.0.0.0").keys(KEY);
-    whole(seed, if seed.is_multiple_of(2) { plain() } else { sealed() }, count)
 }
 
 /// Runs the world and ends every process that gives up its name, at the time at which its driver
@@ -52,7 +45,7 @@ fn run_and_close(world: &mut World, span: Duration) -> Vec<usize> {
 
 /// Returns true if every running node lists the name as ALIVE at this node's address.
 fn belongs_to(world: &World, node: usize) -> bool {
-    let address = World::address(node).to_string();
+    let address = name_of(node);
     world.running().all(|by| {
         let twin = world.view(by, TWIN);
         twin.is_some_and(|twin| *twin.address == address && twin.status == NodeStatus::Alive)
@@ -81,7 +74,7 @@ fn a_killed_process_is_declared_dead_although_a_new_one_has_its_address() {
                     && status(world, by, "new") == Some(NodeStatus::Alive)
             })
         };
-        assert!(world.run_until(seconds(3), gone), "seed {seed}");
+        world.wait_until(seconds(3), gone);
         world.run(seconds(20));
         assert!(gone(&world), "seed {seed}");
     }
@@ -90,7 +83,7 @@ fn a_killed_process_is_declared_dead_although_a_new_one_has_its_address() {
 #[test]
 fn a_newcomer_closes_if_a_running_process_has_its_name() {
     for seed in 0..120 {
-        let mut world = some(seed, 1 + seed as usize % 6);
+        let mut world = whole(seed, plain_or_encrypted(seed), 1 + seed as usize % 6);
         let first = start_named(&mut world, TWIN, &[0], 0);
         world.run(seconds(5));
         assert!(belongs_to(&world, first), "seed {seed}");
@@ -116,7 +109,7 @@ fn a_newcomer_closes_if_a_running_process_has_its_name() {
 fn a_process_that_restarts_on_another_host_keeps_its_name() {
     let mut longest = [Duration::ZERO; 2];
     for seed in 0..120 {
-        let mut world = some(seed, 5);
+        let mut world = whole(seed, plain_or_encrypted(seed), 5);
         let first = start_named(&mut world, TWIN, &[0], 0);
         world.run(seconds(5));
         // The process is killed or its host is lost. The other nodes still list it as ALIVE.
@@ -127,12 +120,10 @@ fn a_process_that_restarts_on_another_host_keeps_its_name() {
             world.crash(first);
         }
         let ahead = [0, HOUR_MILLIS, -HOUR_MILLIS][seed as usize % 3];
-        let begin = world.now;
         let second = start_named(&mut world, TWIN, &[1], ahead);
-        let moved = |world: &World| belongs_to(world, second);
-        assert!(world.run_until(seconds(2), moved), "seed {seed}");
-        let took = &mut longest[usize::from(lost)];
-        *took = (*took).max(world.now.since(begin));
+        let took = world.wait_until(seconds(2), |world| belongs_to(world, second));
+        let most = &mut longest[usize::from(lost)];
+        *most = took.max(*most);
         assert_eq!(run_and_close(&mut world, seconds(20)), [], "seed {seed}");
         assert!(belongs_to(&world, second), "seed {seed}");
     }
@@ -143,7 +134,7 @@ fn a_process_that_restarts_on_another_host_keeps_its_name() {
 #[test]
 fn one_of_two_processes_that_start_together_with_one_name_stays() {
     for seed in 0..300 {
-        let mut world = some(seed, 1 + seed as usize % 4);
+        let mut world = whole(seed, plain_or_encrypted(seed), 1 + seed as usize % 4);
         let there = world.nodes();
         let apart = [0, 100, 700, 3000, 20_000, 200_000, 1_000_000][seed as usize % 7];
         // Both processes join through the same seed, or through each other.
@@ -162,7 +153,7 @@ fn one_of_two_processes_that_start_together_with_one_name_stays() {
 #[ignore = "long"]
 fn after_a_partition_the_first_of_two_processes_with_one_name_stays() {
     for seed in 0..60 {
-        let mut world = some(seed, 8);
+        let mut world = whole(seed, plain_or_encrypted(seed), 8);
         let first = start_named(&mut world, TWIN, &[0], 0);
         world.run(seconds(5));
         let (left, right) = ([0, 1, 2, 3, first], [4, 5, 6, 7, first + 1]);

@@ -4,11 +4,12 @@ use seafoam_proto::GroupEvent;
 use seafoam_sim::World;
 
 use crate::arbiter::{
-    JOB, LEASE, config, leader, leave, running, running_with, start, term_of_job, time_until,
-    trouble, worker,
+    JOB, LEASE, config, has_worker, leader, leave, running, running_with, start, term_of_job,
+    time_until, trouble, worker,
 };
+use crate::steps::Steps;
 use crate::support::{millis, seconds};
-use crate::task_calls::{self, Call, leased};
+use crate::task_calls::{Call, leased, postgres};
 
 /// Returns a world in which node 0 leads, and wants nothing.
 fn with_web_process(seed: u64, has_peers: bool) -> World {
@@ -65,7 +66,7 @@ fn a_candidate_without_the_store_does_not_block_the_job() {
     let broken = world.start(&[]);
     time_until(&mut world, World::is_whole);
     world.store().unreachable_from.insert(broken);
-    world.command(broken, |engine, now| engine.want_job(now, JOB, true));
+    world.want_job(broken, JOB);
     world.run(millis(100));
     let other = start(&mut world);
     let took = time_until(&mut world, |world| worker(world) == Some(other));
@@ -75,13 +76,13 @@ fn a_candidate_without_the_store_does_not_block_the_job() {
 #[test]
 fn candidates_that_cannot_write_do_not_block_the_job() {
     let mut world = with_web_process(1, true);
-    world.command(0, |engine, now| engine.want_job(now, "other", true));
+    world.want_job(0, "other");
     world.store().read_only_for.extend([1, 2]);
     start(&mut world);
     start(&mut world);
     world.run(seconds(2));
-    world.command(0, |engine, now| engine.want_job(now, JOB, true));
-    assert!(world.run_until(LEASE * 5, |world| worker(world) == Some(0)));
+    world.want_job(0, JOB);
+    world.wait_until(LEASE * 5, |world| worker(world) == Some(0));
     world.store().read_only_for.clear();
     world.command(0, |engine, now| engine.want_job(now, JOB, false));
     let took = time_until(&mut world, |world| worker(world) > Some(0));
@@ -95,7 +96,7 @@ fn without_peers_a_job_outlasts_its_leader_and_moves_after_its_holder() {
         for _ in 0..3 {
             start(&mut world);
         }
-        let took = time_until(&mut world, |world| worker(world).is_some());
+        let took = time_until(&mut world, has_worker);
         assert!(took < LEASE / 2, "seed {seed}: {took:?}");
         let first = worker(&world).unwrap();
         let token = term_of_job(&world, first, JOB);
@@ -109,11 +110,11 @@ fn without_peers_a_job_outlasts_its_leader_and_moves_after_its_holder() {
         world.run(LEASE * 3);
         assert_eq!(term_of_job(&world, first, JOB), token, "seed {seed}");
         leave(&mut world, first);
-        let took = time_until(&mut world, |world| worker(world).is_some());
+        let took = time_until(&mut world, has_worker);
         assert!(took < millis(1200), "seed {seed}: {took:?}");
         world.run(LEASE * 3);
         world.vanish(worker(&world).unwrap());
-        let took = time_until(&mut world, |world| worker(world).is_some());
+        let took = time_until(&mut world, has_worker);
         assert!(took < LEASE + millis(1200), "seed {seed}: {took:?}");
     }
 }
@@ -124,7 +125,7 @@ fn without_peers_the_lead_goes_to_an_application_that_waits_for_it() {
         let mut world = with_web_process(seed, false);
         for _ in 0..2 {
             let node = world.start(&[]);
-            world.command(node, |engine, now| engine.set_wants_leadership(now, true));
+            world.want_leadership(node);
         }
         let took = time_until(&mut world, |world| leader(world) > Some(0));
         assert!(took < LEASE, "seed {seed}: {took:?}");
@@ -148,7 +149,7 @@ fn with_the_old_defaults_many_jobs_keep_running_far_from_the_store() {
     for node in 0..4 {
         world.store().distances.insert(node, millis(300));
         for job in &jobs {
-            world.command(node, |engine, now| engine.want_job(now, job, true));
+            world.want_job(node, job);
         }
     }
     world.run(LEASE);
@@ -179,7 +180,7 @@ fn with_the_old_defaults_jobs_are_locks_only_while_an_isolated_worker_needs_that
         let before = term_of_job(&world, holder, JOB);
         world.network.partition(&[0, 1, 2, 3], &[4]);
         let isolated = start(&mut world);
-        world.command(isolated, |engine, now| engine.want_job(now, "own", true));
+        world.want_job(isolated, "own");
         let own = |world: &World| term_of_job(world, isolated, "own");
         let took = time_until(&mut world, |world| own(world).is_some());
         assert!(took < LEASE * 4, "seed {seed}: {took:?}");
@@ -197,7 +198,7 @@ fn with_the_old_defaults_jobs_are_locks_only_while_an_isolated_worker_needs_that
         leave(&mut world, isolated);
         replace_leader(&mut world);
         let heir = leader(&world).unwrap();
-        world.command(heir, |engine, now| engine.want_job(now, "own", true));
+        world.want_job(heir, "own");
         assert!(has_load_of_permits(&mut world), "seed {seed}");
         assert!(term_of_job(&world, heir, "own") > token, "seed {seed}");
     }
@@ -220,14 +221,14 @@ fn without_peers_a_resigned_job_passes_killed_candidates() {
     world.vanish(1);
     world.vanish(4);
     start(&mut world);
-    let took = time_until(&mut world, |world| worker(world).is_some());
+    let took = time_until(&mut world, has_worker);
     assert!(took < LEASE + millis(600), "{took:?}");
 }
 
 #[test]
 fn without_peers_a_crashed_holder_blocks_its_lock_for_one_lease() {
     for has_rows in [false, true] {
-        let config = task_calls::store().arbiter("postgres://database.invalid/shop");
+        let config = postgres();
         let world = &mut World::new(1, config.peers_enabled(false));
         let (holder, rival) = (world.start(&[]), world.start(&[]));
         world.convert_store(has_rows, 1000).unwrap();
@@ -241,11 +242,10 @@ fn without_peers_a_crashed_holder_blocks_its_lock_for_one_lease() {
 
 /// Lets a node work on an exclusive key of its own. Returns the group.
 fn share_key(world: &mut World, node: usize) -> u64 {
-    let shared = world.command(node, |engine, now| {
+    world.call(node, |engine, now| {
         let group = engine.join_group(now, &format!("feeds-{node}"), false)?;
         engine.share_work_exclusively(now, group, vec!["news".into()], 1).map(|()| group)
-    });
-    shared.unwrap().unwrap()
+    })
 }
 
 /// Runs applications that confirm each change of their keys.
@@ -284,7 +284,7 @@ fn an_isolated_leader_passes_the_lead_to_workers_unless_that_stops_as_much_work(
         }
         let groups = Vec::from_iter(workers.map(|node| (node, share_key(world, node))));
         run_workers(world, 1);
-        world.network.partition(&[0], &Vec::from_iter(1..count));
+        world.isolate(0);
         // Without confirmations, the leader needs up to 35 s to declare the others dead.
         for leases in [9, 3] {
             run_workers(world, leases);
@@ -298,6 +298,6 @@ fn an_isolated_leader_passes_the_lead_to_workers_unless_that_stops_as_much_work(
                 );
             }
         }
-        assert_eq!(world.leader_violations(), [""; 0]);
+        world.assert_sound_leaders();
     }
 }

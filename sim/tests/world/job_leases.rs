@@ -4,35 +4,34 @@
 
 use std::time::Duration;
 
-use crate::support::{millis, seconds};
+use crate::steps::Steps;
+use crate::support::{has_leader, listing, millis, seconds};
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, Notice, limits};
 use seafoam_sim::{Happening, World};
 
 const NODES: usize = 6;
 const JOB: &str = "mailer";
-const GOAL: Duration = Duration::from_millis(3500);
+const GOAL: Duration = millis(3500);
 
 fn config(job_leases: bool) -> Config {
-    let voters: Vec<_> = (0..3).map(|node| World::address(node).to_string()).collect();
-    Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(voters).job_leases(job_leases)
+    listing(0..3).job_leases(job_leases)
 }
 
-fn started(seed: u64, job_leases: bool, has_disks: bool) -> World {
+fn start(seed: u64, job_leases: bool, has_disks: bool) -> World {
     let mut world = World::new(seed, config(job_leases));
     if has_disks {
         world.give_disks();
     }
-    (0..NODES).for_each(|_| _ = world.start(&[0]));
+    world.start_many(NODES);
     world
 }
 
 fn want(world: &mut World, node: usize, job: &str) {
-    let wanted = world.command(node, |engine, now| {
+    world.call(node, |engine, now| {
         engine.confirm_lost_jobs();
         engine.want_job(now, job, true)
     });
-    assert_eq!(wanted, Some(Ok(())));
 }
 
 /// Returns the holder of a job and its term. Fails if there are two.
@@ -62,10 +61,6 @@ fn assert_kept(world: &mut World, job: &str, span: Duration) {
     }
 }
 
-fn leader(world: &World) -> usize {
-    world.leading().next().expect("a leader").0
-}
-
 /// Lets one node get a job for which all others wait. Returns its term.
 fn give(world: &mut World, node: usize, job: &str) -> u64 {
     want(world, node, job);
@@ -79,21 +74,17 @@ fn give(world: &mut World, node: usize, job: &str) -> u64 {
 
 /// Returns a cluster with a leader, and a node that neither leads nor votes.
 fn led(seed: u64, job_leases: bool) -> (World, usize) {
-    let mut world = started(seed, job_leases, true);
+    let mut world = start(seed, job_leases, true);
     world.run(seconds(12) + millis(seed * 137));
-    let follower = (3..NODES).find(|node| *node != leader(&world)).expect("a follower");
+    let follower = (3..NODES).find(|node| *node != world.leader()).expect("a follower");
     (world, follower)
-}
-
-fn cut_off(world: &mut World, node: usize, from: impl Iterator<Item = usize>) {
-    world.network.partition(&[node], &from.filter(|other| *other != node).collect::<Vec<_>>());
 }
 
 #[test]
 fn a_job_moves_within_a_lease_after_a_crash_even_if_its_holder_led() {
     for (seed, leads) in (0..8).flat_map(|seed| [(seed, false), (seed, true)]) {
         let (mut world, follower) = led(seed, true);
-        let node = if leads { leader(&world) } else { follower };
+        let node = if leads { world.leader() } else { follower };
         let term = give(&mut world, node, JOB);
         world.run(millis(seed * 130));
         world.crash(node);
@@ -105,7 +96,7 @@ fn a_job_moves_within_a_lease_after_a_crash_even_if_its_holder_led() {
 #[test]
 fn the_first_job_begins_a_lease_after_the_start() {
     for has_disks in [false, true] {
-        let mut world = started(1, true, has_disks);
+        let mut world = start(1, true, has_disks);
         for _ in 0..2 {
             (0..NODES).for_each(|node| want(&mut world, node, JOB));
             let first = time_to_holder(&mut world, JOB, 0);
@@ -121,7 +112,7 @@ fn other_jobs_continue_when_the_leader_or_a_voter_crashes() {
     for seed in 0..6 {
         let (mut world, follower) = led(seed, true);
         give(&mut world, follower, JOB);
-        let node = if seed % 2 == 0 { leader(&world) } else { 2 };
+        let node = if seed % 2 == 0 { world.leader() } else { 2 };
         world.crash(node);
         assert_kept(&mut world, JOB, seconds(10));
     }
@@ -131,8 +122,8 @@ fn other_jobs_continue_when_the_leader_or_a_voter_crashes() {
 fn a_holder_that_cannot_reach_the_leader_for_a_lease_keeps_its_job() {
     let (mut world, follower) = led(2, true);
     give(&mut world, follower, JOB);
-    let leader = leader(&world);
-    cut_off(&mut world, follower, [leader].into_iter());
+    let leader = world.leader();
+    world.network.partition(&[follower], &[leader]);
     assert_kept(&mut world, JOB, seconds(4));
     world.network.heal();
     assert_kept(&mut world, JOB, seconds(10));
@@ -142,7 +133,7 @@ fn a_holder_that_cannot_reach_the_leader_for_a_lease_keeps_its_job() {
 fn a_holder_that_is_cut_off_has_a_fifth_of_a_lease_to_stop() {
     let (mut world, follower) = led(3, true);
     let term = give(&mut world, follower, JOB);
-    cut_off(&mut world, follower, 0..NODES);
+    world.isolate(follower);
     let began = world.now;
     while holder(&mut world, JOB).is_some() {
         world.run(millis(10));
@@ -155,11 +146,11 @@ fn a_holder_that_is_cut_off_has_a_fifth_of_a_lease_to_stop() {
 fn a_lost_job_waits_for_its_work_to_stop_although_the_leader_changes() {
     let (mut world, follower) = led(4, true);
     let term = give(&mut world, follower, JOB);
-    cut_off(&mut world, follower, 0..NODES);
+    world.isolate(follower);
     world.run(millis(2500));
     world.network.heal();
     assert_eq!(holder(&mut world, JOB), None);
-    world.crash(leader(&world));
+    world.crash(world.leader());
     world.run(seconds(10));
     assert_eq!(holder(&mut world, JOB), None);
     world.command(follower, |engine, now| engine.resign_job(now, JOB, term));
@@ -176,7 +167,7 @@ fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
         let term = give(&mut world, 4, JOB);
         match has_will {
             true => world.crash(4),
-            false => drop(world.command(4, |engine, now| engine.leave(now))),
+            false => world.leave(4),
         }
         let moved = time_to_holder(&mut world, JOB, term);
         assert!(moved < millis(300), "will {has_will}: {moved:?}");
@@ -186,8 +177,9 @@ fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
 #[test]
 fn a_node_that_reaches_only_the_leader_is_not_nominated() {
     let (mut world, follower) = led(6, true);
-    let leader = leader(&world);
-    cut_off(&mut world, follower, (0..3).filter(|voter| *voter != leader));
+    let leader = world.leader();
+    let others = Vec::from_iter((0..3).filter(|voter| *voter != leader));
+    world.network.partition(&[follower], &others);
     want(&mut world, follower, JOB);
     world.run(seconds(5));
     assert_eq!(holder(&mut world, JOB), None);
@@ -224,15 +216,15 @@ fn a_node_without_the_setting_gets_no_job_and_the_leader_names_it() {
 /// Restarts all nodes but the holder with the other value of the setting, while the holder is cut off.
 /// Returns the time until the job has a successor.
 fn switch_beside_a_holder(from: bool, has_disks: bool, restarts: usize) -> Duration {
-    let mut world = started(9, from, has_disks);
+    let mut world = start(9, from, has_disks);
     world.run(seconds(12));
     let term = give(&mut world, 5, JOB);
-    cut_off(&mut world, 5, 0..NODES);
+    world.isolate(5);
     world.configure(config(!from));
     let began = world.now;
     for restart in 0..restarts {
         if restart > 0 {
-            world.run_until(seconds(5), |world| world.leading().next().is_some());
+            world.run_until(seconds(5), has_leader);
         }
         (0..5).for_each(|node| world.restart(node, &[0]));
         (0..5).for_each(|node| want(&mut world, node, JOB));

@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use seafoam_proto::{Config, LogLevel, NodeStatus, Notice};
-use seafoam_sim::{Happened, Happening, World};
+use seafoam_proto::{Config, LogLevel, NodeStatus};
+use seafoam_sim::World;
 
-use crate::support::{deaths, millis, plain, seconds, status_events};
+use crate::steps::Steps;
+use crate::support::{deaths, millis, name_of, plain, seconds, status_events};
 
 /// A newcomer with a configured name lists the node that it joined through before that node lists
 /// the newcomer.
@@ -17,25 +18,12 @@ fn a_node_that_leaves_right_after_another_joined_is_reported_as_left() {
         let (first, second) = (world.start(&[]), world.start(&[]));
         world.start_as(first, "first", &[]);
         world.start_as(second, "second", &[first]);
-        assert!(world.run_until(seconds(5), |world| world.healthy(second) == 2), "seed {seed}");
-        world.command(first, |engine, now| engine.leave(now));
-        assert!(world.run_until(seconds(1), |world| world.has_left(first)), "seed {seed}");
-        world.crash(first);
+        world.wait_until(seconds(5), |world| world.healthy(second) == 2);
+        world.leave_and_exit(first, seconds(1));
         world.run(seconds(5));
         assert_eq!(world.view(second, "first").map(|node| node.status), Some(NodeStatus::Left));
         assert_eq!((deaths(&world), status_events(&world, first, NodeStatus::Dead)), (0, vec![]));
     }
-}
-
-/// The warnings about a full table since the last call, each with the node that logged it.
-fn warnings_of_full_tables(world: &mut World) -> Vec<(usize, String)> {
-    let logged = |happened: Happened| match happened.what {
-        Happening::Told(Notice::Log(LogLevel::Warn, line)) if line.contains("max_members") => {
-            Some((happened.by, line))
-        }
-        _ => None,
-    };
-    world.take_happened().into_iter().filter_map(logged).collect()
 }
 
 #[test]
@@ -45,15 +33,15 @@ fn a_node_that_is_refused_because_tables_are_full_learns_it() {
         world.watch();
         world.start_many(3);
         world.run(seconds(5));
-        assert_eq!(warnings_of_full_tables(&mut world), []);
+        assert_eq!(world.take_warnings("max_members"), []);
         world.restart(1, &[0]);
         world.run(seconds(5));
-        assert_eq!(warnings_of_full_tables(&mut world), [], "a restarted member has its place");
+        assert_eq!(world.take_warnings("max_members"), [], "a restarted member has its place");
         let late = world.start(&[0]);
         world.run(seconds(30));
-        let warnings = warnings_of_full_tables(&mut world);
+        let warnings = world.take_warnings("max_members");
         let by = |node| warnings.iter().filter(move |(by, _)| *by == node).map(|(_, line)| line);
-        let name = World::address(late).to_string();
+        let name = name_of(late);
         assert!(by(0).any(|line| line.contains("max_members = 3") && line.contains(&name)));
         assert_eq!(by(late).filter(|line| line.contains("refuses this node")).count(), 1);
         assert!(warnings.len() <= 8, "{warnings:?}");
@@ -147,7 +135,7 @@ fn replicas_whose_seed_is_a_load_balancer_form_one_cluster() {
         world.network.partition(&replicas, &replicas);
         replicas.iter().for_each(|_| _ = world.start(&[balancer]));
         world.network.heal();
-        assert!(world.run_until(seconds(60), World::is_whole), "seed {seed}");
+        world.wait_until_whole(seconds(60));
     }
 }
 

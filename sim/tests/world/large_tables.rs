@@ -9,10 +9,12 @@ use std::time::Duration;
 
 use seafoam_proto::unstable::SubjectCall;
 use seafoam_proto::{GroupEvent, Notice};
-use seafoam_sim::{Delay, Random, World};
+use seafoam_sim::{Delay, Random};
 
 use crate::groups::join;
+use crate::steps::Steps;
 use crate::subjects::{Chat, LONG, MOMENT};
+use crate::support::{millis, seconds};
 
 /// The key of an entry and the name of its member.
 type Entry = (Arc<str>, Arc<str>);
@@ -48,7 +50,7 @@ impl Chat {
     }
 
     fn leave(&mut self, node: usize) {
-        self.world.command(node, |engine, now| engine.leave_group(now, self.groups[node]));
+        self.world.leave_group(node, self.groups[node]);
     }
 
     /// Returns the list if it is complete.
@@ -68,7 +70,7 @@ impl Chat {
         self.world.seen_in_groups.clear();
         let (mut outputs, mut began, mut longest) = (0, processor_time(), Duration::ZERO);
         action(self);
-        self.world.run_until(Duration::from_secs(5), |world| {
+        self.world.run_until(seconds(5), |world| {
             let before =
                 std::mem::replace(&mut outputs, world.notices.len() + world.seen_in_groups.len());
             assert!(outputs - before <= 4096, "{name}: {} outputs in one step", outputs - before);
@@ -87,19 +89,19 @@ fn join_under_churn(entries: usize, churn: usize) {
     chat.world.network.delay = Delay::Uniform(MOMENT / 2, MOMENT / 2);
     chat.fill(0, 0..entries, 400);
     chat.world.start(&[0]);
-    assert!(chat.world.run_until(LONG, World::is_whole));
+    chat.world.wait_until_whole(LONG);
     chat.groups.push(join(&mut chat.world, 1));
     chat.begin_list(1);
     let (began, mut rounds, mut longest) = (chat.world.now, 0, Duration::ZERO);
     while chat.listed().is_none() {
-        assert!(chat.world.now.since(began) < Duration::from_secs(3), "the list is late");
+        assert!(chat.world.now.since(began) < seconds(3), "the list is late");
         for key in rounds * churn..(rounds + 1) * churn {
             chat.withdraw(0, key);
             chat.fill(0, entries + key..entries + key + 1, 400);
         }
         rounds += 1;
         let (subject, called) = (format!("new.{rounds}"), chat.world.now);
-        assert!(chat.subscribe(0, &subject, Duration::from_millis(200)), "subscribe is late");
+        assert!(chat.subscribe(0, &subject, millis(200)), "subscribe is late");
         longest = longest.max(chat.world.now.since(called));
         chat.post(1, &subject, 1);
         chat.world.run(MOMENT);

@@ -2,50 +2,36 @@
 
 use std::time::Duration;
 
-use crate::support::{millis, seconds};
-use seafoam_proto::{Config, Event, NodeRank};
+use crate::steps::Steps;
+use crate::support::{has_leader, listing, millis, name_of, seconds, started, with_disks};
+use seafoam_proto::{Event, EventKind, NodeRank};
 use seafoam_sim::{Random, Tenure, World};
 
-fn config(lighthouses: usize) -> Config {
-    let list: Vec<_> = (0..lighthouses).map(|node| World::address(node).to_string()).collect();
-    Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list)
-}
-
-/// Starts `count` nodes with disks, of which the first `lighthouses` are voters. Waits for a leader
+/// Starts `count` nodes with disks, of which the first three are voters. Waits for a leader
 /// and returns it.
-fn led(seed: u64, count: usize, lighthouses: usize) -> (World, usize) {
-    let mut world = World::new(seed, config(lighthouses));
-    world.give_disks();
-    world.start_many(count);
-    let led = world.run_until(seconds(12), |world| world.leading().next().is_some());
-    assert!(led, "seed {seed}: there is no leader");
-    let (leader, _) = world.leading().next().unwrap();
+fn led(seed: u64, count: usize) -> (World, usize) {
+    let mut world = with_disks(seed, listing(0..3), count);
+    let leader = world.wait_for_leader(seconds(12));
     (world, leader)
-}
-
-fn sound(world: &World, seed: u64) {
-    assert_eq!(world.leader_violations(), &[] as &[String], "seed {seed}");
 }
 
 /// Waits for a leader other than `old`. Returns it, and the time that this took.
 fn successor(world: &mut World, old: usize, most: Duration) -> (usize, Duration) {
-    let begun = world.now;
     let other = |world: &World| world.leading().find(|(node, _)| *node != old);
-    assert!(world.run_until(most, |world| other(world).is_some()), "there is no new leader");
-    (other(world).unwrap().0, world.now.since(begun))
+    let took = world.wait_until(most, |world| other(world).is_some());
+    (other(world).unwrap().0, took)
 }
 
 fn hand_over(world: &mut World, leader: usize, heir: usize) {
-    let name = World::address(heir).to_string();
-    let handed = world.command(leader, |engine, now| engine.transfer_leadership(now, &name, 9));
-    handed.unwrap().unwrap();
+    let name = name_of(heir);
+    world.call(leader, |engine, now| engine.transfer_leadership(now, &name, 9));
 }
 
 #[test]
 fn all_nodes_agree_on_one_leader() {
     for seed in 0..10 {
-        let (mut world, leader) = led(seed, 7, 3);
-        let name = World::address(leader).to_string();
+        let (mut world, leader) = led(seed, 7);
+        let name = name_of(leader);
         world.run(seconds(2));
         for node in 0..7 {
             let seen = world.engine(node).unwrap().leader().map(|(name, _)| name.to_string());
@@ -53,8 +39,8 @@ fn all_nodes_agree_on_one_leader() {
             assert_eq!(world.view(node, &name).unwrap().rank, NodeRank::Leader);
         }
         world.run(seconds(60));
-        assert_eq!(world.tenures().len(), 1, "seed {seed}: {:?}", world.tenures());
-        sound(&world, seed);
+        world.assert_tenures(1);
+        world.assert_sound_leaders();
     }
 }
 
@@ -64,12 +50,11 @@ fn all_nodes_agree_on_one_leader() {
 #[ignore = "long"]
 fn no_node_reports_the_loss_of_a_leader_at_rest() {
     for seed in 0..4 {
-        let (mut world, _) = led(seed, 10, 3);
+        let (mut world, _) = led(seed, 10);
         world.run(seconds(10));
         world.seen.clear();
         world.run(seconds(3 * 3600));
-        let told = |event: &Event| matches!(event, Event::Leader { .. });
-        let told: Vec<_> = world.seen.iter().filter(|seen| told(&seen.event)).collect();
+        let told = world.seen_of(EventKind::Leader);
         assert!(told.is_empty(), "seed {seed}: {told:?}");
     }
 }
@@ -77,43 +62,43 @@ fn no_node_reports_the_loss_of_a_leader_at_rest() {
 #[test]
 fn a_killed_leader_is_replaced_after_its_lease() {
     for seed in 0..20 {
-        let (mut world, leader) = led(seed, 7, 3);
-        world.run(Duration::from_millis(1000 + 137 * seed));
+        let (mut world, leader) = led(seed, 7);
+        world.run(millis(1000 + 137 * seed));
         world.crash(leader);
         let (next, took) = successor(&mut world, leader, seconds(6));
-        assert!(took < Duration::from_millis(3700), "seed {seed}: {took:?}");
+        assert!(took < millis(3700), "seed {seed}: {took:?}");
         world.run(seconds(2));
         let terms: Vec<_> = world.tenures().iter().map(|tenure| tenure.term).collect();
         assert!(terms.is_sorted() && terms.len() == 2, "seed {seed}: {terms:?}");
         assert_ne!(next, leader);
-        sound(&world, seed);
+        world.assert_sound_leaders();
     }
 }
 
 #[test]
 fn a_leader_that_resigns_is_replaced_at_once() {
     for seed in 0..20 {
-        let (mut world, leader) = led(seed, 7, 3);
+        let (mut world, leader) = led(seed, 7);
         world.run(seconds(3));
-        world.command(leader, |engine, now| engine.resign(now, 9)).unwrap().unwrap();
+        world.call(leader, |engine, now| engine.resign(now, 9));
         assert_eq!(world.leads(leader), None);
         let (_, took) = successor(&mut world, leader, seconds(6));
-        assert!(took < Duration::from_millis(500), "seed {seed}: {took:?}");
-        sound(&world, seed);
+        assert!(took < millis(500), "seed {seed}: {took:?}");
+        world.assert_sound_leaders();
     }
 }
 
 #[test]
 fn leadership_is_transferred_to_the_chosen_node() {
     for seed in 0..20 {
-        let (mut world, leader) = led(seed, 7, 3);
+        let (mut world, leader) = led(seed, 7);
         world.run(seconds(3));
         let heir = (leader + 3) % 7;
         hand_over(&mut world, leader, heir);
         let (next, took) = successor(&mut world, leader, seconds(6));
         assert_eq!(next, heir, "seed {seed}");
-        assert!(took < Duration::from_millis(500), "seed {seed}: {took:?}");
-        sound(&world, seed);
+        assert!(took < millis(500), "seed {seed}: {took:?}");
+        world.assert_sound_leaders();
     }
 }
 
@@ -126,26 +111,26 @@ fn seek(world: &mut World, node: usize, seeks: bool) {
 #[test]
 fn a_node_that_wants_leadership_gets_it_from_one_that_does_not() {
     for seed in 0..20 {
-        let (mut world, leader) = led(seed, 7, 3);
+        let (mut world, leader) = led(seed, 7);
         world.run(seconds(5));
         let heir = (leader + 3) % 7;
         seek(&mut world, heir, true);
         let (next, took) = successor(&mut world, leader, seconds(6));
         assert_eq!(next, heir, "seed {seed}");
-        assert!(took < Duration::from_millis(1500), "seed {seed}: {took:?}");
+        assert!(took < millis(1500), "seed {seed}: {took:?}");
         seek(&mut world, leader, true);
         world.run(seconds(20));
-        assert_eq!(world.tenures().len(), 2, "seed {seed}: {:?}", world.tenures());
+        world.assert_tenures(2);
         seek(&mut world, heir, false);
         assert_eq!(successor(&mut world, heir, seconds(6)).0, leader, "seed {seed}");
-        sound(&world, seed);
+        world.assert_sound_leaders();
     }
 }
 
 /// An explicit transfer also holds if the receiver's program does not wait for leadership.
 #[test]
 fn transferred_leadership_stays_for_half_a_minute() {
-    let (mut world, leader) = led(1, 7, 3);
+    let (mut world, leader) = led(1, 7);
     seek(&mut world, leader, true);
     world.run(seconds(5));
     let heir = (leader + 3) % 7;
@@ -154,14 +139,14 @@ fn transferred_leadership_stays_for_half_a_minute() {
     world.run(seconds(29));
     assert_eq!(world.leading().next().map(|(node, _)| node), Some(heir));
     assert_eq!(successor(&mut world, heir, seconds(6)).0, leader);
-    sound(&world, 1);
+    world.assert_sound_leaders();
 }
 
 /// The waiting node may have no connection to the lighthouses. Each leader tries to transfer
 /// leadership to it once in 30 s.
 #[test]
 fn failed_transfers_do_not_interrupt_the_leader_repeatedly() {
-    let (mut world, leader) = led(2, 7, 3);
+    let (mut world, leader) = led(2, 7);
     let others: Vec<_> = (3..7).filter(|node| *node != leader).collect();
     let seeker = others[0];
     for lighthouse in 0..3 {
@@ -174,13 +159,13 @@ fn failed_transfers_do_not_interrupt_the_leader_repeatedly() {
     let all: Duration = world.tenures().iter().map(led).sum();
     assert!(all > seconds(70), "{:?}", world.tenures());
     assert!(world.tenures().iter().all(|tenure| tenure.node != seeker), "{:?}", world.tenures());
-    sound(&world, 2);
+    world.assert_sound_leaders();
 }
 
 #[test]
 fn pauses_below_the_lease_rarely_depose_a_leader() {
     let shares = Vec::from_iter((0..10).map(|seed| {
-        let (mut world, _) = led(seed, 7, 3);
+        let (mut world, _) = led(seed, 7);
         let mut random = Random::new(seed);
         let mut pauses = [(); 7].map(|()| world.now + random.span(seconds(0), seconds(8)));
         let samples = (0..1000).filter(|_| {
@@ -192,10 +177,10 @@ fn pauses_below_the_lease_rarely_depose_a_leader() {
                 }
             }
             world.run(millis(100));
-            world.leading().next().is_some()
+            has_leader(&world)
         });
         let permille = samples.count();
-        sound(&world, seed);
+        world.assert_sound_leaders();
         permille
     }));
     println!("permille of the time with a leader: {shares:?}");
@@ -205,7 +190,7 @@ fn pauses_below_the_lease_rarely_depose_a_leader() {
 #[test]
 fn a_paused_leader_does_not_lead_when_it_resumes() {
     for seed in 0..10 {
-        let (mut world, leader) = led(seed, 7, 3);
+        let (mut world, leader) = led(seed, 7);
         world.run(seconds(2));
         world.pause(leader, seconds(6));
         world.run(seconds(4));
@@ -214,14 +199,14 @@ fn a_paused_leader_does_not_lead_when_it_resumes() {
         assert!(took < seconds(1), "seed {seed}");
         world.run(seconds(10));
         assert_eq!(world.leads(leader), None, "seed {seed}");
-        sound(&world, seed);
+        world.assert_sound_leaders();
     }
 }
 
 #[test]
 fn a_minority_has_no_leader() {
     for seed in 0..10 {
-        let (mut world, leader) = led(seed, 7, 3);
+        let (mut world, leader) = led(seed, 7);
         world.run(seconds(2));
         // The leader's side of the partition has one lighthouse.
         let other = (0..3).find(|node| *node != leader).unwrap();
@@ -236,56 +221,54 @@ fn a_minority_has_no_leader() {
         world.network.heal();
         world.run(seconds(20));
         assert_eq!(world.leading().count(), 1, "seed {seed}");
-        sound(&world, seed);
+        world.assert_sound_leaders();
     }
 }
 
 #[test]
 fn packet_loss_does_not_depose_a_leader() {
     for seed in 0..4 {
-        let (mut world, leader) = led(seed, 7, 3);
+        let (mut world, leader) = led(seed, 7);
         world.network.loss_permille = 100;
         world.run(seconds(600));
-        assert_eq!(world.tenures().len(), 1, "seed {seed}: {:?}", world.tenures());
+        world.assert_tenures(1);
         assert!(world.leads(leader).is_some());
-        sound(&world, seed);
+        world.assert_sound_leaders();
     }
 }
 
 #[test]
 fn a_rolling_restart_of_the_lighthouses_keeps_the_leader() {
     for seed in 0..6 {
-        let (mut world, leader) = led(seed, 7, 3);
+        let (mut world, leader) = led(seed, 7);
         for node in (0..3).filter(|node| *node != leader) {
             world.run(seconds(6));
             world.restart(node, &[(node + 1) % 7]);
         }
         world.run(seconds(6));
-        assert_eq!(world.tenures().len(), 1, "seed {seed}: {:?}", world.tenures());
-        sound(&world, seed);
+        world.assert_tenures(1);
+        world.assert_sound_leaders();
     }
 }
 
 #[test]
 fn the_loss_of_leadership_is_reported_before_the_next_leader() {
     for seed in 0..10 {
-        let (mut world, leader) = led(seed, 5, 3);
+        let (mut world, leader) = led(seed, 5);
         world.run(seconds(2));
         world.seen.clear();
         world.pause(leader, seconds(5));
         world.run(seconds(12));
         let told: Vec<_> = world
-            .seen
-            .iter()
-            .filter(|seen| seen.by == leader)
-            .filter_map(|seen| match &seen.event {
+            .events_at(leader)
+            .filter_map(|event| match event {
                 Event::Leader { leader, term, .. } => Some((leader.is_some(), *term)),
                 _ => None,
             })
             .collect();
         assert_eq!(told.first().map(|(some, _)| *some), Some(false), "seed {seed}: {told:?}");
         assert!(told.iter().map(|(_, term)| term).is_sorted(), "seed {seed}: {told:?}");
-        sound(&world, seed);
+        world.assert_sound_leaders();
     }
 }
 
@@ -306,54 +289,50 @@ fn a_waiting_node_gets_the_lead_after_changes_of_the_voters() {
 #[test]
 fn a_lighthouse_with_another_configuration_is_ignored() {
     for seed in 0..4 {
-        let mut world = World::new(seed, config(3).leader_lease_millis(2000_u32));
+        let mut world = World::new(seed, listing(0..3).leader_lease_millis(2000_u32));
         world.start(&[0]);
-        world.configure(config(3));
-        for _ in 1..5 {
-            world.start(&[0]);
-        }
+        world.configure(listing(0..3));
+        world.start_many(4);
         // The first lighthouse has a different lease. The other two still are a majority.
         world.run(seconds(20));
         let leading: Vec<_> = world.leading().map(|(node, _)| node).collect();
         assert_eq!(leading.len(), 1, "seed {seed}");
         assert_ne!(leading[0], 0, "seed {seed}: no majority has its configuration");
         assert!(world.stats(0).unwrap().election_ignored > 0, "seed {seed}");
-        sound(&world, seed);
+        world.assert_sound_leaders();
     }
 }
 
 #[test]
 fn candidates_that_reach_one_lighthouse_do_not_disturb_the_leader() {
     for seed in 0..4 {
-        let (mut world, leader) = led(seed, 9, 3);
+        let (mut world, leader) = led(seed, 9);
         world.run(seconds(2));
         for node in (3..9).filter(|node| *node != leader) {
             let cut: Vec<_> = (0..3).filter(|lighthouse| lighthouse % 3 != node % 3).collect();
             world.network.partition(&[node], &cut);
         }
         world.run(seconds(120));
-        assert_eq!(world.tenures().len(), 1, "seed {seed}: {:?}", world.tenures());
+        world.assert_tenures(1);
         assert!(world.leads(leader).is_some(), "seed {seed}");
-        sound(&world, seed);
+        world.assert_sound_leaders();
     }
 }
 
 #[test]
 fn elections_continue_while_lighthouses_get_disks_one_by_one() {
     for seed in 0..4 {
-        let mut world = World::new(seed, config(3));
-        world.start_many(5);
-        assert!(world.run_until(seconds(20), |world| world.leading().next().is_some()));
+        let mut world = started(seed, listing(0..3), 5);
+        world.wait_for_leader(seconds(20));
         for node in 0..3 {
             world.run(seconds(30));
             world.give_disk(node);
             world.restart(node, &[(node + 1) % 3]);
         }
         world.run(seconds(5));
-        let led = world.run_until(seconds(20), |world| world.leading().next().is_some());
-        assert!(led, "seed {seed}: there is no leader");
+        world.wait_for_leader(seconds(20));
         assert!((0..3).all(|node| world.has_term(node)), "seed {seed}");
-        assert_eq!(world.leader_violations(), &[] as &[String], "seed {seed}");
+        world.assert_sound_leaders();
     }
 }
 
@@ -362,22 +341,21 @@ fn elections_continue_while_lighthouses_get_disks_one_by_one() {
 #[test]
 fn a_leader_that_missed_the_update_learns_that_a_node_is_eligible() {
     for seed in 0..30 {
-        let (mut world, leader) = led(seed, 5, 3);
+        let (mut world, leader) = led(seed, 5);
         let configured = |eligible: bool| {
-            let config = config(3).without_env().multicast_enabled(false);
+            let config = listing(0..3).without_env().multicast_enabled(false);
             config.leader_eligible(eligible)
         };
         world.configure(configured(false));
         let late = world.start(&[0]);
         world.run(seconds(4));
-        let others: Vec<_> = (0..=late).filter(|node| *node != leader).collect();
-        world.network.partition(&[leader], &others);
+        world.isolate(leader);
         let settings = configured(true).resolve().unwrap();
         world.command(late, |engine, now| engine.apply_settings(now, &settings));
-        world.run(Duration::from_millis(900));
+        world.run(millis(900));
         world.network.heal();
         world.run(seconds(10));
-        let name = World::address(late).to_string();
+        let name = name_of(late);
         let asked = world.command(leader, |engine, now| engine.transfer_leadership(now, &name, 1));
         assert!(asked.unwrap().is_ok(), "seed {seed}: the leader considers the node ineligible");
     }
@@ -388,7 +366,7 @@ fn a_leader_that_missed_the_update_learns_that_a_node_is_eligible() {
 fn a_node_whose_clock_is_years_behind_learns_of_the_leader() {
     const YEARS_MILLIS: i64 = 50 * 365 * 24 * 3_600_000;
     for seed in 0..4 {
-        let (mut world, leader) = led(seed, 5, 3);
+        let (mut world, leader) = led(seed, 5);
         let late = (leader + 1) % 5;
         world.crash(late);
         world.set_wall(late, -YEARS_MILLIS);
@@ -398,22 +376,21 @@ fn a_node_whose_clock_is_years_behind_learns_of_the_leader() {
             world.run_until(seconds(10), hears),
             "seed {seed}: it does not learn of the leader"
         );
-        sound(&world, seed);
+        world.assert_sound_leaders();
     }
 }
 
 #[test]
 fn the_node_with_the_highest_priority_leads_a_new_cluster() {
     let first = (0..20).filter(|seed| {
-        let mut world = World::new(*seed, config(3));
+        let mut world = World::new(*seed, listing(0..3));
         world.give_disks();
         for priority in [0_u8, 0, 0, 0, 9] {
-            world.configure(config(3).leader_priority(priority));
+            world.configure(listing(0..3).leader_priority(priority));
             world.start(&[0]);
         }
-        let led = world.run_until(seconds(12), |world| world.leading().next().is_some());
-        assert!(led, "seed {seed}: there is no leader");
-        sound(&world, *seed);
+        world.wait_for_leader(seconds(12));
+        world.assert_sound_leaders();
         world.leads(4).is_some()
     });
     let count = first.count();

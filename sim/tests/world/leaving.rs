@@ -3,18 +3,17 @@
 
 use std::time::Duration;
 
-use seafoam_proto::{Config, NodeStatus};
+use seafoam_proto::NodeStatus;
 use seafoam_sim::World;
 
-use crate::support::{cluster, deaths, seconds, status_events};
+use crate::steps::Steps;
+use crate::support::{cluster, deaths, millis, plain, seconds, status_events};
 
 #[test]
 fn a_member_that_leaves_is_reported_as_left_and_never_as_dead() {
     for count in [2, 6, 30] {
         let mut world = cluster(5, count);
-        world.command(1, |engine, now| engine.leave(now));
-        assert!(world.run_until(seconds(1), |world| world.has_left(1)), "{count} nodes");
-        world.crash(1);
+        world.leave_and_exit(1, seconds(1));
         world.run(seconds(10));
         let others = status_events(&world, 1, NodeStatus::Left);
         let told = others.iter().filter(|by| **by != 1).count();
@@ -32,14 +31,14 @@ fn all_nodes_can_leave_at_the_same_time() {
         let mut gone = vec![false; 8];
         for node in 0..8 {
             if seed >= 20 {
-                world.command(node, |engine, now| engine.broadcast(now, b"bye"));
+                world.broadcast(node, b"bye");
             }
-            world.command(node, |engine, now| engine.leave(now));
+            world.leave(node);
         }
         // Each process closes as soon as its leave is complete, as programs do.
         let end = world.now + seconds(2);
         while world.now < end {
-            world.run(Duration::from_millis(1));
+            world.run(millis(1));
             for (node, gone) in gone.iter_mut().enumerate() {
                 if world.has_left(node) && !std::mem::replace(gone, true) {
                     world.crash(node);
@@ -57,10 +56,8 @@ fn a_node_that_leaves_while_it_joins_is_reported_as_left() {
         let mut world = cluster(seed, 3);
         let newcomer = world.start(&[0]);
         let alive = |world: &World| world.status(newcomer, 0) == Some(NodeStatus::Alive);
-        assert!(world.run_until(seconds(1), alive));
-        world.command(newcomer, |engine, now| engine.leave(now));
-        assert!(world.run_until(seconds(1), |world| world.has_left(newcomer)), "seed {seed}");
-        world.crash(newcomer);
+        world.wait_until(seconds(1), alive);
+        world.leave_and_exit(newcomer, seconds(1));
         world.run(seconds(8));
         assert_eq!(deaths(&world), 0, "seed {seed}");
         for by in 0..3 {
@@ -75,8 +72,8 @@ fn a_leave_completes_while_other_nodes_join() {
         let mut world = cluster(seed, 2);
         world.start(&[0]);
         world.run(Duration::from_micros(seed * 100));
-        world.command(1, |engine, now| engine.leave(now));
-        assert!(world.run_until(seconds(1), |world| world.has_left(1)), "seed {seed}");
+        world.leave(1);
+        world.wait_until_left(1, seconds(1));
     }
 }
 
@@ -88,8 +85,8 @@ fn leave_does_not_wait_for_dead_members() {
         for count in [2, 3] {
             let mut world = cluster(4, count);
             (1..count).for_each(|node| end(&mut world, node));
-            world.command(0, |engine, now| engine.leave(now));
-            let left = world.run_until(Duration::from_millis(most), |world| world.has_left(0));
+            world.leave(0);
+            let left = world.run_until(millis(most), |world| world.has_left(0));
             assert!(left, "{count} nodes, {most} ms");
         }
     }
@@ -98,13 +95,13 @@ fn leave_does_not_wait_for_dead_members() {
 #[test]
 fn the_last_member_leaves_in_time_while_it_contacts_a_host_that_is_gone() {
     let mut world = cluster(4, 2);
-    world.command(1, |engine, now| engine.leave(now));
+    world.leave(1);
     world.run(seconds(1));
     world.vanish(1);
-    world.command(0, |engine, now| engine.contact(now, &[World::address(1)]));
-    world.command(0, |engine, now| engine.leave(now));
+    world.contact(0, &[1]);
+    world.leave(0);
     assert!(!world.run_until(seconds(1), |world| world.has_left(0)), "the host could be slow");
-    assert!(world.run_until(Duration::from_millis(600), |world| world.has_left(0)));
+    world.wait_until_left(0, millis(600));
 }
 
 #[test]
@@ -112,9 +109,9 @@ fn slow_members_acknowledge_a_leave() {
     for count in [2, 4] {
         let mut world = cluster(8, count);
         // The hosts answer TCP probes at once. The processes answer long after a probe has ended.
-        (1..count).for_each(|node| world.slow(node, Duration::from_millis(700)));
-        world.command(0, |engine, now| engine.leave(now));
-        assert!(world.run_until(seconds(5), |world| world.has_left(0)), "{count} nodes");
+        (1..count).for_each(|node| world.slow(node, millis(700)));
+        world.leave(0);
+        world.wait_until_left(0, seconds(5));
     }
 }
 
@@ -123,12 +120,7 @@ fn leave_does_not_wait_for_paused_members_and_they_learn_of_it_later() {
     for count in [2, 4] {
         let mut world = cluster(9, count);
         (1..count).for_each(|node| world.pause(node, seconds(6)));
-        world.command(0, |engine, now| engine.leave(now));
-        assert!(
-            world.run_until(Duration::from_millis(1600), |world| world.has_left(0)),
-            "{count} nodes"
-        );
-        world.crash(0);
+        world.leave_and_exit(0, millis(1600));
         world.run(seconds(10));
         for by in 1..count {
             assert_eq!(world.status(0, by), Some(NodeStatus::Left), "{by} of {count} nodes");
@@ -139,8 +131,8 @@ fn leave_does_not_wait_for_paused_members_and_they_learn_of_it_later() {
 
 #[test]
 fn a_lone_node_leaves_at_once() {
-    let mut world = World::new(1, Config::new().insecure(true).listen_ip("10.0.0.0"));
+    let mut world = World::new(1, plain());
     world.start(&[]);
-    world.command(0, |engine, now| engine.leave(now));
+    world.leave(0);
     assert!(world.has_left(0));
 }

@@ -3,7 +3,8 @@
 
 use std::time::Duration;
 
-use crate::support::{in_some_phase, millis};
+use crate::steps::Steps;
+use crate::support::{deaths, in_some_phase, millis, name_of};
 use seafoam_proto::{Event, Hint, LinkDirection, NodeStatus};
 use seafoam_sim::World;
 
@@ -15,15 +16,6 @@ fn links(world: &World) -> Vec<(usize, String, LinkDirection)> {
     };
     let seen = world.seen.iter();
     seen.filter_map(|seen| link(&seen.event).map(|(of, way)| (seen.by, of, way))).collect()
-}
-
-fn accusations(world: &World) -> usize {
-    let accused = |event: &Event| matches!(event, Event::Status { status: NodeStatus::Dead, .. });
-    world.seen.iter().filter(|seen| accused(&seen.event)).count()
-}
-
-fn name(node: usize) -> String {
-    World::address(node).to_string()
 }
 
 /// Time limit for the detection of a one-way link: two rounds of probes at rest, and six seconds of
@@ -40,25 +32,19 @@ fn both_ends_report_the_start_and_the_end_of_a_one_way_link_once() {
             let mut world = in_some_phase(seed, count);
             world.network.cut_one_way(1, 2); // what 1 sends does not reach 2
             let told = |world: &World| links(world).len() >= 2;
-            let began = world.now;
-            assert!(
-                world.run_until(within(count), told),
-                "seed {seed}, {count} nodes: not reported"
-            );
-            spans.push((count, world.now.since(began)));
+            spans.push((count, world.wait_until(within(count), told)));
             world.run(millis(30_000));
             let mut found = links(&world);
             found.sort_by_key(|(by, ..)| *by);
             let expected =
-                [(1, name(2), LinkDirection::Inbound), (2, name(1), LinkDirection::Outbound)];
+                [(1, name_of(2), LinkDirection::Inbound), (2, name_of(1), LinkDirection::Outbound)];
             assert_eq!(found, expected, "seed {seed}, {count} nodes");
             assert_eq!(world.stats(1).unwrap().links_one_way, 1);
-            assert_eq!(accusations(&world), 0, "seed {seed}, {count} nodes");
+            assert_eq!(deaths(&world), 0, "seed {seed}, {count} nodes");
 
             world.seen.clear();
             world.network.heal();
-            let healed = world.run_until(millis(5000), told);
-            assert!(healed, "seed {seed}, {count} nodes: the end was not reported");
+            world.wait_until(millis(5000), told);
             world.run(millis(10_000));
             let both = |(_, _, way): &(_, _, LinkDirection)| *way == LinkDirection::Both;
             assert!(links(&world).len() == 2 && links(&world).iter().all(both), "seed {seed}");
@@ -77,14 +63,15 @@ fn both_ends_report_the_start_and_the_end_of_a_one_way_link_once() {
 fn a_changed_direction_is_reported_again() {
     let mut world = in_some_phase(1, 5);
     world.network.cut_one_way(1, 2);
-    assert!(world.run_until(within(5), |world| links(world).len() == 2));
+    world.wait_until(within(5), |world| links(world).len() == 2);
     world.seen.clear();
     world.network.heal();
     world.network.cut_one_way(2, 1);
-    assert!(world.run_until(millis(20_000), |world| links(world).len() == 2));
+    world.wait_until(millis(20_000), |world| links(world).len() == 2);
     let mut found = links(&world);
     found.sort_by_key(|(by, ..)| *by);
-    let expected = [(1, name(2), LinkDirection::Outbound), (2, name(1), LinkDirection::Inbound)];
+    let expected =
+        [(1, name_of(2), LinkDirection::Outbound), (2, name_of(1), LinkDirection::Inbound)];
     assert_eq!(found, expected);
 }
 
@@ -107,7 +94,7 @@ fn a_link_that_fails_both_ways_is_not_reported_as_one_way() {
     world.network.partition(&[1], &[2]);
     world.run(millis(40_000));
     assert_eq!(links(&world), []);
-    assert_eq!(accusations(&world), 0);
+    assert_eq!(deaths(&world), 0);
     assert!(world.is_whole());
 }
 
@@ -115,11 +102,11 @@ fn a_link_that_fails_both_ways_is_not_reported_as_one_way() {
 fn the_link_to_a_dead_member_is_not_monitored() {
     let mut world = in_some_phase(4, 5);
     world.network.cut_one_way(1, 2);
-    assert!(world.run_until(within(5), |world| links(world).len() == 2));
+    world.wait_until(within(5), |world| links(world).len() == 2);
     world.crash(2);
     let dead = |world: &World| world.status(2, 1) == Some(NodeStatus::Dead);
-    assert!(world.run_until(millis(20_000), dead));
-    assert!(world.run_until(millis(5000), |world| world.stats(1).unwrap().links_one_way == 0));
+    world.wait_until(millis(20_000), dead);
+    world.wait_until(millis(5000), |world| world.stats(1).unwrap().links_one_way == 0);
     assert_eq!(links(&world).len(), 2, "a death causes no link event");
 }
 
@@ -133,16 +120,15 @@ fn why_returns_the_failed_probes_the_witnesses_and_the_times() {
         } else {
             world.crash(5);
         }
-        let dead = |world: &World| (0..5).all(|by| world.status(5, by) == Some(NodeStatus::Dead));
-        assert!(world.run_until(millis(10_000), dead), "seed {seed}");
+        world.wait_until_dead(5, millis(10_000));
         for by in 0..5 {
             let now = world.now;
-            let why = world.engine(by).unwrap().why(now, &name(5)).unwrap();
+            let why = world.engine(by).unwrap().why(now, &name_of(5)).unwrap();
             assert_eq!(why.node.status, NodeStatus::Dead);
-            assert!((0..5).any(|accuser| *why.accuser == name(accuser)), "{why:?}");
+            assert!((0..5).any(|accuser| *why.accuser == name_of(accuser)), "{why:?}");
             assert!(why.suspected_millis >= why.since_millis, "{why:?}");
             assert!(why.heard_millis >= why.suspected_millis, "{why:?}");
-            assert!(!why.witnesses.is_empty() && !why.witnesses.contains(&name(5).into()));
+            assert!(!why.witnesses.is_empty() && !why.witnesses.contains(&name_of(5).into()));
             assert_eq!(why.witnesses.len(), why.witness_hints.len());
             assert_eq!(why.witnesses.len(), why.witness_millis.len());
             assert!(why.witness_millis.is_sorted_by(|a, b| a >= b), "{why:?}");
@@ -155,7 +141,7 @@ fn why_returns_the_failed_probes_the_witnesses_and_the_times() {
                 hints.push((seed % 2 == 0, why.own_hint));
             }
         }
-        let alive = world.engine(0).unwrap().why(world.now, &name(1)).unwrap();
+        let alive = world.engine(0).unwrap().why(world.now, &name_of(1)).unwrap();
         assert!(alive.accuser.is_empty() && alive.suspected_millis == 0, "{alive:?}");
         assert!(
             alive.witnesses.is_empty() && alive.own_hint == Hint::None && !alive.own_ping_failed
@@ -171,13 +157,13 @@ fn why_reports_a_paused_process_as_hung() {
     world.pause(5, millis(9000));
     let hung = |world: &World| {
         (0..5).any(|by| {
-            let why = world.engine(by).unwrap().why(world.now, &name(5)).unwrap();
+            let why = world.engine(by).unwrap().why(world.now, &name_of(5)).unwrap();
             why.own_hint == Hint::Hung && why.node.status == NodeStatus::Suspected
         })
     };
-    assert!(world.run_until(millis(8000), hung));
-    assert!(world.run_until(millis(20_000), World::is_whole));
-    let why = world.engine(0).unwrap().why(world.now, &name(5)).unwrap();
+    world.wait_until(millis(8000), hung);
+    world.wait_until_whole(millis(20_000));
+    let why = world.engine(0).unwrap().why(world.now, &name_of(5)).unwrap();
     assert_eq!(
         (why.own_hint, why.suspected_millis),
         (Hint::None, 0),

@@ -6,7 +6,8 @@ use seafoam_proto::api::task::{LockRecord, TaskOptions};
 use seafoam_proto::unstable::{EngineExt, Finding, RunStatus};
 use seafoam_sim::World;
 
-use crate::support::{millis, plain, seconds};
+use crate::steps::Steps;
+use crate::support::{millis, name_of, plain, seconds, started};
 use crate::task_calls::{Call, finding, kubernetes, leased, running, store, timed, voters};
 
 const NAME: &str = "migrate";
@@ -88,8 +89,7 @@ fn a_hold_survives_the_loss_of_its_record() {
 
 #[test]
 fn only_a_recent_restart_of_the_store_delays_a_lock() {
-    let world = &mut World::new(1, store());
-    world.start_many(1);
+    let world = &mut started(1, store(), 1);
     let hurried = leased().timeout(millis(100));
     assert!(Call::lock(world, 0, NAME, hurried).run(world).unwrap().is_some(), "a new store");
     world.store().restart();
@@ -166,7 +166,7 @@ fn a_shutdown_grants_locks_only_while_earlier_work_runs() {
     world.uses_holds = true;
     world.start_many(1);
     let earlier = Call::lock(world, 0, "earlier", leased()).held(world);
-    world.command(0, |engine, now| engine.shut_down(now, seconds(5)));
+    world.shut_down(0);
     let later = Call::lock(world, 0, NAME, leased()).held(world);
     let waiter = Call::waiter(world, 0, NAME, None);
     earlier.release(world);
@@ -216,7 +216,7 @@ fn a_waiter_is_not_overtaken_and_blocks_nobody_when_it_is_gone() {
         let holder = Call::waiter(world, 0, NAME, Some(seconds(0))).held(world);
         let error = Call::waiter(world, 1, NAME, Some(seconds(2))).run(world).unwrap_err();
         assert_eq!(error.code(), ErrorCode::Timeout);
-        assert!(error.message().contains(&World::address(0).to_string()), "{error}");
+        assert!(error.message().contains(&name_of(0)), "{error}");
         Call::waiter(world, 3, NAME, None);
         world.run(seconds(1));
         assert_eq!(list(world)[0].waiters, 1);

@@ -4,21 +4,15 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::groups::{chat, join};
+use crate::steps::Steps;
 use crate::support::{millis, plain, seconds};
 use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::{Event, GroupEvent};
+use seafoam_proto::{EventKind, GroupEvent};
 use seafoam_sim::{Random, World};
 
 fn post(world: &mut World, node: usize, group: u64, count: usize, length: usize) {
     let payloads = vec![Arc::from(vec![0; length]); count];
-    world
-        .command(node, |engine, now| engine.post_to_group(now, group, &payloads))
-        .unwrap()
-        .unwrap();
-}
-
-fn broadcast(world: &mut World, node: usize) {
-    world.command(node, |engine, now| engine.broadcast(now, b"news")).unwrap().unwrap();
+    world.call(node, |engine, now| engine.post_to_group(now, group, &payloads));
 }
 
 /// Returns the numbers of messages and of `lagged` events in the groups of a node.
@@ -31,16 +25,12 @@ fn received(world: &World, node: usize) -> (usize, usize) {
 
 /// The same for broadcasts.
 fn heard(world: &World, node: usize) -> (usize, usize) {
-    let events = || world.seen.iter().filter(|seen| seen.by == node);
-    let broadcasts = events().filter(|seen| matches!(seen.event, Event::Broadcast { .. }));
-    let lagged = events().filter(|seen| matches!(seen.event, Event::Lagged { .. }));
-    (broadcasts.count(), lagged.count())
+    let count = |kind| world.events_at(node).filter(|event| event.kind() == kind).count();
+    (count(EventKind::Broadcast), count(EventKind::Lagged))
 }
 
 fn leave_and_exit(world: &mut World, node: usize) {
-    world.command(node, |engine, now| engine.leave(now));
-    assert!(world.run_until(seconds(15), |world| world.has_left(node)));
-    world.crash(node);
+    world.leave_and_exit(node, seconds(15));
 }
 
 /// The first long silence can count as a cut in which a sender departed.
@@ -74,12 +64,12 @@ fn only_the_crash_of_a_sender_is_reported() {
     for sender in [1, 2] {
         post(&mut world, sender, groups[sender], 1, 5000);
     }
-    broadcast(&mut world, 1);
+    world.broadcast(1, "news");
     leave_and_exit(&mut world, 1);
     world.crash(3);
     world.run(seconds(20));
     assert_eq!((received(&world, 0), heard(&world, 0)), ((2, 0), (1, 0)));
-    broadcast(&mut world, 2);
+    world.broadcast(2, "news");
     world.run(seconds(1));
     world.crash(2);
     world.run(seconds(15));
@@ -123,7 +113,7 @@ fn a_leave_waits_for_a_busy_reader_until_its_timeout() {
         let (mut world, groups) = chat(2, 2);
         world.leave_reading_to_caller();
         post(&mut world, 1, groups[1], 6, 1 << 20);
-        world.command(1, |engine, now| engine.leave_within(now, seconds(timeout)));
+        world.leave_within(1, seconds(timeout));
         world.run(seconds(14));
         world.command(0, |engine, _| engine.group_read(groups[0], 4 << 20));
         world.run(seconds(2));
@@ -143,12 +133,12 @@ fn a_script_runs_while_a_member_is_cut_off() {
     for seed in 0..5 {
         let (mut world, _) = chat(seed, 3);
         world.network.silence(2, true);
-        assert!(world.run_until(seconds(10), |world| world.healthy(0) == 2));
+        world.wait_until(seconds(10), |world| world.healthy(0) == 2);
         let script = world.start(&[0]);
         let group = join(&mut world, script);
         world.run(millis(200));
         post(&mut world, script, group, 1, 8);
-        broadcast(&mut world, script);
+        world.broadcast(script, "news");
         leave_and_exit(&mut world, script);
         world.network.silence(2, false);
         world.run(seconds(10));
@@ -164,8 +154,8 @@ fn the_burst_of_a_script_during_a_short_cut_arrives_or_is_reported() {
         world.run(seconds(20));
         let healed = world.now + seconds(cut);
         world.network.silence(2, true);
-        (0..count).for_each(|_| broadcast(&mut world, 3));
-        world.command(3, |engine, now| engine.leave(now));
+        (0..count).for_each(|_| world.broadcast(3, "news"));
+        world.leave(3);
         world.run_until(seconds(cut), |world| world.has_left(3));
         world.vanish(3);
         world.run(healed.since(world.now));
@@ -185,12 +175,12 @@ fn a_late_meeting_is_reported_to_members_that_were_there() {
     join(&mut world, early);
     world.run(seconds(10));
     post(&mut world, sender, group, 1, 8);
-    broadcast(&mut world, sender);
+    world.broadcast(sender, "news");
     world.run(seconds(1));
     let late = world.start(&[]);
     join(&mut world, late);
     world.run(seconds(12));
-    world.command(sender, |engine, now| engine.contact(now, &[early, late].map(World::address)));
+    world.contact(sender, &[early, late]);
     world.run(seconds(20));
     assert_eq!([sender, early, late].map(|node| received(&world, node).1), [0, 1, 0]);
     assert_eq!([sender, early, late].map(|node| heard(&world, node).1), [0, 1, 0]);
@@ -235,7 +225,7 @@ fn a_late_join_is_reported_if_a_sender_has_exited_meanwhile() {
                 run_script(&mut world);
             }
             world.run(seconds(9));
-            world.command(node, |engine, now| engine.contact(now, &[World::address(seed)]));
+            world.contact(node, &[seed]);
             world.run(millis(100));
             world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
             world.run(seconds(2));
@@ -272,21 +262,21 @@ fn a_paused_member_does_not_make_a_leave_time_out() {
         let (mut world, groups) = chat(1, nodes);
         world.pause(0, seconds(20));
         post(&mut world, 1, groups[1], 1, 8);
-        world.command(1, |engine, now| engine.leave_within(now, seconds(5)));
-        assert!(world.run_until(seconds(5), |world| world.has_left(1)), "{nodes} nodes");
+        world.leave_within(1, seconds(5));
+        world.wait_until_left(1, seconds(5));
     }
 }
 
 /// Starts a process that joins the group, and returns it when its calls of `ready` have returned.
 fn start_ready(world: &mut World, seed: usize) -> (usize, u64) {
     let node = world.start(&[seed]);
-    assert!(world.run_until(seconds(1), |world| world.healthy(node) > 1));
+    world.wait_until(seconds(1), |world| world.healthy(node) > 1);
     let group = join(world, node);
     world.notices.clear();
     for scope in [None, Some(group)] {
         world.command(node, |engine, now| engine.become_ready(now, scope, 0, seconds(30)));
     }
-    assert!(world.run_until(seconds(1), |world| world.notices.len() == 2));
+    world.wait_until(seconds(1), |world| world.notices.len() == 2);
     (node, group)
 }
 
@@ -297,7 +287,7 @@ fn five_hundred_newcomers_get_everything_after_ready_and_no_lagged() {
         let mut members = VecDeque::from_iter(groups.into_iter().enumerate());
         let send = |world: &mut World, &(node, group): &(usize, u64)| {
             post(world, node, group, 1, 8);
-            broadcast(world, node);
+            world.broadcast(node, "news");
         };
         for _ in 0..10 {
             let (node, group) = start_ready(&mut world, members[5].0);
@@ -343,8 +333,8 @@ fn a_sender_that_is_found_just_after_ready_causes_lagged() {
     let group = join(&mut world, stranger);
     let (node, _) = start_ready(&mut world, 0);
     post(&mut world, stranger, group, 1, 8);
-    broadcast(&mut world, stranger);
-    world.command(stranger, |engine, now| engine.contact(now, &[World::address(0)]));
+    world.broadcast(stranger, "news");
+    world.contact(stranger, &[0]);
     world.run(seconds(10));
     assert_eq!((received(&world, node), heard(&world, node)), ((0, 1), (0, 1)));
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 #![allow(clippy::wildcard_enum_match_arm)] // a test looks for one kind
 
+mod steps;
 mod support;
 mod task_calls;
 

@@ -5,17 +5,19 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::support::{millis, plain, seconds};
-use seafoam_proto::{GroupEvent, LogLevel, Notice};
-use seafoam_sim::{Happening, World};
+use crate::steps::Steps;
+use crate::support::{listing, millis, plain, seconds, started};
+use seafoam_proto::GroupEvent;
+use seafoam_sim::World;
 
 fn name(number: usize) -> String {
     format!("orders.region-{number}")
 }
 
 fn join(world: &mut World, node: usize, count: usize) -> Vec<u64> {
-    let join = |number| world.command(node, |it, now| it.join_group(now, &name(number), false));
-    (0..count).map(join).map(|id| id.expect("a node").expect("a group")).collect()
+    (0..count)
+        .map(|number| world.call(node, |it, now| it.join_group(now, &name(number), false)))
+        .collect()
 }
 
 fn others(world: &World, node: usize, groups: &[u64]) -> BTreeSet<usize> {
@@ -25,8 +27,7 @@ fn others(world: &World, node: usize, groups: &[u64]) -> BTreeSet<usize> {
 #[test]
 fn every_key_gets_a_worker_in_many_groups() {
     for (count, is_exclusive) in [(8, false), (9, true), (100, false), (100, true)] {
-        let mut world = World::new(1, plain().lighthouses(vec![World::address(0).to_string()]));
-        world.start_many(2);
+        let mut world = started(1, listing([0]), 2);
         world.network.loss_permille = 20;
         let mut idle = BTreeSet::new();
         for node in 0..2 {
@@ -34,11 +35,10 @@ fn every_key_gets_a_worker_in_many_groups() {
                 let keys = (0..10).map(|key| Arc::from(format!("{node}/{group}/{key}")));
                 let keys: Vec<Arc<str>> = keys.collect();
                 idle.extend(keys.iter().cloned());
-                let shared = world.command(node, |engine, now| match is_exclusive {
+                world.call(node, |engine, now| match is_exclusive {
                     true => engine.share_work_exclusively(now, group, keys, 1),
                     false => engine.share_work(now, group, keys, 1),
                 });
-                assert_eq!(shared, Some(Ok(())));
             }
         }
         for _ in 0..60 {
@@ -57,8 +57,7 @@ fn every_key_gets_a_worker_in_many_groups() {
 
 #[test]
 fn a_process_joins_a_thousand_groups_and_leaves_some() {
-    let mut world = World::new(2, plain());
-    world.start_many(3);
+    let mut world = started(2, plain(), 3);
     world.run(seconds(2));
     world.watch();
     let groups = [0, 1].map(|node| join(&mut world, node, 1000));
@@ -66,12 +65,10 @@ fn a_process_joins_a_thousand_groups_and_leaves_some() {
     assert_eq!(others(&world, 0, &groups[0]), [1].into());
     let listed = world.engine(2).expect("a node").groups();
     assert!(listed.len() == 1000 && listed.values().all(|members| members.len() == 2));
-    let warnings = world.take_happened().into_iter().filter(|it| {
-        matches!(&it.what, Happening::Told(Notice::Log(LogLevel::Warn, line)) if line.contains("0.1.0"))
-    });
-    assert_eq!(warnings.map(|it| it.by).collect::<Vec<_>>(), [0, 1]);
+    let warnings = world.take_warnings("0.1.0");
+    assert_eq!(Vec::from_iter(warnings.iter().map(|(by, _)| *by)), [0, 1]);
 
-    world.command(1, |engine, now| engine.leave_group(now, groups[1][999]));
+    world.leave_group(1, groups[1][999]);
     world.run(seconds(1));
     assert_eq!(others(&world, 0, &groups[0][..999]), [1].into());
     assert_eq!(others(&world, 0, &groups[0][999..]), [0].into());
@@ -85,8 +82,7 @@ fn a_process_joins_a_thousand_groups_and_leaves_some() {
 #[test]
 fn a_message_that_overtakes_the_record_of_its_sender_arrives_and_the_sender_joins_once() {
     for length in [1, 5000] {
-        let mut world = World::new(3, plain());
-        world.start_many(2);
+        let mut world = started(3, plain(), 2);
         join(&mut world, 0, 50);
         join(&mut world, 1, 49);
         world.run(seconds(2));
@@ -94,11 +90,10 @@ fn a_message_that_overtakes_the_record_of_its_sender_arrives_and_the_sender_join
         world.command(1, |engine, now| engine.set_meta(now, b"x"));
         world.run(millis(40));
         world.seen_in_groups.clear();
-        let sent = world.command(1, |engine, now| {
+        world.call(1, |engine, now| {
             let group = engine.join_group(now, &name(49), false)?;
             engine.post_to_group(now, group, &[vec![7; length].into()])
         });
-        assert_eq!(sent, Some(Ok(())));
         world.run(seconds(3));
         let events: Vec<_> =
             world.seen_in_groups.iter().filter(|it| it.by == 0).map(|it| &it.event).collect();

@@ -8,8 +8,9 @@ use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation, MapReply}
 use seafoam_proto::{Config, Result};
 use seafoam_sim::World;
 
-use crate::support::{millis, seconds};
-use crate::task_calls::running;
+use crate::steps::Steps;
+use crate::support::{millis, node_named, seconds};
+use crate::task_calls::{running, store};
 
 pub const INCREMENT: MapOperation<'_> = MapOperation::Add { amount: 1, ttl: None };
 
@@ -34,6 +35,11 @@ impl Shared {
         map
     }
 
+    /// Returns a map with the default options, for which a store decides.
+    pub fn with_store(count: usize) -> Self {
+        Self::new(store(), count, MapOptions::default())
+    }
+
     pub fn open(&mut self, node: usize, options: MapOptions) -> Result<()> {
         self.id = Some(
             self.world
@@ -52,8 +58,8 @@ impl Shared {
     }
 
     pub fn leave(&mut self, node: usize) {
-        self.world.command(node, |engine, now| engine.leave(now));
-        assert!(self.world.run_until(seconds(1), |world| world.has_left(node)));
+        self.world.leave(node);
+        self.world.wait_until_left(node, seconds(1));
         self.collect();
         self.world.crash(node);
     }
@@ -61,12 +67,9 @@ impl Shared {
     /// Lets nodes leave together, which may take their whole timeout.
     pub fn leave_slowly(&mut self, nodes: &[usize]) {
         for &node in nodes {
-            self.world.command(node, |engine, now| engine.leave_within(now, seconds(5)));
+            self.world.leave_within(node, seconds(5));
         }
-        assert!(
-            self.world
-                .run_until(seconds(10), |world| nodes.iter().all(|node| world.has_left(*node)))
-        );
+        self.world.wait_until(seconds(10), |world| nodes.iter().all(|node| world.has_left(*node)));
         nodes.iter().for_each(|node| self.world.crash(*node));
     }
 
@@ -182,11 +185,7 @@ impl Shared {
 
     /// Returns the nodes of the listed copies.
     pub fn copies(&mut self, by: usize) -> Vec<usize> {
-        let copies = self.info(by).copies;
-        let node = |name: &str| {
-            (0..self.world.nodes()).find(|node| World::address(*node).to_string() == name)
-        };
-        copies.iter().map(|name| node(name).unwrap()).collect()
+        self.info(by).copies.iter().map(|name| node_named(name)).collect()
     }
 }
 

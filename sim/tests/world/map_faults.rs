@@ -6,12 +6,13 @@ use seafoam_proto::api::map::{MapEventKind, MapOptions};
 use seafoam_sim::World;
 
 use crate::map_calls::{INCREMENT, Shared};
+use crate::steps::Steps;
 use crate::support::{millis, seconds};
 use crate::task_calls::{store, voters};
 
 /// Returns a map whose counter is 1.
 fn counting(count: usize) -> Shared {
-    let mut map = Shared::new(store(), count, MapOptions::default());
+    let mut map = Shared::with_store(count);
     assert_eq!(map.count(0), Ok(1));
     map
 }
@@ -57,11 +58,8 @@ fn an_addition_counts_once_whenever_the_primary_fails() {
             let began = map.world.now;
             assert!(tickets.iter().all(|ticket| map.result(*ticket).is_ok()));
             assert_eq!(map.count(1), Ok(4));
-            assert!(
-                map.world.now.since(began) < millis(most_millis),
-                "{:?}",
-                map.world.now.since(began)
-            );
+            let took = map.world.now.since(began);
+            assert!(took < millis(most_millis), "{took:?}");
         }
     }
 }
@@ -176,10 +174,10 @@ fn a_leave_waits_for_a_copy_that_was_briefly_cut_off() {
     map.world.network.partition(&[0], &[1]);
     map.world.run(seconds(4));
     let primary = map.copies(0)[0];
-    map.world.command(primary, |engine, now| engine.leave_within(now, seconds(10)));
+    map.world.leave_within(primary, seconds(10));
     map.world.run(millis(200));
     map.world.network.heal();
-    assert!(map.world.run_until(seconds(10), |world| world.has_left(primary)));
+    map.world.wait_until_left(primary, seconds(10));
     assert_eq!(map.count(1 - primary), Ok(2));
 }
 

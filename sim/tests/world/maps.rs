@@ -34,7 +34,7 @@ fn one_of_concurrent_callers_creates_and_one_deletes() {
 
 #[test]
 fn entries_expire_and_a_counter_keeps_its_first_expiry() {
-    let map = &mut Shared::new(store(), 2, MapOptions::default());
+    let map = &mut Shared::with_store(2);
     map.fill(1, 3000, expiring(b"x", seconds(3)));
     map.call(1, "count", MapOperation::Add { amount: -5, ttl: Some(seconds(3)) }).unwrap();
     map.world.set_wall(0, 3_600_000);
@@ -48,7 +48,7 @@ fn entries_expire_and_a_counter_keeps_its_first_expiry() {
 
 #[test]
 fn touch_changes_only_the_expiry() {
-    let map = &mut Shared::new(store(), 2, MapOptions::default());
+    let map = &mut Shared::with_store(2);
     let touch = MapOperation::Touch { ttl: Some(seconds(2)) };
     map.count(1).unwrap();
     map.call(1, "count", touch).unwrap();
@@ -120,7 +120,7 @@ fn only_a_cache_keeps_the_entries_that_are_in_use() {
 
 #[test]
 fn a_scan_has_each_completed_write_even_while_its_copy_loads() {
-    let map = &mut Shared::new(store(), 4, MapOptions::default());
+    let map = &mut Shared::with_store(4);
     for (node, key) in ["a", "b", "c", "d"].into_iter().enumerate() {
         map.call(0, key, set(b"")).unwrap();
         assert!(map.scan(node).unwrap().contains_key(key));
@@ -143,7 +143,7 @@ fn a_map_is_reported_from_80_percent_unless_it_evicts() {
 
 #[test]
 fn a_node_without_a_copy_is_never_listed() {
-    let map = &mut Shared::new(store(), 1, MapOptions::default());
+    let map = &mut Shared::with_store(1);
     map.options.copy = false;
     let client = map.start();
     assert_eq!((map.count(client), map.copies(client)), (Ok(1), vec![0]));
@@ -155,7 +155,7 @@ fn a_node_without_a_copy_is_never_listed() {
 
 #[test]
 fn a_snapshot_includes_the_changes_that_happen_meanwhile() {
-    let map = &mut Shared::new(store(), 1, MapOptions::default());
+    let map = &mut Shared::with_store(1);
     map.fill(0, 3000, set(&[7; 4000]));
     let node = map.start();
     for number in (0..3000).step_by(13).cycle().take(600) {
@@ -170,7 +170,7 @@ fn a_snapshot_includes_the_changes_that_happen_meanwhile() {
 
 #[test]
 fn a_watch_reproduces_the_entries_even_if_it_falls_behind() {
-    let map = &mut Shared::new(store(), 2, MapOptions::default());
+    let map = &mut Shared::with_store(2);
     map.fill(1, 2500, set(b"x"));
     let (mut seen, mut cursor, mut marks) = (BTreeMap::new(), Vec::new(), Vec::new());
     for turn in 0..8 {
@@ -200,7 +200,7 @@ fn a_watch_reproduces_the_entries_even_if_it_falls_behind() {
 
 #[test]
 fn changes_to_other_keys_do_not_restart_a_slow_watch() {
-    let map = &mut Shared::new(store(), 1, MapOptions::default());
+    let map = &mut Shared::with_store(1);
     map.fill(0, 1500, set(b"x"));
     let first = map.changes(0, "k", &[]).unwrap();
     map.call(0, "k00000", DELETE).unwrap();
@@ -217,7 +217,7 @@ fn changes_to_other_keys_do_not_restart_a_slow_watch() {
 
 #[test]
 fn a_script_is_no_backup_if_there_is_another() {
-    let map = &mut Shared::new(store(), 2, MapOptions::default());
+    let map = &mut Shared::with_store(2);
     let script = map.start();
     map.world.run(seconds(20));
     assert_eq!((map.count(script), map.copies(0)), (Ok(1), vec![0, 1]));

@@ -2,7 +2,6 @@
 //! detect violations.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use seafoam_proto::Time;
 use seafoam_sim::parallel;
@@ -12,6 +11,8 @@ use seafoam_sim::swarm_groups::program::Habits;
 use seafoam_sim::swarm_groups::promises::Promises;
 use seafoam_sim::swarm_groups::scene::Task;
 use seafoam_sim::swarm_groups::{run, run_with};
+
+use crate::support::millis;
 
 /// Number of seeds in every test run. `make seeds` tries more.
 const SEEDS: u64 = 20;
@@ -52,7 +53,7 @@ fn violations(only: &str, habits: Habits) -> Vec<String> {
     let faults = vec![Fault::Start, Fault::End];
     let drawn = |seed| {
         let (tasks, faults) = (tasks.clone(), faults.clone());
-        let pause = Duration::from_millis(20);
+        let pause = millis(20);
         Drawn { habits, tasks, faults, pause, burst: 3, loss_permille: 0, ..Drawn::of(seed) }
     };
     let outcomes = (0..8).map(|seed| run_with(seed, only, drawn(seed)));

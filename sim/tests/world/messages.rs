@@ -1,10 +1,8 @@
 //! Tags, and messages to single nodes, in virtual time.
 
-use std::time::Duration;
-
-use crate::support::{joined, millis, plain};
-use seafoam_proto::{Engine, Notice};
-use seafoam_proto::{Event, NodeStatus, Settings};
+use crate::steps::Steps;
+use crate::support::{encrypted, joined, millis, name_of, plain, seconds};
+use seafoam_proto::{Event, NodeStatus, Notice, Settings};
 use seafoam_sim::World;
 
 fn settings(tags: &str) -> Settings {
@@ -16,7 +14,7 @@ fn tag(world: &mut World, node: usize, tags: &str) {
 }
 
 fn tags(world: &World, of: usize, by: usize) -> String {
-    let node = world.view(by, &World::address(of).to_string()).unwrap();
+    let node = world.view(by, &name_of(of)).unwrap();
     node.tags.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
 }
 
@@ -34,9 +32,9 @@ fn the_latest_tags_reach_all_members() {
             world.run(millis(20));
         }
         let done = |world: &World| all_see(world, 4, "round=4");
-        assert!(world.run_until(millis(5000), done), "seed {seed}");
+        world.wait_until(millis(5000), done);
         tag(&mut world, 4, "");
-        assert!(world.run_until(millis(5000), |world| all_see(world, 4, "")), "seed {seed}");
+        world.wait_until(millis(5000), |world| all_see(world, 4, ""));
     }
 }
 
@@ -44,12 +42,11 @@ fn the_latest_tags_reach_all_members() {
 fn a_member_that_missed_new_tags_receives_them_later() {
     let mut world = joined(4, plain(), 10);
     world.run(millis(4000));
-    let others: Vec<_> = (0..9).collect();
-    world.network.partition(&[9], &others);
+    world.isolate(9);
     tag(&mut world, 2, "role=cache");
     world.run(millis(900));
     world.network.heal();
-    assert!(world.run_until(millis(8000), |world| all_see(world, 2, "role=cache")));
+    world.wait_until(millis(8000), |world| all_see(world, 2, "role=cache"));
 }
 
 /// Members must compare their tables even if there are always updates to gossip.
@@ -57,7 +54,7 @@ fn a_member_that_missed_new_tags_receives_them_later() {
 fn missed_tags_arrive_although_other_members_constantly_change_theirs() {
     let mut world = joined(6, plain(), 20);
     world.run(millis(4000));
-    world.network.partition(&[19], &(0..19).collect::<Vec<_>>());
+    world.isolate(19);
     tag(&mut world, 2, "role=cache");
     world.run(millis(900));
     world.network.heal();
@@ -77,24 +74,22 @@ fn newcomers_receive_tags_and_a_new_instance_starts_without_any() {
     tag(&mut world, 1, "zone=a,role=db");
     world.run(millis(1000));
     world.start(&[0]);
-    assert!(world.run_until(millis(3000), World::is_whole));
-    assert!(world.run_until(millis(2000), |world| all_see(world, 1, "role=db,zone=a")));
+    world.wait_until_whole(millis(3000));
+    world.wait_until(millis(2000), |world| all_see(world, 1, "role=db,zone=a"));
     world.crash(1);
     world.run(millis(100));
     world.restart(1, &[0]);
-    assert!(world.run_until(millis(5000), |world| World::is_whole(world) && all_see(world, 1, "")));
+    world.wait_until(millis(5000), |world| World::is_whole(world) && all_see(world, 1, ""));
 }
 
 /// The tags fit the wire format but not the datagrams of some nodes. The table exchange delivers
 /// them.
 #[test]
 fn tags_that_fit_no_datagram_reach_all_members() {
-    let mut world = World::new(6, plain().max_datagram_bytes(508_u32));
-    world.start_many(6);
-    assert!(world.run_until(millis(10_000), World::is_whole));
+    let mut world = joined(6, plain().max_datagram_bytes(508_u32), 6);
     let long = format!("a={}", "x".repeat(480));
     tag(&mut world, 3, &long);
-    assert!(world.run_until(millis(15_000), |world| all_see(world, 3, &long)));
+    world.wait_until(millis(15_000), |world| all_see(world, 3, &long));
 }
 
 /// The tags of the member fit no datagram of the others. These must still gossip its status to each
@@ -102,16 +97,12 @@ fn tags_that_fit_no_datagram_reach_all_members() {
 #[test]
 fn long_tags_do_not_delay_updates_about_the_member() {
     for seed in 0..5 {
-        let mut world = World::new(seed, plain().max_datagram_bytes(508_u32));
-        world.start_many(30);
-        assert!(world.run_until(millis(10_000), World::is_whole));
+        let mut world = joined(seed, plain().max_datagram_bytes(508_u32), 30);
         let long = format!("a={}", "x".repeat(480));
         tag(&mut world, 3, &long);
-        assert!(world.run_until(millis(30_000), |world| all_see(world, 3, &long)));
-        let name = World::address(3).to_string();
-        let accused = NodeStatus::Suspected;
-        let accuse = |engine: &mut Engine, now| engine.update_node_status(now, &name, accused);
-        world.command(5, accuse).unwrap().unwrap();
+        world.wait_until(millis(30_000), |world| all_see(world, 3, &long));
+        let name = name_of(3);
+        world.call(5, |engine, now| engine.update_node_status(now, &name, NodeStatus::Suspected));
         let refuted = |world: &World| world.view(5, &name).is_some_and(|node| node.incarnation > 0);
         assert!(
             world.run_until(millis(500), refuted),
@@ -119,20 +110,12 @@ fn long_tags_do_not_delay_updates_about_the_member() {
         );
         world.run(millis(5000));
         world.crash(3);
-        let dead =
-            |world: &World| world.running().all(|by| world.status(3, by) == Some(NodeStatus::Dead));
-        assert!(
-            world.run_until(millis(3000), dead),
-            "seed {seed}: some members do not report the death"
-        );
+        world.wait_until_dead(3, millis(3000));
     }
 }
 
 fn send(world: &mut World, from: usize, to: usize, bytes: &[u8], ticket: u64) {
-    world
-        .command(from, |engine, now| engine.send(now, World::address(to), bytes, ticket))
-        .unwrap()
-        .unwrap();
+    world.call(from, |engine, now| engine.send(now, World::address(to), bytes, ticket));
 }
 
 fn received(world: &World, by: usize) -> Vec<(String, Vec<u8>)> {
@@ -140,7 +123,7 @@ fn received(world: &World, by: usize) -> Vec<(String, Vec<u8>)> {
         Event::Message { sender, bytes } => Some((sender.name.to_string(), bytes.to_vec())),
         _ => None,
     };
-    world.seen.iter().filter(|seen| seen.by == by).filter_map(|seen| of(&seen.event)).collect()
+    world.events_at(by).filter_map(of).collect()
 }
 
 fn outcome(world: &World, from: usize, wanted: u64) -> Option<bool> {
@@ -167,7 +150,7 @@ fn a_message_of_any_size_arrives_exactly_once_under_packet_loss() {
             assert!(done, "seed {seed}, {size} bytes");
             assert_eq!(outcome(&world, 1, ticket), Some(true), "seed {seed}, {size} bytes");
             world.run(millis(3000));
-            let sender = World::address(1).to_string();
+            let sender = name_of(1);
             assert_eq!(received(&world, 3), [(sender, bytes)], "seed {seed}, {size} bytes");
             world.seen.clear();
             world.notices.clear();
@@ -182,7 +165,7 @@ fn a_message_fails_once_its_receiver_is_known_to_be_dead() {
     send(&mut world, 0, 2, b"anybody?", 1);
     send(&mut world, 0, 2, &[0; 5000], 2);
     let dead = |world: &World| world.status(2, 0) == Some(NodeStatus::Dead);
-    assert!(world.run_until(millis(4000), dead));
+    world.wait_until(millis(4000), dead);
     assert_eq!((outcome(&world, 0, 1), outcome(&world, 0, 2)), (Some(false), Some(false)));
     send(&mut world, 0, 2, b"still nobody?", 3);
     world.run(millis(1));
@@ -192,7 +175,7 @@ fn a_message_fails_once_its_receiver_is_known_to_be_dead() {
 #[test]
 fn a_message_to_a_paused_node_fails_after_five_seconds() {
     let mut world = joined(7, plain(), 3);
-    world.pause(2, Duration::from_secs(8));
+    world.pause(2, seconds(8));
     send(&mut world, 0, 2, b"anybody?", 1);
     send(&mut world, 0, 2, &[0; 5000], 2);
     world.run(millis(4900));
@@ -204,15 +187,12 @@ fn a_message_to_a_paused_node_fails_after_five_seconds() {
 /// Short and long messages, both in flight and queued.
 #[test]
 fn messages_to_a_replaced_process_fail_and_do_not_reach_its_successor() {
-    const KEY: &str = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=";
-    for (seed, config) in (0..20).flat_map(|seed| {
-        [(seed, plain()), (seed, seafoam_proto::Config::new().listen_ip("10.0.0.0").keys(KEY))]
-    }) {
+    for (seed, config) in (0..20).flat_map(|seed| [(seed, plain()), (seed, encrypted())]) {
         let mut world = joined(seed, config, 3);
         let old = world.start(&[]);
         world.start_as(old, "old", &[0]);
         world.run(millis(3000));
-        world.pause(old, Duration::from_secs(60));
+        world.pause(old, seconds(60));
         let count = 3000;
         for ticket in 0..count {
             let bytes = vec![7; if ticket % 300 == 0 { 5000 } else { 10 }];
@@ -225,13 +205,12 @@ fn messages_to_a_replaced_process_fail_and_do_not_reach_its_successor() {
         let next = if seed % 2 == 0 { "old" } else { "new" };
         world.start_as(old, next, &[1]);
         let failed = |world: &World| (0..1024).all(|ticket| outcome(world, 0, ticket).is_some());
-        assert!(world.run_until(millis(4000), failed), "seed {seed}");
+        world.wait_until(millis(4000), failed);
         assert!((0..1024).all(|ticket| outcome(&world, 0, ticket) == Some(false)), "seed {seed}");
         assert!(received(&world, old).is_empty(), "seed {seed}");
-        let sent = world.command(0, |engine, now| engine.send_to(now, next, b"new", count));
-        sent.unwrap().unwrap();
+        world.call(0, |engine, now| engine.send_to(now, next, b"new", count));
         let done = |world: &World| outcome(world, 0, count) == Some(true);
-        assert!(world.run_until(millis(4000), done), "seed {seed}");
+        world.wait_until(millis(4000), done);
         assert_eq!(received(&world, old).len(), 1, "seed {seed}");
     }
 }
@@ -242,9 +221,9 @@ fn a_message_to_an_unknown_node_introduces_both_nodes() {
     world.start(&[]);
     world.start(&[]);
     send(&mut world, 0, 1, b"hello", 1);
-    assert!(world.run_until(millis(4000), |world| outcome(world, 0, 1) == Some(true)));
+    world.wait_until(millis(4000), |world| outcome(world, 0, 1) == Some(true));
     assert_eq!(received(&world, 1).len(), 1);
-    assert!(world.run_until(millis(3000), World::is_whole));
+    world.wait_until_whole(millis(3000));
 }
 
 #[test]
@@ -260,7 +239,7 @@ fn a_message_to_the_sender_itself_arrives_at_once() {
 fn a_late_acknowledgement_for_an_earlier_instance_is_ignored() {
     let mut world = joined(9, plain(), 2);
     world.record();
-    world.command(0, |engine, now| engine.send(now, World::address(1), &[1; 8], 1).unwrap());
+    send(&mut world, 0, 1, &[1; 8], 1);
     world.run(millis(500));
     let answers: Vec<_> =
         world.recorded().iter().filter(|sent| (sent.0, sent.1) == (1, 0)).cloned().collect();
@@ -268,7 +247,7 @@ fn a_late_acknowledgement_for_an_earlier_instance_is_ignored() {
     world.restart(0, &[]);
     world.network.partition(&[0], &[1]);
     world.notices.clear();
-    world.command(0, |engine, now| engine.send(now, World::address(1), &[2; 8], 2).unwrap());
+    send(&mut world, 0, 1, &[2; 8], 2);
     for (from, to, bytes) in answers {
         world.inject(from, to, bytes);
     }

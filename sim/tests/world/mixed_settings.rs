@@ -1,10 +1,9 @@
 //! Clusters whose nodes have different settings: each node relies on what the other one has sent,
 //! not on its own configuration.
 
-use std::time::Duration;
-
-use crate::support::{millis, plain, seconds};
-use seafoam_proto::{Config, Event, NodeRank, NodeStatus, ValidityState};
+use crate::steps::Steps;
+use crate::support::{listing, millis, plain, seconds, started};
+use seafoam_proto::{Config, Event, EventKind, NodeRank, NodeStatus, ValidityState};
 use seafoam_sim::World;
 
 const LIGHTHOUSES: usize = 3;
@@ -12,15 +11,13 @@ const LIGHTHOUSES: usize = 3;
 const ODD: usize = 7;
 
 fn listed() -> Config {
-    plain()
-        .lighthouses((0..LIGHTHOUSES).map(|it| World::address(it).to_string()).collect::<Vec<_>>())
+    listing(0..LIGHTHOUSES)
 }
 
 /// Starts seven nodes with `usual` and one with `odd`, waits until they are at rest, and clears the
 /// events.
 fn mixed(seed: u64, usual: Config, odd: Config) -> World {
-    let mut world = World::new(seed, usual);
-    world.start_many(ODD);
+    let mut world = started(seed, usual, ODD);
     world.configure(odd);
     world.start(&[0]);
     world.run(seconds(60));
@@ -59,8 +56,8 @@ fn a_slow_node_notices_a_cut_as_soon_as_the_others() {
     for seed in 0..4 {
         let mut world = mixed(seed, listed(), listed().heartbeat_millis(10_000_u32));
         assert!(is_valid(&world, ODD), "seed {seed}");
-        world.network.partition(&[ODD], &(0..ODD).collect::<Vec<_>>());
-        assert!(world.run_until(millis(5800), |world| !is_valid(world, ODD)), "seed {seed}");
+        world.isolate(ODD);
+        world.wait_until(millis(5800), |world| !is_valid(world, ODD));
     }
 }
 
@@ -81,8 +78,7 @@ fn a_node_with_a_short_lease_remembers_a_leader_with_a_long_one() {
     let mut world = mixed(3, lease(30_000), lease(1000).leader_eligible(false));
     world.run(seconds(120));
     assert_eq!(world.leading().count(), 1);
-    let changes = world.seen.iter().filter(|seen| matches!(seen.event, Event::Leader { .. }));
-    assert_eq!(changes.count(), 0);
+    assert!(world.seen_of(EventKind::Leader).is_empty());
     assert!(world.table(ODD).any(|node| node.rank == NodeRank::Leader));
 }
 
@@ -104,11 +100,10 @@ fn a_broadcast_reaches_a_node_that_could_not_send_it() {
     let mut world =
         mixed(5, plain().max_broadcast_bytes(1000_u32), plain().max_datagram_bytes(508_u32));
     for _ in 0..2 {
-        world.command(0, |engine, now| engine.broadcast(now, &[7; 1000])).unwrap().unwrap();
+        world.broadcast(0, [7; 1000]);
     }
-    world.run(Duration::from_secs(5));
-    let received = world.seen.iter().filter(|seen| matches!(seen.event, Event::Broadcast { .. }));
-    assert_eq!(received.count(), 2 * ODD);
+    world.run(seconds(5));
+    assert_eq!(world.seen_of(EventKind::Broadcast).len(), 2 * ODD);
     assert_eq!(world.stats(ODD).unwrap().broadcasts_refused, 2);
 }
 
@@ -127,7 +122,7 @@ fn lighthouses_with_small_datagrams_take_part_in_a_change_of_a_long_list() {
         world.start_as(node, &name(node), &[0]);
     }
     world.run(seconds(20));
-    world.command(0, |engine, now| engine.change_lighthouses(now, &list(4))).unwrap().unwrap();
+    world.call(0, |engine, now| engine.change_lighthouses(now, &list(4)));
     world.run(seconds(20));
     assert!((0..4).all(|node| world.list_version(node) == Some(1)));
     assert_eq!(world.leading().count(), 1);
@@ -138,10 +133,10 @@ fn the_lead_passes_only_to_a_waiting_application_that_the_voters_can_elect() {
     let mut world =
         mixed(7, listed(), listed().leader_lease_millis(4000_u32).leader_priority(200_u8));
     let (leader, term) = world.leading().next().unwrap();
-    world.command(ODD, |engine, now| engine.set_wants_leadership(now, true));
+    world.want_leadership(ODD);
     assert!(!world.run_until(seconds(40), |world| world.leads(leader) != Some(term)));
     assert!([leader, ODD].iter().all(|node| world.stats(*node).unwrap().election_ignored > 0));
     let other = (LIGHTHOUSES..ODD).find(|node| *node != leader).unwrap();
-    world.command(other, |engine, now| engine.set_wants_leadership(now, true));
-    assert!(world.run_until(millis(1300), |world| world.leads(other).is_some()));
+    world.want_leadership(other);
+    world.wait_until(millis(1300), |world| world.leads(other).is_some());
 }

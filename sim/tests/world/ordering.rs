@@ -1,39 +1,23 @@
 //! The order in which members learn of a node's broadcasts and of its leave.
 
-use std::time::Duration;
-
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Event, NodeStatus};
 use seafoam_sim::World;
 
-use crate::support::{joined, millis, plain, seconds};
+use crate::steps::Steps;
+use crate::support::{joined, millis, name_of, plain, seconds};
 
 /// The node that broadcasts and leaves.
 const LEAVER: usize = 1;
 
-fn broadcast(world: &mut World, text: &str) {
-    let sent = world.command(LEAVER, |engine, now| engine.broadcast(now, text.as_bytes()));
-    assert!(sent.is_some_and(|sent| sent.is_ok()));
-}
-
-/// Leaves, and ends the process once enough members know, as a program does. Returns the time that
-/// this took.
-fn leave(world: &mut World) -> Duration {
-    let begun = world.now;
-    world.command(LEAVER, |engine, now| engine.leave(now));
-    assert!(world.run_until(seconds(2), |world| world.has_left(LEAVER)));
-    world.crash(LEAVER);
-    world.now.since(begun)
-}
-
 /// Returns how many broadcasts a member received from the leaver before its LEFT event, and after
 /// it.
 fn told(world: &World, by: usize) -> (usize, usize) {
-    let name = World::address(LEAVER).to_string();
-    let own = world.seen.iter().filter(|seen| seen.by == by);
+    let name = name_of(LEAVER);
+
     let (mut before, mut after, mut left) = (0, 0, false);
-    for seen in own {
-        match &seen.event {
+    for event in world.events_at(by) {
+        match event {
             Event::Broadcast { .. } if left => after += 1,
             Event::Broadcast { .. } => before += 1,
             Event::Status { node, status: NodeStatus::Left, .. } if *node.name == *name => {
@@ -58,9 +42,9 @@ fn a_broadcast_arrives_before_the_leave_that_follows_it() {
         for seed in 0..seeds {
             for pause in [0, 5, 30] {
                 let mut world = joined(seed, plain(), count);
-                broadcast(&mut world, "last words");
+                world.broadcast(LEAVER, "last words");
                 world.run(millis(pause));
-                let took = leave(&mut world);
+                let took = world.leave_and_exit(LEAVER, seconds(2));
                 assert!(took < millis(100), "{count} nodes, seed {seed}: {took:?}");
                 world.run(seconds(3));
                 let what = format!("{count} nodes, seed {seed}, left after {pause} ms");
@@ -77,9 +61,9 @@ fn many_broadcasts_arrive_before_the_leave_that_follows_them() {
         for seed in 0..30 {
             let mut world = joined(seed, plain(), count);
             for number in 0..100 {
-                broadcast(&mut world, &format!("{number:0100}"));
+                world.broadcast(LEAVER, format!("{number:0100}"));
             }
-            leave(&mut world);
+            world.leave_and_exit(LEAVER, seconds(2));
             world.run(seconds(3));
             assert_in_order(&world, count, 100, &format!("{count} nodes, seed {seed}"));
         }
@@ -93,9 +77,9 @@ fn the_order_is_kept_under_packet_loss() {
         for seed in 0..30 {
             let mut world = joined(seed, plain(), count);
             world.network.loss_permille = 100;
-            broadcast(&mut world, "last words");
+            world.broadcast(LEAVER, "last words");
             world.run(millis(5));
-            leave(&mut world);
+            world.leave_and_exit(LEAVER, seconds(2));
             world.run(seconds(5));
             for by in (0..count).filter(|by| *by != LEAVER) {
                 let (_, after) = told(&world, by);
@@ -110,8 +94,8 @@ fn a_full_queue_of_broadcasts_arrives_before_the_leave() {
     for (count, loss_permille) in [(2, 0), (3, 100), (6, 0)] {
         let mut world = joined(1, plain(), count);
         world.network.loss_permille = loss_permille;
-        (0..1000).for_each(|number| broadcast(&mut world, &format!("{number:0200}")));
-        leave(&mut world);
+        (0..1000).for_each(|number| world.broadcast(LEAVER, format!("{number:0200}")));
+        world.leave_and_exit(LEAVER, seconds(2));
         world.run(seconds(2));
         assert_in_order(&world, count, 1000, &format!("{count} nodes"));
     }
@@ -121,11 +105,9 @@ fn a_full_queue_of_broadcasts_arrives_before_the_leave() {
 fn messages_to_one_member_arrive_before_the_leave() {
     let mut world = joined(1, plain(), 3);
     for ticket in 0..40 {
-        let sent = world
-            .command(LEAVER, |engine, now| engine.send(now, World::address(0), &[0; 5000], ticket));
-        assert_eq!(sent, Some(Ok(())));
+        world.call(LEAVER, |engine, now| engine.send(now, World::address(0), &[0; 5000], ticket));
     }
-    leave(&mut world);
+    world.leave_and_exit(LEAVER, seconds(2));
     assert_eq!(world.stats(0).unwrap().messages_received, 40);
 }
 
@@ -153,8 +135,8 @@ fn a_leave_warns_of_what_paused_members_lack() {
 fn a_leave_waits_neither_for_an_exited_member_nor_for_a_paused_one_that_others_can_repair() {
     for (has_exited, age) in [(true, 0), (false, 0), (false, 5)] {
         let mut world = joined(1, plain(), 6);
-        world.log = Some(std::collections::VecDeque::new());
-        broadcast(&mut world, "news");
+        world.log.get_or_insert_default();
+        world.broadcast(LEAVER, "news");
         if has_exited {
             world.crash(0);
         } else {
@@ -163,8 +145,8 @@ fn a_leave_waits_neither_for_an_exited_member_nor_for_a_paused_one_that_others_c
             }
             world.pause(0, seconds(5));
         }
-        world.command(LEAVER, |engine, now| engine.leave(now));
-        assert!(world.run_until(seconds(1), |world| world.has_left(LEAVER)));
+        world.leave(LEAVER);
+        world.wait_until_left(LEAVER, seconds(1));
         let log = world.log.unwrap();
         let has_logged = |words| log.iter().any(|(.., text)| text.contains(words));
         assert!(!has_logged("unacknowledged"));

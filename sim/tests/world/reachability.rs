@@ -10,14 +10,15 @@ use seafoam_proto::{Config, Engine, Event, GroupEvent, NodeStatus, Notice, Resul
 use seafoam_sim::{Network, World};
 
 use crate::groups::join;
-use crate::support::{deaths, millis, plain, seconds, status_events};
+use crate::steps::Steps;
+use crate::support::{deaths, millis, name_of, names_of, plain, seconds, status_events};
 use crate::task_calls::{self, leased, voters};
 
 /// The node that makes the calls, and the one behind the cut.
 const NEAR: usize = 1;
 const FAR: usize = 2;
 const TICKET: u64 = 77;
-const HOUR: Duration = Duration::from_secs(3600);
+const HOUR: Duration = seconds(3600);
 const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 /// Too long for a datagram.
 const MESSAGE: [u8; 5000] = [7; 5000];
@@ -73,7 +74,7 @@ const CALLS: [(&str, u64, Call); 11] = [
 ];
 
 fn far() -> Arc<str> {
-    World::address(FAR).to_string().into()
+    name_of(FAR).into()
 }
 
 fn publish(engine: &mut Engine, now: Time, group: u64) -> Result<()> {
@@ -102,7 +103,7 @@ fn three(seed: u64) -> (World, u64) {
 fn three_with(seed: u64, config: Config) -> (World, u64) {
     let mut world = with_tunnels(seed, config);
     world.start_many(3);
-    assert!(world.run_until(seconds(10), World::is_whole));
+    world.wait_until_whole(seconds(10));
     let groups = [0, NEAR, FAR].map(|node| join(&mut world, node));
     world.run(seconds(1));
     if seed % 2 == 1 {
@@ -117,7 +118,7 @@ fn three_with(seed: u64, config: Config) -> (World, u64) {
 }
 
 fn begin(world: &mut World, group: u64, call: Call) {
-    assert_eq!(world.command(NEAR, |engine, now| call(engine, now, group)), Some(Ok(())));
+    world.call(NEAR, |engine, now| call(engine, now, group));
 }
 
 fn has_result(world: &World) -> bool {
@@ -169,7 +170,7 @@ fn a_lock_and_a_leave_end_within_their_timeouts_under_each_lasting_cut() {
             assert!(matches!(lock, Ok(Some(_))) && world.now < deadline, "{name}: {lock:?}");
 
             begin(&mut world, group, publish);
-            world.command(NEAR, |engine, now| engine.leave_within(now, seconds(5)));
+            world.leave_within(NEAR, seconds(5));
             assert!(world.run_until(seconds(5), |world| world.has_left(NEAR)), "{name}");
             world.crash(NEAR);
             world.run(seconds(10));
@@ -185,7 +186,7 @@ fn with_the_released_defaults_send_and_request_wait_for_the_link() {
         let (mut world, group) = three_with(1, plain());
         world.network.cut_tcp(NEAR, FAR);
         begin(&mut world, group, publish);
-        assert!(world.run_until(seconds(5), has_result));
+        world.wait_until(seconds(5), has_result);
         world.notices.clear();
         begin(&mut world, group, call);
         assert!(!world.run_until(seconds(40), has_result));
@@ -226,10 +227,10 @@ fn each_cut_is_reported_until_it_heals_and_loses_no_message() {
 fn the_crash_of_a_sender_behind_a_cut_causes_lagged() {
     let (mut world, group) = three(0);
     world.network.partition(&[NEAR], &[FAR]);
-    assert!(world.run_until(seconds(15), |world| count_at_far(world, "lagged") == 1));
+    world.wait_until(seconds(15), |world| count_at_far(world, "lagged") == 1);
     begin(&mut world, group, publish);
     world.crash(NEAR);
-    assert!(world.run_until(seconds(15), |world| count_at_far(world, "lagged") > 1));
+    world.wait_until(seconds(15), |world| count_at_far(world, "lagged") > 1);
 }
 
 #[test]
@@ -238,7 +239,7 @@ fn a_request_that_arrived_before_the_cut_fails() {
     begin(&mut world, group, request);
     assert!(!world.run_until(seconds(20), has_result), "a slow handler is no broken link");
     world.network.partition(&[NEAR], &[FAR]);
-    assert!(world.run_until(seconds(25), has_result));
+    world.wait_until(seconds(25), has_result);
     assert!(matches!(&world.notices[0].1,
         Notice::GroupAnswer { event: Some(GroupEvent::Answer { error: Some(error), .. }), .. }
         if error.message().contains("cannot reach")));
@@ -247,14 +248,14 @@ fn a_request_that_arrived_before_the_cut_fails() {
 #[test]
 fn without_udp_members_stay_healthy_elect_broadcast_and_detect_a_crash() {
     const COUNT: usize = 12;
-    let voters = Vec::from_iter((0..3).map(|node| World::address(node).to_string()));
+
     let sealed = Config::new().listen_ip("10.0.0.0").keys(KEY);
     for (seed, config) in (0..).zip([plain(), sealed.clone(), sealed.udp(false)]) {
-        let mut world = with_tunnels(seed, config.lighthouses(voters.clone()));
+        let mut world = with_tunnels(seed, config.lighthouses(names_of(0..3)));
         (0..COUNT).for_each(|node| world.network.close_udp(node, true));
         world.start_many(COUNT);
         world.run(seconds(30));
-        world.command(5, |engine, now| engine.broadcast(now, b"x"));
+        world.broadcast(5, b"x");
         world.run(seconds(2));
         let count =
             |is: fn(&Event) -> bool| world.seen.iter().filter(|seen| is(&seen.event)).count();
@@ -265,7 +266,7 @@ fn without_udp_members_stay_healthy_elect_broadcast_and_detect_a_crash() {
         );
         assert_eq!(world.datagrams == 0, seed == 2);
         world.crash(7);
-        assert!(world.run_until(seconds(2), |world| deaths(world) == COUNT - 1));
+        world.wait_until(seconds(2), |world| deaths(world) == COUNT - 1);
     }
 }
 

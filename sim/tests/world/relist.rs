@@ -8,33 +8,22 @@ mod terms;
 
 use std::time::Duration;
 
-use crate::support::seconds;
-use seafoam_proto::{Config, ErrorCode};
+use crate::steps::Steps;
+use crate::support::{listing, millis, name_of, names_of, seconds, started, with_disks};
+use seafoam_proto::ErrorCode;
 use seafoam_sim::{Cluster, Delay, Options, World};
-
-fn millis(count: u64) -> Duration {
-    Duration::from_millis(count)
-}
 
 /// Time limit for the next leader: the silence of the lighthouses, the lifetime of a record, and
 /// five seconds.
-const AGAIN: Duration = Duration::from_millis(2 * 3027 + 5000);
-
-fn config(lighthouses: usize) -> Config {
-    let list: Vec<_> = (0..lighthouses).map(|node| World::address(node).to_string()).collect();
-    Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list)
-}
+const AGAIN: Duration = millis(2 * 3027 + 5000);
 
 /// Starts `count` nodes with disks, of which the first three are lighthouses. Waits until the
 /// lighthouses are seen and there is a leader, and returns it.
 fn led(seed: u64, count: usize) -> (World, usize) {
-    let mut world = World::new(seed, config(3));
-    world.give_disks();
-    world.start_many(count);
-    let led = world.run_until(seconds(20), |world| world.leading().next().is_some());
-    assert!(led, "seed {seed}: there is no leader");
+    let mut world = with_disks(seed, listing(0..3), count);
+    world.wait_for_leader(seconds(20));
     world.run(seconds(2));
-    let (leader, _) = world.leading().next().unwrap();
+    let leader = world.leader();
     (world, leader)
 }
 
@@ -54,6 +43,13 @@ fn next_leader(world: &mut World, term: u64, what: &str) -> (usize, Duration) {
     (later(world).unwrap().0, world.now.since(begun))
 }
 
+/// Lets the leader change the list. Returns the next leader, and the time without one.
+fn change(world: &mut World, leader: usize, list: &[usize], what: &str) -> (usize, Duration) {
+    let term = last_term(world);
+    world.relist(leader, list).unwrap();
+    next_leader(world, term, what)
+}
+
 #[test]
 fn voters_keep_their_terms_if_the_leases_change_after_the_list() {
     let settings = [(3000, true), (500, false), (2999, false), (7001, true)];
@@ -62,7 +58,7 @@ fn voters_keep_their_terms_if_the_leases_change_after_the_list() {
         world.relist(leader, &[0, 1, 2, 3]).unwrap();
         world.run(seconds(8));
         let term = last_term(&world);
-        world.configure(config(3).leader_lease_millis(lease).job_leases(job_leases));
+        world.configure(listing(0..3).leader_lease_millis(lease).job_leases(job_leases));
         (0..4).for_each(|node| world.restart(node, &[0]));
         next_leader(&mut world, term, &format!("{lease} ms, {job_leases}"));
         sound(&world, "after the restart");
@@ -79,24 +75,19 @@ fn a_leader_is_elected_after_a_lighthouse_is_added_or_removed() {
     for seed in 0..10 {
         let what = format!("seed {seed}");
         let (mut world, leader) = led(seed, 7);
-        let term = last_term(&world);
-        world.relist(leader, &[0, 1, 2, 3]).unwrap();
-        let (leader, gap) = next_leader(&mut world, term, &what);
+        let (leader, gap) = change(&mut world, leader, &[0, 1, 2, 3], &what);
         gaps.push(gap);
         assert!(world.run_until(seconds(10), |world| all_have(world, 7, 1)), "{what}");
         world.run(seconds(4));
-        let term = last_term(&world);
-        world.relist(leader, &[1, 2, 3]).unwrap();
-        let (_, gap) = next_leader(&mut world, term, &what);
+        let (_, gap) = change(&mut world, leader, &[1, 2, 3], &what);
         gaps.push(gap);
         assert!(world.run_until(seconds(10), |world| all_have(world, 7, 2)), "{what}");
         world.run(seconds(10));
         for node in 0..7 {
             let validity = world.engine(node).unwrap().validity();
             let names: Vec<_> = validity.seen.iter().map(ToString::to_string).collect();
-            let listed: Vec<_> = (1..4).map(|node| World::address(node).to_string()).collect();
-            assert_eq!(names, listed, "{what}: node {node}");
-            let own = world.view(node, &World::address(0).to_string()).unwrap();
+            assert_eq!(names, names_of(1..4), "{what}: node {node}");
+            let own = world.view(node, &name_of(0)).unwrap();
             assert!(!own.is_lighthouse, "{what}: node {node}");
         }
         sound(&world, &what);
@@ -112,9 +103,7 @@ fn a_leader_is_elected_after_a_lighthouse_is_added_or_removed() {
 fn a_member_that_was_away_gets_the_new_list_when_it_joins() {
     for seed in 0..10 {
         let what = format!("seed {seed}");
-        let mut world = World::new(seed, config(1));
-        world.give_disks();
-        world.start_many(4);
+        let mut world = with_disks(seed, listing(0..1), 4);
         world.run(seconds(10));
         world.crash(1);
         for list in [&[0, 2][..], &[2]] {
@@ -150,11 +139,10 @@ fn an_invalid_list_is_rejected_and_changes_nothing() {
 
 #[test]
 fn the_list_cannot_change_without_disks() {
-    let mut world = World::new(3, config(3));
-    world.start_many(5);
-    assert!(world.run_until(seconds(20), |world| world.leading().next().is_some()));
+    let mut world = started(3, listing(0..3), 5);
+    world.wait_for_leader(seconds(20));
     world.run(seconds(2));
-    let (leader, _) = world.leading().next().unwrap();
+    let leader = world.leader();
     let error = world.relist(leader, &[0, 1, 2, 3]).unwrap_err();
     assert!(error.to_string().contains("has no state_dir"), "{error}");
     world.run(seconds(5));
@@ -167,16 +155,13 @@ fn a_change_is_rejected_until_all_lighthouses_have_the_previous_one() {
         let what = format!("seed {seed}");
         let (mut world, leader) = led(seed, 7);
         let late = (0..3).find(|node| *node != leader).unwrap();
-        let others: Vec<_> = (0..7).filter(|node| *node != late).collect();
-        world.network.partition(&[late], &others);
-        let term = last_term(&world);
-        world.relist(leader, &[0, 1, 2, 3]).unwrap();
-        let (leader, _) = next_leader(&mut world, term, &what);
+        world.isolate(late);
+        let (leader, _) = change(&mut world, leader, &[0, 1, 2, 3], &what);
         world.run(seconds(5));
         let removed: Vec<_> = (0..4).filter(|node| *node != (late + 1) % 4).collect();
         let error = world.relist(leader, &removed).unwrap_err();
         assert_eq!(error.code(), ErrorCode::Busy, "{what}");
-        assert!(error.to_string().contains(&World::address(late).to_string()), "{what}: {error}");
+        assert!(error.to_string().contains(&name_of(late)), "{what}: {error}");
         world.network.heal();
         assert!(world.run_until(seconds(40), |world| all_have(world, 7, 1)), "{what}");
         world.run(seconds(10));
@@ -214,10 +199,8 @@ fn a_restart_at_any_point_of_the_change_leaves_one_list() {
 #[test]
 fn the_list_on_disk_survives_a_restart_of_all_nodes() {
     let (mut world, leader) = led(5, 6);
-    let term = last_term(&world);
-    world.relist(leader, &[0, 1, 2, 3]).unwrap();
-    next_leader(&mut world, term, "added");
-    assert!(world.run_until(seconds(10), |world| all_have(world, 6, 1)));
+    change(&mut world, leader, &[0, 1, 2, 3], "added");
+    world.wait_until(seconds(10), |world| all_have(world, 6, 1));
     let term = last_term(&world);
     for node in 0..6 {
         world.crash(node);
@@ -244,9 +227,7 @@ fn a_dead_lighthouse_can_be_replaced() {
         world.relist(leader, &left).unwrap();
         let (leader, _) = next_leader(&mut world, term, &what);
         world.run(seconds(4));
-        let term = last_term(&world);
-        world.relist(leader, &[left[0], left[1], 3]).unwrap();
-        next_leader(&mut world, term, &what);
+        change(&mut world, leader, &[left[0], left[1], 3], &what);
         // The lighthouse restarts with its old list, and learns that it has been removed.
         world.restart(dead, &[left[0]]);
         assert!(world.run_until(seconds(20), |world| all_have(world, 7, 2)), "{what}");
@@ -260,12 +241,12 @@ fn slow_disks_delay_only_votes_during_a_change_of_the_list() {
     let (mut world, leader) = led(3, 5);
     world.relist(leader, &[0, 1, 2, 3]).unwrap();
     let over = |world: &World| (0..5).any(|node| world.list_version(node) == Some(1));
-    assert!(world.run_until(seconds(5), over));
+    world.wait_until(seconds(5), over);
     world.slow_disks(seconds(8));
     world.run(seconds(20));
     assert!(world.is_whole());
     world.slow_disks(millis(5));
-    assert!(world.run_until(seconds(30), |world| world.leading().next().is_some()));
+    world.wait_for_leader(seconds(30));
     sound(&world, "slow disks");
 }
 
@@ -287,7 +268,7 @@ fn a_distant_lighthouse_that_refuses_the_leader_does_not_block_a_change() {
         world.run(seconds(8));
         world.network.heal();
         world.run(seconds(15));
-        let (leader, _) = world.leading().next().unwrap();
+        let leader = world.leader();
         assert_eq!(world.relist(leader, &[0, 1, 2]), Ok(()), "{what}");
         assert!(world.run_until(seconds(10), |world| all_have(world, 4, 2)), "{what}");
         sound(&world, &what);
@@ -300,9 +281,7 @@ fn lost_lighthouses_can_be_removed_after_an_earlier_change() {
         let what = format!("seed {seed}");
         let (mut world, mut leader) = led(seed, 5);
         for list in [&[0, 1, 2, 3][..], &[0, 1, 2, 3, 4]] {
-            let term = last_term(&world);
-            world.relist(leader, list).unwrap();
-            (leader, _) = next_leader(&mut world, term, &what);
+            (leader, _) = change(&mut world, leader, list, &what);
             world.run(seconds(4));
         }
         let (lost, mut list) = ([leader, (leader + 1) % 5], vec![0, 1, 2, 3, 4]);

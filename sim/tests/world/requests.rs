@@ -6,14 +6,15 @@ use std::time::Duration;
 
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{ErrorCode, GroupEvent, Notice, limits};
-use seafoam_sim::World;
 
+use crate::steps::Steps;
 use crate::subjects::{Chat, LONG, MOMENT};
+use crate::support::{name_of, seconds};
 
 impl Chat {
     fn ask(&mut self, from: usize, to: Option<usize>) -> Result<(), ErrorCode> {
         self.ticket += 1;
-        let name = to.map(|node| World::address(node).to_string());
+        let name = to.map(name_of);
         let (to, call) = ((self.groups[from], name.as_deref()), (self.ticket, LONG));
         let asked =
             self.world.command(from, |engine, now| engine.ask_group(now, to, &[].into(), call));
@@ -36,10 +37,7 @@ impl Chat {
     }
 
     fn reply(&mut self, (node, id): (usize, u64), length: usize) {
-        let replied = self
-            .world
-            .command(node, |engine, now| engine.reply(now, id, Ok(vec![0; length].into())));
-        assert_eq!(replied, Some(Ok(())));
+        self.world.call(node, |engine, now| engine.reply(now, id, Ok(vec![0; length].into())));
     }
 
     /// Lets time pass, and returns the lengths of the responses since the last call.
@@ -80,7 +78,7 @@ fn messages_with_a_timeout_for_one_member_do_not_block_those_for_others() {
     let mut chat = Chat::new(3);
     let send = |chat: &mut Chat, to: usize| {
         chat.ticket += 1;
-        let (name, call) = (World::address(to).to_string(), (chat.ticket, Some(LONG)));
+        let (name, call) = (name_of(to), (chat.ticket, Some(LONG)));
         let to = (chat.groups[0], Some(name.as_str()));
         chat.world
             .command(0, |engine, now| engine.send_to_group_within(now, to, &[[].into()], call))
@@ -171,7 +169,7 @@ fn a_response_survives_the_connection_to_which_it_was_written() {
             assert!(lost.is_some());
         });
         chat.world.move_host(0, Duration::ZERO); // replaces the connection
-        assert_eq!(chat.responses(Duration::from_secs(2)), [Ok(length)]);
+        assert_eq!(chat.responses(seconds(2)), [Ok(length)]);
     }
 }
 
@@ -186,7 +184,7 @@ fn a_request_to_the_own_node_ends_with_the_reply_the_timeout_or_the_group() {
         assert_eq!(chat.responses(MOMENT), [expected]);
     }
     chat.ask(0, Some(0)).unwrap();
-    chat.world.command(0, |engine, now| engine.leave_group(now, chat.groups[0]));
+    chat.world.leave_group(0, chat.groups[0]);
     assert_eq!(chat.responses(LONG / 2), [Err(ErrorCode::NotAvailable)]);
     assert_eq!(chat.ask(0, Some(0)), Err(ErrorCode::Closed));
 }

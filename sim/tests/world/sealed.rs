@@ -1,11 +1,13 @@
 //! Encrypted clusters in virtual time: they work like unencrypted ones, and replayed or forged
 //! packets have no effect.
 
-use std::time::Duration;
-
-use crate::support::{assert_repeats, deaths, millis, plain, seconds, whole};
-use seafoam_proto::secure::{Key, KeyList, Seeded};
-use seafoam_proto::{Config, Event, NodeStatus};
+use crate::steps::Steps;
+use crate::support::{
+    assert_crash_is_reported, assert_repeats, deaths, heard, joined, millis, name_of, plain,
+    restart_unnoticed, seconds, started, total, traffic, whole,
+};
+use seafoam_proto::secure::{Key, KeyId, KeyList, Seeded};
+use seafoam_proto::{Config, Goal, NodeStatus};
 use seafoam_sim::{Delay, World};
 
 fn key(seed: u64) -> Key {
@@ -25,9 +27,8 @@ fn an_encrypted_cluster_forms_within_two_seconds() {
     for count in [2, 3, 6, 20, 100] {
         let mut whole_after = Vec::new();
         for config in [plain(), sealed(&[key(1)])] {
-            let mut world = World::new(7, config);
-            world.start_many(count);
-            assert!(world.run_until(seconds(2), World::is_whole), "{count} nodes");
+            let mut world = started(7, config, count);
+            world.wait_until_whole(seconds(2));
             whole_after.push(world.now.millis());
             world.run(seconds(60));
             assert_eq!(deaths(&world), 0);
@@ -40,13 +41,7 @@ fn an_encrypted_cluster_forms_within_two_seconds() {
 fn a_crash_is_reported_by_all_within_three_seconds() {
     for (count, runs) in [(2, 10), (3, 10), (20, 5), (100, 1)] {
         for seed in 0..runs {
-            let mut world = cluster(seed, count);
-            world.crash(count - 1);
-            let all_know = |world: &World| {
-                (0..count - 1).all(|by| world.status(count - 1, by) == Some(NodeStatus::Dead))
-            };
-            assert!(world.run_until(seconds(3), all_know), "seed {seed}, {count} nodes");
-            assert_eq!(deaths(&world), count - 1, "seed {seed}: each survivor reports it once");
+            assert_crash_is_reported(cluster(seed, count));
         }
     }
 }
@@ -70,14 +65,9 @@ fn the_same_seed_gives_the_same_world() {
 #[test]
 fn encryption_adds_bytes_but_no_datagrams_at_rest() {
     let rate = |config: Config| {
-        let mut world = World::new(15, config);
-        world.start_many(20);
-        assert!(world.run_until(seconds(10), World::is_whole));
+        let mut world = joined(15, config, 20);
         world.run(seconds(30));
-        let (datagrams, bytes) = (world.datagrams, world.bytes);
-        world.run(seconds(60));
-        let per = |total: u64| total as f64 / (20.0 * 60.0);
-        (per(world.datagrams - datagrams), per(world.bytes - bytes))
+        traffic(&mut world)
     };
     let (open, shut) = (rate(plain()), rate(sealed(&[key(1)])));
     let with_headers = shut.1 + 28.0 * shut.0;
@@ -93,7 +83,7 @@ fn beliefs(world: &World) -> Vec<(usize, Vec<Belief>)> {
     let count = world.running().count();
     let of = |by: usize| {
         let node = |of: usize| {
-            let node = world.view(by, &World::address(of).to_string()).unwrap();
+            let node = world.view(by, &name_of(of)).unwrap();
             (node.name.to_string(), node.status, node.generation, node.incarnation)
         };
         (by, (0..count).map(node).collect())
@@ -106,7 +96,7 @@ fn replayed_packets_change_nothing_and_get_only_short_answers() {
     let mut world = World::new(21, sealed(&[key(1)]));
     world.record();
     world.start_many(6);
-    assert!(world.run_until(seconds(10), World::is_whole));
+    world.wait_until_whole(seconds(10));
     world.run(seconds(20));
     let captured = world.recorded().to_vec();
     let (before, stats) = (beliefs(&world), world.stats(2).unwrap());
@@ -142,15 +132,15 @@ fn replayed_packets_of_an_earlier_instance_are_ignored() {
     let mut world = World::new(22, sealed(&[key(1)]));
     world.record();
     world.start_many(4);
-    assert!(world.run_until(seconds(10), World::is_whole));
-    world.command(1, |engine, now| engine.leave(now));
+    world.wait_until_whole(seconds(10));
+    world.leave(1);
     world.run(seconds(2));
     let captured = world.recorded().to_vec();
     world.crash(1);
     world.crash(2);
     world.restart(1, &[0]);
     world.restart(2, &[0]);
-    assert!(world.run_until(seconds(5), World::is_whole));
+    world.wait_until_whole(seconds(5));
     world.run(seconds(5));
     world.seen.clear();
     for (from, to, bytes) in &captured {
@@ -188,7 +178,7 @@ fn forged_packets_are_dropped_counted_and_never_answered() {
         // From the address of a member, and from an unknown address.
         world.inject(if round % 2 == 0 { 1 } else { 50 }, 0, bytes);
     }
-    world.run(Duration::from_millis(100));
+    world.run(millis(100));
     assert!(world.datagrams - sent < 10, "{} answers", world.datagrams - sent);
     let stats = world.stats(0).unwrap();
     let dropped = stats.dropped_forged
@@ -215,7 +205,7 @@ fn nodes_with_another_key_or_cluster_are_rejected_and_counted_separately() {
     let open = world.start(&[0]);
     for node in [wrong, foreign, open] {
         let to = World::address(0);
-        world.command(node, |engine, now| engine.ping(now, to, 1, seconds(1)).unwrap());
+        world.call(node, |engine, now| engine.ping(now, to, 1, seconds(1)));
     }
     world.run(seconds(5));
     let stats = world.stats(0).unwrap();
@@ -232,50 +222,39 @@ fn nodes_with_another_key_or_cluster_are_rejected_and_counted_separately() {
 fn a_restart_is_detected_at_once() {
     for seed in 0..5 {
         let mut world = cluster(seed, 6);
-        let name = World::address(2).to_string();
-        let before = world.view(0, &name).unwrap().generation;
-        world.crash(2);
-        world.run(Duration::from_millis(300));
-        world.restart(2, &[0]);
-        let all_know = |world: &World| {
-            (0..6).all(|by| world.view(by, &name).is_some_and(|node| node.generation > before))
-        };
-        assert!(world.run_until(seconds(1), all_know), "seed {seed}");
-        assert!(world.run_until(seconds(1), World::is_whole), "seed {seed}");
+        restart_unnoticed(&mut world);
+        world.wait_until_whole(seconds(1));
         // A broadcast right after the restart reaches the new instance.
         world.seen.clear();
-        world.command(5, |engine, now| engine.broadcast(now, b"tide").unwrap());
-        let heard = |world: &World| {
-            world.seen.iter().any(|seen| {
-                seen.by == 2
-                    && matches!(&seen.event, Event::Broadcast { bytes, .. } if &**bytes == b"tide")
-            })
-        };
-        assert!(world.run_until(seconds(1), heard), "seed {seed}");
+        world.broadcast(5, b"tide");
+        world.wait_until(seconds(1), |world| heard(world, 2) == ["tide"]);
         world.run(seconds(10));
         assert_eq!(deaths(&world), 0, "seed {seed}");
     }
 }
 
+fn install_second_key(world: &mut World, nodes: std::ops::Range<usize>) {
+    for node in nodes {
+        world.call(node, |engine, _| engine.install_key(key(2)));
+    }
+}
+
+fn key_in_use(world: &World, node: usize) -> KeyId {
+    world.engine(node).unwrap().ring().first().unwrap().id()
+}
+
 #[test]
 fn a_key_rotation_under_packet_loss_loses_no_member() {
-    use seafoam_proto::Goal;
     for seed in 0..5 {
         let mut world = cluster(seed, 12);
         world.network.loss_permille = 200;
         let (old, new) = (key(1).id(), key(2).id());
+        install_second_key(&mut world, 0..12);
+        world.call(3, |engine, now| engine.survey_keys(now, 7, Goal::Rotate(new), seconds(20)));
+        let rotated = |world: &World| (0..12).all(|node| key_in_use(world, node) == new);
+        world.wait_until(seconds(20), rotated);
         for node in 0..12 {
-            world.command(node, |engine, _| engine.install_key(key(2)).unwrap());
-        }
-        world.command(3, |engine, now| {
-            engine.survey_keys(now, 7, Goal::Rotate(new), seconds(20)).unwrap();
-        });
-        let rotated = |world: &World| {
-            (0..12).all(|node| world.engine(node).unwrap().ring().first().unwrap().id() == new)
-        };
-        assert!(world.run_until(seconds(20), rotated), "seed {seed}");
-        for node in 0..12 {
-            world.command(node, |engine, _| engine.retire_key(old).unwrap());
+            world.call(node, |engine, _| engine.retire_key(old));
         }
         world.run(seconds(30));
         assert_eq!(deaths(&world), 0, "seed {seed}");
@@ -285,54 +264,45 @@ fn a_key_rotation_under_packet_loss_loses_no_member() {
 
 #[test]
 fn a_rotation_waits_for_all_members_and_a_late_key_restores_a_lost_member() {
-    use seafoam_proto::Goal;
     let mut world = cluster(26, 6);
     let (old, new) = (key(1).id(), key(2).id());
-    for node in 0..5 {
-        world.command(node, |engine, _| engine.install_key(key(2)).unwrap());
-    }
+    install_second_key(&mut world, 0..5);
     let rotate = |world: &mut World| {
-        world.command(0, |engine, now| {
-            engine.survey_keys(now, 7, Goal::Rotate(new), seconds(3)).unwrap();
-        });
+        world.call(0, |engine, now| engine.survey_keys(now, 7, Goal::Rotate(new), seconds(3)));
         world.run(seconds(5));
     };
     rotate(&mut world);
-    let first =
-        |world: &World, node: usize| world.engine(node).unwrap().ring().first().unwrap().id();
+
     assert!(
-        (0..6).all(|node| first(&world, node) == old),
+        (0..6).all(|node| key_in_use(&world, node) == old),
         "the key must not change while a member lacks the new one"
     );
     // Rotates by hand. The member without the new key is lost, and comes back once it has the key.
     for node in 0..5 {
-        world.command(node, |engine, _| engine.use_key(new).unwrap());
-        world.command(node, |engine, _| engine.retire_key(old).unwrap());
+        world.call(node, |engine, _| engine.use_key(new));
+        world.call(node, |engine, _| engine.retire_key(old));
     }
     world.run(seconds(30));
     assert_eq!(world.status(5, 0), Some(NodeStatus::Dead));
-    world.command(5, |engine, _| engine.install_key(key(2)).unwrap());
-    world.command(5, |engine, _| engine.use_key(new).unwrap());
-    assert!(world.run_until(seconds(20), World::is_whole));
+    install_second_key(&mut world, 5..6);
+    world.call(5, |engine, _| engine.use_key(new));
+    world.wait_until_whole(seconds(20));
 }
 
 /// The paused member is SUSPECTED for a moment. If the rotation did not wait for it, it would be
 /// isolated when it resumes.
 #[test]
 fn a_rotation_waits_for_a_paused_member() {
-    use seafoam_proto::Goal;
     for seed in 0..10 {
         let mut world = cluster(seed, 5);
-        for node in 0..4 {
-            world.command(node, |engine, _| engine.install_key(key(2)).unwrap());
-        }
+        install_second_key(&mut world, 0..4);
         let goal = Goal::Rotate(key(2).id());
-        world.command(0, |engine, now| engine.survey_keys(now, 7, goal, seconds(20)).unwrap());
+        world.call(0, |engine, now| engine.survey_keys(now, 7, goal, seconds(20)));
         world.run(seconds(1));
-        world.pause(4, Duration::from_millis(2500));
+        world.pause(4, millis(2500));
         world.run(seconds(10));
-        let first = |node: usize| world.engine(node).unwrap().ring().first().unwrap().id();
-        assert!((0..5).all(|node| first(node) == key(1).id()), "seed {seed}");
+
+        assert!((0..5).all(|node| key_in_use(&world, node) == key(1).id()), "seed {seed}");
         assert!(world.is_whole(), "seed {seed}");
     }
 }
@@ -399,8 +369,7 @@ fn restarts_on_a_slow_network_do_not_count_as_forgery() {
             world.restart(node, &[0]);
         }
         world.run(seconds(3));
-        let forged: u64 = (0..6).map(|node| world.stats(node).unwrap().dropped_forged).sum();
-        assert_eq!(forged, 0, "seed {seed}");
+        assert_eq!(total(&world, |stats| stats.dropped_forged), 0, "seed {seed}");
     }
 }
 
@@ -409,16 +378,14 @@ fn restarts_on_a_slow_network_do_not_count_as_forgery() {
 fn reordering_in_a_burst_to_many_members_drops_nothing() {
     let mut world = cluster(3, 12);
     world.network.delay = Delay::Uniform(millis(1), millis(2));
-    let replayed = |world: &mut World| -> u64 {
-        (0..12).filter_map(|node| world.command(node, |it, _| it.stats().dropped_replayed)).sum()
-    };
+    let replayed = |world: &World| total(world, |stats| stats.dropped_replayed);
     world.run(seconds(10));
-    let before = replayed(&mut world);
+    let before = replayed(&world);
     world.command(0, |engine, now| {
         for ticket in 0..330 {
             engine.send(now, World::address(1 + ticket % 11), b"message", ticket as u64).unwrap();
         }
     });
     world.run(seconds(1));
-    assert_eq!(replayed(&mut world), before);
+    assert_eq!(replayed(&world), before);
 }

@@ -7,6 +7,7 @@ use seafoam_proto::unstable::{EngineExt, RunStatus};
 use seafoam_proto::{ErrorCode, Result, Time};
 use seafoam_sim::{Delay, World};
 
+use crate::steps::Steps;
 use crate::support::{millis, seconds};
 use crate::task_calls::{Call, kubernetes, leased, running, store, timed, voters};
 
@@ -24,10 +25,7 @@ fn hold(world: &mut World, orders: Range<usize>, options: LockOptions) -> Vec<Ca
 }
 
 fn claim(world: &mut World, node: usize, name: &str, remember_seconds: u64) -> Result<bool> {
-    let times = (seconds(remember_seconds), millis(300));
-    world.command(node, |engine, now| engine.claim(now, name, times, 1));
-    assert!(world.run_until(seconds(1), |world| !world.claimed.is_empty()));
-    world.claimed.pop().unwrap().1
+    world.claim(node, name, seconds(remember_seconds), millis(300))
 }
 
 fn keeps_connection(world: &World, node: usize) -> bool {
@@ -190,7 +188,7 @@ fn all_nodes_share_the_budget_of_kubernetes_and_it_delays_only_new_locks() {
     }
     assert_eq!(held.iter().filter(|call| call.status(world).is_held()).count(), 100);
     assert_eq!(world.tenures().len(), 1);
-    assert!(world.run_until(seconds(80), |world| !is_reported(world)));
+    world.wait_until(seconds(80), |world| !is_reported(world));
 }
 
 #[test]
@@ -218,7 +216,7 @@ fn renewals_stay_within_the_budget_of_kubernetes() {
 fn calls_that_lose_read_kubernetes_at_a_limited_rate() {
     let world = &mut running(kubernetes(), 1);
     assert_eq!(claim(world, 0, "order", 3600), Ok(true));
-    Call::lock(world, 0, "migrate", timed()).acquire(world).unwrap().unwrap();
+    Call::lock(world, 0, "migrate", timed()).held(world);
     let began = world.now;
     (0..1000).for_each(|_| assert_eq!(claim(world, 0, "order", 3600), Ok(false)));
     for _ in 0..1000 {
@@ -247,7 +245,7 @@ fn a_failure_counts_until_the_node_finds_that_the_store_works() {
         assert!((1..=most).contains(&(requests(world) - before)));
         world.store().rejects_work = false;
         world.store().unreachable_from.clear();
-        assert!(world.run_until(seconds(16), |world| !has_trouble(world, node)));
+        world.wait_until(seconds(16), |world| !has_trouble(world, node));
     }
 }
 
@@ -274,7 +272,7 @@ fn api_servers_with_different_clocks_end_no_hold_early() {
         world.store().clock_offsets.insert(1, offset_millis);
         for (holder, rival) in [(0, 1), (1, 0)] {
             let name = &format!("payout {holder}");
-            Call::lock(world, holder, name, leased()).acquire(world).unwrap().unwrap();
+            Call::lock(world, holder, name, leased()).held(world);
             assert_eq!(claim(world, holder, name, 10), Ok(true));
             world.run(seconds(9));
             assert_eq!(Call::lock(world, rival, name, leased()).run(world), Ok(None));

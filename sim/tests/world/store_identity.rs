@@ -8,6 +8,7 @@ use seafoam_sim::World;
 use crate::arbiter::{
     JOB, LEASE, config, leader, leave, running, start, term_of_job, time_until, trouble, worker,
 };
+use crate::steps::Steps;
 use crate::support::{millis, seconds};
 
 const OTHER_STORE: Option<&str> = Some("A node uses another store");
@@ -104,7 +105,7 @@ fn a_failover_is_never_mistaken_for_a_copy() {
         assert!(!world.run_until(LEASE * 4, is_reported), "seed {seed}");
         assert!(world.is_whole() && worker(&world).is_some(), "seed {seed}");
         assert!((0..7).all(|node| world.engine(node).unwrap().is_valid()), "seed {seed}");
-        assert_eq!(world.leader_violations(), [""; 0]);
+        world.assert_sound_leaders();
     }
 }
 

@@ -2,17 +2,14 @@
 
 use std::time::Duration;
 
-use seafoam_proto::api::task::LockOptions;
-use seafoam_proto::unstable::{EngineExt, RunStatus};
-use seafoam_proto::{Config, Result};
+use seafoam_proto::Result;
+use seafoam_proto::unstable::RunStatus;
 use seafoam_sim::World;
 
-use crate::support::{millis, plain, seconds};
-use crate::task_calls::{Call, kubernetes, leased, running, store, timed};
-
-fn postgres() -> Config {
-    plain().arbiter("postgres://database.invalid/shop")
-}
+use crate::arbiter::trouble;
+use crate::steps::Steps;
+use crate::support::{millis, seconds};
+use crate::task_calls::{Call, kubernetes, leased, postgres, running, store, timed};
 
 fn record(name: &str) -> u8 {
     seafoam_proto::hash::claim(name)[0] % 32
@@ -40,9 +37,7 @@ fn long_tasks(world: &mut World, count: usize) -> usize {
 }
 
 fn claim(world: &mut World, node: usize, name: &str) -> Result<bool> {
-    world.command(node, |engine, now| engine.claim(now, name, (seconds(600), seconds(1)), 1));
-    assert!(world.run_until(seconds(2), |world| !world.claimed.is_empty()));
-    world.claimed.pop().unwrap().1
+    world.claim(node, name, seconds(600), seconds(1))
 }
 
 #[test]
@@ -60,8 +55,7 @@ fn renewals_of_all_records_leave_time_for_new_calls() {
 fn overload_is_called_overload() {
     let world = &mut running(store(), 1);
     long_tasks(world, 150);
-    let mut options = LockOptions::default();
-    options.timeout = millis(100);
+    let options = leased().timeout(millis(100));
     let error = Call::lock(world, 0, "migrate", options).acquire(world).unwrap_err();
     assert!(error.message().contains("the arbiter is overloaded"), "{error}");
 }
@@ -74,10 +68,10 @@ fn a_full_record_is_reported_for_a_minute() {
         Call::lock(world, 0, &name, leased());
     }
     world.run(seconds(1));
-    let trouble = |world: &World| Some(world.engine(0)?.arbiter_trouble()?.title);
-    assert_eq!(trouble(world), Some("The arbiter's records are full"));
+
+    assert_eq!(trouble(world, 0), Some("The arbiter's records are full"));
     world.run(seconds(70));
-    assert_eq!(trouble(world), None);
+    assert_eq!(trouble(world, 0), None);
 }
 
 #[test]
@@ -127,8 +121,7 @@ fn tokens_rise_after_a_row_was_removed_and_the_clock_set_back() {
 fn a_write_that_arrives_after_its_call_has_failed_takes_no_name() {
     let world = &mut with_rows(2);
     world.store().distances.insert(0, seconds(20));
-    let mut options = timed();
-    options.timeout = seconds(1);
+    let options = timed().timeout(seconds(1));
     Call::lock(world, 0, "migrate", options).acquire(world).unwrap_err();
     world.store().distances.clear();
     world.run(seconds(25));
@@ -176,7 +169,7 @@ fn steady_claims(world: &mut World, nodes: usize, timeout: Duration) -> usize {
         }
         world.run(millis(50));
     }
-    assert!(world.run_until(timeout, |world| world.claimed.len() == 100 * nodes));
+    world.wait_until(timeout, |world| world.claimed.len() == 100 * nodes);
     world.claimed.drain(..).filter(|claimed| claimed.1.clone().unwrap()).count()
 }
 

@@ -7,12 +7,13 @@ use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{Config, Result};
 use seafoam_sim::World;
 
-use crate::arbiter::{JOB, LEASE, start, term_of_job, time_until, worker};
-use crate::support::{millis, plain, seconds};
-use crate::task_calls::{Call, leased, running, timed, voters};
+use crate::arbiter::{JOB, LEASE, has_worker, start, term_of_job, time_until, worker};
+use crate::steps::Steps;
+use crate::support::{listing, millis, seconds};
+use crate::task_calls::{self, Call, leased, running, timed, voters};
 
 fn postgres() -> Config {
-    plain().arbiter("postgres://database.invalid/shop").defaults("0.3").peers_enabled(false)
+    task_calls::postgres().defaults("0.3").peers_enabled(false)
 }
 
 /// Returns two nodes without peers for each format.
@@ -35,9 +36,7 @@ fn begin_claim(world: &mut World, node: usize) {
 
 fn claim(world: &mut World, node: usize) -> Result<bool> {
     world.claimed.clear();
-    begin_claim(world, node);
-    assert!(world.run_until(seconds(21), |world| !world.claimed.is_empty()));
-    world.claimed.pop().unwrap().1
+    world.claim(node, "invoice", seconds(86_400), seconds(20))
 }
 
 /// Lets a claim of node 0 fail although its row is written, which takes this many round trips.
@@ -121,7 +120,7 @@ fn a_near_replica_leaves_the_record_to_a_distant_holder_after_a_restart() {
         world.convert_store(true, 1000).unwrap();
         world.store().distances.insert(0, millis(100));
         start(world);
-        time_until(world, |world| worker(world).is_some());
+        time_until(world, has_worker);
         world.run(millis(seed * 53));
         world.start(&[]);
         world.run(LEASE * 2 + millis(seed * 137));
@@ -142,7 +141,7 @@ fn a_shutdown_waits_for_the_release_of_a_timed_lock_as_long_as_for_work() {
             let lock = Call::lock(world, 0, "report", timed()).held(world);
             world.store().down_until = world.now + outage;
             lock.release(world);
-            world.command(0, |engine, now| engine.shut_down(now, seconds(5)));
+            world.shut_down(0);
             assert!(
                 time_until(world, |world| world.has_left(0)) < outage.min(seconds(20)) + seconds(1)
             );
@@ -158,7 +157,7 @@ fn a_shutdown_waits_for_the_release_of_a_timed_lock_as_long_as_for_work() {
 
 /// Shuts a node down, and ends its process as soon as it has left. Returns how long that took.
 fn stop(world: &mut World, node: usize) -> Duration {
-    world.command(node, |engine, now| engine.shut_down(now, seconds(5)));
+    world.shut_down(node);
     let time = time_until(world, |world| world.has_left(node));
     world.crash(node);
     time
@@ -216,14 +215,14 @@ fn a_shutdown_releases_a_job_with_a_long_lease() {
         world.start(&[]);
         world.run(seconds(60));
         for node in [world.start(&[]), 0] {
-            world.command(node, |engine, now| engine.want_hold(now, &key, true)).unwrap().unwrap();
+            world.call(node, |engine, now| engine.want_hold(now, &key, true));
             time_until(world, |world| worker(world) == Some(1));
         }
         let token = term_of_job(world, 1, JOB).unwrap();
         world.command(1, |engine, _| engine.report_work(&key, token, WorkState::Running));
         world.run(seconds(5));
         world.store().down_until = world.now + outage;
-        world.command(1, |engine, now| engine.shut_down(now, seconds(5)));
+        world.shut_down(1);
         world.command(1, |engine, _| engine.report_work(&key, token, WorkState::Returned));
         assert!(stop(world, 1) < outage * 2 + seconds(1));
         assert!(time_until(world, |world| worker(world) == Some(0)) < seconds(15));
@@ -286,7 +285,7 @@ fn voters_that_stop_with_the_whole_cluster_record_the_end_of_its_work() {
         let lock = Call::lock(world, 3, "timed", timed()).held(world);
         let renewed = Call::lock(world, 3, "renewed", leased()).held(world);
         for node in 0..4 {
-            world.command(node, |engine, now| engine.shut_down(now, seconds(5)));
+            world.shut_down(node);
             run_with_exits(world, gap);
         }
         run_with_exits(world, seconds(12));
@@ -318,8 +317,7 @@ fn a_shutdown_warns_and_does_not_wait_if_the_voters_have_another_list() {
     world.start_many(5);
     world.run(seconds(20));
     let run = Call::task(world, 4, "report").held(world);
-    let longer = Vec::from_iter((0..4).map(|node| World::address(node).to_string()));
-    world.configure(plain().lighthouses(longer).defaults("0.3"));
+    world.configure(listing(0..4).defaults("0.3"));
     for voter in [3, 0, 1] {
         world.restart(voter, &[4]);
         world.run(seconds(6));

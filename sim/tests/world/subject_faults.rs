@@ -10,6 +10,8 @@ use seafoam_proto::{GroupEvent, Notice, limits};
 use seafoam_sim::{Delay, Random, World};
 
 use crate::groups::{chat, join};
+use crate::steps::Steps;
+use crate::support::{millis, name_of, node_named, seconds};
 
 const NODES: usize = 4;
 const SUBJECTS: [&str; 4] = ["a.x", "a.y", "b.x", "b.x.z"];
@@ -72,10 +74,6 @@ struct Run {
     story: Vec<String>,
 }
 
-fn node_of(name: &str) -> usize {
-    (0..NODES).find(|node| World::address(*node).to_string() == name).expect("a node")
-}
-
 impl Run {
     fn note(&mut self, node: usize, what: std::fmt::Arguments<'_>) {
         self.story.push(format!("{} ms, node {node}: {what}", self.world.now.0 / 1000));
@@ -84,10 +82,7 @@ impl Run {
     fn call(&mut self, node: usize, call: SubjectCall<'_>) {
         self.note(node, format_args!("{call:?}"));
         let group = self.all[node].group;
-        assert_eq!(
-            self.world.command(node, |it, now| it.subject_call(now, group, call)),
-            Some(Ok(()))
-        );
+        self.world.call(node, |it, now| it.subject_call(now, group, call));
     }
 
     fn begin(&mut self, node: usize, group: u64) {
@@ -106,10 +101,7 @@ impl Run {
         self.note(node, format_args!("sends {number} to {subject}"));
         let message = SubjectMessage::new(subject, &self.number.to_le_bytes()).expect("valid");
         let (group, met) = (self.all[node].group, self.all[node].met.clone());
-        let sent = self
-            .world
-            .command(node, |it, now| it.send_to_subject(now, group, &message, None, None));
-        assert_eq!(sent, Some(Ok(())));
+        self.world.call(node, |it, now| it.send_to_subject(now, group, &message, None, None));
         for (index, other) in self.all.iter_mut().enumerate() {
             for (pattern, (ticket, known)) in &other.subscriptions {
                 let is_complete =
@@ -176,8 +168,7 @@ impl Run {
         match fault {
             0 if !self.all[other].hangs => {
                 self.all[other].hangs = true;
-                let (name, filler) =
-                    (World::address(other).to_string(), vec![0; limits::SUBSCRIPTION_BYTES]);
+                let (name, filler) = (name_of(other), vec![0; limits::SUBSCRIPTION_BYTES]);
                 self.world.command(node, |it, now| {
                     it.send_to_part_of_group(now, (group, &[&name]), &[filler.into()], None)
                 });
@@ -189,15 +180,15 @@ impl Run {
                 self.begin(node, group);
             }
             4 => {
-                self.world.command(node, |engine, now| engine.leave_group(now, group));
-                self.world.run(Duration::from_millis([0, 3, 500][self.random.place(3)]));
+                self.world.leave_group(node, group);
+                self.world.run(millis([0, 3, 500][self.random.place(3)]));
                 self.observe();
                 let group = join(&mut self.world, node);
                 self.begin(node, group);
             }
             5 => self.world.network.partition(&[node], &[other]),
             6 => self.world.network.partition(&[node], &[1, 2, 3].map(|it| (node + it) % NODES)),
-            7 => self.world.pause(node, Duration::from_millis(self.random.below(12_000))),
+            7 => self.world.pause(node, millis(self.random.below(12_000))),
             _ => self.world.network.heal(),
         }
     }
@@ -217,7 +208,7 @@ impl Run {
     }
 
     fn receive(&mut self, node: usize, event: &GroupEvent) {
-        let from = event.node().map(|it| node_of(&it.name));
+        let from = event.node().map(|it| node_named(&it.name));
         self.note(
             node,
             format_args!("{} {:?} of {from:?}", event.kind().word(), event.flat().status),
@@ -277,7 +268,7 @@ impl Run {
     fn heal(&mut self) {
         self.world.network.calm();
         self.all.iter_mut().for_each(|own| own.hangs = false);
-        (0..90).for_each(|_| self.pass(Duration::from_secs(1)));
+        (0..90).for_each(|_| self.pass(seconds(1)));
         let entries = self.all.iter().enumerate().flat_map(|(node, own)| {
             own.entries
                 .clone()
@@ -294,7 +285,7 @@ impl Run {
             self.all[node].met = (0..NODES).filter(|other| *other != node).collect();
             for subject in SUBJECTS {
                 self.publish(node, subject);
-                self.pass(Duration::from_secs(1));
+                self.pass(seconds(1));
             }
             let before = self.world.stats(node).map(|it| it.messages_sent);
             self.publish(node, "nobody");
@@ -312,8 +303,7 @@ fn run(seed: u64, faults: Faults, control: Control) -> Result<usize, String> {
     println!("seed {seed}, {faults:?}");
     let ((mut world, groups), mut random) = (chat(seed, NODES), Random::new(seed));
     world.leave_reading_to_caller();
-    world.network.delay =
-        Delay::Uniform(Duration::from_micros(100), Duration::from_millis(random.between(1, 20)));
+    world.network.delay = Delay::Uniform(Duration::from_micros(100), millis(random.between(1, 20)));
     if faults == Faults::Network {
         world.network.loss_permille = random.below(100);
         world.network.stream_loss_permille = random.below(100);

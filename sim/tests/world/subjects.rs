@@ -9,9 +9,11 @@ use seafoam_proto::{ErrorCode, GroupEvent, Notice, limits};
 use seafoam_sim::World;
 
 use crate::groups::{chat, join};
+use crate::steps::Steps;
+use crate::support::{millis, seconds};
 
-pub(crate) const MOMENT: Duration = Duration::from_millis(30);
-pub(crate) const LONG: Duration = Duration::from_secs(40);
+pub(crate) const MOMENT: Duration = millis(30);
+pub(crate) const LONG: Duration = seconds(40);
 
 pub(crate) struct Chat {
     pub(crate) world: World,
@@ -108,8 +110,8 @@ fn requests_take_turns_and_avoid_a_subscriber_that_owes_responses() {
 fn an_observer_gets_messages_and_lagged_but_no_requests() {
     let mut chat = Chat::new(1);
     let node = chat.world.start(&[0]);
-    let group = chat.world.command(node, |engine, now| engine.join_group_for_sending(now, "chat"));
-    chat.groups.push(group.unwrap().unwrap());
+    chat.groups
+        .push(chat.world.call(node, |engine, now| engine.join_group_for_sending(now, "chat")));
     chat.world.run(LONG);
     assert_eq!(chat.call(1, |_| SubjectCall::Watch { pattern: ">" }), Err(ErrorCode::Conflict));
     chat.call(1, |_| SubjectCall::Observe).unwrap();
@@ -138,7 +140,7 @@ fn the_error_names_a_member_whose_subscriptions_are_unknown() {
     let mut chat = Chat::new(3);
     chat.world.network.partition(&[0], &[1]);
     assert_eq!(chat.request("resize"), Ok(()));
-    chat.world.run(Duration::from_secs(6));
+    chat.world.run(seconds(6));
     let expected = format!("but {} has not sent its subscriptions", World::address(1));
     assert!(format!("{:?}", chat.world.notices).contains(&expected));
 }
@@ -149,12 +151,12 @@ fn a_newcomer_reaches_one_of_100_000_subscriptions_before_and_after_it_knows_the
     for number in 1..100_000 {
         chat.subscribe(1, &format!("user.{number}"), Duration::ZERO);
     }
-    assert!(chat.subscribe(1, "user.0", Duration::from_secs(1)));
+    assert!(chat.subscribe(1, "user.0", seconds(1)));
     chat.world.restart(0, &[1]);
-    assert!(chat.world.run_until(LONG, World::is_whole));
+    chat.world.wait_until_whole(LONG);
     chat.groups[0] = join(&mut chat.world, 0);
     assert_eq!((chat.post(0, "user.0", 1), chat.request("user.0")), (2, Ok(())));
-    assert_eq!(chat.events(Duration::from_secs(1)), ["1 subject_message", "1 subject_request"]);
+    assert_eq!(chat.events(seconds(1)), ["1 subject_message", "1 subject_request"]);
     assert_eq!(["user.77777", "user.100000"].map(|it| chat.post(0, it, 1)), [1, 0]);
 }
 
@@ -181,7 +183,7 @@ fn lagged_follows_a_subscribe_that_has_given_up_only_if_the_member_has_published
         assert!(chat.subscribe(1, "a", MOMENT));
         chat.events(MOMENT);
         chat.world.network.partition(&[0], &[1]);
-        assert!(chat.subscribe(1, "b", Duration::from_secs(6)) && chat.subscribe(1, "c", MOMENT));
+        assert!(chat.subscribe(1, "b", seconds(6)) && chat.subscribe(1, "c", MOMENT));
         assert!(!publishes || chat.post(0, "b", 1) == 0);
         chat.world.network.heal();
         assert_eq!(chat.events(LONG), ["1 lagged"][..usize::from(publishes)]);
@@ -199,7 +201,7 @@ fn entries_vanish_in_a_partition_and_return_when_it_heals() {
     assert_eq!(chat.events(LONG), ["0 -ada"]);
     chat.world.network.heal();
     assert_eq!(chat.events(LONG), ["0 +ada", "0 +bob"]);
-    chat.world.command(1, |engine, now| engine.leave_group(now, chat.groups[1]));
+    chat.world.leave_group(1, chat.groups[1]);
     join(&mut chat.world, 1);
     assert_eq!(chat.events(LONG), ["1 closed", "0 -ada", "0 -bob"]);
 }

@@ -2,14 +2,16 @@
 
 use std::time::Duration;
 
-use seafoam_proto::{Config, Event, NodeStatus};
-use seafoam_sim::World;
+use seafoam_proto::{Config, Event, NodeStatus, Stats};
+use seafoam_sim::{Cluster, World};
 
-pub fn seconds(count: u64) -> Duration {
+use crate::steps::Steps;
+
+pub const fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
-pub fn millis(count: u64) -> Duration {
+pub const fn millis(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
@@ -17,11 +19,58 @@ pub fn plain() -> Config {
     Config::new().insecure(true).listen_ip("10.0.0.0")
 }
 
-/// Starts `count` nodes and waits until all of them know each other.
-pub fn joined(seed: u64, config: Config, count: usize) -> World {
+pub fn encrypted() -> Config {
+    Config::new().listen_ip("10.0.0.0").keys("MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=")
+}
+
+/// Returns a configuration without encryption for even seeds, and one with it for odd ones.
+pub fn plain_or_encrypted(seed: u64) -> Config {
+    if seed.is_multiple_of(2) { plain() } else { encrypted() }
+}
+
+/// Returns a configuration without encryption, in which these nodes are the voters.
+pub fn listing(voters: impl IntoIterator<Item = usize>) -> Config {
+    plain().lighthouses(names_of(voters))
+}
+
+/// Returns the name of a node that was started without one.
+pub fn name_of(node: usize) -> String {
+    World::address(node).to_string()
+}
+
+pub fn names_of(nodes: impl IntoIterator<Item = usize>) -> Vec<String> {
+    nodes.into_iter().map(name_of).collect()
+}
+
+/// The inverse of [`name_of`].
+pub fn node_named(name: &str) -> usize {
+    (0..1000).find(|node| name_of(*node) == name).unwrap()
+}
+
+/// Returns the nodes `0..first`, and the others below `count`.
+pub fn split(count: usize, first: usize) -> (Vec<usize>, Vec<usize>) {
+    (0..count).partition(|node| *node < first)
+}
+
+/// Starts `count` nodes, and lets no time pass.
+pub fn started(seed: u64, config: Config, count: usize) -> World {
     let mut world = World::new(seed, config);
     world.start_many(count);
-    assert!(world.run_until(seconds(10), World::is_whole), "seed {seed}: never whole");
+    world
+}
+
+/// The same for nodes with disks.
+pub fn with_disks(seed: u64, config: Config, count: usize) -> World {
+    let mut world = World::new(seed, config);
+    world.give_disks();
+    world.start_many(count);
+    world
+}
+
+/// Starts `count` nodes and waits until all of them know each other.
+pub fn joined(seed: u64, config: Config, count: usize) -> World {
+    let mut world = started(seed, config, count);
+    world.wait_until_whole(seconds(10));
     world
 }
 
@@ -67,9 +116,37 @@ pub fn assert_repeats(config: &Config) {
     assert_ne!(run(1).0, run(2).0);
 }
 
+/// Kills one node of a cluster, and checks that each survivor reports that once within three seconds.
+pub fn assert_crash_is_reported(mut world: World) {
+    let last = world.nodes() - 1;
+    world.crash(last);
+    world.wait_until_dead(last, seconds(3));
+    assert_eq!(deaths(&world), last, "{world:?}: each survivor reports it once");
+}
+
+/// Restarts node 2 before any member can know of its crash, and waits until all list the new process.
+pub fn restart_unnoticed(world: &mut World) {
+    let name = name_of(2);
+    let before = world.view(0, &name).unwrap().generation;
+    world.crash(2);
+    world.run(millis(300));
+    world.restart(2, &[0]);
+    world.wait_until(seconds(1), |world| {
+        world.running().all(|by| world.view(by, &name).is_some_and(|node| node.generation > before))
+    });
+}
+
+/// Runs the world for a minute. Returns the datagrams and their bytes, per node and second.
+pub fn traffic(world: &mut World) -> (f64, f64) {
+    let (datagrams, bytes) = (world.datagrams, world.bytes);
+    world.run(seconds(60));
+    let rate = |total: u64| total as f64 / (world.nodes() as f64 * 60.0);
+    (rate(world.datagrams - datagrams), rate(world.bytes - bytes))
+}
+
 /// Returns the nodes that reported this status for node `of`, once for each event.
 pub fn status_events(world: &World, of: usize, status: NodeStatus) -> Vec<usize> {
-    let name = World::address(of).to_string();
+    let name = name_of(of);
     let wanted = |event: &Event| match event {
         Event::Status { node, status: seen, .. } => *node.name == *name && *seen == status,
         _ => false,
@@ -77,8 +154,34 @@ pub fn status_events(world: &World, of: usize, status: NodeStatus) -> Vec<usize>
     world.seen.iter().filter(|seen| wanted(&seen.event)).map(|seen| seen.by).collect()
 }
 
+pub fn is_death(event: &Event) -> bool {
+    matches!(event, Event::Status { status: NodeStatus::Dead, .. })
+}
+
 /// Returns the number of DEAD events at all nodes.
 pub fn deaths(world: &World) -> usize {
-    let dead = |event: &Event| matches!(event, Event::Status { status: NodeStatus::Dead, .. });
-    world.seen.iter().filter(|seen| dead(&seen.event)).count()
+    world.seen.iter().filter(|seen| is_death(&seen.event)).count()
+}
+
+/// Returns the broadcasts that a node received, in order.
+pub fn heard(world: &World, by: usize) -> Vec<String> {
+    let text = |event: &Event| match event {
+        Event::Broadcast { bytes, .. } => String::from_utf8(bytes.to_vec()).ok(),
+        _ => None,
+    };
+    world.events_at(by).filter_map(text).collect()
+}
+
+/// Returns the sum of a counter over all running nodes.
+pub fn total(world: &World, counter: fn(&Stats) -> u64) -> u64 {
+    world.running().map(|node| counter(&world.stats(node).unwrap())).sum()
+}
+
+pub fn has_leader(world: &World) -> bool {
+    world.leading().next().is_some()
+}
+
+/// Waits until a cluster has a leader.
+pub fn wait_for_leader(cluster: &mut Cluster, most: Duration) {
+    cluster.run_until(most, |cluster| cluster.leader().is_some()).unwrap();
 }

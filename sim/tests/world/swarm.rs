@@ -2,13 +2,14 @@
 //! violations.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use seafoam_proto::{Config, Event, Node, NodeStatus, Validity, ValidityState};
-use seafoam_proto::{Notice, Time};
+use seafoam_proto::{Event, Node, NodeStatus, Notice, Time, Validity, ValidityState};
 use seafoam_sim::checkers::{Checkers, Sent, payload};
 use seafoam_sim::swarm_options::Options;
 use seafoam_sim::{Happened, Happening, World, swarm};
+
+use crate::steps::Steps;
+use crate::support::{name_of, plain, seconds};
 
 /// Seeds that have revealed defects: members of other datacenters that stayed listed forever
 /// (2004503 to 2010243, 2013476), reports of a member with an older clock about a newer process, a
@@ -61,11 +62,11 @@ struct Made {
 }
 
 fn made() -> Made {
-    let mut world = World::new(1, Config::new().insecure(true).listen_ip("10.0.0.0"));
+    let mut world = World::new(1, plain());
     world.watch();
     world.start_many(4);
-    assert!(world.run_until(Duration::from_secs(10), World::is_whole));
-    world.run(Duration::from_secs(3));
+    world.wait_until_whole(seconds(10));
+    world.run(seconds(3));
     let mut checkers = Checkers::all();
     checkers.facts.datagram_bytes = 1200;
     checkers.facts.fair = true;
@@ -79,7 +80,7 @@ fn made() -> Made {
 
 impl Made {
     fn node(&self, of: usize) -> Node {
-        self.world.view(0, &World::address(of).to_string()).unwrap().clone()
+        self.world.view(0, &name_of(of)).unwrap().clone()
     }
 
     fn happens(&mut self, by: usize, what: Happening) {
@@ -227,7 +228,7 @@ fn the_checkers_detect_wrong_tables_sizes_and_validity() {
     assert_eq!(made.found(), ["tags"]);
 
     let mut made = self::made();
-    let name = World::address(3).to_string();
+    let name = name_of(3);
     made.world.command(1, |engine, now| drop(engine.remove_node(now, &name)));
     made.checkers.conclude(&made.world);
     assert!(made.found().contains(&"agreement"), "{:?}", made.found());

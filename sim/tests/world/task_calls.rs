@@ -7,7 +7,8 @@ use seafoam_proto::unstable::{EngineExt, Finding, RunId, RunStatus};
 use seafoam_proto::{Config, Result};
 use seafoam_sim::World;
 
-use crate::support::{millis, plain, seconds};
+use crate::steps::Steps;
+use crate::support::{listing, millis, plain, seconds, started};
 
 /// A call for a task or lock.
 #[derive(Clone, Copy)]
@@ -18,28 +19,33 @@ pub struct Call {
 
 impl Call {
     pub fn lock(world: &mut World, node: usize, name: &str, options: LockOptions) -> Self {
-        let id = world.command(node, |engine, now| engine.begin_lock(now, name, options));
-        Self { node, id: id.unwrap().unwrap() }
+        Self { node, id: world.call(node, |engine, now| engine.begin_lock(now, name, options)) }
     }
 
     pub fn task(world: &mut World, node: usize, name: &str) -> Self {
         let options = TaskOptions::default();
-        let id = world.command(node, |engine, now| engine.begin_task(now, name, None, options));
-        Self { node, id: id.unwrap().unwrap() }
+        Self {
+            node,
+            id: world.call(node, |engine, now| engine.begin_task(now, name, None, options)),
+        }
     }
 
     pub fn waiter(world: &mut World, node: usize, name: &str, wait: Option<Duration>) -> Self {
-        let id =
-            world.command(node, |engine, now| engine.begin_waiting_lock(now, name, leased(), wait));
-        Self { node, id: id.unwrap().unwrap() }
+        Self {
+            node,
+            id: world
+                .call(node, |engine, now| engine.begin_waiting_lock(now, name, leased(), wait)),
+        }
     }
 
     /// Calls an occurrence of the task "report".
     pub fn report(world: &mut World, node: usize, scheduled: u64, options: TaskOptions) -> Self {
-        let id = world.command(node, |engine, now| {
-            engine.begin_task(now, "report", Some(scheduled), options)
-        });
-        Self { node, id: id.unwrap().unwrap() }
+        Self {
+            node,
+            id: world.call(node, |engine, now| {
+                engine.begin_task(now, "report", Some(scheduled), options)
+            }),
+        }
     }
 
     pub fn end(self, world: &mut World, failure: Option<&str>) {
@@ -102,17 +108,20 @@ pub fn store() -> Config {
     plain().arbiter("custom")
 }
 
+pub fn postgres() -> Config {
+    plain().arbiter("postgres://database.invalid/shop")
+}
+
 pub fn kubernetes() -> Config {
     plain().arbiter("kubernetes").defaults("0.3")
 }
 
 pub fn voters() -> Config {
-    plain().lighthouses(Vec::from_iter((0..3).map(|node| World::address(node).to_string())))
+    listing(0..3)
 }
 
 pub fn running(config: Config, count: usize) -> World {
-    let mut world = World::new(1, config);
-    world.start_many(count);
+    let mut world = started(1, config, count);
     world.run(seconds(20));
     world
 }

@@ -3,9 +3,10 @@
 
 use seafoam_proto::api::task::{Overlap, TaskOptions};
 use seafoam_proto::unstable::{EngineExt, Finding, RunStatus};
-use seafoam_proto::{Engine, ErrorCode, Result, Time};
+use seafoam_proto::{ErrorCode, Result, Time};
 use seafoam_sim::World;
 
+use crate::steps::Steps;
 use crate::support::{millis, plain, seconds};
 use crate::task_calls::{Call, finding, running, store, voters};
 
@@ -70,7 +71,7 @@ fn a_call_after_the_grace_period_takes_part_in_the_retries() {
         let late = Call::report(world, 0, scheduled, retried());
         world.run(seconds(30));
         let began = world.now;
-        world.command(1, Engine::leave);
+        world.leave(1);
         late.held(world);
         assert!(world.now.since(began) < seconds(20), "a leave shortens a long lease");
     }
@@ -82,7 +83,7 @@ fn a_call_that_stops_waiting_for_a_retry_fails() {
     let (_, scheduled) = start_run(world, retried());
     let [stays, leaves] = [0, 2].map(|node| Call::report(world, node, scheduled, retried()));
     world.run(seconds(1));
-    world.command(2, Engine::leave);
+    world.leave(2);
     assert_eq!(leaves.acquire(world).unwrap_err().code(), ErrorCode::Closed);
     world.store().down_until = Time::NEVER;
     world.run(seconds(3590));
@@ -96,7 +97,7 @@ fn with_earlier_defaults_a_leave_ends_the_wait_for_a_retry_without_an_error() {
     let (_, scheduled) = start_run(world, retried());
     let standby = Call::report(world, 0, scheduled, retried());
     world.run(seconds(1));
-    world.command(0, Engine::leave);
+    world.leave(0);
     assert_eq!(standby.acquire(world), Ok(None));
 }
 

@@ -1,19 +1,14 @@
 //! Watch connections: a killed process is detected at once, and a lost connection harms nobody.
 
-use crate::support::{cluster, in_some_phase, millis, plain, seconds, status_events, whole};
-use seafoam_proto::{NodeStatus, Stats};
+use crate::steps::Steps;
+use crate::support::{
+    cluster, in_some_phase, millis, plain, seconds, started, status_events, total, whole,
+};
+use seafoam_proto::NodeStatus;
 use seafoam_sim::World;
-
-fn total(world: &World, field: fn(&Stats) -> u64) -> u64 {
-    world.running().map(|node| field(&world.stats(node).unwrap())).sum()
-}
 
 fn is_ring(world: &World) -> bool {
     world.running().all(|node| world.watchers(node).len() == 2)
-}
-
-fn is_dead_everywhere(world: &World, victim: usize) -> bool {
-    world.running().all(|by| world.status(victim, by) == Some(NodeStatus::Dead))
 }
 
 #[test]
@@ -22,7 +17,7 @@ fn all_members_report_a_killed_process_within_400_ms() {
         let mut world = in_some_phase(seed + seed / 4, count);
         assert!(is_ring(&world), "seed {seed}");
         world.crash(1);
-        assert!(world.run_until(millis(400), |it| is_dead_everywhere(it, 1)), "seed {seed}");
+        world.wait_until_dead(1, millis(400));
     }
 }
 
@@ -45,7 +40,7 @@ fn a_reset_costs_neither_a_suspicion_nor_a_tcp_probe() {
         world.run(seconds(1));
     }
     assert_eq!(total(&world, |stats| stats.suspicions_raised + stats.knocks_sent), 0);
-    assert!(world.run_until(seconds(60), is_ring));
+    world.wait_until(seconds(60), is_ring);
 }
 
 #[test]
@@ -78,7 +73,7 @@ fn a_member_that_leaves_is_not_suspected_by_neighbours_that_miss_its_datagrams()
     let mut world = cluster(3, 10);
     let neighbours = world.watchers(5);
     neighbours.iter().for_each(|node| world.network.close_udp(*node, true));
-    world.command(5, |engine, now| engine.leave(now));
+    world.leave(5);
     world.run(millis(5));
     world.crash(5);
     world.run(millis(50));
@@ -89,8 +84,7 @@ fn a_member_that_leaves_is_not_suspected_by_neighbours_that_miss_its_datagrams()
 
 #[test]
 fn released_nodes_and_other_datacenters_get_no_connections() {
-    let mut world = World::new(4, plain().datacenter(1));
-    world.start_many(6);
+    let mut world = started(4, plain().datacenter(1), 6);
     world.command(2, |engine, _| engine.disable_heartbeats());
     world.configure(plain().datacenter(2));
     world.start_many(3);

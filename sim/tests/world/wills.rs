@@ -11,16 +11,14 @@ use seafoam_proto::wire::{Carrier, Message, Packet};
 use seafoam_proto::{Config, Engine, LocalNode, Time, limits};
 use seafoam_sim::World;
 
+use crate::steps::Steps;
+use crate::support::{listing, millis, name_of, seconds, total};
+
 const NODES: usize = 6;
 const KEYS: usize = 40;
 /// Shorter than the rest of any lease or permit at the moment of a crash.
-const SOON: Duration = Duration::from_millis(900);
-const LONG: Duration = Duration::from_secs(15);
-
-fn config() -> Config {
-    let voters: Vec<_> = (0..3).map(|node| World::address(node).to_string()).collect();
-    Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(voters)
-}
+const SOON: Duration = millis(900);
+const LONG: Duration = seconds(15);
 
 /// Returns a cluster at rest, and its leader.
 fn led(seed: u64, config: Config, per_machine: usize) -> (World, usize) {
@@ -29,7 +27,7 @@ fn led(seed: u64, config: Config, per_machine: usize) -> (World, usize) {
     world.watch_election();
     world.start_many(NODES);
     world.run(LONG);
-    let (leader, _) = world.leading().next().unwrap();
+    let leader = world.leader();
     (world, leader)
 }
 
@@ -38,7 +36,7 @@ fn is_succeeded_within(world: &mut World, leader: usize, span: Duration) -> bool
 }
 
 fn executed(world: &World) -> u64 {
-    world.running().map(|node| world.stats(node).unwrap().wills_executed).sum()
+    total(world, |stats| stats.wills_executed)
 }
 
 /// Lets all nodes share keys exclusively. Returns a function that lists the keys of a node.
@@ -60,7 +58,7 @@ fn share(world: &mut World) -> impl Fn(&World, usize) -> Vec<Arc<str>> + use<> {
 #[test]
 fn a_killed_leader_is_succeeded_at_once_if_it_has_a_custodian() {
     for seed in 0..4 {
-        let (mut world, leader) = led(seed, config(), 2);
+        let (mut world, leader) = led(seed, listing(0..3), 2);
         let with_will: Vec<_> = (0..NODES).filter(|it| world.witness_of(*it).is_some()).collect();
         assert_eq!(with_will, [leader], "the others neither lead nor work");
         assert_eq!(world.stats(leader).unwrap().will_deposited, 1);
@@ -72,7 +70,7 @@ fn a_killed_leader_is_succeeded_at_once_if_it_has_a_custodian() {
 
 #[test]
 fn the_lease_decides_for_a_lone_leader_and_if_wills_are_off() {
-    for (config, per_machine) in [(config(), 1), (config().last_will(false), 2)] {
+    for (config, per_machine) in [(listing(0..3), 1), (listing(0..3).last_will(false), 2)] {
         let (mut world, leader) = led(1, config, per_machine);
         assert_eq!(world.stats(leader).unwrap().will_deposited, 0);
         world.crash(leader);
@@ -83,7 +81,7 @@ fn the_lease_decides_for_a_lone_leader_and_if_wills_are_off() {
 
 #[test]
 fn a_pause_executes_no_will() {
-    let (mut world, leader) = led(1, config(), 2);
+    let (mut world, leader) = led(1, listing(0..3), 2);
     world.pause(leader, LONG);
     assert!(is_succeeded_within(&mut world, leader, LONG));
     world.run(LONG);
@@ -92,7 +90,7 @@ fn a_pause_executes_no_will() {
 
 #[test]
 fn the_checks_find_a_will_that_is_executed_too_early() {
-    let (mut world, leader) = led(1, config(), 2);
+    let (mut world, leader) = led(1, listing(0..3), 2);
     world.pause(leader, LONG);
     world.feign_end(leader);
     world.run(SOON);
@@ -103,7 +101,7 @@ fn the_checks_find_a_will_that_is_executed_too_early() {
 #[test]
 fn a_custodian_that_ends_or_hangs_is_replaced() {
     for hangs in [false, true] {
-        let (mut world, leader) = led(2, config(), NODES);
+        let (mut world, leader) = led(2, listing(0..3), NODES);
         let first = world.witness_of(leader).unwrap();
         if hangs {
             world.pause(first, LONG);
@@ -125,32 +123,32 @@ fn a_custodian_that_ends_or_hangs_is_replaced() {
 
 #[test]
 fn a_will_is_repeated_until_it_arrives() {
-    let (mut world, leader) = led(3, config(), 2);
+    let (mut world, leader) = led(3, listing(0..3), 2);
     world.network.loss_permille = 1000;
     world.crash(leader);
-    world.run(Duration::from_millis(100));
+    world.run(millis(100));
     world.network.loss_permille = 0;
     assert!(is_succeeded_within(&mut world, leader, SOON));
 }
 
 #[test]
 fn a_late_will_leaves_the_lease_of_a_restarted_process_alone() {
-    let (mut world, leader) = led(1, config(), 2);
+    let (mut world, leader) = led(1, listing(0..3), 2);
     let custodian = world.witness_of(leader).unwrap();
     world.pause(custodian, LONG);
-    world.configure(config().leader_priority(9_u8));
+    world.configure(listing(0..3).leader_priority(9_u8));
     world.restart(leader, &[(leader + 2) % NODES]);
-    assert!(world.run_until(LONG, |world| world.leads(leader).is_some()));
+    world.wait_until(LONG, |world| world.leads(leader).is_some());
     let term = world.leads(leader);
     world.run(2 * LONG);
     assert_eq!((executed(&world), world.leads(leader)), (1, term));
-    assert!(world.leader_violations().is_empty());
+    world.assert_sound_leaders();
 }
 
 #[test]
 fn the_keys_of_a_killed_worker_or_leader_move_at_once() {
     for kills_leader in [false, true] {
-        let (mut world, leader) = led(4, config(), 2);
+        let (mut world, leader) = led(4, listing(0..3), 2);
         let keys_of = share(&mut world);
         let victim = if kills_leader { leader } else { (leader + 1) % NODES };
         assert!(!keys_of(&world, victim).is_empty());
@@ -171,7 +169,7 @@ fn custodian(key: u8, instance: u64, place: &str) -> Engine {
 }
 
 fn sealed(key: u8) -> Config {
-    config().insecure(false).keys(KeyList(vec![Key::new([key; 32]).unwrap()]))
+    listing(0..3).insecure(false).keys(KeyList(vec![Key::new([key; 32]).unwrap()]))
 }
 
 #[test]
@@ -180,7 +178,7 @@ fn with_keys_only_the_intended_custodian_accepts_a_will() {
     let given = world.command(leader, |engine, now| {
         engine.enable_wills("here").unwrap();
         engine.want_job(now, "mailer", true).unwrap();
-        let later = now + Duration::from_millis(50);
+        let later = now + millis(50);
         engine.handle_timeout(later);
         let Some(WillAction::Connect(names)) = engine.poll_will(later) else { return None };
         assert!(names.len() <= limits::WITNESSES_TRIED);
@@ -190,7 +188,7 @@ fn with_keys_only_the_intended_custodian_accepts_a_will() {
     });
     let (names, frame) = given.flatten().unwrap();
     let engine = world.engine(leader).unwrap();
-    let instances = (0..NODES).map(|node| engine.record_of(&World::address(node).to_string()));
+    let instances = (0..NODES).map(|node| engine.record_of(&name_of(node)));
     let mut instances = instances.map(|record| record.unwrap().identity.instance);
     let is_first = |it: &u64| custodian(1, *it, "").enable_wills("here").as_ref() == names.first();
     let instance = instances.find(is_first).unwrap();
@@ -214,14 +212,14 @@ fn with_keys_only_the_intended_custodian_accepts_a_will() {
 
 #[test]
 fn a_custodian_repeats_a_limited_number_of_wills() {
-    let (mut world, _) = led(1, config(), 2);
+    let (mut world, _) = led(1, listing(0..3), 2);
     world.network.loss_permille = 1000;
     for short_id in 1..=2 * limits::WILLS as u32 {
         let will = Will { owner: Default::default(), short_id, note: Vec::new() };
         world.command(5, |engine, now| engine.execute_will(now, will));
     }
     world.record();
-    world.run(Duration::from_millis(100));
+    world.run(millis(100));
     let mut repeated = BTreeSet::new();
     for (_, _, bytes) in world.recorded() {
         let packet = Packet::decode(bytes, cluster_tag("seafoam"), Carrier::Datagram).unwrap();

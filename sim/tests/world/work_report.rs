@@ -7,7 +7,7 @@ use seafoam_proto::{ErrorCode, GroupEvent, LogLevel, WorkQuery, WorkReport, limi
 use seafoam_sim::cluster::Group;
 use seafoam_sim::{Cluster, Options};
 
-use crate::support::{millis, seconds};
+use crate::support::{millis, seconds, wait_for_leader};
 
 /// Three voters that do no work, and three workers.
 const WORKERS: [&str; 3] = ["n3", "n4", "n5"];
@@ -22,7 +22,7 @@ fn start() -> (Cluster, [Group; 3]) {
         options = options.node(name, seafoam_proto::Config::new().leader_eligible(false));
     }
     let mut cluster = Cluster::start(options).unwrap();
-    cluster.run_until(seconds(20), |cluster| cluster.leader().is_some()).unwrap();
+    wait_for_leader(&mut cluster, seconds(20));
     let groups = WORKERS.map(|node| cluster.join_group(node, "feeds", false).unwrap());
     (cluster, groups)
 }
@@ -190,7 +190,7 @@ fn work_waits_for_a_leader_and_for_the_permits_of_its_predecessor() {
     for voter in ["n0", "n1", "n2"] {
         cluster.restart(voter, None).unwrap();
     }
-    cluster.run_until(seconds(30), |cluster| cluster.leader().is_some()).unwrap();
+    wait_for_leader(&mut cluster, seconds(30));
     cluster.advance(seconds(2));
     let report = survey(&mut cluster);
     let (kind, message) = reason(&report.groups[0]);

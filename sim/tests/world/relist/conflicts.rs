@@ -1,31 +1,18 @@
 //! Nodes that were configured with different voter lists.
 
-use super::{led, millis, next_leader, sound};
-use crate::support::{plain, seconds};
+use super::{change, led, sound};
+use crate::steps::Steps;
+use crate::support::{has_leader, listing, millis, name_of, plain, seconds, started};
+use seafoam_proto::Engine;
 use seafoam_proto::unstable::{EngineExt, VoteState, VoterReport};
-use seafoam_proto::{Config, Engine};
 use seafoam_sim::World;
-
-fn listing(voters: &[usize]) -> Config {
-    let list: Vec<_> = voters.iter().map(|node| World::address(*node).to_string()).collect();
-    plain().lighthouses(list)
-}
-
-fn name(node: usize) -> String {
-    World::address(node).to_string()
-}
 
 /// Starts `count` nodes without disks, of which the first three vote, and waits for a leader.
 fn three_voters(seed: u64, count: usize) -> World {
-    let mut world = World::new(seed, listing(&[0, 1, 2]));
-    world.start_many(count);
-    assert!(world.run_until(seconds(20), has_leader), "seed {seed}");
+    let mut world = started(seed, listing([0, 1, 2]), count);
+    world.wait_for_leader(seconds(20));
     world.run(seconds(2));
     world
-}
-
-fn has_leader(world: &World) -> bool {
-    world.leading().next().is_some()
 }
 
 fn conflict(world: &World, node: usize) -> Option<String> {
@@ -34,7 +21,7 @@ fn conflict(world: &World, node: usize) -> Option<String> {
 
 fn report(world: &mut World, node: usize) -> VoterReport {
     world.command(node, |engine, now| engine.survey_voters(now)).unwrap();
-    assert!(world.run_until(seconds(2), |world| !world.engine(node).unwrap().awaits_voters()));
+    world.wait_until(seconds(2), |world| !world.engine(node).unwrap().awaits_voters());
     world.command(node, |engine, now| engine.voter_report(now)).flatten().unwrap()
 }
 
@@ -48,7 +35,7 @@ fn a_replaced_voter_stops_both_lists_until_the_restarts_are_complete() {
         let what = format!("seed {seed}");
         let mut world = three_voters(seed, 5);
         world.network.loss_permille = 30;
-        world.configure(listing(&[0, 1, 3]));
+        world.configure(listing([0, 1, 3]));
         world.restart(3, &[0]);
         world.run(seconds(8));
         assert!(has_leader(&world), "{what}: one voter of the new list is no majority");
@@ -58,7 +45,7 @@ fn a_replaced_voter_stops_both_lists_until_the_restarts_are_complete() {
         for node in 0..5 {
             let text = conflict(&world, node).unwrap();
             for last in [2, 3] {
-                let list = format!("[{}, {}, {}]", name(0), name(1), name(last));
+                let list = format!("[{}, {}, {}]", name_of(0), name_of(1), name_of(last));
                 assert!(text.contains(&list), "{what}: {text}");
             }
         }
@@ -78,7 +65,7 @@ fn rolling_updates_to_any_list_at_any_pace_never_give_two_leaders() {
     for (seed, list) in (0..36).zip(lists.into_iter().cycle()) {
         let what = format!("seed {seed}, {list:?}");
         let mut world = three_voters(seed, 5);
-        world.configure(listing(list));
+        world.configure(listing(list.to_vec()));
         let pause = millis([0, 300, 1500, 2900, 3300, 8000][usize::try_from(seed / 6).unwrap()]);
         for node in (0..5).rev() {
             world.restart(node, &[(node + 1) % 5, (node + 4) % 5]);
@@ -94,7 +81,7 @@ fn rolling_updates_to_any_list_at_any_pace_never_give_two_leaders() {
 #[test]
 fn one_more_name_in_the_configuration_is_no_conflict() {
     let mut world = three_voters(1, 4);
-    world.configure(listing(&[0, 1, 2, 3]));
+    world.configure(listing([0, 1, 2, 3]));
     for node in (0..4).rev() {
         world.restart(node, &[(node + 1) % 4]);
         world.run(seconds(8));
@@ -111,7 +98,7 @@ fn one_more_name_in_the_configuration_is_no_conflict() {
 fn replicas_that_name_only_themselves_do_not_lead() {
     let mut world = World::new(1, plain());
     for node in 0..3 {
-        world.configure(listing(&[node]));
+        world.configure(listing([node]));
         world.start(&[0]);
     }
     world.run(seconds(30));
@@ -119,7 +106,7 @@ fn replicas_that_name_only_themselves_do_not_lead() {
     assert!((0..3).all(|node| conflict(&world, node).is_some()));
     world.crash(1);
     world.crash(2);
-    assert!(world.run_until(seconds(20), has_leader));
+    world.wait_for_leader(seconds(20));
 }
 
 #[test]
@@ -129,8 +116,8 @@ fn a_stray_member_with_a_wrong_list_stops_only_itself() {
     {
         let what = format!("seed {seed}, {list:?}");
         let mut world = three_voters(seed, 4);
-        let (leader, _) = world.leading().next().unwrap();
-        world.configure(listing(list));
+        let leader = world.leader();
+        world.configure(listing(list.to_vec()));
         let stray = world.start(&[0]);
         world.run(seconds(20));
         assert!(conflict(&world, stray).is_some(), "{what}");
@@ -140,7 +127,7 @@ fn a_stray_member_with_a_wrong_list_stops_only_itself() {
         assert_eq!(world.tenures().len(), 1, "{what}: {:?}", world.tenures());
         assert!(has_leader(&world), "{what}");
         let seen = report(&mut world, 3);
-        assert_eq!(seen.other_lists[0].members, [name(stray).into()], "{what}");
+        assert_eq!(seen.other_lists[0].members, [name_of(stray).into()], "{what}");
         assert_eq!((seen.conflict, seen.obstacle), (None, None), "{what}");
     }
 }
@@ -151,11 +138,9 @@ fn a_change_at_run_time_is_neither_a_conflict_nor_counted() {
         let (mut world, mut leader) = led(seed, 8);
         world.network.loss_permille = 30;
         for list in [&[0, 1, 2, 3][..], &[1, 2, 3]] {
-            let term = super::last_term(&world);
-            world.relist(leader, list).unwrap();
-            next_leader(&mut world, term, "changed");
+            change(&mut world, leader, list, "changed");
             world.run(seconds(6));
-            (leader, _) = world.leading().next().unwrap();
+            leader = world.leader();
         }
         for node in 0..8 {
             assert_eq!(conflict(&world, node), None, "seed {seed}");
@@ -205,7 +190,7 @@ fn a_cluster_at_rest_sends_nothing_about_lists() {
     world.run(seconds(10));
     world.record();
     world.run(seconds(60));
-    let list = format!("{},{}", name(0), name(1));
+    let list = format!("{},{}", name_of(0), name_of(1));
     let has_list = |bytes: &[u8]| bytes.windows(list.len()).any(|it| it == list.as_bytes());
     let sent = |world: &World| world.recorded().iter().filter(|it| has_list(&it.2)).count();
     assert_eq!(sent(&world), 0);
@@ -216,13 +201,13 @@ fn a_cluster_at_rest_sends_nothing_about_lists() {
 #[test]
 fn a_stray_voter_that_checks_its_name_or_leaves_does_not_depose_the_leader() {
     let mut world = three_voters(1, 4);
-    world.configure(listing(&[4]));
+    world.configure(listing([4]));
     let stray = world.start(&[0]);
     world.command(stray, |engine, now| engine.set_name_doubt(now, Some("not yet".into())));
     world.run(seconds(1));
     world.command(stray, |engine, now| engine.set_name_doubt(now, None));
     world.run(seconds(10));
-    world.command(stray, |engine, now| engine.leave(now));
+    world.leave(stray);
     world.run(seconds(10));
     assert!(has_leader(&world) && world.tenures().len() == 1, "{:?}", world.tenures());
 }
@@ -230,12 +215,12 @@ fn a_stray_voter_that_checks_its_name_or_leaves_does_not_depose_the_leader() {
 #[test]
 fn no_claim_is_decided_while_both_lists_have_a_majority() {
     let (mut world, _) = led(1, 5);
-    world.configure(listing(&[0, 1, 2, 3, 4]));
+    world.configure(listing([0, 1, 2, 3, 4]));
     [3, 4, 2].into_iter().for_each(|node| world.restart(node, &[0]));
     world.run(seconds(8));
     for node in [0, 4] {
         let times = (seconds(60), seconds(3));
-        world.command(node, |engine, now| engine.claim(now, "task", times, 1)).unwrap().unwrap();
+        world.call(node, |engine, now| engine.claim(now, "task", times, 1));
     }
     world.run(seconds(5));
     assert_eq!(world.claimed.len(), 2);
@@ -248,7 +233,7 @@ fn no_claim_is_decided_while_both_lists_have_a_majority() {
 fn datacenters_with_lists_of_their_own_keep_their_leaders_but_decide_no_claims() {
     let mut world = World::new(1, plain());
     for node in 0..2_u8 {
-        let list = vec![format!("{}@{node}", name(node.into()))];
+        let list = vec![format!("{}@{node}", name_of(node.into()))];
         let mut config = plain().lighthouses(list).datacenter(node);
         config.set("leader_scope", "datacenter").unwrap();
         world.configure(config);

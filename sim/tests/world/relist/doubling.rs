@@ -3,22 +3,21 @@
 use seafoam_proto::Config;
 use seafoam_sim::World;
 
-use super::{config, last_term, next_leader, sound};
-use crate::support::seconds;
+use super::{last_term, next_leader, sound};
+use crate::steps::Steps;
+use crate::support::{listing, seconds, with_disks};
 
 /// Returns whether the node wins, or `None` if nobody decides.
 fn claim(world: &mut World, node: usize, name: &str) -> Option<bool> {
     let times = (seconds(3600), seconds(10));
-    world.command(node, |engine, now| engine.claim(now, name, times, 1)).unwrap().unwrap();
+    world.call(node, |engine, now| engine.claim(now, name, times, 1));
     world.run(seconds(11));
     let (_, result) = std::mem::take(&mut world.claimed).into_iter().next().unwrap();
     result.ok()
 }
 
-fn started(config: Config, nodes: usize) -> World {
-    let mut world = World::new(1, config);
-    world.give_disks();
-    world.start_many(nodes);
+fn settled(config: Config, nodes: usize) -> World {
+    let mut world = with_disks(1, config, nodes);
     world.run(seconds(10));
     world
 }
@@ -29,10 +28,10 @@ fn terms_and_claims_survive_a_list_that_doubles() {
         // With the earlier defaults, the new voters must have met an old one.
         for (defaults, overlap) in [("0.2", 5), ("0.3", 5), ("0.3", 0)] {
             let what = &format!("{before} to {after} voters, {defaults}, {overlap} s together");
-            let world = &mut started(config(before), before);
+            let world = &mut settled(listing(0..before), before);
             assert_eq!(claim(world, 0, "old"), Some(true));
             let term = last_term(world);
-            world.configure(config(after).defaults(defaults));
+            world.configure(listing(0..after).defaults(defaults));
             (before..after).for_each(|_| _ = world.start(&[0, before]));
             world.run(seconds(overlap));
             (0..before).for_each(|node| world.crash(node));
@@ -50,12 +49,12 @@ fn terms_and_claims_survive_a_list_that_doubles() {
 
 #[test]
 fn new_voters_wait_for_the_lease_of_the_earlier_list() {
-    let world = &mut started(config(1).leader_eligible(false), 3);
-    world.configure(config(1));
+    let world = &mut settled(listing(0..1).leader_eligible(false), 3);
+    world.configure(listing(0..1));
     let leader = world.start(&[0]);
     next_leader(world, 0, "one voter");
     world.network.partition(&[1, 2], &[0, leader]);
-    world.configure(config(3));
+    world.configure(listing(0..3));
     world.restart(1, &[2]);
     world.restart(2, &[1]);
     world.run(seconds(10));
@@ -70,7 +69,7 @@ fn new_voters_wait_for_the_lease_of_the_earlier_list() {
 #[test]
 fn with_the_new_defaults_a_voter_that_lost_its_disk_waits_for_the_one_that_has_the_claim() {
     for (defaults, second_result) in [("0.2", Some(true)), ("0.3", None)] {
-        let world = &mut started(config(3).defaults(defaults), 3);
+        let world = &mut settled(listing(0..3).defaults(defaults), 3);
         world.crash(2);
         assert_eq!(claim(world, 0, "job"), Some(true), "the first claim needs only a majority");
         world.crash(0);
