@@ -177,6 +177,11 @@ impl Network {
         self.cuts.insert((from, to));
     }
 
+    /// Loses this many of a thousand datagrams and TCP segments.
+    pub(crate) const fn lose(&mut self, permille: u64) {
+        (self.loss_permille, self.stream_loss_permille) = (permille, permille);
+    }
+
     /// Drops the datagrams from one node to another.
     pub fn cut_udp(&mut self, from: usize, to: usize) {
         self.udp_cuts.insert((from, to));
@@ -388,7 +393,7 @@ impl Network {
         let far = self.far_delay.filter(|_| self.is_far(from, to));
         let mut delay = far.unwrap_or(self.delay).draw(&mut self.random);
         if self.reorder_permille > 0 && self.random.chance(self.reorder_permille) {
-            delay += self.random.span(Duration::ZERO, self.reorder_by);
+            delay += self.random.up_to(self.reorder_by);
         }
         let clog = if self.clogs.is_empty() { None } else { self.clogs.get(&(from, to)) };
         clog.map_or(delay, |until| delay + until.since(now))

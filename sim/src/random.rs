@@ -46,6 +46,17 @@ impl Random {
         items.get(self.place(items.len()))
     }
 
+    /// Returns a random one of these values. There must be at least one.
+    #[cfg(feature = "command")]
+    pub(crate) fn one_of<T: Copy>(&mut self, values: &[T]) -> T {
+        values[self.place(values.len())]
+    }
+
+    /// Returns a duration of at most `most`, uniformly distributed.
+    pub(crate) fn up_to(&mut self, most: Duration) -> Duration {
+        self.span(Duration::ZERO, most)
+    }
+
     /// Shuffles the items.
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
@@ -61,7 +72,6 @@ impl Random {
     }
 
     /// Returns a number above 0 and below 1, uniformly distributed.
-    #[allow(clippy::cast_precision_loss)] // 53 bits fit
     pub fn unit(&mut self) -> f64 {
         ((self.bits() >> 11) as f64 + 0.5) / (1_u64 << 53) as f64
     }

@@ -185,6 +185,15 @@ impl World {
         SocketAddr::from(([10, a, b, c], 7000))
     }
 
+    /// Returns the name of a node that was started without one.
+    pub(crate) fn name(node: usize) -> String {
+        Self::address(node).to_string()
+    }
+
+    pub(crate) fn names(nodes: impl IntoIterator<Item = usize>) -> Vec<String> {
+        nodes.into_iter().map(Self::name).collect()
+    }
+
     /// Returns the current address of a node's host.
     #[must_use]
     pub fn current_address(&self, node: usize) -> SocketAddr {
@@ -265,8 +274,7 @@ impl World {
     /// Starts a node again, without the state of its previous process. A running process is killed
     /// first.
     pub fn restart(&mut self, node: usize, seeds: &[usize]) {
-        let address = Self::address(node);
-        self.start_as(node, &address.to_string(), seeds);
+        self.start_as(node, &Self::name(node), seeds);
     }
 
     /// Starts a node under the given name. A running process is killed first.
@@ -447,10 +455,9 @@ impl World {
     /// Passes the wall clock to an engine, as the runtime does. NTP keeps its offset constant.
     #[cfg(feature = "command")]
     pub(crate) fn follow_wall_clock(&mut self, node: usize) {
-        let wall_millis = self.wall_millis();
+        let wall_millis = self.wall_millis_of(node);
         let host = &mut self.hosts[node];
         if let Some(engine) = &mut host.engine {
-            let wall_millis = wall_millis.saturating_add_signed(host.wall_offset_millis);
             engine.set_wall_clock(host.clock.at(self.now), wall_millis * 1000 + self.now.0 % 1000);
         }
     }
@@ -524,7 +531,7 @@ impl World {
     /// listed.
     #[must_use]
     pub fn status(&self, of: usize, by: usize) -> Option<NodeStatus> {
-        self.hosts.get(by)?.status(&Self::address(of).to_string(), of)
+        self.hosts.get(by)?.status(&Self::name(of), of)
     }
 
     /// Returns the entry for `name` in the member table of node `by`, or `None` if it is not
@@ -557,6 +564,12 @@ impl World {
         self.hosts.iter().enumerate().filter_map(runs)
     }
 
+    /// Returns the numbers of the hosts without a process.
+    #[cfg(feature = "command")]
+    pub(crate) fn stopped(&self) -> Vec<usize> {
+        (0..self.nodes()).filter(|node| !self.runs(*node)).collect()
+    }
+
     /// Returns true if a node is running.
     #[must_use]
     pub fn runs(&self, node: usize) -> bool {
@@ -569,8 +582,8 @@ impl World {
     /// This compares only counters, so it is cheap enough to be called at every step.
     #[must_use]
     pub fn is_counted(&self) -> bool {
-        let hosts = self.hosts.iter().filter(|host| host.engine.is_some());
-        hosts.into_iter().all(|host| host.healthy == self.running && host.alive == self.running)
+        let mut hosts = self.hosts.iter().filter(|host| host.engine.is_some());
+        hosts.all(|host| host.healthy == self.running && host.alive == self.running)
     }
 
     /// Returns true if the healthy members in the table of every running node are exactly the
@@ -581,8 +594,7 @@ impl World {
         if !self.is_counted() {
             return false;
         }
-        let running: Vec<_> =
-            self.running().map(|of| (of, Self::address(of).to_string())).collect();
+        let running: Vec<_> = self.running().map(|of| (of, Self::name(of))).collect();
         let lists =
             |host: &Host, of: usize, name: &str| host.status(name, of) == Some(NodeStatus::Alive);
         let mut hosts = self.hosts.iter().filter(|host| host.engine.is_some());
@@ -593,6 +605,17 @@ impl World {
     #[must_use]
     pub fn wall_millis(&self) -> u64 {
         WALL_MILLIS + self.now.millis()
+    }
+
+    /// Returns the wall clock of a node's host.
+    #[cfg(feature = "command")]
+    pub(crate) fn wall_millis_of(&self, node: usize) -> u64 {
+        self.wall_millis().saturating_add_signed(self.hosts[node].wall_offset_millis)
+    }
+
+    /// Returns the current time of a node's own clock.
+    pub(crate) fn clock_of(&self, node: usize) -> Time {
+        self.hosts.get(node).map_or(Time::ZERO, |host| host.clock.at(self.now))
     }
 
     /// Returns a hash of all packets, events and changes of member tables so far, with their times.

@@ -243,9 +243,7 @@ impl Cluster {
     /// # Errors
     /// `unknown_node`, `closed`.
     pub fn validity(&self, node: &str) -> Result<Arc<Validity>> {
-        let number = self.runs(node)?;
-        let engine = self.world.engine(number).ok_or_else(|| self.not_running(node))?;
-        Ok(Arc::clone(engine.validity()))
+        Ok(Arc::clone(self.engine(node)?.validity()))
     }
 
     /// Returns true if `node` is VALID now, by its own clock. Returns false if it is not running.
@@ -267,8 +265,7 @@ impl Cluster {
     /// `unknown_node` for either node, `closed`.
     pub fn why(&self, node: &str, other: &str) -> Result<Why> {
         let number = self.runs(node)?;
-        let engine = self.world.engine(number).ok_or_else(|| self.not_running(node))?;
-        engine.why(self.world.clock_of(number), other)
+        self.engine(node)?.why(self.world.clock_of(number), other)
     }
 
     /// Returns the engine counters of `node`. The socket counters are 0.
@@ -276,8 +273,7 @@ impl Cluster {
     /// # Errors
     /// `unknown_node`, `closed`.
     pub fn stats(&self, node: &str) -> Result<Stats> {
-        let number = self.runs(node)?;
-        self.world.stats(number).ok_or_else(|| self.not_running(node))
+        Ok(self.engine(node)?.stats())
     }
 
     /// Returns [`stats`](Self::stats) together with the later statistics.
@@ -285,8 +281,7 @@ impl Cluster {
     /// # Errors
     /// `unknown_node`, `closed`.
     pub fn all_stats(&self, node: &str) -> Result<seafoam_proto::AllStats> {
-        let engine = self.world.engine(self.runs(node)?);
-        Ok(engine.ok_or_else(|| self.not_running(node))?.all_stats())
+        Ok(self.engine(node)?.all_stats())
     }
 
     /// Returns the settings of `node` that version 0.1.0 has.
@@ -305,6 +300,10 @@ impl Cluster {
         let number = self.number(node)?;
         let process = self.processes.get(number);
         process.map(|process| &process.settings).ok_or_else(|| self.not_running(node))
+    }
+
+    pub(super) fn engine(&self, node: &str) -> Result<&Engine> {
+        self.world.engine(self.runs(node)?).ok_or_else(|| self.not_running(node))
     }
 
     pub(super) fn not_running(&self, node: &str) -> Error {
@@ -473,11 +472,6 @@ impl World {
     /// Makes hosts record when each member was last heard from. [`Node::age_millis`] needs this.
     pub(super) fn keep_ages(&mut self) {
         self.keeps_ages = true;
-    }
-
-    /// Returns the current time of a node's own clock.
-    pub(super) fn clock_of(&self, node: usize) -> Time {
-        self.hosts.get(node).map_or(Time::ZERO, |host| host.clock.at(self.now))
     }
 
     fn aged(&self, by: usize) -> impl Iterator<Item = Arc<Node>> {

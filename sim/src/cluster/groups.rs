@@ -112,8 +112,7 @@ impl Cluster {
     /// `closed`.
     pub fn group_members(&self, group: Group) -> Result<Vec<Arc<Node>>> {
         let (node, id) = self.membership(group)?;
-        let engine = self.world.engine(self.runs(&node)?).ok_or_else(|| self.not_running(&node))?;
-        Ok(engine.group_members(id))
+        Ok(self.engine(&node)?.group_members(id))
     }
 
     /// Returns what the node received in the group since a given time, oldest first. Only the last
@@ -178,8 +177,7 @@ impl Cluster {
     /// `closed`.
     pub fn group_owner(&self, group: Group, key: &[u8]) -> Result<Option<Arc<Node>>> {
         let (node, id) = self.membership(group)?;
-        let engine = self.world.engine(self.runs(&node)?).ok_or_else(|| self.not_running(&node))?;
-        Ok(engine.group_owner(id, key))
+        Ok(self.engine(&node)?.group_owner(id, key))
     }
 
     /// Asks all other members of the group, or one. [`answers`](Self::answers) returns what they

@@ -27,9 +27,7 @@ impl Cluster {
     /// # Errors
     /// `unknown_node`, `closed`.
     pub fn work_gauges(&self, node: &str) -> Result<WorkGauges> {
-        let number = self.runs(node)?;
-        let engine = self.world.engine(number).ok_or_else(|| self.not_running(node))?;
-        Ok(engine.work_gauges(self.world.clock_of(number)))
+        Ok(self.engine(node)?.work_gauges(self.world.clock_of(self.runs(node)?)))
     }
 
     /// Makes `node` ask the other members for their work, as `seafoam work` does.

@@ -3,11 +3,10 @@
 
 use std::time::Duration;
 
-use seafoam_proto::TermQuality;
 use seafoam_proto::election::{ElectionView, StoredTerm};
 use seafoam_proto::hash::cluster_tag;
 use seafoam_proto::wire::{Carrier, Message, Packet};
-use seafoam_proto::{Time, Transmit};
+use seafoam_proto::{Error, ErrorCode, TermQuality, Time, Transmit};
 
 use crate::coordination::onlooker::{Moment, Onlooker};
 use crate::host::Disk;
@@ -311,16 +310,9 @@ impl World {
     /// # Errors
     /// `closed` if the node is not running, or the error of the engine.
     pub fn relist(&mut self, node: usize, lighthouses: &[usize]) -> seafoam_proto::Result<()> {
-        let items: Vec<_> =
-            lighthouses.iter().map(|node| Self::address(*node).to_string()).collect();
-        self.command(node, |engine, now| engine.change_lighthouses(now, &items)).unwrap_or_else(
-            || {
-                Err(seafoam_proto::Error::new(
-                    seafoam_proto::ErrorCode::Closed,
-                    "no process runs there",
-                ))
-            },
-        )
+        let items = Self::names(lighthouses.iter().copied());
+        let result = self.command(node, |engine, now| engine.change_lighthouses(now, &items));
+        result.unwrap_or_else(|| Err(Error::new(ErrorCode::Closed, "no process runs there")))
     }
 
     /// Returns the lighthouses in the list that a node uses, by number. Returns `None` if the node

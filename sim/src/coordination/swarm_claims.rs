@@ -87,7 +87,6 @@ pub fn run(seed: u64) -> Outcome {
 
 /// Runs one seed with the given keepers.
 #[must_use]
-#[allow(clippy::cast_precision_loss)] // figures for people
 pub fn run_with(seed: u64, keepers: Keepers) -> Outcome {
     let mut run = Run::start(seed, keepers);
     let (nodes, voters, loss) = (run.nodes, run.voters, run.world.network.loss_permille);
@@ -112,19 +111,19 @@ impl Run {
     fn start(seed: u64, keepers: Keepers) -> Self {
         let mut random = Random::new(seed);
         let voters = match keepers {
-            Keepers::Disks | Keepers::LyingDisks => [1, 2, 3, 3, 3, 5][random.place(6)],
-            Keepers::Memory => [3, 5][random.place(2)],
+            Keepers::Disks | Keepers::LyingDisks => random.one_of(&[1, 2, 3, 3, 3, 5]),
+            Keepers::Memory => random.one_of(&[3, 5]),
             Keepers::Members => 0,
         };
         let nodes = voters.max(3) + 1 + random.place(4);
-        let list: Vec<_> = (0..voters).map(|node| World::address(node).to_string()).collect();
+        let list = World::names(0..voters);
         let config = Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list);
         let mut world = World::new(seed, config.leader_lease_millis(1000_u32));
         if matches!(keepers, Keepers::Disks | Keepers::LyingDisks) {
             world.give_disks();
             world.slow_disks(random.span(Duration::from_millis(1), Duration::from_millis(80)));
         }
-        let slowest = Duration::from_millis([1, 10, 120][random.place(3)]);
+        let slowest = Duration::from_millis(random.one_of(&[1, 10, 120]));
         world.network.delay = Delay::Uniform(slowest / 10, slowest);
         world.network.loss_permille = random.below(if voters == 0 { 50 } else { 250 });
         world.network.duplicate_permille = random.below(100);
@@ -234,13 +233,13 @@ impl Run {
         match self.keepers {
             Keepers::Disks | Keepers::LyingDisks => true,
             Keepers::Memory => (0..self.voters).filter(remembers).count() > self.voters / 2,
-            Keepers::Members => (0..self.nodes).all(|other| self.world.engine(other).is_some()),
+            Keepers::Members => self.world.stopped().is_empty(),
         }
     }
 
     fn fault(&mut self) {
         let (node, other) = (self.random.place(self.nodes), self.random.place(self.nodes));
-        let stopped = (0..self.nodes).find(|node| self.world.engine(*node).is_none());
+        let stopped = self.world.stopped().first().copied();
         if self.keepers == Keepers::Members {
             return self.change_members(node, stopped);
         }
@@ -283,7 +282,7 @@ impl Workload for Run {
     fn play_round(&mut self, round: usize) {
         self.fault();
         self.claim_some(round);
-        let pause = self.random.span(Duration::ZERO, Duration::from_millis(1500));
+        let pause = self.random.up_to(Duration::from_millis(1500));
         self.advance(pause);
     }
 
@@ -293,7 +292,7 @@ impl Workload for Run {
         self.world.wake_all();
         self.advance(CALM);
         for node in 0..self.nodes {
-            if self.world.engine(node).is_none() || self.world.has_left(node) {
+            if !self.world.runs(node) || self.world.has_left(node) {
                 self.restart(node);
             }
         }

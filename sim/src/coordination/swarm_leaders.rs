@@ -99,12 +99,11 @@ pub fn run(seed: u64, span: Duration) -> Outcome {
     Outcome {
         seed,
         drawn,
-        #[allow(clippy::cast_precision_loss)] // a figure for people
         node_hours: swarm.node_micros as f64 / 3.6e9,
         tenures: swarm.world.tenures().len(),
         changes: swarm.faults.relisted,
         trace: swarm.world.trace(),
-violations: [swarm.world.leader_violations(), &swarm.violations].concat(),
+        violations: [swarm.world.leader_violations(), &swarm.violations].concat(),
     }
 }
 
@@ -112,13 +111,13 @@ impl Swarm {
     fn new(seed: u64) -> Self {
         let mut random = Random::new(seed ^ 0x1ead_e125);
         let r = &mut random;
-        let lighthouses = r.pick(&[1, 2, 3, 3, 3, 4, 5]).copied().unwrap_or(3);
+        let lighthouses = r.one_of(&[1, 2, 3, 3, 3, 4, 5]);
         let nodes = lighthouses + r.place(5);
-        let lease = r.pick(&[500_u32, 1000, 3000, 3000]).copied().unwrap_or(3000);
+        let lease = r.one_of(&[500_u32, 1000, 3000, 3000]);
         let disks = r.chance(700);
         let scopes = if lighthouses > 1 && r.chance(200) { 2 } else { 1 };
         let entry = |node| match scopes {
-            1 => World::address(node).to_string(),
+            1 => World::name(node),
             _ => format!("{}@{}", World::address(node), datacenter(node, scopes)),
         };
         let list = (0..lighthouses).map(entry);
@@ -131,9 +130,9 @@ impl Swarm {
             config = config.leader_scope("datacenter").datacenter(1_u8);
         }
         let mut world = World::new(seed, config.clone());
-        world.network.loss_permille = r.pick(&[0, 0, 20, 100, 200]).copied().unwrap_or(0);
-        world.network.duplicate_permille = r.pick(&[0, 50]).copied().unwrap_or(0);
-        world.network.reorder_permille = r.pick(&[0, 100]).copied().unwrap_or(0);
+        world.network.loss_permille = r.one_of(&[0, 0, 20, 100, 200]);
+        world.network.duplicate_permille = r.one_of(&[0, 50]);
+        world.network.reorder_permille = r.one_of(&[0, 100]);
         if disks {
             world.give_disks();
         }
@@ -318,7 +317,7 @@ impl Workload for Swarm {
         }
         for node in 0..self.nodes {
             let Some((leader, term)) = leaders.get(node % self.scopes) else { continue };
-            let name = World::address(*leader).to_string();
+            let name = World::name(*leader);
             let heard = self.world.engine(node).and_then(seafoam_proto::Engine::leader);
             if heard.as_ref().map(|(name, term)| (&**name, *term)) != Some((&*name, *term)) {
                 self.violations

@@ -57,16 +57,15 @@ struct Run {
 
 /// Runs one seed.
 #[must_use]
-#[allow(clippy::cast_precision_loss)] // figures for people
 pub fn run(seed: u64) -> Outcome {
     let mut random = Random::new(seed);
-    let lighthouses = [1, 3, 3, 5][random.place(4)];
+    let lighthouses = random.one_of(&[1, 3, 3, 5]);
     let nodes = lighthouses + random.place(5);
     let [lease, other] = [(); 2].map(|()| Duration::from_millis(500 + random.below(2600)));
     let [job_leases, later] = [seed % 2 == 1, seed % 4 >= 2];
     let other = if job_leases != later && seed % 8 >= 4 { lease } else { other };
-    let changes = [Changes::None, Changes::Lease(other, later), Changes::Lighthouses];
-    let changes = changes[random.place(3)];
+    let changes =
+        random.one_of(&[Changes::None, Changes::Lease(other, later), Changes::Lighthouses]);
     let has_disks = changes != Changes::None || random.chance(300);
     let mut workers = Workers::new(seed, lighthouses, lease);
     workers.set_job_leases(job_leases);
@@ -148,14 +147,14 @@ impl Run {
                 let keys = workers.keys.iter().filter(|_| random.chance(800)).cloned().collect();
                 workers.list(node, keys, 1 + u8::from(random.chance(300)));
             }
-            5 | 6 => workers.programs[node].stop_time = random.span(Duration::ZERO, self.lease * 2),
+            5 | 6 => workers.programs[node].stop_time = random.up_to(self.lease * 2),
             7 if random.chance(300) => {
                 workers.programs[node].hangs_until = workers.world.now + self.lease * 10;
             }
             8 => workers.resign_jobs(node),
             9 => {
                 workers.leave_while_working(node, false);
-                workers.run(random.span(Duration::ZERO, self.lease * 3))?;
+                workers.run(random.up_to(self.lease * 3))?;
                 workers.work(node);
             }
             10 | 11 => workers.restart(node),

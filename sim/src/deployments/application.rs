@@ -126,7 +126,7 @@ impl Application {
 
     fn run_job(&mut self, name: &str, world: &mut World, work: &mut Work, report: &mut Report) {
         let (node, now) = (self.node, world.now);
-        let local = world.hosts[node].clock.at(now);
+        let local = world.clock_of(node);
         let Some(job) = self.jobs.get_mut(name) else { return };
         let Some(engine) = world.engine(node) else { return };
         let key = HoldKey::Job(name.into());

@@ -12,23 +12,18 @@ impl Platform {
             return self.map_victim();
         }
         if self.drawn.has_tasks {
-            return self.random.pick(&self.with_role(Role::Replica)).copied();
+            return self.any_with_role(Role::Replica);
         }
-        let leader = self.world.leading().next().map(|(node, _)| node);
+        let leader = self.leader();
         let any = self.random.pick(&self.long_lived()).copied();
         leader.filter(|node| self.pods.contains_key(node) && self.random.chance(700)).or(any)
-    }
-
-    fn up_to_leases(&mut self, count: u32) -> Duration {
-        self.random.span(Duration::ZERO, self.drawn.lease * count)
     }
 
     /// Repeats an incident, so that one can strike during the recovery from another.
     pub(super) fn repeat(&mut self, incident: fn(&mut Self)) {
         for _ in 0..self.random.between(1, 4) {
             incident(self);
-            let span = self.up_to_leases(2);
-            self.wait(span);
+            self.wait_between(Duration::ZERO, self.drawn.lease * 2);
         }
     }
 
@@ -58,7 +53,7 @@ impl Platform {
 
     pub(super) fn pause(&mut self) {
         let Some(node) = self.victim() else { return };
-        let span = self.up_to_leases(3);
+        let span = self.random.up_to(self.drawn.lease * 3);
         self.note(format_args!("node {node} is paused for {span:?}"));
         self.world.pause(node, span);
         self.work.paused(node, self.world.now + span);
@@ -66,7 +61,7 @@ impl Platform {
     }
 
     pub(super) fn interrupt_store(&mut self) {
-        let span = self.up_to_leases(2);
+        let span = self.random.up_to(self.drawn.lease * 2);
         let (end, kind, victim) = (self.world.now + span, self.random.below(3), self.victim());
         self.note(format_args!("the store has an outage of kind {kind} for {span:?}"));
         match kind {
@@ -82,7 +77,7 @@ impl Platform {
     pub(super) fn lose_record(&mut self) {
         let admits = !self.drawn.has(Control::HiddenFailover);
         if !admits || self.random.chance(500) {
-            let leader = self.world.leading().next().map(|(node, _)| node);
+            let leader = self.leader();
             leader.map(|node| self.world.command(node, |engine, now| engine.resign(now, 0)));
             self.wait_up_to(600);
         }
@@ -101,8 +96,7 @@ impl Platform {
         if !admits || self.random.chance(500) {
             self.world.network.partition(&[new], &others);
         }
-        let span = self.up_to_leases(2);
-        self.wait(span);
+        self.wait_between(Duration::ZERO, self.drawn.lease * 2);
         self.world.network.heal();
         self.random.pick(&others).into_iter().for_each(|node| self.terminate(*node));
     }

@@ -93,7 +93,7 @@ impl Platform {
 
     /// All processes post immediately, because a gap would be now.
     pub(super) fn on_ready(&mut self, node: usize) {
-        let nodes = Vec::from_iter(self.pods.keys().copied());
+        let nodes = self.nodes();
         let found = nodes.iter().copied().filter(|other| self.knows_all(node, &[*other])).collect();
         let Some(own) = self.messaging.messengers.get_mut(&node) else { return };
         (own.ready_at, own.found) = (Some(self.world.now), found);
@@ -177,11 +177,11 @@ impl Platform {
         let (sender, now) = (senders[number], self.world.now);
         let later = receiver.last.insert(sender, number).filter(|last| *last >= number);
         let order = later.map(|last| format!("node {node} got message {number} after {last}"));
-        self.report.judge(now, Check::InOrder, order.map_or(Verdict::Held, Verdict::Violated));
+        self.report.check(now, Check::InOrder, order);
         let skipped = receiver.owed.range(..number).find(|owed| senders[**owed] == sender);
         let gap =
             skipped.map(|lost| format!("node {node} skipped message {lost} of node {sender}"));
-        self.report.judge(now, Check::NoSilentLoss, gap.map_or(Verdict::Held, Verdict::Violated));
+        self.report.check(now, Check::NoSilentLoss, gap);
         receiver.owed.retain(|owed| *owed > number || senders[*owed] != sender);
     }
 
@@ -250,7 +250,7 @@ impl Platform {
 
     /// Cuts a replica off while another one starts, posts, and perhaps leaves again.
     pub(super) fn deploy_during_cut(&mut self) {
-        let Some(absent) = self.random.pick(&self.with_role(Role::Replica)).copied() else {
+        let Some(absent) = self.any_with_role(Role::Replica) else {
             return;
         };
         self.note(format_args!("node {absent} is cut off"));

@@ -143,6 +143,19 @@ impl Platform {
         format!("{role:?}-{}", self.names).to_lowercase()
     }
 
+    /// Returns all pods.
+    pub(super) fn nodes(&self) -> Vec<usize> {
+        self.pods.keys().copied().collect()
+    }
+
+    pub(super) fn leader(&self) -> Option<usize> {
+        self.world.leading().next().map(|(node, _)| node)
+    }
+
+    pub(super) fn any_with_role(&mut self, role: Role) -> Option<usize> {
+        self.random.pick(&self.with_role(role)).copied()
+    }
+
     /// Returns the pods with a role that are not shutting down.
     pub(super) fn with_role(&self, role: Role) -> Vec<usize> {
         let pods = self.pods.iter().filter(|(_, pod)| pod.role == role && pod.terminated.is_none());
@@ -181,7 +194,7 @@ impl Platform {
             role,
             list: self.list.clone(),
             started: now,
-            ready_at: published + self.random.span(Duration::ZERO, Duration::from_secs(3)),
+            ready_at: published + self.random.up_to(Duration::from_secs(3)),
             terminated: None,
             fails_at: Time::NEVER,
             seeds: Seeds::default(),
@@ -268,7 +281,7 @@ impl Platform {
         if self.drawn.has_messages {
             self.messaging.start(&mut self.world, node, pod.role);
         }
-        let stop_time = self.random.span(Duration::ZERO, self.drawn.stop_time);
+        let stop_time = self.random.up_to(self.drawn.stop_time);
         pod.application = (works && (has_arbiter || !pod.list.is_empty()))
             .then(|| Application::start(&mut self.world, node, &self.drawn, stop_time));
         (pod.started, pod.fails_at) = (self.world.now, Time::NEVER);
@@ -291,7 +304,7 @@ impl Platform {
         pod.terminated = Some(now);
         self.messaging.last_departure = Some(now);
         self.observe_map();
-        self.dns.withdraw(node, now + self.random.span(Duration::ZERO, self.drawn.dns_stale));
+        self.dns.withdraw(node, now + self.random.up_to(self.drawn.dns_stale));
         if self.drawn.has(Control::SkipsLeave) {
             self.end_process(node);
         }
@@ -358,6 +371,11 @@ impl Platform {
 
     pub(super) fn wait(&mut self, span: Duration) {
         self.wait_until(span, |_| false);
+    }
+
+    pub(super) fn wait_between(&mut self, least: Duration, most: Duration) {
+        let span = self.random.span(least, most);
+        self.wait(span);
     }
 
     /// Waits for a random time of up to `most_millis`.
@@ -475,7 +493,7 @@ impl Platform {
             let members = staying.map(|(node, pod)| (*node, &*pod.name, pod.role != Role::Command));
             self.claims.observe(&self.world, &members.collect::<Vec<_>>());
         }
-        for node in self.pods.keys().copied().collect::<Vec<_>>() {
+        for node in self.nodes() {
             if self.world.is_held_up(node) {
                 continue;
             }

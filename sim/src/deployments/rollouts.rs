@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::application::{JOBS, KEYS};
-use super::checkers::{Check, Verdict};
+use super::checkers::Check;
 use super::drawn::{Control, Mode};
 use super::platform::{Platform, Role};
 
@@ -240,7 +240,7 @@ impl Platform {
     fn scale(&mut self) {
         let mut replicas = self.with_role(Role::Replica);
         self.random.shuffle(&mut replicas);
-        let wanted = self.random.pick(&[0, 0, 1, 1, 2, 3, 4, 6, 10]).copied().unwrap_or_default();
+        let wanted = self.random.one_of(&[0, 0, 1, 1, 2, 3, 4, 6, 10]);
         let new = self.create_replicas(usize::saturating_sub(wanted, replicas.len()));
         // Members that have just joined must not vote as if they knew all names.
         for _ in 0..5 {
@@ -256,7 +256,7 @@ impl Platform {
             self.hand_over_often();
         }
         let replicas = self.with_role(Role::Replica).len().max(1);
-        let all: Vec<_> = self.pods.keys().copied().collect();
+        let all = self.nodes();
         self.stop(&all);
         self.wait_up_to(2000);
         self.start_all(replicas);
@@ -267,7 +267,7 @@ impl Platform {
         let mut members = self.long_lived();
         members.retain(|node| self.pods[node].application.is_some());
         for _ in 0..600 {
-            let leader = self.world.leading().next().map(|(leader, _)| leader);
+            let leader = self.leader();
             let next = self.random.pick(&members).filter(|next| Some(**next) != leader);
             if let (Some(leader), Some(next)) = (leader, next) {
                 let name = &self.pods[next].name;
@@ -281,7 +281,7 @@ impl Platform {
         // The lock of `state_dir` keeps the successor of a voter with a disk from starting.
         let is_voter = self.drawn.mode == Mode::Memory && self.random.chance(700);
         let role = if is_voter { Role::Voter } else { Role::Replica };
-        let Some(old) = self.random.pick(&self.with_role(role)).copied() else { return };
+        let Some(old) = self.any_with_role(role) else { return };
         let new = self.create_as(role, &self.pods[&old].name.clone());
         self.await_ready(&[new]);
         self.wait_up_to(12_000);
@@ -300,17 +300,15 @@ impl Platform {
     }
 
     fn outage(&mut self) {
-        let all: Vec<_> = self.pods.keys().copied().collect();
+        let all = self.nodes();
         for _ in 0..self.random.between(1, 2) {
             let Some(node) = self.random.pick(&all).copied() else { return };
             self.claim(node, &format!("refund {} of node {node}", self.world.now.millis()));
-            let delay = self.random.span(Duration::ZERO, self.drawn.delay * 2);
-            self.wait(delay);
+            self.wait_between(Duration::ZERO, self.drawn.delay * 2);
             self.note(format_args!("node {node} is cut off"));
             self.world.network.partition(&[node], &all);
         }
-        let span = self.random.span(self.drawn.lease, self.drawn.lease * 3);
-        self.wait(span);
+        self.wait_between(self.drawn.lease, self.drawn.lease * 3);
         self.note("the network heals");
         self.world.network.heal();
         self.wait_up_to(4000);
@@ -345,8 +343,8 @@ impl Platform {
             self.report.broken_assumption =
                 Some("a mistaken list had no majority with a stored term");
         }
-        let late = |what| Verdict::Violated(format!("after {PATIENCE:?}, {what}"));
-        self.report.judge(self.world.now, Check::Progress, missing.map_or(Verdict::Held, late));
+        let late = missing.map(|what| format!("after {PATIENCE:?}, {what}"));
+        self.report.check(self.world.now, Check::Progress, late);
     }
 
     fn missing(&self, members: &[usize], name: &str) -> Option<String> {
@@ -356,7 +354,7 @@ impl Platform {
         if !self.claims.is_won(name) {
             return Some(format!("{name:?} has no winner: {}", self.claims.last_error(name)));
         }
-        if self.drawn.mode != Mode::NoVoters && self.world.leading().next().is_none() {
+        if self.drawn.mode != Mode::NoVoters && self.leader().is_none() {
             return Some("no node leads".to_owned());
         }
         let has_workers = members.iter().any(|node| self.pods[node].application.is_some());

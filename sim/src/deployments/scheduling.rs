@@ -116,8 +116,7 @@ impl Platform {
     pub(super) fn run_tasks(&mut self, node: usize) {
         let Some(pod) = self.pods.get(&node).filter(|_| self.world.runs(node)) else { return };
         if pod.role == Role::Replica && pod.terminated.is_none() && !self.schedule.is_over {
-            let offset = self.world.hosts[node].wall_offset_millis;
-            let due = self.world.wall_millis().saturating_add_signed(offset) / PERIOD_MILLIS;
+            let due = self.world.wall_millis_of(node) / PERIOD_MILLIS;
             let seen = self.schedule.seen.insert(node, due).unwrap_or(due);
             (seen + 1..=due).for_each(|period| self.call_tasks(node, period * PERIOD_MILLIS));
         }

@@ -52,7 +52,7 @@ impl Platform {
             0 if count < MOST_VOTERS => self.add_by_call(),
             1 if count > 1 => self.remove_by_call(&old),
             2 if count > 2 => {
-                let leader = self.world.leading().next().map(|(node, _)| &self.pods[&node].name);
+                let leader = self.leader().map(|node| &self.pods[&node].name);
                 let old = leader.filter(|name| self.list.contains(name)).cloned().unwrap_or(old);
                 self.note(format_args!("{old} is lost with its disk"));
                 self.voter(&old).into_iter().for_each(|node| self.remove(node));
@@ -95,7 +95,7 @@ impl Platform {
         self.note(format_args!("set_lighthouses({list:?})"));
         let (items, mut obstacle) = (entries(&list), "no node leads".to_owned());
         let is_changed = self.wait_until(PATIENCE, |it| {
-            let Some((leader, _)) = it.world.leading().next() else { return false };
+            let Some(leader) = it.leader() else { return false };
             let result = it.world.command(leader, |it, now| it.change_lighthouses(now, &items));
             if let Some(Err(error)) = result {
                 obstacle = error.to_string();

@@ -42,7 +42,7 @@ impl Faults {
 
     pub(crate) fn inject_any(&mut self, node: usize, world: &mut World, random: &mut Random) {
         let faults = Self::weighted();
-        self.inject(faults[random.place(faults.len())], node, world, random);
+        self.inject(random.one_of(&faults), node, world, random);
     }
 
     pub(crate) fn inject(
@@ -54,7 +54,7 @@ impl Faults {
     ) {
         let mut nodes: Vec<_> = (0..world.nodes()).collect();
         let other = random.place(nodes.len());
-        let span = random.span(Duration::ZERO, self.longest);
+        let span = random.up_to(self.longest);
         let leader = world.leading().next().map(|(leader, _)| leader);
         let caller = leader.filter(|_| random.chance(800)).unwrap_or(node);
         match fault {
@@ -77,7 +77,7 @@ impl Faults {
             }
             Fault::Resign => _ = world.command(caller, |engine, now| engine.resign(now, 1)),
             Fault::Transfer => {
-                let name = World::address(other).to_string();
+                let name = World::name(other);
                 world.command(caller, |engine, now| engine.transfer_leadership(now, &name, 2));
             }
             Fault::Relist => {

@@ -22,7 +22,8 @@ impl Site {
         let cell = self.setup.cell;
         self.require("the start", self.recovery_time(), |site| site.holder().is_some());
         // Some runs outlast their grace period.
-        let age = self.up_to(if cell.kind == Kind::Task { GRACE * 3 / 2 } else { cell.lease() });
+        let age =
+            self.random.up_to(if cell.kind == Kind::Task { GRACE * 3 / 2 } else { cell.lease() });
         self.wait(age);
         self.require("the start", self.recovery_time(), |site| site.holder().is_some());
         let Some(holder) = self.holder() else { return };
@@ -87,10 +88,6 @@ impl Site {
         self.replicas.keys().copied().collect()
     }
 
-    fn up_to(&mut self, most: Duration) -> Duration {
-        self.random.span(Duration::ZERO, most)
-    }
-
     /// Excuses what the work of `node` does to a rule, from now on for `span`.
     fn allow(&mut self, rule: Rule, excuse: Excuse, node: usize, span: Duration) {
         let during = self.world.now..=self.world.now + span;
@@ -99,7 +96,7 @@ impl Site {
 
     /// Makes the work of a node succeed or fail at a random time.
     fn finish_within(&mut self, node: usize, span: Duration) {
-        let at = self.world.now + self.up_to(span);
+        let at = self.world.now + self.random.up_to(span);
         let succeeds = self.random.chance(500);
         self.replicas.entry(node).and_modify(|replica| replica.finish_at(at, succeeds));
     }
@@ -112,7 +109,7 @@ impl Site {
         } else {
             self.setup.cell.lease() * 3
         };
-        let span = self.up_to(longest);
+        let span = self.random.up_to(longest);
         if self.random.chance(500) {
             self.finish_within(holder, span.min(self.setup.cell.lease()));
         }
@@ -147,7 +144,7 @@ impl Site {
         self.add_replicas(old.len());
         self.wait(Duration::from_secs(1));
         for &node in old {
-            let delay = self.up_to(Duration::from_secs(2));
+            let delay = self.random.up_to(Duration::from_secs(2));
             self.wait(delay);
             self.note(format_args!("node {node} leaves"));
             self.replicas.entry(node).and_modify(|replica| replica.leave(&mut self.world));
@@ -278,8 +275,8 @@ impl Site {
 
     /// Promotes a standby that has missed a change of the holder.
     fn fail_over(&mut self, holder: usize) {
-        let lag = self.up_to(self.setup.cell.lease());
-        let replicated = self.up_to(Duration::from_millis(200));
+        let lag = self.random.up_to(self.setup.cell.lease());
+        let replicated = self.random.up_to(Duration::from_millis(200));
         self.allow(Rule::OneSuccess, Excuse::LostWrite, holder, replicated + lag);
         self.finish_within(holder, Duration::ZERO);
         self.wait(replicated);

@@ -168,7 +168,7 @@ impl Handle {
     /// Extends a lock with `at_most`. Such a lock leaves no time to stop, so the work watches its end.
     fn extend(&mut self, world: &mut World) -> Option<Signal> {
         let call = self.call.filter(|_| self.extends_at != Time::NEVER)?;
-        let now = world.hosts[self.node].clock.at(world.now);
+        let now = world.clock_of(self.node);
         if self.extends_at <= now {
             self.extends_at = now + self.setup.cell.lease();
             let at_most = self.setup.longest_hold();

@@ -105,13 +105,11 @@ impl LockHost for SystemCalls<'_> {
     }
 
     fn now(&self) -> Time {
-        let world = self.world.borrow();
-        world.hosts[self.node].clock.at(world.now)
+        self.world.borrow().clock_of(self.node)
     }
 
     fn wall_millis(&self) -> u64 {
-        let world = self.world.borrow();
-        world.wall_millis().saturating_add_signed(world.hosts[self.node].wall_offset_millis)
+        self.world.borrow().wall_millis_of(self.node)
     }
 
     /// The engine stores terms only with a `state_dir`, which these processes lack.

@@ -185,8 +185,8 @@ fn config(setup: &Setup) -> Config {
     match setup.cell.decider {
         Decider::Machine => config.listen_ip("127.0.0.1"),
         Decider::Voters => {
-            let voters = VOTERS.map(|node| World::address(node).to_string());
-            config.lighthouses(voters.to_vec()).job_leases(setup.has_job_leases)
+            let voters = World::names(VOTERS);
+            config.lighthouses(voters).job_leases(setup.has_job_leases)
         }
         Decider::Postgres | Decider::Rows => config.arbiter("postgres://database.invalid/shop"),
         Decider::Kubernetes => config.arbiter("kubernetes"),

@@ -197,12 +197,11 @@ impl Swarm {
         // Node 0 must run, because every node has it as a seed. A node that no other member lists
         // rejoins through it.
         if !self.world.runs(0) {
-            self.world.configure(self.options.config(0));
             let mut name = self.options.name_of(0);
             if self.is_taken(&name) {
                 name = "first-again".into();
             }
-            self.world.start_as(0, &name, &[]);
+            self.start_as(0, &name, &[]);
         }
         self.watch();
         let began = self.world.now;

@@ -110,9 +110,13 @@ impl Swarm {
         }
         let other = self.random.place(self.world.nodes().max(1));
         let node = self.world.add_host();
-        self.world.configure(self.options.config(node));
-        self.world.start_as(node, &self.options.name_of(node), &[0, other]);
+        self.start_as(node, &self.options.name_of(node), &[0, other]);
         self.watch();
+    }
+
+    pub(crate) fn start_as(&mut self, node: usize, name: &str, seeds: &[usize]) {
+        self.world.configure(self.options.config(node));
+        self.world.start_as(node, name, seeds);
     }
 
     /// Sends up to 299 messages or broadcasts at once.
@@ -144,7 +148,7 @@ impl Swarm {
 
     /// Starts the node of an ended process on another host.
     fn move_one(&mut self) {
-        let down: Vec<_> = (0..self.world.nodes()).filter(|node| !self.world.runs(*node)).collect();
+        let down = self.world.stopped();
         let (Some(node), Some(of)) =
             (self.random.pick(&down).copied(), self.random.pick(&down).copied())
         else {
@@ -155,12 +159,11 @@ impl Swarm {
             return;
         }
         let other = self.random.place(self.world.nodes());
-        self.world.configure(self.options.config(node));
-        self.world.start_as(node, &name, &[0, other]);
+        self.start_as(node, &name, &[0, other]);
     }
 
     fn restart(&mut self, rename: bool) {
-        let down: Vec<_> = (0..self.world.nodes()).filter(|node| !self.world.runs(*node)).collect();
+        let down = self.world.stopped();
         let Some(node) = self.random.pick(&down).copied() else { return };
         let other = self.random.place(self.world.nodes());
         let own = self.options.name_of(node);
@@ -169,16 +172,14 @@ impl Swarm {
         } else {
             own
         };
-        self.world.configure(self.options.config(node));
-        self.world.start_as(node, &name, &[0, other]);
+        self.start_as(node, &name, &[0, other]);
     }
 
     fn partition(&mut self) {
         let mut nodes: Vec<_> = (0..self.world.nodes()).collect();
         self.random.shuffle(&mut nodes);
-        let place = 1 + self.random.place(nodes.len().saturating_sub(1));
+        let mut place = 1 + self.random.place(nodes.len().saturating_sub(1));
         let datacenters = usize::from(self.options.datacenters);
-        let mut place = place;
         if datacenters > 1 && self.random.chance(500) {
             let one = self.random.place(datacenters); // the datacenter to cut off
             nodes.sort_by_key(|node| node % datacenters != one);
@@ -191,10 +192,7 @@ impl Swarm {
 
     /// Ends the processes that have finished leaving.
     fn end_leavers(&mut self) {
-        let (done, on): (Vec<_>, Vec<_>) =
-            self.leaving.drain(..).partition(|node| self.world.has_left(*node));
-        self.leaving = on;
-        for node in done {
+        for node in Vec::from_iter(self.leaving.extract_if(.., |node| self.world.has_left(*node))) {
             self.world.crash(node);
         }
     }

@@ -163,7 +163,7 @@ impl Options {
         let nonsense = r.chance(60);
         // Small clusters have special rules, and large ones take long. Test both, but large ones
         // less often.
-        let most = r.pick(&[3, 6, 12, 12, 25, 60]).copied().unwrap_or(12);
+        let most = r.one_of(&[3, 6, 12, 12, 25, 60]);
         let drawn = 2 + r.place(most - 1);
         let mut actions = Vec::new();
         for action in MILD.iter().chain(if harsh { HARSH } else { &[] }) {
@@ -185,9 +185,9 @@ impl Options {
             nodes: nodes.unwrap_or(if nonsense { drawn.min(6) } else { drawn }).max(2),
             harsh,
             nonsense,
-            heartbeat_millis: r.pick(&[100, 200, 500, 500, 500, 1000]).copied().unwrap_or(500),
+            heartbeat_millis: r.one_of(&[100, 200, 500, 500, 500, 1000]),
             datagram_bytes: u32::try_from(r.between(508, 1200)).unwrap_or(1200),
-            profile: r.pick(&["fast", "fast", "patient", "one_second"]).copied().unwrap_or("fast"),
+            profile: r.one_of(&["fast", "fast", "patient", "one_second"]),
             actions,
             pause: millis(r.between(50, 3000)),
             span: Duration::from_secs(if nonsense { 10 } else { r.between(10, 60) }),
@@ -211,10 +211,7 @@ impl Options {
             }),
             far: r.chance(200),
             // A separate generator, so that the other options of a seed do not depend on it.
-            datacenters: Random::new(seed ^ 0xdc)
-                .pick(&[1, 1, 1, 2, 2, 3, 6])
-                .copied()
-                .unwrap_or(1),
+            datacenters: Random::new(seed ^ 0xdc).one_of(&[1, 1, 1, 2, 2, 3, 6]),
             programs: None,
         }
     }
@@ -283,7 +280,7 @@ impl Options {
         // Every second seed has lighthouses: the first three nodes, or fewer if there are fewer.
         let count =
             if self.seed.is_multiple_of(2) && !self.has_names() { self.nodes.min(3) } else { 0 };
-        let lighthouses = (0..count).map(|node| World::address(node).to_string());
+        let lighthouses = (0..count).map(World::name);
         let config = if self.uses(|programs| programs.sealed) {
             Config::new().keys("MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=")
         } else {
@@ -301,7 +298,7 @@ impl Options {
     /// Returns the name that a node starts with.
     #[must_use]
     pub fn name_of(&self, node: usize) -> String {
-        if self.has_names() { format!("n{node}") } else { World::address(node).to_string() }
+        if self.has_names() { format!("n{node}") } else { World::name(node) }
     }
 
     /// Returns the maximum size of a node's datagrams.

@@ -31,8 +31,7 @@ impl World {
 
     /// Answers a TCP probe that has arrived at a host.
     pub(crate) fn answer_check(&mut self, node: usize, from: usize, run: u64, token: u64) {
-        let runs = self.hosts.get(node).is_some_and(|host| host.engine.is_some());
-        let answer = match (runs, self.has_sidecars) {
+        let answer = match (self.runs(node), self.has_sidecars) {
             (true, _) => TcpProbeResult::Accepted,
             (false, false) => TcpProbeResult::Refused,
             (false, true) => TcpProbeResult::Closed,

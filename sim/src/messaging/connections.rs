@@ -7,7 +7,7 @@ use std::time::Duration;
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{
     GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, GroupRun, Notice,
-    StreamFailure, Time,
+    StreamFailure, Time, limits,
 };
 
 use crate::host::Arrival;
@@ -145,7 +145,7 @@ impl World {
     /// Returns how long bytes take on a connection, or `None` if they do not arrive in time.
     fn carry(&mut self, from: usize, to: usize, bytes: usize, opens: bool) -> Option<Duration> {
         let delay = self.network.stream(self.now, from, to, bytes, opens);
-        let lasts = delay.unwrap_or(seafoam_proto::limits::STREAM_TIME);
+        let lasts = delay.unwrap_or(limits::STREAM_TIME);
         if lasts >= STALL && self.network.reaches(from, to) {
             let until = self.connections.stalls.entry((from, to)).or_default();
             *until = (self.now + lasts).max(*until);
@@ -173,7 +173,7 @@ impl World {
             }
             _ => {
                 let answer = AtEnd::Answer(Err(StreamFailure::TimedOut));
-                let patience = self.now + seafoam_proto::limits::STREAM_TIME;
+                let patience = self.now + limits::STREAM_TIME;
                 self.arrive_at(patience, (node, number, CLIENT), answer);
             }
         }
@@ -211,7 +211,7 @@ impl World {
             end.unsent.extend(frames);
         }
         self.transport(number, end);
-        let Some(now) = self.hosts.get(node).map(|host| host.clock.at(self.now)) else { return };
+        let now = self.clock_of(node);
         if let Some(engine) = self.engine_mut(node) {
             engine.group_frames_written(now, token);
         }
@@ -220,8 +220,8 @@ impl World {
     fn transport(&mut self, number: u64, end: usize) {
         let other = 1 - end;
         let Some(ends) = self.connections.all.get(&number) else { return };
-        let [from, to] = [end, other].map(|end| ends.get(end).map_or(0, |end| end.node));
-        let run = ends.get(other).map_or(0, |end| end.run);
+        let [from, to] = [ends[end].node, ends[other].node];
+        let run = ends[other].run;
         let lives = self.hosts.get(to).is_some_and(|it| it.runs == run && it.engine.is_some());
         let mut reads: Vec<(Time, Vec<GroupFrame>)> = Vec::new();
         while let Some(frame) =
@@ -257,8 +257,8 @@ impl World {
 
     /// Handles what arrives at the end of a connection. The process of `node` is running.
     pub(crate) fn handle_at_end(&mut self, node: usize, number: u64, end: usize, what: AtEnd) {
-        let run = self.hosts.get(node).map_or(0, |host| host.runs);
-        let Some(now) = self.hosts.get(node).map(|host| host.clock.at(self.now)) else { return };
+        let run = self.hosts[node].runs;
+        let now = self.clock_of(node);
         let Some(own) = self.connections.end((number, end)) else { return };
         if own.run != run {
             return self.close_connection(number, None);
@@ -281,7 +281,7 @@ impl World {
                 };
                 // If the way back is cut, the client gives up after its time limit.
                 let way = self.carry(node, client, 64, false);
-                let way = way.unwrap_or(seafoam_proto::limits::STREAM_TIME);
+                let way = way.unwrap_or(limits::STREAM_TIME);
                 let is_answered = answer.is_ok();
                 self.arrive_at(self.now + way, (client, number, CLIENT), AtEnd::Answer(answer));
                 let token = self.connections.end((number, SERVER)).and_then(|end| end.token);
@@ -299,8 +299,7 @@ impl World {
                 }
             }
             // The engine has closed this end, so the kernel resets the connection.
-            AtEnd::Frames(_) if own.token.is_none() => self.tell_end(number, 1 - end),
-            AtEnd::Repeat if own.token.is_none() => self.tell_end(number, 1 - end),
+            AtEnd::Frames(_) | AtEnd::Repeat if token.is_none() => self.tell_end(number, 1 - end),
             AtEnd::Frames(frames) => {
                 let is_reading = own.held.is_empty();
                 own.held.extend(frames);
@@ -321,7 +320,7 @@ impl World {
     }
 
     fn read_on(&mut self, node: usize, number: u64, end: usize) {
-        let Some(now) = self.hosts.get(node).map(|host| host.clock.at(self.now)) else { return };
+        let now = self.clock_of(node);
         loop {
             if self.batches_frames() {
                 self.read_batch(node, number, end);
@@ -381,8 +380,8 @@ impl World {
     /// if the network is cut.
     fn tell_end(&mut self, number: u64, end: usize) {
         let Some(ends) = self.connections.all.get(&number) else { return };
-        let [from, to] = [1 - end, end].map(|end| ends.get(end).map_or(0, |end| end.node));
-        let last = ends.get(end).map_or(Time::ZERO, |end| end.last);
+        let [from, to] = [ends[1 - end].node, ends[end].node];
+        let last = ends[end].last;
         if let Some(delay) = self.network.stream(self.now, from, to, 0, false) {
             self.arrive_at(last.max(self.now + delay), (to, number, end), AtEnd::Closed);
         } else {
@@ -415,7 +414,7 @@ impl World {
         let way = self.network.stream(self.now, node, client, 0, false);
         let (way, failure) = match way {
             Some(way) => (way, StreamFailure::Refused),
-            None => (seafoam_proto::limits::STREAM_TIME, StreamFailure::TimedOut),
+            None => (limits::STREAM_TIME, StreamFailure::TimedOut),
         };
         self.arrive_at(self.now + way, (client, number, CLIENT), AtEnd::Answer(Err(failure)));
     }

@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use seafoam_proto::{Event, NodeStatus};
 
-use super::{Plan, Report, Sample, config, deaths, two};
+use super::{Plan, Report, Sample, config, deaths, rounded, seconds_until_whole, told, two};
 use crate::network::Delay;
-use crate::parallel::each_seed;
 use crate::random::Random;
 use crate::world::World;
 
@@ -44,13 +43,11 @@ fn datacenters(plan: &Plan, seed: u64, nodes: usize, bad: bool) -> World {
 
 /// Measures the traffic between two datacenters at rest and for a broadcast.
 #[must_use]
-#[allow(clippy::cast_precision_loss)] // figures for people
 pub fn across(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Two datacenters: what goes across in 60 s at rest, with 28 of IP and UDP a \
-                datagram, and for a broadcast of 100 bytes"
-            .into(),
-        columns: vec![
+    let mut report = Report::new(
+        "Two datacenters: what goes across in 60 s at rest, with 28 of IP and UDP a \
+                datagram, and for a broadcast of 100 bytes",
+        &[
             "nodes",
             "datagrams/s across",
             "bytes/s across",
@@ -60,12 +57,10 @@ pub fn across(plan: &Plan) -> Report {
             "p50 ms",
             "max ms",
         ],
-        axes: ("nodes", "bytes a second across"),
-        ..Report::default()
-    };
+        ("nodes", "bytes a second across"),
+    );
     let mut line = Vec::new();
     for &nodes in &plan.nodes {
-        let mut rows = Vec::new();
         let work = |seed| {
             let mut world = datacenters(plan, seed, nodes, false);
             let before = (world.far_datagrams, world.far_bytes);
@@ -76,9 +71,7 @@ pub fn across(plan: &Plan) -> Report {
             let sent = (0..plan.trials).map(|trial| broadcast(&mut world, trial * 31, rest));
             (datagrams, rest, sent.collect::<Vec<_>>())
         };
-        each_seed(plan.seeds.clone(), plan.jobs, work, |_, row| {
-            rows.push(row);
-        });
+        let rows = plan.results(work);
         let mean = |numbers: Vec<f64>| Sample::of(numbers).mean();
         let rest = mean(rows.iter().map(|row| row.1).collect());
         let sent: Vec<_> = rows.iter().flat_map(|row| row.2.iter().copied()).collect();
@@ -87,11 +80,11 @@ pub fn across(plan: &Plan) -> Report {
             nodes.to_string(),
             two(mean(rows.iter().map(|row| row.0).collect())),
             format!("{rest:.0}"),
-            format!("{:.0}", mean(sent.iter().map(|sent| sent.0).collect())),
+            rounded(mean(sent.iter().map(|sent| sent.0).collect())),
             sent.iter().map(|sent| sent.1).sum::<usize>().to_string(),
             (sent.len() * (nodes - 1)).to_string(),
-            format!("{:.0}", millis.at(50)),
-            format!("{:.0}", millis.at(100)),
+            rounded(millis.at(50)),
+            rounded(millis.at(100)),
         ]);
         line.push((nodes as f64, rest));
     }
@@ -101,7 +94,6 @@ pub fn across(plan: &Plan) -> Report {
 
 /// Returns the bytes of a broadcast between the datacenters beyond the traffic at rest, the number
 /// of nodes that missed it, and the time until the last node received it, in milliseconds.
-#[allow(clippy::cast_precision_loss)] // figures for people
 fn broadcast(world: &mut World, origin: usize, rest: f64) -> (f64, usize, f64) {
     let nodes = world.nodes();
     world.seen.clear();
@@ -118,28 +110,21 @@ fn broadcast(world: &mut World, origin: usize, rest: f64) -> (f64, usize, f64) {
 /// Measures deaths, cuts and a bad link between two datacenters.
 #[must_use]
 pub fn apart(plan: &Plan) -> Report {
-    let mut report = Report {
-        title:
-            "Two datacenters: seconds until all who shall have said so, and living nodes called \
-                DEAD by their own datacenter"
-                .into(),
-        columns: vec!["nodes", "what", "runs", "p50", "p99", "max", "wrong"],
-        axes: ("seconds", "percent of runs"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Two datacenters: seconds until all who shall have said so, and living nodes called \
+                DEAD by their own datacenter",
+        &["nodes", "what", "runs", "p50", "p99", "max", "wrong"],
+        ("seconds", "percent of runs"),
+    );
     for &nodes in &plan.nodes {
         for bad in [false, true] {
             let link = if bad { ", 40 ms and 5 % lost across" } else { "" };
-            let mut found: Vec<(&str, f64, usize)> = Vec::new();
-            let work = |seed| {
-                let mut some = killed(plan, seed, nodes, bad);
-                some.extend(cut(plan, seed, nodes, (bad, false)));
-                some.extend(cut(plan, seed, nodes, (bad, true)));
-                some
-            };
-            each_seed(plan.seeds.clone(), plan.jobs, work, |_, some| {
-                found.extend(some);
-            });
+            let found = plan
+                .results(|seed| {
+                    let cuts = [false, true].map(|one_way| cut(plan, seed, nodes, (bad, one_way)));
+                    [killed(plan, seed, nodes, bad), cuts.concat()].concat()
+                })
+                .concat();
             let whats: BTreeSet<_> = found.iter().map(|row| row.0).collect();
             for what in whats {
                 let rows = found.iter().filter(|row| row.0 == what);
@@ -169,9 +154,9 @@ fn killed(plan: &Plan, seed: u64, nodes: usize, bad: bool) -> Vec<(&'static str,
     let (mut found, half) = (Vec::new(), nodes / 2);
     for trial in 0..plan.trials {
         let (victim, silent) = (1 + random.place(nodes - 1), trial % 2 == 1);
-        world.run(random.span(Duration::ZERO, Duration::from_secs(2)));
+        world.run(random.up_to(Duration::from_secs(2)));
         world.seen.clear();
-        let (began, name) = (world.now, World::address(victim).to_string());
+        let (began, name) = (world.now, World::name(victim));
         if silent {
             world.vanish(victim);
         } else {
@@ -216,7 +201,7 @@ fn cut(
 ) -> Vec<(&'static str, f64, usize)> {
     let mut world = datacenters(plan, seed, nodes, bad);
     let half = nodes / 2;
-    let (left, right): (Vec<_>, Vec<_>) = ((0..half).collect(), (half..nodes).collect());
+    let (left, right) = (Vec::from_iter(0..half), Vec::from_iter(half..nodes));
     let began = world.now;
     if one_way {
         left.iter().for_each(|from| {
@@ -227,13 +212,11 @@ fn cut(
     }
     world.run(CUT);
     let lost = |event: &Event| matches!(event, Event::Datacenter { lost: true, .. });
-    let told = world.seen.iter().filter(|seen| lost(&seen.event)).map(|seen| seen.at);
-    let last = told.max().map_or(f64::NAN, |at| at.since(began).as_secs_f64());
+    let times = world.seen.iter().filter(|seen| lost(&seen.event)).map(|seen| seen.at);
+    let last = times.max().map_or(f64::NAN, |at| at.since(began).as_secs_f64());
     let wrong = wrong(&world, half, None);
     world.network.heal();
-    let healed = world.now;
-    world.run_until(PATIENCE, World::is_whole);
-    let back = world.now.since(healed).as_secs_f64();
+    let back = seconds_until_whole(&mut world, PATIENCE);
     match one_way {
         false => vec![("cut for 60 s: lost", last, wrong), ("cut for 60 s: whole again", back, 0)],
         true => vec![
@@ -247,13 +230,7 @@ fn cut(
 fn wrong(world: &World, half: usize, died: Option<&str>) -> usize {
     let near = |by: usize, name: &str| {
         let mut own = if by < half { 0..half } else { half..world.nodes() };
-        own.any(|node| *World::address(node).to_string() == *name)
+        own.any(|node| *World::name(node) == *name)
     };
-    let dead = world.seen.iter().filter(|seen| {
-        let Event::Status { node, status: NodeStatus::Dead, .. } = &seen.event else {
-            return false;
-        };
-        died != Some(&*node.name) && near(seen.by, &node.name)
-    });
-    dead.count()
+    told(world, NodeStatus::Dead).filter(|(by, name)| died != Some(name) && near(*by, name)).count()
 }

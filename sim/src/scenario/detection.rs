@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Plan, Report, Sample, cluster, deaths, interval, two};
-use crate::parallel::each_seed;
+use super::{Plan, Report, Sample, cluster, deaths, interval, rounded, sent, two};
 use crate::random::Random;
 use crate::world::World;
 
@@ -33,18 +32,13 @@ struct Death {
 }
 
 fn detection(plan: &Plan, silent: bool, title: &str) -> Report {
-    let mut report = Report {
-        title: format!("Seconds from a death until the others report DEAD: {title}"),
-        columns: vec!["nodes", "deaths", "first p50", "all p50", "all p99", "all max", "bytes p50"],
-        axes: ("seconds until all report DEAD", "percent of deaths"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        &format!("Seconds from a death until the others report DEAD: {title}"),
+        &["nodes", "deaths", "first p50", "all p50", "all p99", "all max", "bytes p50"],
+        ("seconds until all report DEAD", "percent of deaths"),
+    );
     for &nodes in &plan.nodes {
-        let mut found: Vec<Death> = Vec::new();
-        let work = |seed| trials(plan, seed, nodes, silent);
-        each_seed(plan.seeds.clone(), plan.jobs, work, |_, deaths| {
-            found.extend(deaths);
-        });
+        let found = plan.trials_of(|seed| trials(plan, seed, nodes, silent));
         let all = Sample::of(found.iter().map(|death| death.all).collect());
         let first = Sample::of(found.iter().map(|death| death.first).collect());
         let bytes = Sample::of(found.iter().map(|death| death.bytes).collect());
@@ -55,14 +49,13 @@ fn detection(plan: &Plan, silent: bool, title: &str) -> Report {
             two(all.at(50)),
             two(all.at(99)),
             two(all.at(100)),
-            format!("{:.0}", bytes.at(50)),
+            rounded(bytes.at(50)),
         ]);
         report.lines.push((format!("{nodes} nodes"), all.shares()));
     }
     report
 }
 
-#[allow(clippy::cast_precision_loss)] // figures for people
 fn trials(plan: &Plan, seed: u64, nodes: usize, silent: bool) -> Vec<Death> {
     let mut world = cluster(plan, seed, nodes);
     world.run(REST);
@@ -72,10 +65,10 @@ fn trials(plan: &Plan, seed: u64, nodes: usize, silent: bool) -> Vec<Death> {
         // Spare node 0, because returning nodes need it as their seed. Wait for a random time, so
         // that each death happens at another point of the probe interval.
         let victim = 1 + random.place(nodes - 1);
-        world.run(random.span(Duration::ZERO, Duration::from_secs(2)));
+        world.run(random.up_to(Duration::from_secs(2)));
         world.seen.clear();
-        let (began, name) = (world.now, World::address(victim).to_string());
-        let sent = world.bytes + world.datagrams * 28 + world.stream_bytes;
+        let (began, name) = (world.now, World::name(victim));
+        let before = sent(&world);
         if silent {
             world.vanish(victim);
         } else {
@@ -92,11 +85,11 @@ fn trials(plan: &Plan, seed: u64, nodes: usize, silent: bool) -> Vec<Death> {
             }
             know >= nodes - 1
         });
-        let sent = world.bytes + world.datagrams * 28 + world.stream_bytes - sent;
+
         found.push(Death {
             first: first.unwrap_or(world.now).since(began).as_secs_f64(),
             all: world.now.since(began).as_secs_f64(),
-            bytes: sent as f64 / nodes as f64,
+            bytes: (sent(&world) - before) as f64 / nodes as f64,
         });
         world.restart(victim, &[0]);
         world.run_until(PATIENCE, World::is_whole);
@@ -127,22 +120,16 @@ pub fn pause(plan: &Plan) -> Report {
         ("process stopped up to 8 s", Held::Process, seconds(0.0), seconds(8.0)),
         ("process stopped 9 to 12 s", Held::Process, seconds(9.0), seconds(12.0)),
     ];
-    let mut report = Report {
-        title: "Living nodes that are held for a while and called DEAD by anybody".into(),
-        columns: vec!["held", "nodes", "trials", "called DEAD", "percent", "95 % interval"],
-        axes: ("seconds held", "percent called DEAD"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Living nodes that are held for a while and called DEAD by anybody",
+        &["held", "nodes", "trials", "called DEAD", "percent", "95 % interval"],
+        ("seconds held", "percent called DEAD"),
+    );
     for (name, held, least, most) in kinds.into_iter().filter(|kind| kind.0.contains(&plan.only)) {
         for &nodes in &plan.nodes {
-            let mut found: Vec<(f64, bool)> = Vec::new();
-            let work = |seed| holds(plan, seed, nodes, held, (least, most));
-            each_seed(plan.seeds.clone(), plan.jobs, work, |_, some| {
-                found.extend(some);
-            });
+            let found = plan.trials_of(|seed| holds(plan, seed, nodes, held, (least, most)));
             let (hits, count) = (found.iter().filter(|(_, dead)| *dead).count(), found.len());
             let (low, high) = interval(hits, count);
-            #[allow(clippy::cast_precision_loss)] // thousands
             let percent = hits as f64 * 100.0 / count.max(1) as f64;
             report.rows.push(vec![
                 name.into(),
@@ -173,14 +160,14 @@ fn holds(
     let mut found = Vec::new();
     for _ in 0..plan.trials {
         let (one, span) = (random.place(nodes), random.span(least, most));
-        world.run(random.span(Duration::ZERO, Duration::from_secs(1)));
+        world.run(random.up_to(Duration::from_secs(1)));
         world.seen.clear();
         world.pause(one, span);
         world.network.silence(one, matches!(held, Held::Host));
         world.run(span);
         world.network.silence(one, false);
         world.run(Duration::from_secs(4));
-        let dead = deaths(&world, &World::address(one).to_string()).any(|by| by != one);
+        let dead = deaths(&world, &World::name(one)).any(|by| by != one);
         found.push((span.as_secs_f64(), dead));
         world.run_until(Duration::from_secs(60), World::is_whole);
     }

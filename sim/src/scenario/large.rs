@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use super::scale::{report_death, sent};
-use super::spread::{one_broadcast, resident_kib};
-use super::{Plan, Report, Sample, config, two};
+use super::scale::report_death;
+use super::spread::{missed_and_millis, one_broadcast, resident_kib};
+use super::{Plan, Report, Sample, config, rounded, sent, two};
 use crate::world::World;
 
 /// Size above which the tables share their entries. The memory per node is then below that of a real one.
@@ -67,7 +67,6 @@ pub fn large(plan: &Plan) -> Report {
     report
 }
 
-#[allow(clippy::cast_precision_loss)] // figures for people
 fn of_size(plan: &Plan, nodes: usize, report: &mut Report) -> Vec<String> {
     let say = |what: &str| (plan.progress)(&format!("{nodes} nodes: {what}"));
     let before = resident_kib();
@@ -92,8 +91,7 @@ fn of_size(plan: &Plan, nodes: usize, report: &mut Report) -> Vec<String> {
     wrong += world.seen.len();
     let broadcasts: Vec<_> =
         (0..plan.trials).map(|trial| one_broadcast(&mut world, trial)).collect();
-    let missed: usize = broadcasts.iter().map(|(missed, _)| missed).sum();
-    let millis = Sample::of(broadcasts.iter().map(|(_, took)| took.as_secs_f64() * 1e3).collect());
+    let (missed, millis) = missed_and_millis(&broadcasts);
     say(&format!("broadcasts: {:.0} ms", millis.at(50)));
     let trials = plan.trials.min(nodes / 4);
     let killed = (1..=trials).map(|place| report_death(&mut world, nodes - place, World::crash));
@@ -116,7 +114,7 @@ fn of_size(plan: &Plan, nodes: usize, report: &mut Report) -> Vec<String> {
     }
     let mut row = vec![nodes.to_string(), format!("{kib:.0}"), two(rest.cost)];
     row.extend([two(rest.datagrams), format!("{:.1}", rest.bytes)]);
-    row.extend([50, 100].map(|share| format!("{:.0}", millis.at(share))));
+    row.extend([50, 100].map(|share| rounded(millis.at(share))));
     row.push(missed.to_string());
     row.extend([killed.at(50), killed.at(100), silent.at(50), silent.at(100)].map(two));
     row.extend([newcomers.to_string(), two(known)]);
@@ -127,7 +125,6 @@ fn of_size(plan: &Plan, nodes: usize, report: &mut Report) -> Vec<String> {
 }
 
 /// Measures the traffic of a node while `what` runs.
-#[allow(clippy::cast_precision_loss)] // figures for people
 fn watched(world: &mut World, what: impl FnOnce(&mut World)) -> Rate {
     let nodes = world.running().count() as f64;
     let (now, clock) = (world.now, Instant::now());
@@ -147,9 +144,7 @@ fn watched(world: &mut World, what: impl FnOnce(&mut World)) -> Rate {
 /// nodes know each other.
 fn newcomers_known(world: &mut World, count: usize) -> f64 {
     let began = world.now;
-    for _ in 0..count {
-        world.start(&[0]);
-    }
+    world.start_many(count);
     while world.now.since(began) < PATIENCE && !world.is_whole() {
         world.run(STEP);
         world.seen.clear();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Plan, Report, Sample, config, two};
+use super::{Plan, Report, Sample, config, listing, two};
 use crate::world::World;
 use crate::{Delay, Happening};
 
@@ -18,7 +18,6 @@ const STEP: Duration = Duration::from_millis(20);
 
 /// Measures the traffic at rest, the failover after a silent crash, and the loss of the quorum in a cut.
 #[must_use]
-#[allow(clippy::cast_precision_loss)] // figures for people
 pub fn lead(plan: &Plan) -> Report {
     let title =
         "Five voters in three datacenters, 20 ms apart; bytes/s sent at rest, with IP and UDP"
@@ -59,8 +58,6 @@ pub fn lead(plan: &Plan) -> Report {
 }
 
 fn settled(plan: &Plan, nodes: usize) -> World {
-    let voters =
-        Vec::from_iter((0..VOTERS.min(nodes)).map(|node| World::address(node).to_string()));
     let mut world = World::new(plan.seeds.start, config(plan.sealed));
     world.keep_statuses_only();
     world.give_disks();
@@ -69,7 +66,7 @@ fn settled(plan: &Plan, nodes: usize) -> World {
     for (node, datacenter) in (0..nodes).zip((1..=DATACENTERS as u8).cycle()) {
         // Voters do not lead, so that the cluster rests again after the leader's crash.
         let is_eligible = node >= VOTERS || nodes <= VOTERS + 1;
-        let config = config(plan.sealed).lighthouses(voters.clone()).leader_eligible(is_eligible);
+        let config = listing(plan, VOTERS.min(nodes)).leader_eligible(is_eligible);
         world.configure(config.datacenter(datacenter));
         world.start(&[]);
         world.network.move_to(node, datacenter);
@@ -81,7 +78,6 @@ fn settled(plan: &Plan, nodes: usize) -> World {
 }
 
 /// Returns the bytes per second that each node sends in datagrams.
-#[allow(clippy::cast_precision_loss)] // figures for people
 fn bytes_at_rest(world: &mut World) -> Vec<f64> {
     world.watch();
     let mut sent = vec![0.0; world.nodes()];

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use seafoam_proto::Engine;
 
-use super::{Plan, Report, Sample, config, two};
-use crate::parallel::each_seed;
+use super::{Plan, Report, Sample, listing, two};
 use crate::random::Random;
 use crate::world::World;
 
@@ -19,8 +18,7 @@ const MOVES: Duration = Duration::from_secs(15);
 /// Creates a cluster whose first nodes are lighthouses with disks, and waits until all nodes know
 /// the leader.
 fn led(plan: &Plan, seed: u64, nodes: usize, lighthouses: usize) -> World {
-    let names = (0..lighthouses).map(|node| World::address(node).to_string());
-    let mut world = World::new(seed, config(plan.sealed).lighthouses(names.collect::<Vec<_>>()));
+    let mut world = World::new(seed, listing(plan, lighthouses));
     world.give_disks();
     world.start_many(nodes);
     world.run_until(PATIENCE, World::is_whole);
@@ -49,9 +47,9 @@ const ENDS: [(Ends, &str); 4] = [
 /// Ends the leader. Measures the time until another node leads and until all running nodes know it.
 #[must_use]
 pub fn failover(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Seconds from the end of a leader until another one leads, default lease".into(),
-        columns: vec![
+    let mut report = Report::new(
+        "Seconds from the end of a leader until another one leads, default lease",
+        &[
             "the leader",
             "nodes",
             "lighthouses",
@@ -63,23 +61,16 @@ pub fn failover(plan: &Plan) -> Report {
             "all know p99",
             "two at once",
         ],
-        axes: ("seconds", "percent of trials"),
-        ..Report::default()
-    };
+        ("seconds", "percent of trials"),
+    );
     for (ends, name) in ENDS.into_iter().filter(|(_, name)| name.contains(&plan.only)) {
         for &nodes in &plan.nodes {
             for lighthouses in [3, 5_usize].into_iter().filter(|count| *count < nodes) {
-                let (mut leads, mut knows, mut wrong) = (Vec::new(), Vec::new(), 0);
-                let work = |seed| ended(plan, seed, nodes, lighthouses, ends);
-                each_seed(plan.seeds.clone(), plan.jobs, work, |_, (found, violations)| {
-                    for (led, known) in found {
-                        leads.push(led);
-                        knows.push(known);
-                    }
-                    wrong += violations;
-                });
+                let worlds = plan.results(|seed| ended(plan, seed, nodes, lighthouses, ends));
+                let (leads, knows) = worlds.iter().flat_map(|(found, _)| found).copied().unzip();
                 let (leads, knows) = (Sample::of(leads), Sample::of(knows));
-                report.rows.push(vec![
+                let wrong: usize = worlds.iter().map(|(_, violations)| violations).sum();
+                let row = vec![
                     name.into(),
                     nodes.to_string(),
                     lighthouses.to_string(),
@@ -90,12 +81,11 @@ pub fn failover(plan: &Plan) -> Report {
                     two(knows.at(50)),
                     two(knows.at(99)),
                     wrong.to_string(),
-                ]);
+                ];
+                (plan.progress)(&row.join(" | "));
+                report.rows.push(row);
                 let line = format!("{name}, {nodes} nodes, {lighthouses} lighthouses");
                 report.lines.push((line, leads.shares()));
-                (plan.progress)(
-                    &report.rows.last().map_or_else(String::new, |row| row.join(" | ")),
-                );
             }
         }
     }
@@ -116,7 +106,7 @@ fn ended(
     for trial in 0..plan.trials {
         // Wait for a random time, so that each trial starts at another point between two renewals
         // of the lease.
-        world.run(random.span(Duration::ZERO, Duration::from_secs(3)));
+        world.run(random.up_to(Duration::from_secs(3)));
         let Some((leader, _)) = world.leading().next() else { break };
         let began = world.now;
         match ends {
@@ -127,7 +117,7 @@ fn ended(
             }
             Ends::HandsOver => {
                 let heir = (leader + 1 + random.place(nodes - 1)) % nodes;
-                let heir = World::address(heir).to_string();
+                let heir = World::name(heir);
                 world.command(leader, |engine, now| {
                     engine.transfer_leadership(now, &heir, trial as u64)
                 });
@@ -151,7 +141,7 @@ fn ended(
 
 fn all_know(world: &World) -> bool {
     let Some((leader, term)) = world.leading().next() else { return false };
-    let name = World::address(leader).to_string();
+    let name = World::name(leader);
     world.running().all(|node| {
         let heard = world.engine(node).and_then(Engine::leader);
         heard.is_some_and(|(heard, of)| *heard == *name && of == term)
@@ -194,8 +184,7 @@ impl Links {
         let mut cut = |one: usize, other: usize| world.network.partition(&[one], &[other]);
         match self {
             Self::Lossy(permille) => {
-                world.network.loss_permille = permille;
-                world.network.stream_loss_permille = permille;
+                world.network.lose(permille);
             }
             Self::One => {
                 for node in (3..nodes).filter(|node| *node != leader) {
@@ -215,35 +204,27 @@ impl Links {
 /// Counts how often the leader changes in ten minutes on bad links.
 #[must_use]
 pub fn tenures(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Changes of the lead in ten minutes, from 15 s after the links went bad".into(),
-        columns: vec!["links", "nodes", "runs", "changes", "at first", "not led, s", "two at once"],
-        axes: ("case", "changes"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Changes of the lead in ten minutes, from 15 s after the links went bad",
+        &["links", "nodes", "runs", "changes", "at first", "not led, s", "two at once"],
+        ("case", "changes"),
+    );
     for (links, name) in LINKS.into_iter().filter(|(_, name)| name.contains(&plan.only)) {
         for &nodes in &plan.nodes {
-            let (mut changes, mut first, mut runs, mut wrong) = (0, 0, 0, 0);
-            let mut gap = 0.0_f64;
-            let work = |seed| stayed(plan, seed, nodes, links);
-            each_seed(plan.seeds.clone(), plan.jobs, work, |_, of| {
-                changes += of.changes;
-                first += of.first;
-                gap = gap.max(of.not_led);
-                wrong += of.violations;
-                runs += 1;
-            });
-            report.rows.push(vec![
+            let worlds = plan.results(|seed| stayed(plan, seed, nodes, links));
+            let total = |count: fn(&Stayed) -> usize| worlds.iter().map(count).sum::<usize>();
+            let changes = total(|it| it.changes);
+            let row = vec![
                 name.into(),
                 nodes.to_string(),
-                runs.to_string(),
+                worlds.len().to_string(),
                 changes.to_string(),
-                first.to_string(),
-                two(gap),
-                wrong.to_string(),
-            ]);
-            (plan.progress)(&report.rows.last().map_or_else(String::new, |row| row.join(" | ")));
-            #[allow(clippy::cast_precision_loss)] // figures for people
+                total(|it| it.first).to_string(),
+                two(worlds.iter().map(|it| it.not_led).fold(0.0, f64::max)),
+                total(|it| it.violations).to_string(),
+            ];
+            (plan.progress)(&row.join(" | "));
+            report.rows.push(row);
             report.lines.push((format!("{name}, {nodes} nodes"), vec![(0.0, changes as f64)]));
         }
     }

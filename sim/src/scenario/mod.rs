@@ -32,6 +32,7 @@ pub use validity::{beacons, cut, evidence};
 pub use wills::wills;
 pub use work::{ask, groups, work};
 
+use crate::parallel::each_seed;
 use crate::world::World;
 
 /// Parameters of a scenario.
@@ -53,6 +54,20 @@ pub struct Plan {
     pub progress: fn(&str),
 }
 
+impl Plan {
+    /// Runs all seeds, and returns their results in the order of the seeds.
+    fn results<T: Send>(&self, work: impl Fn(u64) -> T + Sync) -> Vec<T> {
+        let mut results = Vec::new();
+        each_seed(self.seeds.clone(), self.jobs, work, |_, result| results.push(result));
+        results
+    }
+
+    /// The same for worlds that have one result for each trial.
+    fn trials_of<T: IntoIterator + Send>(&self, work: impl Fn(u64) -> T + Sync) -> Vec<T::Item> {
+        self.results(work).into_iter().flatten().collect()
+    }
+}
+
 /// Result of a scenario: a table, and lines for a chart.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
@@ -68,6 +83,21 @@ pub struct Report {
     pub lines: Vec<(String, Vec<(f64, f64)>)>,
     /// Descriptions of the limits that were exceeded. Empty if there are none.
     pub broken: Vec<String>,
+}
+
+impl Report {
+    fn new(title: &str, columns: &[&'static str], axes: (&'static str, &'static str)) -> Self {
+        Self { title: title.into(), columns: columns.into(), axes, ..Self::default() }
+    }
+
+    /// Adds a line to the chart, and a row with these cells, the number of trials, p50, p99 and the maximum.
+    fn add_seconds(&mut self, cells: impl Into<Vec<String>>, line: String, seconds: Vec<f64>) {
+        let (mut row, seconds) = (cells.into(), Sample::of(seconds));
+        row.push(seconds.len().to_string());
+        row.extend([50, 99, 100].map(|percent| two(seconds.at(percent))));
+        self.rows.push(row);
+        self.lines.push((line, seconds.shares()));
+    }
 }
 
 /// Sorted numbers, for percentiles.
@@ -103,7 +133,6 @@ impl Sample {
 
     /// Returns the mean.
     #[must_use]
-    #[allow(clippy::cast_precision_loss)] // thousands at most
     pub fn mean(&self) -> f64 {
         self.0.iter().sum::<f64>() / self.0.len() as f64
     }
@@ -111,7 +140,6 @@ impl Sample {
     /// Returns the cumulative distribution for a chart: each value with the percentage of values
     /// that are not greater.
     #[must_use]
-    #[allow(clippy::cast_precision_loss)] // thousands at most
     pub fn shares(&self) -> Vec<(f64, f64)> {
         let count = self.0.len() as f64;
         let share = |(place, number): (usize, &f64)| (*number, (place + 1) as f64 * 100.0 / count);
@@ -122,7 +150,6 @@ impl Sample {
 /// Returns the 95 % confidence interval of a share, in percent, for `hits` in `trials` (Wilson,
 /// 1927).
 #[must_use]
-#[allow(clippy::cast_precision_loss)] // thousands at most
 pub fn interval(hits: usize, trials: usize) -> (f64, f64) {
     let (n, z) = (trials.max(1) as f64, 1.96_f64);
     let p = hits as f64 / n;
@@ -140,6 +167,11 @@ pub(crate) fn config(sealed: bool) -> Config {
     config.insecure(true)
 }
 
+/// The same with the first nodes as voters.
+fn listing(plan: &Plan, voters: usize) -> Config {
+    config(plan.sealed).lighthouses(World::names(0..voters))
+}
+
 /// Creates a cluster, and waits until all nodes know each other and the cluster is at rest.
 pub(crate) fn cluster(plan: &Plan, seed: u64, nodes: usize) -> World {
     let mut world = World::new(seed, config(plan.sealed));
@@ -150,15 +182,33 @@ pub(crate) fn cluster(plan: &Plan, seed: u64, nodes: usize) -> World {
     world
 }
 
+/// Returns all events with one status: the reporting node, and the name of the node that it
+/// reports.
+fn told(world: &World, wanted: NodeStatus) -> impl Iterator<Item = (usize, &str)> {
+    world.seen.iter().filter_map(move |seen| {
+        let Event::Status { node, status, .. } = &seen.event else { return None };
+        (*status == wanted).then_some((seen.by, &*node.name))
+    })
+}
+
 /// Returns the nodes that have reported `name` as DEAD.
-pub(crate) fn deaths<'a>(world: &'a World, name: &'a str) -> impl Iterator<Item = usize> + 'a {
-    let dead = world.seen.iter().filter(move |seen| {
-        let Event::Status { node, status: NodeStatus::Dead, .. } = &seen.event else {
-            return false;
-        };
-        *node.name == *name
-    });
-    dead.map(|seen| seen.by)
+fn deaths(world: &World, name: &str) -> impl Iterator<Item = usize> {
+    told(world, NodeStatus::Dead).filter(move |(_, dead)| *dead == name).map(|(by, _)| by)
+}
+
+fn seconds_until_whole(world: &mut World, most: Duration) -> f64 {
+    let began = world.now;
+    world.run_until(most, World::is_whole);
+    world.now.since(began).as_secs_f64()
+}
+
+/// Returns the bytes sent so far, with 28 bytes of IP and UDP headers for each datagram.
+fn sent(world: &World) -> u64 {
+    world.bytes + world.datagrams * 28 + world.stream_bytes
+}
+
+fn rounded(number: f64) -> String {
+    format!("{number:.0}")
 }
 
 pub(crate) fn two(number: f64) -> String {

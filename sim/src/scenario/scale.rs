@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use seafoam_proto::Time;
 
-use super::spread::{one_broadcast, resident_kib};
-use super::{Plan, Report, Sample, config, deaths, two};
+use super::spread::{missed_and_millis, one_broadcast, resident_kib};
+use super::{Plan, Report, Sample, config, deaths, rounded, sent, two};
 use crate::world::World;
 
 /// Maximum duration of any wait.
@@ -38,11 +38,10 @@ struct Cost {
 /// The scenario fails if a node in a larger cluster sends over 10 % more or less at rest than a
 /// node in the first one.
 #[must_use]
-#[allow(clippy::cast_precision_loss)] // figures for people
 pub fn scale(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "What one node costs a second at rest, against the number of nodes; the first size is 100".into(),
-        columns: vec![
+    let mut report = Report::new(
+        "What one node costs a second at rest, against the number of nodes; the first size is 100",
+        &[
             "nodes",
             "join s",
             "bytes a node to join",
@@ -56,9 +55,8 @@ pub fn scale(plan: &Plan) -> Report {
             "killed to DEAD by all s p50",
             "max",
         ],
-        axes: ("nodes, as powers of ten", "percent of the cost at the first size"),
-        ..Report::default()
-    };
+        ("nodes, as powers of ten", "percent of the cost at the first size"),
+    );
     let mut first: Option<Cost> = None;
     let mut lines = [Vec::new(), Vec::new(), Vec::new()];
     for &nodes in &plan.nodes {
@@ -95,11 +93,6 @@ fn not_flat(nodes: usize, shares: [f64; 2]) -> Vec<String> {
     off.map(told).collect()
 }
 
-/// Returns the bytes sent so far, with 28 bytes of IP and UDP headers for each datagram.
-pub(super) fn sent(world: &World) -> u64 {
-    world.bytes + world.datagrams * 28 + world.stream_bytes
-}
-
 pub(super) fn percent(part: f64, whole: f64) -> f64 {
     if whole > 0.0 { part * 100.0 / whole } else { 0.0 }
 }
@@ -108,20 +101,19 @@ fn row(nodes: usize, cost: &Cost) -> Vec<String> {
     vec![
         nodes.to_string(),
         two(cost.join),
-        format!("{:.0}", cost.join_bytes),
+        rounded(cost.join_bytes),
         two(cost.datagrams),
         format!("{:.1}", cost.bytes),
-        format!("{:.0}", cost.micros),
-        format!("{:.0}", cost.kib),
-        format!("{:.0}", cost.broadcasts.at(50)),
-        format!("{:.0}", cost.broadcasts.at(100)),
+        rounded(cost.micros),
+        rounded(cost.kib),
+        rounded(cost.broadcasts.at(50)),
+        rounded(cost.broadcasts.at(100)),
         cost.missed.to_string(),
         two(cost.deaths.at(50)),
         two(cost.deaths.at(100)),
     ]
 }
 
-#[allow(clippy::cast_precision_loss)] // figures for people
 fn of_size(plan: &Plan, nodes: usize) -> Cost {
     let before = resident_kib();
     let mut world = World::new(plan.seeds.start, config(plan.sealed));
@@ -145,22 +137,17 @@ fn of_size(plan: &Plan, nodes: usize) -> Cost {
     let micros = per(processor_nanos().saturating_sub(cpu)) / 1000.0;
     let kib = resident_kib().saturating_sub(before) as f64 / each;
     (plan.progress)(&format!("{nodes} nodes at rest: {bytes:.1} bytes/s, {kib:.0} KiB a node"));
-    let (mut missed, mut millis) = (0, Vec::new());
-    for trial in 0..plan.trials {
-        let (left, took) = one_broadcast(&mut world, trial);
-        missed += left;
-        millis.push(took.as_secs_f64() * 1000.0);
-    }
+    let trials = Vec::from_iter((0..plan.trials).map(|trial| one_broadcast(&mut world, trial)));
+    let (missed, broadcasts) = missed_and_millis(&trials);
     let killed = (1..=plan.trials.min(nodes / 2))
         .map(|place| report_death(&mut world, nodes - place, World::crash));
     let deaths = Sample::of(killed.collect());
-    let broadcasts = Sample::of(millis);
+
     Cost { join, join_bytes, datagrams, bytes, micros, kib, broadcasts, missed, deaths }
 }
 
 /// Advances the time until all nodes know each other, and reports the progress once per virtual
 /// second.
-#[allow(clippy::cast_precision_loss)] // figures for people
 pub(super) fn join(plan: &Plan, world: &mut World, nodes: usize) {
     let mut told = 0;
     while !world.run_until(FORGET, World::is_whole) && world.now.since(Time::ZERO) < PATIENCE {
@@ -184,7 +171,7 @@ pub(super) fn report_death(
     // Start each trial at another point of the probe interval.
     world.run(Duration::from_millis(5000 + victim as u64 * 373 % 1000));
     world.seen.clear();
-    let (began, name) = (world.now, World::address(victim).to_string());
+    let (began, name) = (world.now, World::name(victim));
     end(world, victim);
     let others = world.running().count();
     let (mut read, mut know) = (0, 0);

@@ -5,8 +5,9 @@ use std::time::{Duration, Instant};
 
 use seafoam_proto::Event;
 
-use super::{Plan, Report, Sample, cluster, config, scale, two};
-use crate::parallel::each_seed;
+use super::{
+    Plan, Report, Sample, cluster, config, rounded, scale, seconds_until_whole, sent, two,
+};
 use crate::world::World;
 
 /// Maximum duration of any wait.
@@ -16,15 +17,12 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// each other.
 #[must_use]
 pub fn join(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Seconds from the start of all until all see all ALIVE".into(),
-        columns: vec!["nodes", "runs", "p50", "max", "bytes a node p50", "processor ms a node"],
-        axes: ("seconds", "percent of runs"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Seconds from the start of all until all see all ALIVE",
+        &["nodes", "runs", "p50", "max", "bytes a node p50", "processor ms a node"],
+        ("seconds", "percent of runs"),
+    );
     for &nodes in &plan.nodes {
-        let (mut found, mut bytes, mut costs) = (Vec::new(), Vec::new(), Vec::new());
-        #[allow(clippy::cast_precision_loss)] // figures for people
         let work = |seed| {
             let mut world = World::new(seed, config(plan.sealed));
             world.keep_statuses_only();
@@ -33,20 +31,17 @@ pub fn join(plan: &Plan) -> Report {
             scale::join(plan, &mut world, nodes);
             let millis = scale::processor_nanos().saturating_sub(before) as f64 / 1e6;
             let each = nodes as f64;
-            (world.now.0 as f64 / 1e6, scale::sent(&world) as f64 / each, millis / each)
+            (world.now.0 as f64 / 1e6, sent(&world) as f64 / each, millis / each)
         };
-        each_seed(plan.seeds.clone(), plan.jobs, work, |_, (seconds, sent, millis)| {
-            costs.push(millis);
-            found.push(seconds);
-            bytes.push(sent);
-        });
+        let (found, bytes, costs): (Vec<_>, Vec<_>, Vec<_>) =
+            plan.results(work).into_iter().collect();
         let (found, bytes) = (Sample::of(found), Sample::of(bytes));
         report.rows.push(vec![
             nodes.to_string(),
             found.len().to_string(),
             two(found.at(50)),
             two(found.at(100)),
-            format!("{:.0}", bytes.at(50)),
+            rounded(bytes.at(50)),
             two(Sample::of(costs).at(50)),
         ]);
         report.lines.push((format!("{nodes} nodes"), found.shares()));
@@ -58,39 +53,36 @@ pub fn join(plan: &Plan) -> Report {
 /// and measures how long they take.
 #[must_use]
 pub fn broadcast(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Broadcasts of 100 bytes, 5 % of datagrams lost".into(),
-        columns: vec!["nodes", "broadcasts", "missed", "deliveries", "p50 ms", "p99 ms", "max ms"],
-        axes: ("milliseconds until all have it", "percent of broadcasts"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Broadcasts of 100 bytes, 5 % of datagrams lost",
+        &["nodes", "broadcasts", "missed", "deliveries", "p50 ms", "p99 ms", "max ms"],
+        ("milliseconds until all have it", "percent of broadcasts"),
+    );
     for &nodes in &plan.nodes {
-        let (mut missed, mut millis) = (0, Vec::new());
         let work = |seed| {
             let mut world = cluster(plan, seed, nodes);
-            world.network.loss_permille = 50;
-            world.network.stream_loss_permille = 50;
+            world.network.lose(50);
             (0..plan.trials).map(|trial| one_broadcast(&mut world, trial)).collect::<Vec<_>>()
         };
-        each_seed(plan.seeds.clone(), plan.jobs, work, |_, some| {
-            for (left, took) in some {
-                missed += left;
-                millis.push(took.as_secs_f64() * 1000.0);
-            }
-        });
-        let millis = Sample::of(millis);
+        let (missed, millis) = missed_and_millis(&plan.trials_of(work));
         report.rows.push(vec![
             nodes.to_string(),
             millis.len().to_string(),
             missed.to_string(),
             (millis.len() * (nodes - 1)).to_string(),
-            format!("{:.0}", millis.at(50)),
-            format!("{:.0}", millis.at(99)),
-            format!("{:.0}", millis.at(100)),
+            rounded(millis.at(50)),
+            rounded(millis.at(99)),
+            rounded(millis.at(100)),
         ]);
         report.lines.push((format!("{nodes} nodes"), millis.shares()));
     }
     report
+}
+
+/// Returns the sum of the nodes that missed these broadcasts, and their durations in milliseconds.
+pub(super) fn missed_and_millis(broadcasts: &[(usize, Duration)]) -> (usize, Sample) {
+    let millis = broadcasts.iter().map(|(_, took)| took.as_secs_f64() * 1000.0);
+    (broadcasts.iter().map(|(missed, _)| missed).sum(), Sample::of(millis.collect()))
 }
 
 pub(super) fn one_broadcast(world: &mut World, trial: usize) -> (usize, Duration) {
@@ -116,39 +108,27 @@ pub(super) fn one_broadcast(world: &mut World, trial: usize) -> (usize, Duration
 /// until all nodes list each other as ALIVE.
 #[must_use]
 pub fn partition(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Seconds from the end of a partition into halves until all see all ALIVE".into(),
-        columns: vec!["nodes", "cut for s", "runs", "p50", "p99", "max"],
-        axes: ("seconds", "percent of runs"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Seconds from the end of a partition into halves until all see all ALIVE",
+        &["nodes", "cut for s", "runs", "p50", "p99", "max"],
+        ("seconds", "percent of runs"),
+    );
     for &nodes in &plan.nodes {
         let lengths = [10, 60, 600, 3600];
         for cut in lengths.into_iter().filter(|cut| format!("{cut} s").contains(&plan.only)) {
-            let mut found = Vec::new();
             let work = |seed| {
                 let mut world = cluster(plan, seed, nodes);
                 let (left, right): (Vec<_>, Vec<_>) = (0..nodes).partition(|node| node % 2 == 0);
                 world.network.partition(&left, &right);
                 world.run(Duration::from_secs(cut));
                 world.network.heal();
-                let healed = world.now;
-                world.run_until(PATIENCE, World::is_whole);
-                world.now.since(healed).as_secs_f64()
+                seconds_until_whole(&mut world, PATIENCE)
             };
-            each_seed(plan.seeds.clone(), plan.jobs, work, |_, seconds| {
-                found.push(seconds);
-            });
-            let found = Sample::of(found);
-            report.rows.push(vec![
-                nodes.to_string(),
-                cut.to_string(),
-                found.len().to_string(),
-                two(found.at(50)),
-                two(found.at(99)),
-                two(found.at(100)),
-            ]);
-            report.lines.push((format!("cut for {cut} s"), found.shares()));
+            report.add_seconds(
+                [nodes.to_string(), cut.to_string()],
+                format!("cut for {cut} s"),
+                plan.results(work),
+            );
         }
     }
     report
@@ -157,21 +137,12 @@ pub fn partition(plan: &Plan) -> Report {
 /// Measures what a cluster at rest sends in 60 s, and the time and memory that its simulation
 /// takes.
 #[must_use]
-#[allow(clippy::cast_precision_loss)] // figures for people
 pub fn steady(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "A cluster at rest for 60 virtual seconds; bytes with 28 of IP and UDP a datagram"
-            .into(),
-        columns: vec![
-            "nodes",
-            "datagrams/s a node",
-            "bytes/s a node",
-            "real s a virtual s",
-            "KiB a pair",
-        ],
-        axes: ("nodes", "bytes a second and node"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "A cluster at rest for 60 virtual seconds; bytes with 28 of IP and UDP a datagram",
+        &["nodes", "datagrams/s a node", "bytes/s a node", "real s a virtual s", "KiB a pair"],
+        ("nodes", "bytes a second and node"),
+    );
     let mut line = Vec::new();
     for &nodes in &plan.nodes {
         let before = resident_kib();
@@ -179,17 +150,16 @@ pub fn steady(plan: &Plan) -> Report {
         // With encryption, two nodes that communicate for the first time exchange two more
         // datagrams.
         world.run(Duration::from_secs(20) + Duration::from_millis(nodes as u64 * 3600));
-        let (datagrams, bytes, streams) = (world.datagrams, world.bytes, world.stream_bytes);
+        let (datagrams, bytes) = (world.datagrams, sent(&world));
         let began = Instant::now();
         world.run(Duration::from_secs(60));
         let took = began.elapsed().as_secs_f64() / 60.0;
         let per = |total: u64| total as f64 / 60.0 / nodes as f64;
-        let sent = world.datagrams - datagrams;
-        let bytes = per(world.bytes - bytes + sent * 28 + world.stream_bytes - streams);
+        let bytes = per(sent(&world) - bytes);
         let pairs = (nodes * nodes) as f64;
         report.rows.push(vec![
             nodes.to_string(),
-            two(per(sent)),
+            two(per(world.datagrams - datagrams)),
             format!("{bytes:.0}"),
             format!("{took:.4}"),
             two(resident_kib().saturating_sub(before) as f64 / pairs),

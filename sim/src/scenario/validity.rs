@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use seafoam_proto::{Config, ValidityState};
 
-use super::{Plan, Report, Sample, config, two};
-use crate::parallel::each_seed;
+use super::{Plan, Report, Sample, listing, two};
 use crate::random::Random;
 use crate::world::World;
 
@@ -20,12 +19,6 @@ const REST: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_millis(50);
 /// Maximum time to wait for the effect of a cut or its end.
 const PATIENCE: Duration = Duration::from_secs(60);
-
-/// Returns a configuration in which the first nodes are the lighthouses.
-fn with_lighthouses(sealed: bool, rule: &str) -> Config {
-    let names = (0..LIGHTHOUSES).map(|node| World::address(node).to_string());
-    config(sealed).lighthouses(names.collect::<Vec<_>>()).validity_rule(rule)
-}
 
 /// Returns how long a lighthouse counts after its last beacon: 5 s, and 250 ms for each doubling of
 /// the cluster. A cut is detected within this time plus the network delay.
@@ -54,20 +47,18 @@ fn all(world: &World, mut nodes: impl Iterator<Item = usize>, valid: bool) -> bo
 /// oldest.
 #[must_use]
 pub fn evidence(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Seconds since the last new beacon of the lighthouse heard of least recently".into(),
-        columns: vec!["nodes", "lost", "looks", "p50", "p99", "max", "counts for", "not VALID"],
-        axes: ("seconds", "percent of looks"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Seconds since the last new beacon of the lighthouse heard of least recently",
+        &["nodes", "lost", "looks", "p50", "p99", "max", "counts for", "not VALID"],
+        ("seconds", "percent of looks"),
+    );
     for &nodes in &plan.nodes {
         for permille in [0, 50, 200, 300] {
             let (mut ages, mut lapses) = (Vec::new(), 0);
-            let work = |seed| watched(seed, nodes, permille, plan.sealed);
-            each_seed(plan.seeds.clone(), plan.jobs, work, |_, (some, lapsed)| {
+            for (some, lapsed) in plan.results(|seed| watched(plan, seed, nodes, permille)) {
                 ages.extend(some);
                 lapses += lapsed;
-            });
+            }
             let ages = Sample::of(ages);
             report.rows.push(vec![
                 nodes.to_string(),
@@ -86,11 +77,10 @@ pub fn evidence(plan: &Plan) -> Report {
     report
 }
 
-fn watched(seed: u64, nodes: usize, permille: u64, sealed: bool) -> (Vec<f64>, usize) {
+fn watched(plan: &Plan, seed: u64, nodes: usize, permille: u64) -> (Vec<f64>, usize) {
     // With the rule `all`, validity ends when the oldest beacon expires.
-    let mut world = settled(seed, nodes, with_lighthouses(sealed, "all"));
-    world.network.loss_permille = permille;
-    world.network.stream_loss_permille = permille;
+    let mut world = settled(seed, nodes, listing(plan, LIGHTHOUSES).validity_rule("all"));
+    world.network.lose(permille);
     let (end, mut ages, mut lapses) = (world.now + WATCHED, Vec::new(), 0);
     while world.now < end {
         world.run(LOOK);
@@ -113,32 +103,15 @@ fn watched(seed: u64, nodes: usize, permille: u64, sealed: bool) -> (Vec<f64>, u
 /// nodes are VALID. Counts the cuts after which other nodes are INVALID too.
 #[must_use]
 pub fn cut(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Seconds from a cut until all of its side are INVALID, and from contact until VALID"
-            .into(),
-        columns: vec![
-            "nodes",
-            "cuts",
-            "INVALID p50",
-            "max",
-            "bound",
-            "others INVALID",
-            "VALID p50",
-            "max ",
-        ],
-        axes: ("seconds", "percent of cuts"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Seconds from a cut until all of its side are INVALID, and from contact until VALID",
+        &["nodes", "cuts", "INVALID p50", "max", "bound", "others INVALID", "VALID p50", "max "],
+        ("seconds", "percent of cuts"),
+    );
     for &nodes in &plan.nodes {
-        let (mut ends, mut starts, mut others) = (Vec::new(), Vec::new(), 0);
-        let work = |seed| cuts(seed, nodes, plan.trials, plan.sealed);
-        each_seed(plan.seeds.clone(), plan.jobs, work, |_, found| {
-            for (end, start, other) in found {
-                ends.push(end);
-                starts.push(start);
-                others += usize::from(other);
-            }
-        });
+        let trials = plan.trials_of(|seed| cuts(plan, seed, nodes));
+        let others = trials.iter().filter(|(.., has_other)| *has_other).count();
+        let (ends, starts) = trials.into_iter().map(|(end, start, _)| (end, start)).unzip();
         let (ends, starts) = (Sample::of(ends), Sample::of(starts));
         report.rows.push(vec![
             nodes.to_string(),
@@ -155,12 +128,12 @@ pub fn cut(plan: &Plan) -> Report {
     report
 }
 
-fn cuts(seed: u64, nodes: usize, count: usize, sealed: bool) -> Vec<(f64, f64, bool)> {
-    let mut world = settled(seed, nodes, with_lighthouses(sealed, "majority"));
+fn cuts(plan: &Plan, seed: u64, nodes: usize) -> Vec<(f64, f64, bool)> {
+    let mut world = settled(seed, nodes, listing(plan, LIGHTHOUSES).validity_rule("majority"));
     let mut random = Random::new(seed ^ 0xc07);
     let mut found = Vec::new();
-    for _ in 0..count {
-        world.run(random.span(Duration::ZERO, Duration::from_secs(2)));
+    for _ in 0..plan.trials {
+        world.run(random.up_to(Duration::from_secs(2)));
         let lost = random.place(LIGHTHOUSES);
         let side = |node: &usize| *node == lost || *node >= LIGHTHOUSES && node.is_multiple_of(2);
         let (left, right): (Vec<_>, Vec<_>) = (0..nodes).partition(side);
@@ -188,21 +161,17 @@ fn cuts(seed: u64, nodes: usize, count: usize, sealed: bool) -> Vec<(f64, f64, b
 
 /// Measures what lighthouses cost a cluster at rest in 60 s.
 #[must_use]
-#[allow(clippy::cast_precision_loss)] // figures for people
 pub fn beacons(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "A cluster at rest for 60 s: what beacons cost; bytes with 28 of IP and UDP".into(),
-        columns: vec!["nodes", "lighthouses", "datagrams/s a node", "bytes/s a node"],
-        axes: ("lighthouses", "bytes a second and node"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "A cluster at rest for 60 s: what beacons cost; bytes with 28 of IP and UDP",
+        &["nodes", "lighthouses", "datagrams/s a node", "bytes/s a node"],
+        ("lighthouses", "bytes a second and node"),
+    );
     for &nodes in &plan.nodes {
         let mut line = Vec::new();
         for lighthouses in [0, 3, 15_usize].into_iter().filter(|count| *count <= nodes) {
-            let names = (0..lighthouses).map(|node| World::address(node).to_string());
             // Measure only the beacons: without candidates there is no election.
-            let config = config(plan.sealed).lighthouses(names.collect::<Vec<_>>());
-            let config = config.leader_eligible(false);
+            let config = listing(plan, lighthouses).leader_eligible(false);
             let mut world = World::new(plan.seeds.start, config);
             world.start_many(nodes);
             world.run_until(PATIENCE, World::is_whole);

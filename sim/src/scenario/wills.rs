@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Plan, Report, Sample, config, two};
+use super::{Plan, Report, listing};
 use crate::parallel::each_seed;
 use crate::random::Random;
 use crate::world::World;
@@ -32,12 +32,11 @@ const CASES: [(Case, &str); 3] = [
 /// Kills one process at a time, in a cluster with two nodes on each machine and in one with one.
 #[must_use]
 pub fn wills(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Seconds from the kill of a process until its successor works, default lease".into(),
-        columns: vec!["killed", "on its host", "nodes", "trials", "p50", "p99", "max"],
-        axes: ("seconds", "percent of trials"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Seconds from the kill of a process until its successor works, default lease",
+        &["killed", "on its host", "nodes", "trials", "p50", "p99", "max"],
+        ("seconds", "percent of trials"),
+    );
     for (case, name) in CASES.into_iter().filter(|(_, name)| name.contains(&plan.only)) {
         for (per_machine, host) in [(2, "another member"), (1, "alone")] {
             for &nodes in &plan.nodes {
@@ -47,11 +46,11 @@ pub fn wills(plan: &Plan) -> Report {
                     Some(seconds) => all.extend(seconds),
                     None => report.broken.push(format!("{name}, {host}: seed {seed} fails")),
                 });
-                let all = Sample::of(all);
-                let figures = [all.at(50), all.at(99), all.at(100)].map(two);
-                let row = [name.into(), host.into(), nodes.to_string(), all.len().to_string()];
-                report.rows.push(row.into_iter().chain(figures).collect());
-                report.lines.push((format!("{name}, {host}, {nodes} nodes"), all.shares()));
+                report.add_seconds(
+                    [name.into(), host.into(), nodes.to_string()],
+                    format!("{name}, {host}, {nodes} nodes"),
+                    all,
+                );
             }
         }
     }
@@ -61,8 +60,7 @@ pub fn wills(plan: &Plan) -> Report {
 /// Returns the seconds of each trial, or `None` if no successor came or a rule was violated.
 fn trials(plan: &Plan, seed: u64, sizes: (usize, usize), case: Case) -> Option<Vec<f64>> {
     let (nodes, per_machine) = sizes;
-    let voters = (0..LIGHTHOUSES.min(nodes)).map(|node| World::address(node).to_string());
-    let mut world = World::new(seed, config(plan.sealed).lighthouses(voters.collect::<Vec<_>>()));
+    let mut world = World::new(seed, listing(plan, LIGHTHOUSES.min(nodes)));
     world.give_disks();
     world.share_machines(per_machine);
     world.start_many(nodes);

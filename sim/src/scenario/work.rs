@@ -6,10 +6,8 @@ use std::time::Duration;
 use seafoam_proto::secure::{Key, KeyList};
 use seafoam_proto::{Config, GroupEvent};
 
-use super::scale::sent;
-use super::{Plan, Report, Sample, two};
+use super::{Plan, Report, Sample, sent, two};
 use crate::cluster::{Cluster, Group, Options};
-use crate::parallel::each_seed;
 
 /// Maximum duration of any wait.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -22,24 +20,20 @@ const LIGHTHOUSES: usize = 3;
 /// on all of them.
 #[must_use]
 pub fn work(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Seconds until the keys of a killed member are worked on again, default lease"
-            .into(),
-        columns: vec!["work", "nodes", "trials", "p50", "p99", "max"],
-        axes: ("seconds", "percent of trials"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Seconds until the keys of a killed member are worked on again, default lease",
+        &["work", "nodes", "trials", "p50", "p99", "max"],
+        ("seconds", "percent of trials"),
+    );
     for (is_exclusive, name) in [(false, "balanced"), (true, "exclusive")] {
         for &nodes in &plan.nodes {
-            let mut all = Vec::new();
-            let trial = |seed| handover(plan, seed, nodes, is_exclusive);
-            each_seed(plan.seeds.clone(), plan.jobs, trial, |_, seconds| all.extend(seconds));
-            check(&mut report, plan, name, all.len());
-            let all = Sample::of(all);
-            let figures = [all.at(50), all.at(99), all.at(100)].map(two);
-            let row = [name.into(), nodes.to_string(), all.len().to_string()];
-            report.rows.push(row.into_iter().chain(figures).collect());
-            report.lines.push((format!("{name}, {nodes} nodes"), all.shares()));
+            let all =
+                results(&mut report, plan, name, |seed| handover(plan, seed, nodes, is_exclusive));
+            report.add_seconds(
+                [name.into(), nodes.to_string()],
+                format!("{name}, {nodes} nodes"),
+                all,
+            );
         }
     }
     report
@@ -51,12 +45,19 @@ fn config(plan: &Plan) -> Config {
     keys.map_or_else(Config::new, |key| Config::new().keys(KeyList([key].into())))
 }
 
-/// Adds a line to the report if some of the clusters gave no result.
-fn check(report: &mut Report, plan: &Plan, name: &str, results: usize) {
-    let wanted = plan.seeds.end - plan.seeds.start;
-    if results as u64 != wanted {
+/// Returns the result of each seed. Adds a line to the report if some of the clusters gave none.
+fn results<T: Send>(
+    report: &mut Report,
+    plan: &Plan,
+    name: &str,
+    trial: impl Fn(u64) -> Option<T> + Sync,
+) -> Vec<T> {
+    let all = plan.trials_of(trial);
+    let (results, wanted) = (all.len(), plan.seeds.clone().count());
+    if results != wanted {
         report.broken.push(format!("{name}: only {results} of {wanted} clusters gave a result"));
     }
+    all
 }
 
 /// Returns the seconds that the handover took, or nothing if it did not end in time.
@@ -88,7 +89,6 @@ fn handover(plan: &Plan, seed: u64, nodes: usize, is_exclusive: bool) -> Option<
 
 /// Measures the traffic of a cluster at rest whose nodes belong to no group, to one and to ten.
 #[must_use]
-#[allow(clippy::cast_precision_loss)] // figures for people
 pub fn groups(plan: &Plan) -> Report {
     let mut report = Report {
         title: "What a node sends a second at rest, with groups in which nobody speaks".into(),
@@ -97,10 +97,9 @@ pub fn groups(plan: &Plan) -> Report {
     };
     for &nodes in &plan.nodes {
         for count in [0, 1, 10] {
-            let mut all = Vec::new();
-            let trial = |seed| at_rest(plan, seed, nodes, count);
-            each_seed(plan.seeds.clone(), plan.jobs, trial, |_, costs| all.extend(costs));
-            check(&mut report, plan, &format!("{count} groups"), all.len());
+            let all = results(&mut report, plan, &format!("{count} groups"), |seed| {
+                at_rest(plan, seed, nodes, count)
+            });
             let mean = |cost: fn(&(f64, f64)) -> f64| {
                 two(Sample::of(all.iter().map(cost).collect()).mean())
             };
@@ -112,7 +111,6 @@ pub fn groups(plan: &Plan) -> Report {
 }
 
 /// Returns the datagrams and bytes that a node sends in a second.
-#[allow(clippy::cast_precision_loss)] // figures for people
 fn at_rest(plan: &Plan, seed: u64, nodes: usize, groups: usize) -> Option<(f64, f64)> {
     let options = Options::new(nodes).seed(seed).config(config(plan));
     let mut cluster = Cluster::start(options).ok()?;
@@ -134,19 +132,16 @@ fn at_rest(plan: &Plan, seed: u64, nodes: usize, groups: usize) -> Option<(f64, 
 /// time until the last answer.
 #[must_use]
 pub fn ask(plan: &Plan) -> Report {
-    let mut report = Report {
-        title: "Seconds from a question to a group until the last answer, 5 % packet loss".into(),
-        columns: vec!["question", "nodes", "trials", "p50", "max"],
-        axes: ("seconds", "percent of trials"),
-        ..Report::default()
-    };
+    let mut report = Report::new(
+        "Seconds from a question to a group until the last answer, 5 % packet loss",
+        &["question", "nodes", "trials", "p50", "max"],
+        ("seconds", "percent of trials"),
+    );
     for &nodes in &plan.nodes {
-        let mut all = Vec::new();
-        let trial = |seed| questions(plan, seed, nodes);
-        each_seed(plan.seeds.clone(), plan.jobs, trial, |_, seconds| all.extend(seconds));
-        check(&mut report, plan, &format!("{nodes} nodes"), all.len());
-        let firsts = all.iter().map(|(first, _)| *first).collect();
-        let seconds = all.iter().map(|(_, second)| *second).collect();
+        let all = results(&mut report, plan, &format!("{nodes} nodes"), |seed| {
+            questions(plan, seed, nodes)
+        });
+        let (firsts, seconds) = all.into_iter().unzip();
         for (name, times) in [("first", firsts), ("second", seconds)] {
             let times = Sample::of(times);
             let figures = [times.at(50), times.at(100)].map(two);

@@ -191,11 +191,9 @@ impl Cluster {
         self.forget_events()?;
         figures.false_deaths = self.deaths.get();
         figures.stalls = self.total(|stats| stats.stalls)?;
-        #[allow(clippy::cast_precision_loss)] // counts of packets, far below 2^52
         let per_node = |total: u64| total as f64 / (self.nodes.len() as f64 * seconds);
         figures.datagrams_per_second = per_node(sent_after - sent);
         figures.bytes_per_second = per_node(bytes_after - bytes);
-        #[allow(clippy::cast_precision_loss)] // a count of nodes
         let nodes = self.nodes.len() as f64;
         figures.cpu_seconds_per_minute = cpu / nodes / seconds * 60.0;
         Ok(())

@@ -1,7 +1,7 @@
 //! An engine at rest allocates no memory for its heartbeats, and wakes up less than twice a second by
 //! itself.
 
-#![allow(clippy::expect_used, clippy::cast_precision_loss)]
+#![allow(clippy::expect_used)]
 
 use std::time::Duration;
 

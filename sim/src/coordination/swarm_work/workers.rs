@@ -52,7 +52,7 @@ impl Workers {
     /// Returns a cluster without nodes. The first ones will be the lighthouses.
     #[must_use]
     pub fn new(seed: u64, lighthouses: usize, lease: Duration) -> Self {
-        let list: Vec<_> = (0..lighthouses).map(|node| World::address(node).to_string()).collect();
+        let list = World::names(0..lighthouses);
         let config = Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list);
         let mut world = World::new(seed, config.clone());
         world.leave_reading_to_caller();

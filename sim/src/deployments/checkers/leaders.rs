@@ -29,11 +29,12 @@ impl Leaders {
         for tenure in new {
             let (now, node, term) = (world.now, tenure.node, tenure.term);
             report.note(now, format_args!("node {node} leads in term {term}"));
-            let verdict = match world.leading().find(|(other, _)| *other != node) {
-                Some((other, _)) => Verdict::Violated(format!("nodes {other} and {node} lead")),
-                None => Verdict::Held,
-            };
-            report.judge(now, Check::OneLeader, verdict);
+            let rival = world.leading().find(|(other, _)| *other != node);
+            report.check(
+                now,
+                Check::OneLeader,
+                rival.map(|(other, _)| format!("nodes {other} and {node} lead")),
+            );
             let highest = self.highest_term;
             let verdict = match term > highest {
                 true => Verdict::Held,

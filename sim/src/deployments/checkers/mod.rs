@@ -197,6 +197,11 @@ impl Report {
         self.counts[Check::Progress as usize].violated > 0 || self.broken_assumption.is_some()
     }
 
+    /// Counts a case of a rule that has no excuses.
+    pub(super) fn check(&mut self, now: Time, check: Check, violation: Option<String>) {
+        self.judge(now, check, violation.map_or(Verdict::Held, Verdict::Violated));
+    }
+
     pub(super) fn judge(&mut self, now: Time, check: Check, verdict: Verdict) {
         let count = &mut self.counts[check as usize];
         count.checked += 1;

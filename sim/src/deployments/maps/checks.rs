@@ -68,11 +68,7 @@ impl Platform {
         seen.successes.extend(result.is_ok().then_some((node, call.begin)));
         if call.must_succeed && self.is_orderly() {
             let failure = result.as_ref().err().map(|error| format!("node {node} got {error}"));
-            self.report.judge(
-                now,
-                Check::NoFailedCall,
-                failure.map_or(Verdict::Held, Verdict::Violated),
-            );
+            self.report.check(now, Check::NoFailedCall, failure);
         }
     }
 
@@ -162,20 +158,18 @@ impl Platform {
         self.judge_progress(self.map_obstacle(since));
         self.maps.is_resting = true;
         self.wait_until(CONVERGENCE, |platform| platform.divergence().is_none());
-        let verdict = self.divergence().map_or(Verdict::Held, Verdict::Violated);
-        self.report.judge(self.world.now, Check::Convergence, verdict);
+        self.report.check(self.world.now, Check::Convergence, self.divergence());
         (self.maps.is_resting, self.maps.seen.was_vacant) = (false, false);
         self.maps.users.values_mut().for_each(|user| user.absence = Duration::ZERO);
     }
 
     fn map_obstacle(&self, since: Time) -> Option<String> {
         let Observations { successes, listed, .. } = &self.maps.seen;
-        let members: Vec<_> = self.pods.keys().copied().collect();
+        let members = self.nodes();
         if let Some(&node) =
             self.maps.users.keys().find(|node| successes.get(node).is_none_or(|at| *at <= since))
         {
-            let infos =
-                self.world.engine(node)?.map_infos(self.world.hosts[node].clock.at(self.world.now));
+            let infos = self.world.engine(node)?.map_infos(self.world.clock_of(node));
             Some(format!("node {node} completes no call: {infos:?}"))
         } else if listed.len() != self.copy_holders().count().min(3) {
             Some(format!("the record lists {listed:?}"))
@@ -190,8 +184,7 @@ impl Platform {
     fn divergence(&self) -> Option<String> {
         let mut first = None;
         for node in self.copy_holders() {
-            let (user, now) =
-                (&self.maps.users[&node], self.world.hosts[node].clock.at(self.world.now));
+            let (user, now) = (&self.maps.users[&node], self.world.clock_of(node));
             let Ok(page) = self.world.engine(node)?.list_map(now, user.map, "", "") else {
                 return Some(format!("node {node} has no copy"));
             };

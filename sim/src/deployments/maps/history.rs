@@ -40,12 +40,12 @@ impl Call {
     pub(super) fn draw(begin: Time, random: &mut Random, version_of: impl Fn(&str) -> u64) -> Self {
         let verbs =
             [Verb::Get, Verb::Get, Verb::Set, Verb::Set, Verb::Delete, Verb::Add, Verb::Add];
-        let verb = verbs[random.place(verbs.len())];
+        let verb = random.one_of(&verbs);
         let keys = if verb != Verb::Add && random.chance(60) { &LARGE_KEYS[..] } else { &KEYS };
-        let key = keys[random.place(keys.len())];
+        let key = random.one_of(keys);
         let if_version = match verb {
-            Verb::Set => [None, Some(0), Some(version_of(key))][random.place(3)],
-            Verb::Delete => [None, Some(version_of(key))][random.place(2)],
+            Verb::Set => random.one_of(&[None, Some(0), Some(version_of(key))]),
+            Verb::Delete => random.one_of(&[None, Some(version_of(key))]),
             Verb::Get | Verb::Add => None,
         };
         let ttl = KEYS[..2].contains(&key).then(|| Duration::from_millis(random.between(1, 3000)));

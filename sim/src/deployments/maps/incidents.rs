@@ -38,8 +38,7 @@ impl Platform {
         for node in self.maps.users.keys().copied().collect::<Vec<_>>() {
             self.call_map(node, 1000);
         }
-        let span = self.random.span(Duration::ZERO, self.drawn.delay * 3);
-        self.wait(span);
+        self.wait_between(Duration::ZERO, self.drawn.delay * 3);
     }
 
     /// Returns the primary, or sometimes any other process, at a time when calls are in progress.
@@ -81,7 +80,7 @@ impl Platform {
     fn break_links(&mut self) {
         let Some(node) = self.map_victim() else { return };
         let (permille, directions) = (self.random.between(300, 1400), self.random.below(4));
-        let mut others: Vec<_> = self.pods.keys().copied().collect();
+        let mut others = self.nodes();
         others.retain(|other| *other != node && self.random.chance(permille));
         self.note(format_args!(
             "the links of node {node} to {others:?} get a cut of kind {directions}"
@@ -116,8 +115,7 @@ impl Platform {
             self.pods.keys().copied().filter(|node| !listed.contains(node)).collect();
         self.world.network.partition(&listed, &others);
         self.world.store.unreachable_from.extend(listed);
-        let span = self.random.span(LEASE * 3 / 4, LEASE * 2);
-        self.wait(span);
+        self.wait_between(LEASE * 3 / 4, LEASE * 2);
         self.heal();
     }
 
@@ -133,7 +131,7 @@ impl Platform {
 
     /// Stops replicas, one by one or together, while most or all nodes cannot reach the store.
     pub(in crate::deployments) fn leave_without_store(&mut self) {
-        let mut nodes: Vec<_> = self.pods.keys().copied().collect();
+        let mut nodes = self.nodes();
         nodes.retain(|_| self.random.chance(900));
         self.note(format_args!("the nodes {nodes:?} lose the store"));
         self.world.store.unreachable_from.extend(nodes);
@@ -171,8 +169,7 @@ impl Platform {
                 3 => self.heal(),
                 4 if self.drawn.mode == Mode::Arbiter => {
                     self.note("the store stalls");
-                    self.world.store.stalls_until =
-                        self.world.now + self.random.span(Duration::ZERO, LEASE / 4);
+                    self.world.store.stalls_until = self.world.now + self.random.up_to(LEASE / 4);
                 }
                 _ => self.break_links(),
             }

@@ -81,7 +81,7 @@ impl Drawn {
             pause: Duration::from_millis(r.between(10, 1000)),
             span: Duration::from_secs(r.between(20, 90)),
             loss_permille: if r.chance(400) { r.between(1, 60) } else { 0 },
-            burst: r.pick(&[1, 1, 5, 30, 200]).copied().unwrap_or(1),
+            burst: r.one_of(&[1, 1, 5, 30, 200]),
             tasks: tasks.into_iter().filter(|_| r.chance(500)).collect(),
             habits: Habits::default(),
         }

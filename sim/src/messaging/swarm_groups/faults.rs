@@ -129,7 +129,7 @@ impl Swarm {
             return;
         }
         let Some(program) = self.programs.get_mut(&node) else { return };
-        let (own, name) = ((node, program.group()), crate::World::address(other).to_string());
+        let (own, name) = ((node, program.group()), crate::World::name(other));
         match self.random.below(10) {
             0 => self.broadcast(node),
             1 | 2 if node != other => _ = self.scene.ask(own, &name),
@@ -201,7 +201,7 @@ impl Swarm {
             return None;
         }
         let hosts = self.scene.world.nodes();
-        let free: Vec<_> = (0..hosts).filter(|it| !self.scene.world.runs(*it)).collect();
+        let free = self.scene.world.stopped();
         let chosen = self.random.pick(&free).copied().filter(|_| self.random.chance(500));
         let node = match chosen {
             Some(node) => node,

@@ -127,7 +127,7 @@ impl Scene {
     /// Returns whether the member table of node `by` has the process that runs on node `of`.
     #[must_use]
     pub fn knows(&self, by: usize, of: usize) -> bool {
-        let known = self.world.view(by, &World::address(of).to_string());
+        let known = self.world.view(by, &World::name(of));
         known.is_some_and(|node| self.process_of(node) == self.process(of))
     }
 

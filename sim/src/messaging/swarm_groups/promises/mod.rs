@@ -69,11 +69,9 @@ impl Promises {
     pub fn conclude(&mut self) {
         let Self { facts, violations, promises } = self;
         for promise in promises {
-            let found = promise.conclude(facts).into_iter().map(|(by, text)| {
-                let (checker, at) = (promise.name(), facts.now);
-                Violation { checker, at, by, text }
-            });
-            violations.extend(found);
+            for (by, text) in promise.conclude(facts) {
+                violations.push(Violation { checker: promise.name(), at: facts.now, by, text });
+            }
         }
     }
 }
