@@ -96,6 +96,9 @@ func readText(address uintptr) string {
 
 // readBytes copies bytes of C. Unlike make, append does not clear the new memory first.
 func readBytes(address, length uintptr) []byte {
+	if length == 0 {
+		return []byte{} // the address may be 1, which must not become a pointer of Go
+	}
 	return append([]byte{}, unsafe.Slice((*byte)(pointer(address)), length)...)
 }
 

@@ -190,7 +190,8 @@ pub(crate) fn seafoam_cluster_settled(cluster: &Cluster, timeout: Duration) -> R
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with `defaults` 0.3, if
-/// members lack messages: the node has left nevertheless; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// members lack messages of a group: the node has left nevertheless; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Result<()> {
     let call = cluster.leave(timeout);
     call.wait()

@@ -597,7 +597,8 @@ pub unsafe extern "C" fn seafoam_cluster_settled(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with `defaults` 0.3, if
-/// members lack messages: the node has left nevertheless; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// members lack messages of a group: the node has left nevertheless; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_leave(
     cluster: *const seafoam_cluster,

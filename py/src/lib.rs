@@ -97,45 +97,57 @@ fn check_interpreter() -> PyResult<()> {
     }
 }
 
+// A declarative module would add its classes before the check of the interpreter.
 #[pymodule(gil_used = false)]
-mod _native {
-    use pyo3::prelude::*;
-
-    #[pymodule_export]
-    use crate::{
-        caches::NativeCaches,
-        cluster::ClusterBase,
-        config::{ConfigKey, config_keys},
-        generate_key,
-        group::{NativeGroup, PresenceEntry},
-        job::NativeJob,
-        keyring::NativeKeyring,
-        local_ip,
-        log::{LogReader, log, log_level, set_log_level},
-        map::{MapCounter, MapEntry, MapEvent, MapInfo, NativeMap},
-        node::{JoinFailure, Joined, Lease, Node, Receipt, Validity, Why, node_of_fields},
-        now_millis,
-        pending::Pending,
-        process::close_all,
-        runner::{NativeRun, NativeRunner},
-        sim::{SimCluster, SimTicket},
-        sim_group::SimGroup,
-        sim_hold::SimHold,
-        subscription::{BlockingEvents, Subscription},
-        task_records::list_tasks,
-        wake::WakeHub,
-        words::{install, vocabularies},
-    };
-
-    #[pymodule_init]
-    fn init(module: &Bound<'_, PyModule>) -> PyResult<()> {
-        crate::check_interpreter()?;
-        let python = module.py().version_info();
-        seafoam::set_language(&format!("python {}.{}", python.major, python.minor));
-        module.add("VERSION", seafoam::VERSION)?;
-        module.add("PING_NO_DATA", seafoam::PING_NO_DATA)?;
-        module.add("PING_TIMED_OUT", seafoam::PING_TIMED_OUT)?;
-        module.add("DATACENTER_NONE", seafoam::DATACENTER_NONE)?;
-        crate::event::add_classes(module)
-    }
+fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    check_interpreter()?;
+    let python = module.py().version_info();
+    seafoam::set_language(&format!("python {}.{}", python.major, python.minor));
+    module.add("VERSION", seafoam::VERSION)?;
+    module.add("PING_NO_DATA", seafoam::PING_NO_DATA)?;
+    module.add("PING_TIMED_OUT", seafoam::PING_TIMED_OUT)?;
+    module.add("DATACENTER_NONE", seafoam::DATACENTER_NONE)?;
+    module.add_class::<cluster::ClusterBase>()?;
+    module.add_class::<config::ConfigKey>()?;
+    module.add_class::<group::NativeGroup>()?;
+    module.add_class::<group::PresenceEntry>()?;
+    module.add_class::<caches::NativeCaches>()?;
+    module.add_class::<job::NativeJob>()?;
+    module.add_class::<keyring::NativeKeyring>()?;
+    module.add_class::<log::LogReader>()?;
+    module.add_class::<map::MapCounter>()?;
+    module.add_class::<map::MapEntry>()?;
+    module.add_class::<map::MapEvent>()?;
+    module.add_class::<map::MapInfo>()?;
+    module.add_class::<map::NativeMap>()?;
+    module.add_class::<node::JoinFailure>()?;
+    module.add_class::<node::Joined>()?;
+    module.add_class::<node::Lease>()?;
+    module.add_class::<node::Node>()?;
+    module.add_class::<node::Receipt>()?;
+    module.add_class::<node::Validity>()?;
+    module.add_class::<node::Why>()?;
+    module.add_class::<pending::Pending>()?;
+    module.add_class::<runner::NativeRun>()?;
+    module.add_class::<runner::NativeRunner>()?;
+    module.add_function(wrap_pyfunction!(task_records::list_tasks, module)?)?;
+    module.add_class::<sim::SimCluster>()?;
+    module.add_class::<sim::SimTicket>()?;
+    module.add_class::<sim_group::SimGroup>()?;
+    module.add_class::<sim_hold::SimHold>()?;
+    module.add_class::<subscription::BlockingEvents>()?;
+    module.add_class::<subscription::Subscription>()?;
+    module.add_class::<wake::WakeHub>()?;
+    event::add_classes(module)?;
+    module.add_function(wrap_pyfunction!(words::vocabularies, module)?)?;
+    module.add_function(wrap_pyfunction!(words::install, module)?)?;
+    module.add_function(wrap_pyfunction!(config::config_keys, module)?)?;
+    module.add_function(wrap_pyfunction!(node::node_of_fields, module)?)?;
+    module.add_function(wrap_pyfunction!(process::close_all, module)?)?;
+    module.add_function(wrap_pyfunction!(log::log, module)?)?;
+    module.add_function(wrap_pyfunction!(log::log_level, module)?)?;
+    module.add_function(wrap_pyfunction!(log::set_log_level, module)?)?;
+    module.add_function(wrap_pyfunction!(generate_key, module)?)?;
+    module.add_function(wrap_pyfunction!(local_ip, module)?)?;
+    module.add_function(wrap_pyfunction!(now_millis, module)?)
 }

@@ -178,6 +178,7 @@ impl Network {
     }
 
     /// Loses this many of a thousand datagrams and TCP segments.
+    #[cfg(feature = "command")]
     pub(crate) const fn lose(&mut self, permille: u64) {
         (self.loss_permille, self.stream_loss_permille) = (permille, permille);
     }

@@ -148,6 +148,17 @@ impl Client {
         if as_json { print_json(&json) } else { for_people(&response) }.map(|()| response)
     }
 
+    /// Does the same, but prints JSON without parsing it.
+    pub async fn print<T: DeserializeOwned>(
+        &self,
+        request: Request,
+        as_json: bool,
+        for_people: impl FnOnce(&T) -> Outcome<()>,
+    ) -> Outcome<()> {
+        let json = self.ask(request).await?;
+        if as_json { print_json(&json) } else { for_people(&self.parse(&json)?) }
+    }
+
     /// Reads an answer as JSON.
     pub fn parse<T: DeserializeOwned>(&self, answer: &[u8]) -> Outcome<T> {
         serde_json::from_slice(answer).map_err(|error| {

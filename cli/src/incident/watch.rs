@@ -59,7 +59,7 @@ impl Watch {
             let table = plain_table(all).render(Screen::of_stdout());
             print(&format!("{}\n\n{table}", title(&all.local)))
         };
-        client.show(self.filter.request(), self.json, for_people).await.map(drop)
+        client.print(self.filter.request(), self.json, for_people).await
     }
 
     async fn draw_until_stale(&self, client: &Client, events: &mut EventStream) -> Outcome<()> {

@@ -124,6 +124,6 @@ async fn install(file: &std::path::Path, query: &Query) -> Outcome {
     };
     let client = query.target.only_client().await?;
     let for_people = |installed: &Key| print(&printable(&installed.id));
-    client.show(Request::post("/keys").body(key), query.json, for_people).await?;
+    client.print(Request::post("/keys").body(key), query.json, for_people).await?;
     Ok(0)
 }

@@ -40,7 +40,7 @@ impl Tags {
         let for_people = |tags: &BTreeMap<String, String>| {
             tags.iter().try_for_each(|(key, value)| print(&printable(&format!("{key}={value}"))))
         };
-        client.show(self.request()?, self.json, for_people).await?;
+        client.print(self.request()?, self.json, for_people).await?;
         Ok(0)
     }
 

@@ -27,7 +27,7 @@ use crate::system::address::plain;
 /// Maximum length of the first read from an unencrypted connection.
 const FIRST_READ_BYTES: usize = 2 << 10;
 
-/// Serves the connections that one cluster accepts, within its acceptor.
+/// Serves the connections that one cluster accepts, within its limits.
 pub(super) struct Acceptor {
     shared: Arc<Shared>,
     /// Connections that are being served. In an encrypted cluster, only authenticated ones count.
