@@ -3,6 +3,7 @@
 pub(crate) mod bench;
 pub(crate) mod handle;
 
+mod operator;
 pub(crate) mod prepared;
 pub(crate) mod process_cluster;
 pub(crate) mod start;

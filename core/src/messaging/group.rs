@@ -1,6 +1,5 @@
 //! [`Group`]: members that exchange ordered messages, requests and answers.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -149,12 +148,6 @@ impl Cluster {
     #[doc(hidden)]
     pub fn group_with_all_subjects(&self, name: &str) -> Result<Group> {
         self.join_group(name, Some(GroupOptions { shares_state: false }), true, Some(">"))
-    }
-
-    /// Returns all groups of the cluster, with the names of their healthy members, both sorted.
-    #[doc(hidden)]
-    pub fn groups(&self) -> Result<BTreeMap<String, Vec<Arc<str>>>> {
-        self.shared.with_engine(|engine, _| Ok(engine.groups()))
     }
 
     /// `reader` has the options of an application that reads everything.
