@@ -129,7 +129,7 @@ public:
   /// `close`.
   ///
   /// Throws `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if members
-  /// lack messages: the node has left nevertheless.
+  /// lack messages of a group: the node has left nevertheless.
   void leave(Millis timeout = Millis(5000)) const {
     detail::must(seafoam_cluster_leave, raw(), detail::millis(timeout));
   }
@@ -407,7 +407,7 @@ public:
     return broadcast(bytes.data(), bytes.size());
   }
   std::string broadcast(const void* bytes, std::size_t length) const {
-    return detail::obtain<detail::OwnedText>(seafoam_cluster_broadcast, raw(), payload(bytes),
+    return detail::obtain<detail::OwnedText>(seafoam_cluster_broadcast, raw(), length == 0 ? "" : bytes,
                                              length)
         .get();
   }
