@@ -163,7 +163,7 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 //	defer cluster.Leave(context.WithoutCancel(ctx))
 //
 // Errors: ErrTimeout if too few members acknowledged in time, or, with defaults 0.3, if members
-// lack messages: the node has left nevertheless; ErrClosed, the context's error.
+// lack messages of a group: the node has left nevertheless; ErrClosed, the context's error.
 func (c *Cluster) Leave(ctx context.Context) error {
 	// The timeout of the first call decides how long the groups can finish.
 	timeout := timeoutOf(ctx, leaveTimeout)

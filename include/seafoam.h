@@ -1505,7 +1505,8 @@ seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
  * Threads: any.
  *
  * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with `defaults` 0.3, if
- * members lack messages: the node has left nevertheless; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * members lack messages of a group: the node has left nevertheless; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
                                    int64_t timeout_millis,

@@ -186,7 +186,7 @@ export declare class Cluster {
    * `close`.
    *
    * @throws {SeafoamError} `timeout` if too few members acknowledged in time, or, with `defaults`
-   * 0.3, if members lack messages: the node has left nevertheless.
+   * 0.3, if members lack messages of a group: the node has left nevertheless.
    */
   leave(options?: LeaveOptions): Promise<void>
 

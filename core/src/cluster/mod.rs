@@ -100,7 +100,7 @@ impl Cluster {
     ///
     /// # Errors
     /// `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if members lack
-    /// messages: the node has left nevertheless; `closed`, `forked`.
+    /// messages of a group: the node has left nevertheless; `closed`, `forked`.
     pub fn leave(&self, timeout: Duration) -> Pending<()> {
         self.shared.leave(timeout, true)
     }

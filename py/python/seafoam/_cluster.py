@@ -200,7 +200,7 @@ class Cluster(OwnLogger, LiveSetters):
         `timeout` is in seconds; None waits without a limit.
 
         Raises `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if
-        members lack messages: the node has left nevertheless.
+        members lack messages of a group: the node has left nevertheless.
         """
         timeout = to_seconds("timeout", timeout)
         self._work.before_leave()

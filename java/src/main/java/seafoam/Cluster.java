@@ -156,7 +156,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * work until {@link #close}.
    *
    * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged in time, or, with
-   *     {@code defaults} 0.3, if members lack messages: the node has left nevertheless.
+   *     {@code defaults} 0.3, if members lack messages of a group: the node has left nevertheless.
    */
   public void leave(Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);
