@@ -1,9 +1,11 @@
-"""Child processes of tests."""
+"""The process of a test, and its children."""
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -11,6 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+import seafoam
 from support import SECONDS
 
 from harness import Process
@@ -23,6 +26,11 @@ def started(*arguments: str, folder: Path = APPS, pipes: bool = False, **variabl
     env = {**os.environ, "DJANGO_SETTINGS_MODULE": "chat_settings", **variables}
     stdout = subprocess.PIPE if pipes else None
     return Process([sys.executable, *arguments], own_group=True, cwd=folder, env=env, stdout=stdout)
+
+
+def stat(name: str) -> int:
+    """Return a statistic of the shared cluster of this process."""
+    return seafoam.shared().stats()[name]
 
 
 class Peer:
@@ -44,6 +52,15 @@ class Peer:
         """Make a call and return its result."""
         self.begin(method, *arguments)
         return self.result()
+
+    async def pause(self) -> None:
+        """Stop the process, and wait until all of its threads have stopped."""
+        self.process.send_signal(signal.SIGSTOP)
+        await asyncio.to_thread(os.waitpid, self.process.pid, os.WUNTRACED)
+
+    def resume(self) -> None:
+        """Let a stopped process continue."""
+        self.process.send_signal(signal.SIGCONT)
 
     def end(self) -> None:
         """Let the process end in an orderly way, and wait for that."""

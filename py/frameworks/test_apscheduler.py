@@ -54,8 +54,17 @@ def schedulers() -> Iterator[list[Any]]:
         scheduler.shutdown()
 
 
+def utc_now() -> datetime:
+    return datetime.now(timezone.utc)
+
+
 def submit(scheduler: Any, job: Any, *times: datetime) -> None:  # noqa: ANN401 - untyped
     scheduler._lookup_executor("default").submit_job(job, list(times))
+
+
+def nightly(scheduler: Any, function: object, **options: object) -> Any:  # noqa: ANN401 - untyped
+    """Add a cron job that may start a minute late."""
+    return scheduler.add_job(function, "cron", hour=1, misfire_grace_time=60, **options)
 
 
 def finish(schedulers: list[Any]) -> None:
@@ -65,7 +74,7 @@ def finish(schedulers: list[Any]) -> None:
 
 def test_intervals_that_began_at_different_times_run_once(schedulers: list[Any]) -> None:
     runs: list[str] = []
-    hour = datetime.now(timezone.utc).replace(minute=0) + timedelta(hours=1)
+    hour = utc_now().replace(minute=0) + timedelta(hours=1)
     for place, scheduler in enumerate(schedulers):
         for word in ("a", "b"):
             job = scheduler.add_job(runs.append, "interval", hours=1, args=[word])
@@ -78,7 +87,7 @@ def test_intervals_that_began_at_different_times_run_once(schedulers: list[Any])
 def test_a_late_process_leaves_the_run_to_the_others(schedulers: list[Any]) -> None:
     runs: list[int] = []
     missed: list[object] = []
-    time = datetime.now(timezone.utc) - timedelta(seconds=30)
+    time = utc_now() - timedelta(seconds=30)
     schedulers[0].add_listener(missed.append, EVENT_JOB_MISSED)
     for place, (scheduler, grace) in enumerate(zip(schedulers, (1, 3600), strict=True)):
         job = scheduler.add_job(runs.append, "cron", args=[place], id="late", hour=1)
@@ -91,20 +100,20 @@ def test_a_won_run_happens_although_its_claim_was_slow(monkeypatch: pytest.Monke
     scheduler = BackgroundScheduler(executors={"default": ThreadPoolExecutor()})
     scheduler.start(paused=True)
     runs: list[int] = []
-    job = scheduler.add_job(runs.append, "cron", args=[1], id="slow", hour=1, misfire_grace_time=60)
+    job = nightly(scheduler, runs.append, args=[1], id="slow")
 
     def claim(*_: object, **__: object) -> bool:
         job.misfire_grace_time = 1
         return True
 
     monkeypatch.setattr(blocking.Cluster, "claim", claim)
-    submit(scheduler, job, datetime.now(timezone.utc) - timedelta(seconds=5))
+    submit(scheduler, job, utc_now() - timedelta(seconds=5))
     scheduler.shutdown()
     assert runs == [1]
 
 
 def test_jobs_that_other_processes_cannot_recognise_are_refused(schedulers: list[Any]) -> None:
-    scheduler, now = schedulers[0], datetime.now(timezone.utc)
+    scheduler, now = schedulers[0], utc_now()
     with pytest.raises(ValueError, match="jitter of 5 s"):
         submit(scheduler, scheduler.add_job(id, "cron", args=[1], hour=1, jitter=5), now)
     one, other = (scheduler.add_job(id, "cron", args=[object()], hour=1) for _ in range(2))
@@ -116,7 +125,7 @@ def test_jobs_that_other_processes_cannot_recognise_are_refused(schedulers: list
 
 
 def test_jobs_that_would_be_dropped_or_multiplied_report_an_error(schedulers: list[Any]) -> None:
-    scheduler, now = schedulers[0], datetime.now(timezone.utc)
+    scheduler, now = schedulers[0], utc_now()
     errors: list[str] = []
     scheduler.add_listener(lambda event: errors.append(str(event.exception)), EVENT_JOB_ERROR)
     trigger = OrTrigger([IntervalTrigger(hours=1, start_date=now.replace(microsecond=1))])
@@ -137,9 +146,9 @@ def test_max_instances_counts_across_processes(schedulers: list[Any], instances:
         started.release()
         may_end.wait(SECONDS)
 
-    options = {"id": f"slow {instances}", "max_instances": instances, "misfire_grace_time": 60}
-    one, other = (it.add_job(work, "cron", hour=1, **options) for it in schedulers)
-    now = datetime.now(timezone.utc)
+    options = {"id": f"slow {instances}", "max_instances": instances}
+    one, other = (nightly(it, work, **options) for it in schedulers)
+    now = utc_now()
     for number in range(instances):
         submit(schedulers[0], one, now - timedelta(seconds=9 - number))
         assert started.acquire(timeout=SECONDS)
@@ -161,7 +170,7 @@ def test_an_undecided_run_defers_later_ones(
     executed: list[int],
     missed: list[int],
 ) -> None:
-    scheduler, now, events = schedulers[0], datetime.now(timezone.utc), list[Any]()
+    scheduler, now, events = schedulers[0], utc_now(), list[Any]()
     is_claiming, may_win = threading.Event(), threading.Event()
 
     def claim(*_: object, **__: object) -> bool:
@@ -173,8 +182,8 @@ def test_an_undecided_run_defers_later_ones(
 
     monkeypatch.setattr(blocking.Cluster, "claim", claim)
     scheduler.add_listener(events.append)
-    options = {"id": f"undecided {coalesce}", "coalesce": coalesce, "misfire_grace_time": 60}
-    job = scheduler.add_job(int, "cron", hour=1, **options)
+    options = {"id": f"undecided {coalesce}", "coalesce": coalesce}
+    job = nightly(scheduler, int, **options)
     for age in (9, 99, 8, 7):
         submit(scheduler, job, now - timedelta(seconds=age))
         assert is_claiming.wait(SECONDS)
@@ -188,9 +197,9 @@ def test_an_undecided_run_defers_later_ones(
 async def test_an_undecided_run_defers_a_later_one_with_asyncio() -> None:
     scheduler = AsyncIOScheduler(executors={"default": AsyncIOExecutor()})
     scheduler.start(paused=True)
-    now, events = datetime.now(timezone.utc), asyncio.Queue[Any]()
+    now, events = utc_now(), asyncio.Queue[Any]()
     scheduler.add_listener(events.put_nowait, EVENT_JOB_EXECUTED)
-    job = scheduler.add_job(int, "cron", hour=1, id="undecided", misfire_grace_time=60)
+    job = nightly(scheduler, int, id="undecided")
     may_win = asyncio.Event()
     times = [now - timedelta(seconds=1), now]
     with pytest.MonkeyPatch.context() as patch:
@@ -210,9 +219,9 @@ def test_each_run_on_demand_happens(schedulers: list[Any]) -> None:
     job = scheduler.add_job(id, "interval", args=[1], days=7, id="sync", misfire_grace_time=60)
     scheduler.resume()
     for _ in range(3):
-        later = datetime.now(timezone.utc) + timedelta(days=1)
+        later = utc_now() + timedelta(days=1)
         assert until(lambda: scheduler.get_job("sync").next_run_time > later)  # noqa: B023
-        job.modify(next_run_time=datetime.now(timezone.utc))
+        job.modify(next_run_time=utc_now())
         ended.get(timeout=SECONDS)
 
 
@@ -230,7 +239,7 @@ def test_only_the_moves_at_startup_are_merged(
     for place, scheduler in enumerate(schedulers):
         scheduler._lookup_executor("default")._startup_ends = float("inf") if is_starting else 0
         job = scheduler.add_job(runs.append, trigger, args=[place], **options)
-        time = datetime.now(timezone.utc) - timedelta(seconds=10 - 5 * place)
+        time = utc_now() - timedelta(seconds=10 - 5 * place)
         job.modify(next_run_time=time + timedelta(seconds=30))
         submit(scheduler, job.modify(next_run_time=time), time)
         finish([scheduler])
@@ -243,14 +252,14 @@ async def test_the_task_and_its_instance_get_the_lease(kind: type[Any]) -> None:
     scheduler = AsyncIOScheduler(executors={"default": kind(lease=timedelta(seconds=77))})
     scheduler.start(paused=True)
     has_run = threading.Event()
-    options = {"id": kind.__name__, "max_instances": 2, "misfire_grace_time": 60}
-    job = scheduler.add_job(has_run.set, "cron", hour=1, **options)
+    options = {"id": kind.__name__, "max_instances": 2}
+    job = nightly(scheduler, has_run.set, **options)
     owner = seafoam.Cluster if kind is AsyncIOExecutor else blocking.Cluster
     with (
         mock.patch("seafoam.apscheduler.NativeRunner", wraps=NativeRunner) as runner,
         mock.patch.object(owner, "try_lock", autospec=True, side_effect=owner.try_lock) as try_lock,
     ):
-        submit(scheduler, job, datetime.now(timezone.utc))
+        submit(scheduler, job, utc_now())
         assert await asyncio.to_thread(has_run.wait, SECONDS)
     scheduler.shutdown()
     *_, task_lease = runner.task.call_args.args[-1]
@@ -268,13 +277,13 @@ async def test_coroutines_and_functions_run_once() -> None:
     async def coroutine() -> None:
         runs.put("coroutine")
 
-    now, tasks = datetime.now(timezone.utc), []
+    now, tasks = utc_now(), []
     for _ in range(2):
         executor = AsyncIOExecutor()
         scheduler = AsyncIOScheduler(executors={"default": executor})
         scheduler.start(paused=True)
         for job in (coroutine, lambda: runs.put("function")):
-            submit(scheduler, scheduler.add_job(job, "cron", hour=1, misfire_grace_time=60), now)
+            submit(scheduler, nightly(scheduler, job), now)
         tasks += executor._pending_futures
     await asyncio.wait(tasks, timeout=SECONDS)
     assert sorted(runs.queue) == ["coroutine", "function"]

@@ -10,10 +10,14 @@ import pytest
 from processes import started
 from seafoam import MessageEvent, _shared, blocking
 from seafoam.caches import Invalidator
-from support import SECONDS, own, until
+from support import SECONDS, output_of, own, until
 
 ALL = "all"
 GROUP = "sf:caches"
+INVALIDATE = """
+import sys, seafoam.caches
+seafoam.caches.Invalidator(sys.argv[1], clear=list).invalidate(sys.argv[2])
+"""
 
 
 class Cache:
@@ -63,9 +67,7 @@ def messages(group: blocking.Group) -> Iterator[bytes]:
 
 
 def test_a_process_that_ends_at_once_invalidates_only_its_key(cache: Cache) -> None:
-    code = f"Invalidator({cache.name!r}, clear=list).invalidate('tea ☕')"
-    with started("-c", f"from seafoam.caches import Invalidator; {code}") as process:
-        assert process.wait(3 * SECONDS) == 0
+    output_of(INVALIDATE, cache.name, "tea ☕")
     assert cache.next() == "tea ☕"
 
 
@@ -103,15 +105,9 @@ asyncio.run(main())
 """
 
 
-def test_the_invalidation_of_a_child_of_an_event_loop_arrives(cache: Cache) -> None:
-    with started("-c", FORKED_FROM_A_LOOP, cache.name) as process:
-        assert process.wait(3 * SECONDS) == 0
-    assert cache.next() == "tea"
-
-
-def test_an_event_loop_does_not_wait_and_its_invalidation_arrives(cache: Cache) -> None:
-    with started("-c", ON_A_LOOP, cache.name) as process:
-        assert process.wait(3 * SECONDS) == 0
+@pytest.mark.parametrize("program", [ON_A_LOOP, FORKED_FROM_A_LOOP], ids=["loop", "forked child"])
+def test_the_invalidation_of_an_event_loop_arrives(cache: Cache, program: str) -> None:
+    output_of(program, cache.name)
     assert cache.next() == "tea"
 
 
@@ -212,9 +208,7 @@ def run_job(cache: Cache, action: str) -> None:
 # Safety test: never retried.
 def test_a_job_that_never_invalidates_clears_nothing(cache: Cache) -> None:
     run_job(cache, "input()")
-    code = f"Invalidator({cache.name!r}, clear=list).invalidate('last')"
-    with started("-c", f"from seafoam.caches import Invalidator; {code}") as process:
-        assert process.wait(3 * SECONDS) == 0
+    output_of(INVALIDATE, cache.name, "last")
     assert cache.next() == "last"
 
 

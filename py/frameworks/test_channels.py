@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import multiprocessing
-import os
 import pickle
 import signal
 from collections.abc import AsyncIterator, Iterator
@@ -15,10 +14,10 @@ import msgpack
 import pytest
 import seafoam
 from channels.exceptions import ChannelFull, MessageTooLarge
-from processes import Peer, peer
+from processes import Peer, peer, stat
 from seafoam import _channel_groups, _channel_router, _mailbox, _rooms, _shared, blocking
 from seafoam.channels import ChannelLayer, lifespan
-from support import SECONDS, python, until, until_true
+from support import SECONDS, fails, in_time, python, until, until_true
 
 LAST = {"type": "last"}
 
@@ -53,7 +52,13 @@ def apart(seed: blocking.Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[t
 
 
 async def received(layer: ChannelLayer, channel: str) -> dict[str, Any]:
-    return await asyncio.wait_for(layer.receive(channel), SECONDS)
+    return await in_time(layer.receive(channel))
+
+
+async def assert_empty(layer: ChannelLayer, channel: str, reader: Peer) -> None:
+    """Check that a new message is the next one that another process receives from a channel."""
+    await layer.send(channel, LAST)
+    assert reader.call("receive", channel) == LAST
 
 
 async def in_room(layer: ChannelLayer) -> str:
@@ -82,15 +87,13 @@ async def test_a_channel_of_another_process_has_a_capacity(
     with pytest.raises(ChannelFull):
         await layer.send(channel, LAST)
     assert [other.call("receive", channel)["number"] for _ in range(3)] == [0, 1, 2]
-    await layer.send(channel, LAST)
-    assert other.call("receive", channel) == LAST
+    await assert_empty(layer, channel, other)
 
 
 async def test_a_message_expires_in_another_process(layer: ChannelLayer, other: Peer) -> None:
     channel = other.call("new_channel")
     await ChannelLayer(expiry=1e-9).send(channel, {"type": "expired"})
-    await layer.send(channel, LAST)
-    assert other.call("receive", channel) == LAST
+    await assert_empty(layer, channel, other)
 
 
 async def test_any_process_changes_a_membership(layer: ChannelLayer, other: Peer) -> None:
@@ -115,11 +118,11 @@ async def test_only_a_process_with_a_member_gets_a_group_message(apart: tuple[st
         await layer.group_add(group, channel)
     for group in ("left", "plumless"):
         await layer.group_discard(group, channel)
-    before = seafoam.shared().stats()["messages_received"]
+    before = stat("messages_received")
     for group in ["left", "unknown"] * 20 + ["plumless", "buckeroo"]:
         other.call("group_send", group, {"type": group})
     assert await received(layer, channel) == {"type": "buckeroo"}
-    assert 2 <= seafoam.shared().stats()["messages_received"] - before < 10
+    assert 2 <= stat("messages_received") - before < 10
 
 
 @pytest.mark.parametrize("follows_routing", [False, True])
@@ -171,11 +174,10 @@ async def test_group_add_waits_until_the_others_have_the_subscription(
 ) -> None:
     layer, other = ChannelLayer(group=apart[0], route_by_room=True), apart[1]
     channel = await layer.new_channel()
-    other.process.send_signal(signal.SIGSTOP)
-    await asyncio.to_thread(os.waitpid, other.process.pid, os.WUNTRACED)
+    await other.pause()
     adding = asyncio.create_task(layer.group_add("fresh", channel))
     done, _ = await asyncio.wait([adding], timeout=0.05)
-    other.process.send_signal(signal.SIGCONT)
+    other.resume()
     assert not done
     await adding
     other.call("group_send", "fresh", LAST)
@@ -188,8 +190,7 @@ async def test_flush_empties_all_processes(layer: ChannelLayer, other: Peer) -> 
     await layer.send(channel, {"type": "flushed"})
     await layer.flush()
     await layer.group_send("room", {"type": "to no member"})
-    await layer.send(channel, LAST)
-    assert other.call("receive", channel) == LAST
+    await assert_empty(layer, channel, other)
 
 
 # Safety test: never retried.
@@ -237,8 +238,7 @@ async def test_a_normal_channel_gets_a_group_message_once(layer: ChannelLayer, o
         newcomer.call("group_send", "room", {"type": "from the newcomer"})
         newcomer.end()
     assert other.call("receive", "archive") == {"type": "from the newcomer"}
-    await layer.send("archive", LAST)
-    assert other.call("receive", "archive") == LAST
+    await assert_empty(layer, "archive", other)
 
 
 async def test_calls_do_not_wait_for_a_stopped_process(
@@ -256,7 +256,7 @@ async def test_calls_do_not_wait_for_a_stopped_process(
             await layer.group_send("room", {"number": number})
             assert await received(layer, channel) == {"number": number}
         assert len(seafoam.shared().healthy_nodes()) == members, "the calls waited for its death"
-        stopped.process.send_signal(signal.SIGCONT)
+        stopped.resume()
         assert stopped.call("receive", remote) == LAST
         stopped.process.kill()
         await layer.send(remote, LAST)
@@ -274,11 +274,10 @@ async def test_a_message_that_a_late_process_could_not_reject_is_kept(
         for number in range(earlier):
             await layer.send(remote, {"number": number})
         monkeypatch.undo()
-        slow.process.send_signal(signal.SIGSTOP)
-        await asyncio.to_thread(os.waitpid, slow.process.pid, os.WUNTRACED)
+        await slow.pause()
         for number in range(earlier, 10):
             await layer.send(remote, {"number": number})
-        slow.process.send_signal(signal.SIGCONT)
+        slow.resume()
         # Nobody reads the channel before the process has handled all messages, and this request.
         group = (await layer._ready()).group.asyncio
         request = msgpack.packb(("reads", "nothing", False))
@@ -330,8 +329,7 @@ async def test_a_sender_waits_once_for_a_stopped_server_and_never_for_a_job(
         monkeypatch.setattr(router, "_note", record)
         (name,) = (name for name in set(router._is_server) - before if router._is_server[name])
         for each in (server, job):
-            each.process.send_signal(signal.SIGSTOP)
-            await asyncio.to_thread(os.waitpid, each.process.pid, os.WUNTRACED)
+            await each.pause()
         for _ in range(3):
             await layer.group_send("room", LAST)
         assert [missing - before for missing in waits] == [{name}, set(), set()]
@@ -347,12 +345,11 @@ async def test_jobs_wait_for_the_next_worker_if_one_does_not_answer(
         worker.begin("receive", "mails")
         await until_true(lambda: {"mails"} in router._readers.values())
         monkeypatch.undo()
-        worker.process.send_signal(signal.SIGSTOP)
-        await asyncio.to_thread(os.waitpid, worker.process.pid, os.WUNTRACED)
+        await worker.pause()
         for number in range(4):
             await layer.send("mails", {"number": number})
         assert [other.call("receive", "mails")["number"] for _ in range(3)] == [1, 2, 3]
-        worker.process.send_signal(signal.SIGCONT)
+        worker.resume()
         assert worker.result() == {"number": 0}
         worker.end()
 
@@ -379,14 +376,14 @@ async def test_a_bad_message_costs_one_message(layer: ChannelLayer, seed: blocki
     frames = [["group", "room", body, 60.0] for body in (pickled, b"\xc1", msgpack.packb("text"))]
     frames += [["group", 1], ["newer kind"], ["member", ["room"]]]
     bad = [b"", b"\xc1", pickled, *map(msgpack.packb, frames)]
-    before = seafoam.shared().stats()["group_failures"]
+    before = stat("group_failures")
     reader = asyncio.create_task(received(layer, channel))
     await asyncio.sleep(0.0)
     async with seed.asyncio.group("channels") as group:
         await group.ready(2, SECONDS)
         for frame in bad:
             await group.publish(frame)
-        await until_true(lambda: seafoam.shared().stats()["group_failures"] == before + len(bad))
+        await until_true(lambda: stat("group_failures") == before + len(bad))
         await group.publish(msgpack.packb(["group", "room", msgpack.packb(LAST), 60.0, "newer"]))
         assert await reader == LAST
 
@@ -400,7 +397,7 @@ async def test_a_cancelled_receive_loses_no_message(layer: ChannelLayer) -> None
     await asyncio.sleep(0)
     first.cancel()
     await sending
-    assert await asyncio.wait_for(second, SECONDS) == LAST
+    assert await in_time(second) == LAST
 
 
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
@@ -429,7 +426,7 @@ async def test_tables_have_limits(layer: ChannelLayer, monkeypatch: pytest.Monke
     monkeypatch.setattr(_channel_groups, "MAX_MEMBERSHIPS", 1)
     monkeypatch.setattr(_channel_router, "MAX_CHANNELS", 1)
     monkeypatch.setattr(_mailbox, "MAX_BYTES", 1)
-    with pytest.raises(seafoam.SeafoamError, match="1 group memberships"):
+    with fails(match="1 group memberships"):
         await in_room(layer)
     for full in (channel, await layer.new_channel()):
         with pytest.raises(ChannelFull):
@@ -452,8 +449,8 @@ async def test_close_ends_readers_and_the_next_call_joins_again(layer: ChannelLa
     reader = asyncio.create_task(layer.receive(await layer.new_channel()))
     await asyncio.sleep(0)
     await layer.close()
-    with pytest.raises(seafoam.SeafoamError, match="closed"):
-        await asyncio.wait_for(reader, SECONDS)
+    with fails(match="closed"):
+        await in_time(reader)
     channel = await layer.new_channel()
     await layer.send(channel, LAST)
     assert await received(layer, channel) == LAST

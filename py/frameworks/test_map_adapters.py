@@ -20,7 +20,7 @@ from seafoam import blocking
 from seafoam._map_link import MapLink
 from seafoam.django import Cache
 from seafoam.limits import AsyncStorage, Storage
-from support import SECONDS, python
+from support import SECONDS, fails, output_of, python
 
 pytestmark = pytest.mark.usefixtures("seed")
 
@@ -88,13 +88,13 @@ def test_clear_outlasts_its_timeout_only_while_the_copy_loads(
 
 def test_a_script_does_not_back_up_the_counts_of_a_server() -> None:
     Storage("seafoam://counts", timeout=SECONDS).ready(SECONDS)
-    done = python("""
+    output = output_of("""
         import time, seafoam, seafoam.limits
         seafoam.limits.Storage("seafoam://counts").incr("key", 60)
         time.sleep(1)  # no event shows that the primary has chosen no backup
         print(len(seafoam.shared().maps()[0].copies))
     """)
-    assert done.stdout == "1\n", done.stderr
+    assert output == "1\n"
 
 
 @pytest.mark.parametrize(("max_bytes", "size"), [(2**26, 2**20), (2**16, 2**16)])
@@ -102,11 +102,11 @@ async def test_an_oversized_value_removes_the_old_one(max_bytes: int, size: int)
     cache = Cache(f"of-{max_bytes}", {"OPTIONS": {"max_bytes": max_bytes, "timeout": SECONDS}})
     await cache.aset_many(dict.fromkeys("abcde", "old"))
     others = dict.fromkeys(map(str, range(100)), "new")
-    with pytest.raises(seafoam.SeafoamError, match=r"payload_too_large.*no value now"):
+    with fails(match=r"payload_too_large.*no value now"):
         cache.set("a", bytes(size))
-    with pytest.raises(seafoam.SeafoamError, match="payload_too_large"):
+    with fails(match="payload_too_large"):
         cache.set_many({"b": bytes(size), **others, "c": bytes(size)})
-    with pytest.raises(seafoam.SeafoamError, match="payload_too_large"):
+    with fails(match="payload_too_large"):
         cache.add("d", bytes(2**20))
     await cache.adelete_many("e")
     assert await cache.aget_many([*"abcde", *others]) == {"d": "old", **others}
@@ -233,7 +233,7 @@ async def test_each_call_raises_while_the_map_is_unavailable(seed: blocking.Clus
     cache = Cache("nowhere", {"OPTIONS": {"copy": False, "evict": False, "timeout": 0.01}})
     storage = AsyncStorage("async+seafoam://nowhere", True, copy=False, timeout=0.01)
     for call in ("get", "set", "add", "touch", "incr", "delete", "get_many", "delete_many"):
-        with pytest.raises(seafoam.SeafoamError):
+        with fails():
             getattr(cache, call)("a", 1)
     with pytest.raises(StorageError):
         await storage.incr("a", 1)
@@ -260,7 +260,7 @@ def test_django_starts_without_its_map_but_not_with_a_wrong_option() -> None:
 
 
 def test_a_forked_child_uses_the_storage_of_its_parent() -> None:
-    done = python("""
+    output = output_of("""
         import os, seafoam.limits
         storage = seafoam.limits.Storage("seafoam://forked", timeout=20)
         storage.incr("a", 3600)
@@ -268,14 +268,14 @@ def test_a_forked_child_uses_the_storage_of_its_parent() -> None:
             os.wait()
         print(storage.incr("a", 3600))
     """)
-    assert done.stdout.split() == ["2", "3"], done.stderr
+    assert output.split() == ["2", "3"]
 
 
 def test_a_child_of_celery_leaves_before_it_exits() -> None:
-    done = python("""
+    output = output_of("""
         import celery.signals, seafoam
         cluster = seafoam.shared()
         celery.signals.worker_process_shutdown.send(sender=None, pid=1, exitcode=0)
         print(cluster.is_closed())
     """)
-    assert done.stdout.split() == ["True"], done.stderr
+    assert output.split() == ["True"]

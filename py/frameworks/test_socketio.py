@@ -9,8 +9,8 @@ from typing import Any
 from uuid import uuid4
 
 import pytest
-import seafoam
 import socketio
+from processes import stat
 from seafoam import blocking
 from seafoam.socketio import AsyncManager, Manager
 from support import SECONDS, python, until_true
@@ -38,6 +38,10 @@ class Client:
         return await asyncio.wait_for(self._packets.get(), SECONDS)
 
 
+async def connected(channel: str, **options: object) -> Client:
+    return await Client(channel, **options).connect()
+
+
 @pytest.fixture
 def channel(seed: blocking.Cluster) -> str:
     return uuid4().hex[:8]
@@ -45,7 +49,7 @@ def channel(seed: blocking.Cluster) -> str:
 
 # Safety test: never retried.
 async def test_servers_and_emitters_of_one_process_reach_each_other(channel: str) -> None:
-    first, second = await Client(channel).connect(), await Client(channel).connect()
+    first, second = await connected(channel), await connected(channel)
     await first.server.emit("line", "server")
     await asyncio.to_thread(Manager(channel, write_only=True).emit, "line", "emitter")
     for client in (first, second):
@@ -58,11 +62,16 @@ async def test_servers_and_emitters_of_one_process_reach_each_other(channel: str
 async def test_a_server_can_follow_an_emitter(channel: str) -> None:
     emitter = AsyncManager(channel, write_only=True)
     await emitter.emit("line", "too early")
-    client = await Client(channel).connect()
+    client = await connected(channel)
     await emitter.emit("line", "here")
     assert await client.next() == '2["line","here"]'
     await emit_elsewhere(channel, "'there'")
     assert await client.next() == '2["line","there"]'
+
+
+def run_quietly(program: str) -> None:
+    done = python(program)
+    assert (done.returncode, done.stderr) == (0, "")
 
 
 async def emit_elsewhere(channel: str, data: str) -> None:
@@ -70,12 +79,11 @@ async def emit_elsewhere(channel: str, data: str) -> None:
         from seafoam.socketio import Manager
         Manager({channel!r}, write_only=True).emit("line", {data})
     """
-    done = await asyncio.to_thread(python, program)
-    assert (done.returncode, done.stderr) == (0, "")
+    await asyncio.to_thread(run_quietly, program)
 
 
 async def test_a_server_gets_only_the_events_of_its_rooms(channel: str) -> None:
-    client, neighbour = [await Client(channel, route_by_room=True).connect() for _ in range(2)]
+    client, neighbour = [await connected(channel, route_by_room=True) for _ in range(2)]
     rooms = ["a b.*.>\n", "ü" * 300, "\ud800", 7, 0.5]
     for room in [*rooms, "left"]:
         await client.server.enter_room(client.sid, room)
@@ -93,26 +101,24 @@ async def test_a_server_gets_only_the_events_of_its_rooms(channel: str) -> None:
         manager.enter_room({client.sid!r}, "/", "entered")
         manager.emit("line", {len(wanted)}, room="entered")
     """
-    before = seafoam.shared().stats()["messages_received"]
-    done = python(program)  # blocks the loop, so the server cannot subscribe to the last room
-    assert (done.returncode, done.stderr) == (0, "")
+    before = stat("messages_received")
+    run_quietly(program)  # blocks the loop, so the server cannot subscribe to the last room
     for number in range(len(wanted) + 1):
         assert await client.next() == f'2["line",{number}]'
-    assert len(wanted) < seafoam.shared().stats()["messages_received"] - before < 20
+    assert len(wanted) < stat("messages_received") - before < 20
 
 
 async def test_the_default_joins_without_waiting_and_mixes_with_routing(channel: str) -> None:
-    routing = await Client(channel, route_by_room=True).connect()
+    routing = await connected(channel, route_by_room=True)
     await routing.server.enter_room(routing.sid, "room")
-    plain = await Client(channel).connect()
+    plain = await connected(channel)
     program = f"""
         from seafoam.socketio import Manager
         manager = Manager({channel!r}, route_by_room=True)
         for room in ("fresh", "room"):
             manager.emit("line", room, room=room)
     """
-    done = python(program)  # blocks the loop, so the server handles the events after the join
-    assert (done.returncode, done.stderr) == (0, "")
+    run_quietly(program)  # blocks the loop, so the server handles the events after the join
     with pytest.raises(StopIteration):  # the call completes in its first step
         plain.server.enter_room(plain.sid, "fresh").send(None)
     assert [await plain.next(), await routing.next()] == ['2["line","fresh"]', '2["line","room"]']
@@ -122,7 +128,7 @@ async def test_the_default_joins_without_waiting_and_mixes_with_routing(channel:
 
 @pytest.mark.parametrize("routes", [False, True])
 async def test_rooms_are_subscribed_again_in_a_new_cluster(channel: str, routes: bool) -> None:
-    client = await Client(channel, route_by_room=routes).connect()
+    client = await connected(channel, route_by_room=routes)
     await client.server.enter_room(client.sid, "room")
     await client.server.manager.close()
     await client.server.manager.start()
@@ -137,7 +143,7 @@ def test_a_url_as_the_channel_is_reported(caplog: pytest.LogCaptureFixture) -> N
 
 
 async def test_the_only_event_of_a_short_command_arrives(channel: str) -> None:
-    client = await Client(channel).connect()
+    client = await connected(channel)
     await emit_elsewhere(channel, r"b'\xff'")
     assert "_placeholder" in await client.next()
     assert await client.next() == b"\xff"
@@ -145,7 +151,7 @@ async def test_the_only_event_of_a_short_command_arrives(channel: str) -> None:
 
 # Safety test: never retried.
 async def test_the_event_of_a_job_survives_its_exit(channel: str) -> None:
-    client = await Client(channel).connect()
+    client = await connected(channel)
     # A long message cannot leave the process by chance before it exits.
     program = f"""
         import os, seafoam.socketio
@@ -158,7 +164,7 @@ async def test_the_event_of_a_job_survives_its_exit(channel: str) -> None:
 
 
 async def test_a_callback_returns_to_its_server(channel: str) -> None:
-    first, second = await Client(channel).connect(), await Client(channel).connect()
+    first, second = await connected(channel), await connected(channel)
     answer = asyncio.get_running_loop().create_future()
     await first.server.emit("ask", to=second.sid, callback=answer.set_result)
     assert await second.next() == '21["ask"]'
@@ -167,23 +173,23 @@ async def test_a_callback_returns_to_its_server(channel: str) -> None:
 
 
 async def test_a_bad_message_costs_one_message(channel: str, seed: blocking.Cluster) -> None:
-    client = await Client(channel).connect()
+    client = await connected(channel)
     good = {"method": "emit", "event": "line", "data": ["good"], "namespace": "/"}
     bad = [pickle.dumps({**good, "data": ["pickled"]}), b"{", b"5", b"[" * 100_000]
-    before = seafoam.shared().stats()["group_failures"]
+    before = stat("group_failures")
     async with seed.asyncio.group(channel) as group:
         await group.ready(2, SECONDS)
         for frame in [*bad, b'{"method": "emit"}', json.dumps(good).encode()]:
             await group.publish(frame)
         assert await client.next() == '2["line","good"]'
-    await until_true(lambda: seafoam.shared().stats()["group_failures"] == before + len(bad))
+    await until_true(lambda: stat("group_failures") == before + len(bad))
 
 
 async def test_a_server_that_does_not_keep_up_misses_messages(
     channel: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("seafoam.socketio.BURST", 2)
-    client, emitter = await Client(channel).connect(), Manager(channel, write_only=True)
+    client, emitter = await connected(channel), Manager(channel, write_only=True)
     for number in range(5):
         emitter.emit("line", number)  # this blocks the server's event loop
     assert [await client.next(), await client.next()] == ['2["line",0]', '2["line",1]']

@@ -1,10 +1,14 @@
 """Every test begins without configuration from the machine's environment."""
 
 import os
+from collections.abc import Iterator
 from pathlib import Path
 from typing import NoReturn
 
 import pytest
+from seafoam import blocking
+from slow import pytest_collection_modifyitems, pytest_configure  # noqa: F401 - hooks
+from support import own
 
 # These modules need fork, or a loop or a layout of interpreters that Windows does not have.
 NOT_ON_WINDOWS = ("test_process.py", "test_pythons.py", "test_uvloop.py")
@@ -27,20 +31,14 @@ def pytest_pycollect_makemodule(
     return None
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    """Declare the marker of slow tests."""
-    config.addinivalue_line("markers", "slow: runs only with SLOW_TESTS=1")
-
-
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Skip the slow tests, unless SLOW_TESTS=1 or the option -m chooses."""
-    if os.environ.get("SLOW_TESTS") != "1" and not config.option.markexpr:
-        for item in items:
-            if item.get_closest_marker("slow"):
-                item.add_marker(pytest.mark.skip(reason="slow; runs with SLOW_TESTS=1"))
-
-
 @pytest.fixture(autouse=True)
 def no_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in [name for name in os.environ if name.startswith("SEAFOAM_")]:
         monkeypatch.delenv(name)
+
+
+@pytest.fixture
+def cluster() -> Iterator[blocking.Cluster]:
+    """Start a node that stays alone."""
+    with blocking.Cluster(**own()) as started:
+        yield started

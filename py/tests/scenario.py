@@ -39,6 +39,26 @@ Step = dict[str, Any]
 LONGEST = 1024  # bytes of a payload that are written in full
 EXACT = 2**53  # a double holds all lower numbers exactly
 
+PAYLOAD = "payload"
+PLAIN_CALLS: dict[str, list[str]] = {
+    "broadcast": [PAYLOAD],
+    "set_meta": [PAYLOAD],
+    "send": ["target", PAYLOAD],
+    "announce": ["subject", "key", PAYLOAD],
+    "withdraw": ["subject", "key"],
+    "watch_presence": ["subject"],
+    "unwatch_presence": ["subject"],
+    "share": ["keys"],
+    "share_exclusively": ["keys"],
+    "set_tags": ["tags"],
+    "close": [],
+    "set": ["key", "value"],
+    "remove_node": ["target"],
+    "forget": ["target"],
+    "update_node_status": ["target", "status"],
+}
+"""Steps that only make the call of their name, and the fields that are its arguments."""
+
 
 def digits(payload: bytes) -> str:
     """Return a payload as the list writes it."""
@@ -403,7 +423,7 @@ class Run:
 
     def step(self, step: Step) -> None:
         """Make one step; where it names an error, exactly that one must come."""
-        make = getattr(self, f"do_{step['do']}")
+        make = self.call_plain if step["do"] in PLAIN_CALLS else getattr(self, f"do_{step['do']}")
         failure = None
         try:
             make(step)
@@ -453,9 +473,6 @@ class Run:
     def do_healthy(self, step: Step) -> None:
         assert names_of(self.made(step, "healthy_nodes")) == step["names"]
 
-    def do_broadcast(self, step: Step) -> None:
-        self.made(step, "broadcast", payload_of(step))
-
     def do_receipt(self, step: Step) -> None:
         receipt = self.made(step, "broadcast_with_receipt", payload_of(step), seconds_of(step))
         assert names_of(receipt.confirmed) == step["names"]
@@ -477,9 +494,6 @@ class Run:
         assert names_of(owners) == step["names"]
         owner = self.made(step, "owner", key, tags=tags)
         assert ([owner.name] if owner else []) == step["names"][:1]
-
-    def do_set_meta(self, step: Step) -> None:
-        self.made(step, "set_meta", payload_of(step))
 
     def do_meta(self, step: Step) -> None:
         payload = payload_of(step)
@@ -513,9 +527,6 @@ class Run:
         clusters = [self.clusters[name] for name in step["names"]]
         assert until(lambda: sum(map(has_list, clusters)) == len(clusters)), "the list did not come"
 
-    def do_send(self, step: Step) -> None:
-        self.made(step, "send", step["target"], payload_of(step))
-
     def do_join_group(self, step: Step) -> None:
         options = {key: step[key] for key in ("shares_state", "reads") if key in step}
         group = self.made(step, "group", step["group"], **options)
@@ -542,18 +553,6 @@ class Run:
 
     def do_unsubscribe_subject(self, step: Step) -> None:
         self.made(step, "unsubscribe", step["subject"])
-
-    def do_announce(self, step: Step) -> None:
-        self.made(step, "announce", step["subject"], step["key"], payload_of(step))
-
-    def do_withdraw(self, step: Step) -> None:
-        self.made(step, "withdraw", step["subject"], step["key"])
-
-    def do_watch_presence(self, step: Step) -> None:
-        self.made(step, "watch_presence", step["subject"])
-
-    def do_unwatch_presence(self, step: Step) -> None:
-        self.made(step, "unwatch_presence", step["subject"])
 
     def do_presence(self, step: Step) -> None:
         entries = self.made(step, "presence", step["subject"])
@@ -583,12 +582,6 @@ class Run:
 
     def do_refuse(self, step: Step) -> None:
         self.made(step, "refuse", self.streams[step["on"]].asked, step["text"])
-
-    def do_share(self, step: Step) -> None:
-        self.made(step, "share", step["keys"])
-
-    def do_share_exclusively(self, step: Step) -> None:
-        self.made(step, "share_exclusively", step["keys"])
 
     def do_token(self, step: Step) -> None:
         token = self.made(step, "token", step["key"])
@@ -715,32 +708,20 @@ class Run:
     def do_leave_group(self, step: Step) -> None:
         self.made(step, "leave")
 
-    def do_set_tags(self, step: Step) -> None:
-        self.made(step, "set_tags", step["tags"])
-
     def do_leave(self, step: Step) -> None:
         self.made(step, "leave", timeout=DEADLINE)
-
-    def do_close(self, step: Step) -> None:
-        self.made(step, "close")
-
-    def do_set(self, step: Step) -> None:
-        self.made(step, "set", step["key"], step["value"])
 
     def do_add_node(self, step: Step) -> None:
         self.made(step, "add_node", step.get("address") or self.addresses[step["target"]])
 
-    def do_remove_node(self, step: Step) -> None:
-        self.made(step, "remove_node", step["target"])
-
-    def do_forget(self, step: Step) -> None:
-        self.made(step, "forget", step["target"])
-
     def do_ping_node(self, step: Step) -> None:
         assert self.made(step, "ping_node", step["target"]) >= 0
 
-    def do_update_node_status(self, step: Step) -> None:
-        self.made(step, "update_node_status", step["target"], step["status"])
+    def call_plain(self, step: Step) -> None:
+        fields = PLAIN_CALLS[step["do"]]
+        self.made(
+            step, step["do"], *(payload_of(step) if it == PAYLOAD else step[it] for it in fields)
+        )
 
     def do_call(self, step: Step) -> None:
         self.made(step, step["call"])

@@ -12,7 +12,7 @@ import textwrap
 import threading
 import time
 import traceback
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from functools import wraps
 from pathlib import Path
@@ -40,6 +40,9 @@ SAFETY = "a safety property is violated"
 
 # What makes the loops of `run` where it is not asyncio itself.
 new_loop: Callable[[], asyncio.AbstractEventLoop] | None = None
+
+# Nobody listens at this port: n0 is the only voter.
+VOTER: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1", "leader_lease_millis": 500}
 
 needs_proc = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 needs_unix = pytest.mark.skipif(
@@ -150,6 +153,16 @@ def run(main: Coroutine[Any, Any, T], seconds: float = SECONDS * 2) -> T:
     return asyncio.run(limited())
 
 
+def in_loop(test: Callable[P, Coroutine[Any, Any, None]]) -> Callable[P, None]:
+    """Make a plain test of a coroutine function, which `run` runs."""
+
+    @wraps(test)
+    def plain(*given: P.args, **named: P.kwargs) -> None:
+        run(test(*given, **named))
+
+    return plain
+
+
 def own(**more: object) -> dict[str, Any]:
     """Return the configuration of a cluster that meets no other one."""
     return {
@@ -175,23 +188,83 @@ async def joined(count: int, **more: object) -> AsyncIterator[list[seafoam.Clust
         yield clusters
 
 
-def joined_blocking(stack: ExitStack, count: int, **more: object) -> list[blocking.Cluster]:
+@contextmanager
+def joined_blocking(count: int, **more: object) -> Iterator[list[blocking.Cluster]]:
     """Start nodes n0, n1 and so on, which all know each other when this returns."""
     config = own(**more)
-    clusters: list[blocking.Cluster] = []
-    for number in range(count):
-        seeds = [cluster.local_node().address for cluster in clusters]
-        cluster = blocking.Cluster(name=f"n{number}", initial_hosts=seeds, **config)
-        clusters.append(stack.enter_context(cluster))
-    for cluster in clusters:
-        cluster.ready(count, timeout=SECONDS)
-    return clusters
+    with ExitStack() as stack:
+        clusters: list[blocking.Cluster] = []
+        for number in range(count):
+            seeds = [cluster.local_node().address for cluster in clusters]
+            cluster = blocking.Cluster(name=f"n{number}", initial_hosts=seeds, **config)
+            clusters.append(stack.enter_context(cluster))
+        for cluster in clusters:
+            cluster.ready(count, timeout=SECONDS)
+        yield clusters
+
+
+@asynccontextmanager
+async def groups(
+    count: int, name: str, *, shares_state: bool = False
+) -> AsyncIterator[list[seafoam.Group]]:
+    """Join a group with several clusters that know each other."""
+    async with joined(count) as clusters, AsyncExitStack() as stack:
+        joined_groups = [cluster.group(name, shares_state) for cluster in clusters]
+        for group in joined_groups:
+            await stack.enter_async_context(group)
+        if not shares_state:
+            for group in joined_groups:
+                await group.ready(count, timeout=SECONDS)
+        yield joined_groups
+
+
+@contextmanager
+def blocking_groups(count: int, name: str) -> Iterator[list[blocking.Group]]:
+    """Join a group with several clusters that know each other."""
+    with joined_blocking(count) as clusters, ExitStack() as stack:
+        made = [stack.enter_context(cluster.group(name)) for cluster in clusters]
+        for group in made:
+            group.ready(count, timeout=SECONDS)
+        yield made
+
+
+@contextmanager
+def in_threads(*targets: Callable[[], object]) -> Iterator[None]:
+    """Run each function in a thread during the block, and then wait for all of them.
+
+    An exception in a thread fails the test, because pytest's warning about it is an error.
+    """
+    threads = [threading.Thread(target=target) for target in targets]
+    for thread in threads:
+        thread.start()
+    yield
+    for thread in threads:
+        thread.join(SECONDS * 3)
+        assert not thread.is_alive()
+
+
+@contextmanager
+def fails(code: seafoam.ErrorCode | None = None, match: str | None = None) -> Iterator[None]:
+    """Expect a `SeafoamError`, optionally with a code and a pattern in its text."""
+    with pytest.raises(seafoam.SeafoamError, match=match) as caught:
+        yield
+    assert code is None or caught.value.code is code, caught.value
+
+
+async def in_time(awaitable: Awaitable[T]) -> T:
+    """Wait for a result, before the deadline."""
+    return await asyncio.wait_for(awaitable, SECONDS)
+
+
+async def collect(events: seafoam.Events) -> list[seafoam.Event]:
+    """Read a subscription to its end."""
+    return [event async for event in events]
 
 
 async def next_of(events: seafoam.Events, kind: type[T]) -> T:
     """Return the next event of a class, before the deadline."""
     while True:
-        event = await asyncio.wait_for(events.__anext__(), SECONDS)
+        event = await in_time(anext(events))
         if isinstance(event, kind):
             return event
 
@@ -204,6 +277,11 @@ async def status_of(events: seafoam.Events, name: str, status: seafoam.NodeStatu
             return
 
 
+def refuse_thread(_: threading.Thread) -> None:
+    """Fail as `Thread.start` does at the limit of processes."""
+    raise RuntimeError("can't start new thread")
+
+
 def interpreter(version: str) -> str | None:
     """Find a Python on the search path, or among those that pyenv installed."""
     root = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv"))
@@ -214,11 +292,23 @@ def interpreter(version: str) -> str | None:
 def python(
     source: str, *arguments: str, seconds: float = SECONDS * 2
 ) -> subprocess.CompletedProcess[str]:
-    """Run a program in an interpreter of its own to its end."""
+    """Run a program in an interpreter of its own to its end.
+
+    Its nodes have the settings of `own`, unless the code or the environment has others.
+    """
+    settings = {f"SEAFOAM_{key.upper()}": str(value).lower() for key, value in own().items()}
     return subprocess.run(
         [sys.executable, "-c", textwrap.dedent(source), *arguments],
+        env={**settings, **os.environ},
         capture_output=True,
         text=True,
         timeout=seconds,
         check=False,
     )
+
+
+def output_of(source: str, *arguments: str) -> str:
+    """Run a program that must succeed, and return its standard output."""
+    done = python(source, *arguments)
+    assert done.returncode == 0, done.stderr
+    return done.stdout

@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import threading
 import time
-from contextlib import ExitStack
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import seafoam
 from seafoam import EventKind, NodeStatus, blocking
-from support import SECONDS, joined_blocking, own, retried
+from support import SECONDS, fails, in_threads, joined_blocking, own, retried
 
 
 def test_broadcast_returns_a_receipt_on_request() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         heard = two.events(kinds=EventKind.BROADCAST, timeout=SECONDS)
         receipt = one.broadcast(memoryview(b"hello"), receipt=True, timeout=SECONDS)
         match receipt, next(heard):
@@ -22,9 +21,8 @@ def test_broadcast_returns_a_receipt_on_request() -> None:
                 assert (label, node.name, event.bytes) == (event.label, "n1", b"hello")
             case other:
                 pytest.fail(f"no match: {other}")
-    with pytest.raises(seafoam.SeafoamError) as closed:
+    with fails(seafoam.ErrorCode.CLOSED):
         one.broadcast("x", receipt=True)
-    assert closed.value.code is seafoam.ErrorCode.CLOSED
 
 
 def test_start_works_on_the_class_and_on_an_instance() -> None:
@@ -37,19 +35,17 @@ def test_start_works_on_the_class_and_on_an_instance() -> None:
     assert held.is_closed()
 
 
-def test_an_iteration_can_time_out() -> None:
-    with blocking.Cluster(**own()) as cluster:
-        events = cluster.events(kinds=EventKind.MESSAGE, timeout=0.05)
-        for _ in range(2):  # the subscription goes on
-            with pytest.raises(seafoam.SeafoamTimeoutError, match=r"no event came within 0\.05 s"):
-                next(events)
-        assert events.next(timeout=0.01) is None
-        assert events.next_batch(timeout=0.01) == []
+def test_an_iteration_can_time_out(cluster: blocking.Cluster) -> None:
+    events = cluster.events(kinds=EventKind.MESSAGE, timeout=0.05)
+    for _ in range(2):  # the subscription goes on
+        with pytest.raises(seafoam.SeafoamTimeoutError, match=r"no event came within 0\.05 s"):
+            next(events)
+    assert events.next(timeout=0.01) is None
+    assert events.next_batch(timeout=0.01) == []
 
 
 def test_batches_and_single_events() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         with two.events(kinds=EventKind.BROADCAST) as heard:
             sent = {one.broadcast(f"{number}") for number in range(10)}
             got: set[str] = set()
@@ -63,32 +59,25 @@ def test_batches_and_single_events() -> None:
 
 
 def test_threads_share_a_subscription() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         heard = two.events(kinds=EventKind.BROADCAST)
         got: list[str] = []
 
         def read() -> None:
             got.extend(event.label for event in heard if isinstance(event, seafoam.BroadcastEvent))
 
-        threads = [threading.Thread(target=read) for _ in range(4)]
-        for thread in threads:
-            thread.start()
-        counter = two.events(kinds=EventKind.BROADCAST, timeout=SECONDS)
-        sent = [one.broadcast(f"{number}") for number in range(50)]
-        for _ in sent:
-            next(counter)
-        heard.close()
-        for thread in threads:
-            thread.join(SECONDS)
-            assert not thread.is_alive()
+        with in_threads(*[read] * 4):
+            counter = two.events(kinds=EventKind.BROADCAST, timeout=SECONDS)
+            sent = [one.broadcast(f"{number}") for number in range(50)]
+            for _ in sent:
+                next(counter)
+            heard.close()
         assert sorted(got) == sorted(sent)
 
 
 # Safety test: never retried.
 def test_waiting_threads_share_a_burst_of_events() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         heard = two.events(kinds=EventKind.BROADCAST)
         counter = two.events(kinds=EventKind.BROADCAST, timeout=SECONDS)
         # Passed only while each of the three threads has an event, and this one waits for them.
@@ -99,26 +88,20 @@ def test_waiting_threads_share_a_burst_of_events() -> None:
                 if isinstance(event, seafoam.BroadcastEvent):
                     together.wait(SECONDS)
 
-        threads = [threading.Thread(target=work) for _ in range(3)]
-        for thread in threads:
-            thread.start()
-        for last in [False] * 10 + [True]:
-            for _ in threads:
-                one.broadcast("work")
-            for _ in threads:
-                next(counter)
-            if last:
-                heard.close()  # what waits is shared all the same
-            together.wait(SECONDS)
-        for thread in threads:
-            thread.join(SECONDS)
-            assert not thread.is_alive()
+        with in_threads(*[work] * 3):
+            for last in [False] * 10 + [True]:
+                for _ in range(3):
+                    one.broadcast("work")
+                for _ in range(3):
+                    next(counter)
+                if last:
+                    heard.close()  # what waits is shared all the same
+                together.wait(SECONDS)
 
 
 @retried
 def test_close_ends_every_wait_within_a_second() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         ends: list[object] = []
 
         def read() -> None:
@@ -130,38 +113,24 @@ def test_close_ends_every_wait_within_a_second() -> None:
             except seafoam.SeafoamError as error:
                 ends.append(error.code)
 
-        threads = [threading.Thread(target=target) for target in (read, read, wait)]
-        for thread in threads:
-            thread.start()
-        while one.stats()["subscriptions"] < 2:
-            time.sleep(0.001)
-        begun = time.monotonic()
-        one.close()
-        assert time.monotonic() - begun < 1.0
-        for thread in threads:
-            thread.join(SECONDS)
-            assert not thread.is_alive()
+        with in_threads(read, read, wait):
+            while one.stats()["subscriptions"] < 2:
+                time.sleep(0.001)
+            begun = time.monotonic()
+            one.close()
+            assert time.monotonic() - begun < 1.0
         assert len(ends) == 3
         assert seafoam.ErrorCode.CLOSED in ends
         two.close()  # nobody is left to acknowledge that it leaves
 
 
 def test_clusters_of_several_threads() -> None:
-    failures: list[BaseException] = []
-
     def live() -> None:
-        try:
-            with ExitStack() as stack:
-                one, two = joined_blocking(stack, 2)
-                heard = two.events(kinds=EventKind.BROADCAST, timeout=SECONDS)
-                one.broadcast("x")
-                next(heard)
-        except BaseException as error:  # noqa: BLE001 - told by the main thread
-            failures.append(error)
+        with joined_blocking(2) as (one, two):
+            heard = two.events(kinds=EventKind.BROADCAST, timeout=SECONDS)
+            one.broadcast("x")
+            next(heard)
 
-    threads = [threading.Thread(target=live) for _ in range(3)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join(SECONDS * 2)
-    assert failures == []
+    with ThreadPoolExecutor(3) as pool:
+        for done in [pool.submit(live) for _ in range(3)]:
+            done.result()

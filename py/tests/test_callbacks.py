@@ -7,38 +7,46 @@ import logging
 import sys
 import threading
 import time
-from contextlib import ExitStack
 from queue import Queue
 
 import pytest
 import seafoam
 from seafoam import EventKind, NodeStatus, blocking
-from support import SECONDS, joined, joined_blocking, own, retried, run, until
+from support import (
+    SECONDS,
+    in_loop,
+    in_time,
+    joined,
+    joined_blocking,
+    own,
+    refuse_thread,
+    retried,
+    run,
+    until,
+)
 
 
-def test_asyncio_calls_on_the_thread_of_the_loop() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, two):
-            calls: asyncio.Queue[tuple[str, object, int]] = asyncio.Queue()
-            here = threading.get_ident()
+@in_loop
+async def test_asyncio_calls_on_the_thread_of_the_loop() -> None:
+    async with joined(2) as (one, two):
+        calls: asyncio.Queue[tuple[str, object, int]] = asyncio.Queue()
+        here = threading.get_ident()
 
-            def heard(origin: seafoam.Node, data: bytes) -> None:
-                calls.put_nowait((origin.name, data, threading.get_ident()))
+        def heard(origin: seafoam.Node, data: bytes) -> None:
+            calls.put_nowait((origin.name, data, threading.get_ident()))
 
-            def seen(node: seafoam.Node, status: NodeStatus) -> None:
-                calls.put_nowait((node.name, status, threading.get_ident()))
+        def seen(node: seafoam.Node, status: NodeStatus) -> None:
+            calls.put_nowait((node.name, status, threading.get_ident()))
 
-            one.on_status(seen)
-            two.on_broadcast(heard)
-            one.broadcast("hello")
-            assert await asyncio.wait_for(calls.get(), SECONDS) == ("n0", b"hello", here)
-            await two.leave()
-            while True:
-                call = await asyncio.wait_for(calls.get(), SECONDS)
-                if call == ("n1", NodeStatus.LEFT, here):
-                    return
-
-    run(main())
+        one.on_status(seen)
+        two.on_broadcast(heard)
+        one.broadcast("hello")
+        assert await in_time(calls.get()) == ("n0", b"hello", here)
+        await two.leave()
+        while True:
+            call = await in_time(calls.get())
+            if call == ("n1", NodeStatus.LEFT, here):
+                return
 
 
 def test_asyncio_callbacks_can_make_any_call(caplog: pytest.LogCaptureFixture) -> None:
@@ -63,8 +71,8 @@ def test_asyncio_callbacks_can_make_any_call(caplog: pytest.LogCaptureFixture) -
             for expected in ("first", "second"):  # it stays after it raised
                 done.clear()
                 one.broadcast(expected)
-                await asyncio.wait_for(done.wait(), SECONDS)
-                await asyncio.wait_for(answers.__anext__(), SECONDS)
+                await in_time(done.wait())
+                await in_time(anext(answers))
             handle.remove()
             handle.remove()
             assert repr(handle) == "<seafoam.CallbackHandle ended>"
@@ -78,53 +86,49 @@ def test_asyncio_callbacks_can_make_any_call(caplog: pytest.LogCaptureFixture) -
     assert "a callback raised on a broadcast event; it stays" in raised[0].getMessage()
 
 
-def test_asyncio_no_callback_starts_after_removal() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, two):
-            calls: list[bytes] = []
-            handle = two.on_broadcast(lambda _, data: calls.append(data))
-            events = two.events(kinds=EventKind.BROADCAST)
-            one.broadcast("one")
-            await asyncio.wait_for(events.__anext__(), SECONDS)
-            handle.remove()
-            before = list(calls)
-            one.broadcast("two")
-            await asyncio.wait_for(events.__anext__(), SECONDS)
-            await asyncio.sleep(0)
-            assert calls == before
-            assert two.stats()["subscriptions"] == 1
-
-    run(main())
+@in_loop
+async def test_asyncio_no_callback_starts_after_removal() -> None:
+    async with joined(2) as (one, two):
+        calls: list[bytes] = []
+        handle = two.on_broadcast(lambda _, data: calls.append(data))
+        events = two.events(kinds=EventKind.BROADCAST)
+        one.broadcast("one")
+        await in_time(anext(events))
+        handle.remove()
+        before = list(calls)
+        one.broadcast("two")
+        await in_time(anext(events))
+        await asyncio.sleep(0)
+        assert calls == before
+        assert two.stats()["subscriptions"] == 1
 
 
 @retried
-def test_asyncio_no_callback_starts_after_close() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, two):
-            calls: list[str] = []
+@in_loop
+async def test_asyncio_no_callback_starts_after_close() -> None:
+    async with joined(2) as (one, two):
+        calls: list[str] = []
 
-            def slow(event: seafoam.Event) -> None:
-                time.sleep(0.05)
-                calls.append(str(event.kind))
+        def slow(event: seafoam.Event) -> None:
+            time.sleep(0.05)
+            calls.append(str(event.kind))
 
-            quick: list[str] = []
-            two.on_event(lambda event: quick.append(str(event.kind)))
-            two.on_event(slow)
-            heard = two.events(kinds=EventKind.BROADCAST)._reader.subscription
-            for number in range(60):
-                one.broadcast(f"{number}")
-            arrived = 0
-            while arrived < 60:  # without the loop's turn, which would be the callbacks' too
-                arrived += len(heard.drain() or ())
-            await two.close()
-            before = list(calls)
-            assert quick == ["broadcast"] * 60 + ["closed"]  # what waited was not lost
-            assert 0 < len(before) < 61  # the slow one would have taken three seconds
-            await asyncio.sleep(0.2)  # time for some more calls
-            assert calls == before
-            await one.close()  # nobody is left to acknowledge that it leaves
-
-    run(main())
+        quick: list[str] = []
+        two.on_event(lambda event: quick.append(str(event.kind)))
+        two.on_event(slow)
+        heard = two.events(kinds=EventKind.BROADCAST)._reader.subscription
+        for number in range(60):
+            one.broadcast(f"{number}")
+        arrived = 0
+        while arrived < 60:  # without the loop's turn, which would be the callbacks' too
+            arrived += len(heard.drain() or ())
+        await two.close()
+        before = list(calls)
+        assert quick == ["broadcast"] * 60 + ["closed"]  # what waited was not lost
+        assert 0 < len(before) < 61  # the slow one would have taken three seconds
+        await asyncio.sleep(0.2)  # time for some more calls
+        assert calls == before
+        await one.close()  # nobody is left to acknowledge that it leaves
 
 
 def test_asyncio_a_callback_needs_a_loop() -> None:
@@ -134,39 +138,36 @@ def test_asyncio_a_callback_needs_a_loop() -> None:
     run(cluster.close())
 
 
-def test_asyncio_many_events_do_not_block_the_loop() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, two):
-            finished = asyncio.Event()
-            turns = {"callback": 0, "loop": 0}
+@in_loop
+async def test_asyncio_many_events_do_not_block_the_loop() -> None:
+    async with joined(2) as (one, two):
+        finished = asyncio.Event()
+        turns = {"callback": 0, "loop": 0}
 
-            def slow(event: seafoam.Event) -> None:
-                turns["callback"] += 1
-                if turns["callback"] == 200:
-                    finished.set()
+        def slow(event: seafoam.Event) -> None:
+            turns["callback"] += 1
+            if turns["callback"] == 200:
+                finished.set()
 
-            counter = two.events(kinds=EventKind.BROADCAST)
-            waiting = two.events(kinds=EventKind.BROADCAST)._reader.subscription
-            for number in range(200):
-                one.broadcast(f"{number}")
-            for _ in range(200):
-                await asyncio.wait_for(counter.__anext__(), SECONDS)
-            assert waiting.has_events()
-            two.on_event(slow, kinds=EventKind.BROADCAST)
-            for number in range(200):
-                one.broadcast(f"{number}")
-            while not finished.is_set():
-                turns["loop"] += 1
-                await asyncio.sleep(0)
-            assert turns["callback"] == 200
-            assert turns["loop"] > 3
-
-    run(main())
+        counter = two.events(kinds=EventKind.BROADCAST)
+        waiting = two.events(kinds=EventKind.BROADCAST)._reader.subscription
+        for number in range(200):
+            one.broadcast(f"{number}")
+        for _ in range(200):
+            await in_time(anext(counter))
+        assert waiting.has_events()
+        two.on_event(slow, kinds=EventKind.BROADCAST)
+        for number in range(200):
+            one.broadcast(f"{number}")
+        while not finished.is_set():
+            turns["loop"] += 1
+            await asyncio.sleep(0)
+        assert turns["callback"] == 200
+        assert turns["loop"] > 3
 
 
 def test_blocking_callbacks_run_on_one_python_thread() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         calls: Queue[tuple[object, str]] = Queue()
 
         def told(value: object) -> None:
@@ -182,8 +183,7 @@ def test_blocking_callbacks_run_on_one_python_thread() -> None:
 
 
 def test_blocking_callbacks_can_make_any_call(caplog: pytest.LogCaptureFixture) -> None:
-    with caplog.at_level(logging.ERROR, logger="seafoam"), ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with caplog.at_level(logging.ERROR, logger="seafoam"), joined_blocking(2) as (one, two):
         calls: Queue[str] = Queue()
 
         def inside(event: seafoam.Event) -> None:
@@ -207,8 +207,7 @@ def test_blocking_callbacks_can_make_any_call(caplog: pytest.LogCaptureFixture) 
 
 
 def test_blocking_system_exit_ends_only_the_call(caplog: pytest.LogCaptureFixture) -> None:
-    with caplog.at_level(logging.ERROR, logger="seafoam"), ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with caplog.at_level(logging.ERROR, logger="seafoam"), joined_blocking(2) as (one, two):
         calls: Queue[tuple[str, bytes]] = Queue()
 
         def leaves(origin: seafoam.Node, data: bytes) -> None:
@@ -228,8 +227,7 @@ def test_blocking_system_exit_ends_only_the_call(caplog: pytest.LogCaptureFixtur
 
 
 def test_blocking_a_thread_that_ended_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         ended: Queue[object] = Queue()
         monkeypatch.setattr(threading, "excepthook", lambda told: ended.put(told.exc_type))
         with monkeypatch.context() as broken:
@@ -245,8 +243,7 @@ def test_blocking_a_thread_that_ended_is_replaced(monkeypatch: pytest.MonkeyPatc
 
 @retried  # it waits for a second at most
 def test_blocking_removal_waits_for_a_running_call() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         begun, end = threading.Event(), threading.Event()
         finished: list[bool] = []
 
@@ -265,8 +262,7 @@ def test_blocking_removal_waits_for_a_running_call() -> None:
 
 @retried
 def test_blocking_close_detaches_from_a_call_that_hangs() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         begun, end = threading.Event(), threading.Event()
 
         def hang(event: seafoam.Event) -> None:
@@ -284,8 +280,7 @@ def test_blocking_close_detaches_from_a_call_that_hangs() -> None:
 
 
 def test_blocking_no_callback_starts_after_close() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         calls: list[str] = []
 
         def slow(event: seafoam.Event) -> None:
@@ -306,23 +301,22 @@ def test_blocking_no_callback_starts_after_close() -> None:
         one.close()  # nobody is left to acknowledge that it leaves
 
 
-def test_blocking_the_thread_lives_as_long_as_there_are_callbacks() -> None:
-    with blocking.Cluster(**own()) as cluster:
-        handles = [cluster.on_event(print, kinds=EventKind.MESSAGE) for _ in range(3)]
-        dispatcher = cluster._dispatcher
-        assert dispatcher is not None
-        assert _has_thread(dispatcher)
-        for handle in handles:
-            handle.remove()
-        assert until(lambda: not _has_thread(dispatcher))
-        again = cluster.on_event(print, kinds=EventKind.MESSAGE)
-        assert _has_thread(dispatcher)
-        again.remove()
+def test_blocking_the_thread_lives_as_long_as_there_are_callbacks(
+    cluster: blocking.Cluster,
+) -> None:
+    handles = [cluster.on_event(print, kinds=EventKind.MESSAGE) for _ in range(3)]
+    dispatcher = cluster._dispatcher
+    assert dispatcher is not None
+    assert _has_thread(dispatcher)
+    for handle in handles:
+        handle.remove()
+    assert until(lambda: not _has_thread(dispatcher))
+    again = cluster.on_event(print, kinds=EventKind.MESSAGE)
+    assert _has_thread(dispatcher)
+    again.remove()
 
 
 def test_blocking_a_refused_thread_is_tried_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    def refuse(thread: threading.Thread) -> None:
-        raise RuntimeError("can't start new thread")  # as Python does at the limit of processes
 
     config = own()
     with blocking.Cluster(**config) as one:
@@ -330,7 +324,7 @@ def test_blocking_a_refused_thread_is_tried_again(monkeypatch: pytest.MonkeyPatc
         early, late = Queue[str](), Queue[str]()
         two.on_status(lambda node, _: early.put(node.name))
         with monkeypatch.context() as full:
-            full.setattr(threading.Thread, "start", refuse)
+            full.setattr(threading.Thread, "start", refuse_thread)
             with pytest.raises(RuntimeError):
                 one.on_status(lambda node, _: late.put(node.name))
             with pytest.raises(RuntimeError):
@@ -348,16 +342,16 @@ def _has_thread(dispatcher: blocking._Dispatcher) -> bool:
 def test_exceptions_reach_the_error_handler() -> None:
     errors: list[BaseException] = []
 
-    def fails(event: seafoam.Event) -> None:
+    def raises(event: seafoam.Event) -> None:
         raise ValueError(str(event.kind))
 
     async def main() -> None:
         async with seafoam.Cluster(**own(on_callback_error=errors.append)) as cluster:
-            cluster.on_event(fails, kinds="closed")
+            cluster.on_event(raises, kinds="closed")
 
     run(main())
     with blocking.Cluster(**own(on_callback_error=errors.append)) as cluster:
-        cluster.on_event(fails, kinds="closed")
+        cluster.on_event(raises, kinds="closed")
     assert [str(error) for error in errors] == ["closed", "closed"]
     with pytest.raises(TypeError, match="on_callback_error takes a function, not int"):
         seafoam.Cluster(**own(on_callback_error=7))

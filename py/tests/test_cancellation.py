@@ -12,121 +12,89 @@ from typing import Any
 import pytest
 import seafoam
 from seafoam import EventKind
-from support import SECONDS, joined, own, run
+from support import SECONDS, collect, in_loop, in_time, joined, next_of, own, run
 
 
 # Safety test: never retried.
-def test_no_event_is_lost_by_cancelling_a_reader() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, two):
-            events = two.events(kinds=EventKind.BROADCAST)
-            got: list[bytes] = []
+@in_loop
+async def test_no_event_is_lost_by_cancelling_a_reader() -> None:
+    async with joined(2) as (one, two):
+        events = two.events(kinds=EventKind.BROADCAST)
+        got: list[bytes] = []
 
-            async def read() -> None:
-                async for event in events:
-                    if isinstance(event, seafoam.BroadcastEvent):
-                        got.append(event.bytes)
+        async def read() -> None:
+            async for event in events:
+                if isinstance(event, seafoam.BroadcastEvent):
+                    got.append(event.bytes)
 
-            sent = []
-            for number in range(40):
-                reader = asyncio.ensure_future(read())
-                if number % 2:
-                    await asyncio.sleep(0)  # it waits already, or has not begun
-                sent.append(f"{number}".encode())
-                one.broadcast(sent[-1])
-                if number % 3 == 0:
-                    await asyncio.sleep(0.002)
-                reader.cancel()
-                with suppress(asyncio.CancelledError):
-                    await reader
-            async with _deadline(events):
-                while len(got) < len(sent):  # none may be left to wait for
-                    event = await events.__anext__()
-                    if isinstance(event, seafoam.BroadcastEvent):
-                        got.append(event.bytes)
-            assert sorted(got) == sorted(sent)
-
-    run(main())
+        sent = []
+        for number in range(40):
+            reader = asyncio.ensure_future(read())
+            if number % 2:
+                await asyncio.sleep(0)  # it waits already, or has not begun
+            sent.append(f"{number}".encode())
+            one.broadcast(sent[-1])
+            if number % 3 == 0:
+                await asyncio.sleep(0.002)
+            reader.cancel()
+            with suppress(asyncio.CancelledError):
+                await reader
+        while len(got) < len(sent):
+            got.append((await next_of(events, seafoam.BroadcastEvent)).bytes)
+        assert sorted(got) == sorted(sent)
 
 
-class _deadline:  # noqa: N801 - reads as a word
-    """Ends a subscription late, so that a test that lost an event fails and does not hang."""
-
-    def __init__(self, events: seafoam.Events) -> None:
-        self.events = events
-
-    async def __aenter__(self) -> None:
-        self.task = asyncio.ensure_future(self._end())
-
-    async def __aexit__(self, *error: object) -> None:
-        self.task.cancel()
-
-    async def _end(self) -> None:
-        await asyncio.sleep(SECONDS)
-        await self.events.aclose()
+@in_loop
+async def test_a_timeout_keeps_the_subscription() -> None:
+    async with joined(2) as (one, two):
+        events = two.events(kinds=EventKind.BROADCAST)
+        for _ in range(3):
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(events.__anext__(), 0.01)
+        one.broadcast("after")
+        assert (await next_of(events, seafoam.BroadcastEvent)).bytes == b"after"
 
 
-def test_a_timeout_keeps_the_subscription() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, two):
-            events = two.events(kinds=EventKind.BROADCAST)
-            for _ in range(3):
-                with pytest.raises(asyncio.TimeoutError):
-                    await asyncio.wait_for(events.__anext__(), 0.01)
-            one.broadcast("after")
-            event = await asyncio.wait_for(events.__anext__(), SECONDS)
-            assert isinstance(event, seafoam.BroadcastEvent)
-            assert event.bytes == b"after"
-
-    run(main())
-
-
-def test_break_keeps_the_following_events() -> None:
-    async def main() -> None:
-        async with joined(3) as (one, two, three):
-            events = three.events(initial=True)
-            names: list[str] = []
-            while len(names) < 3:
-                async for event in events:  # a new loop for each event, and one batch for all
-                    if isinstance(event, seafoam.StatusEvent):
-                        names.append(event.node.name)
-                    break
-            assert sorted(names) == ["n0", "n1", "n2"]
-            assert one.is_closed() is two.is_closed() is False
-
-    run(main())
+@in_loop
+async def test_break_keeps_the_following_events() -> None:
+    async with joined(3) as (one, two, three):
+        events = three.events(initial=True)
+        names: list[str] = []
+        while len(names) < 3:
+            async for event in events:  # a new loop for each event, and one batch for all
+                if isinstance(event, seafoam.StatusEvent):
+                    names.append(event.node.name)
+                break
+        assert sorted(names) == ["n0", "n1", "n2"]
+        assert one.is_closed() is two.is_closed() is False
 
 
-def test_a_cancelled_wait_is_released() -> None:
-    async def main() -> None:
-        async with seafoam.Cluster(**own()) as cluster:
-            waiting = [asyncio.ensure_future(cluster.ready(2, timeout=None)) for _ in range(10)]
-            await asyncio.sleep(0)
-            for task in waiting:
-                task.cancel()
-            done = await asyncio.gather(*waiting, return_exceptions=True)
-            assert all(isinstance(one, asyncio.CancelledError) for one in done)
-            await cluster.ready(1, timeout=SECONDS)
-
-    run(main())
-
-
-def test_a_cancelled_start_leaves_nothing_behind() -> None:
-    async def main() -> None:
-        config = own()
-        async with seafoam.Cluster(**config) as cluster:
-            port = cluster.local_node().port
-        again = {**config, "listen_port": port}
-        for _ in range(10):
-            task = asyncio.ensure_future(seafoam.Cluster.start(**again))
-            await asyncio.sleep(0)
+@in_loop
+async def test_a_cancelled_wait_is_released() -> None:
+    async with seafoam.Cluster(**own()) as cluster:
+        waiting = [asyncio.ensure_future(cluster.ready(2, timeout=None)) for _ in range(10)]
+        await asyncio.sleep(0)
+        for task in waiting:
             task.cancel()
-            # The one before may still have the port.
-            with suppress(asyncio.CancelledError, seafoam.SeafoamError):
-                await (await task).close()
-        assert await asyncio.wait_for(_port_of_a_start(again), SECONDS) == port
+        done = await asyncio.gather(*waiting, return_exceptions=True)
+        assert all(isinstance(one, asyncio.CancelledError) for one in done)
+        await cluster.ready(1, timeout=SECONDS)
 
-    run(main())
+
+@in_loop
+async def test_a_cancelled_start_leaves_nothing_behind() -> None:
+    config = own()
+    async with seafoam.Cluster(**config) as cluster:
+        port = cluster.local_node().port
+    again = {**config, "listen_port": port}
+    for _ in range(10):
+        task = asyncio.ensure_future(seafoam.Cluster.start(**again))
+        await asyncio.sleep(0)
+        task.cancel()
+        # The one before may still have the port.
+        with suppress(asyncio.CancelledError, seafoam.SeafoamError):
+            await (await task).close()
+    assert await in_time(_port_of_a_start(again)) == port
 
 
 async def _port_of_a_start(config: dict[str, Any]) -> int:
@@ -141,24 +109,22 @@ async def _port_of_a_start(config: dict[str, Any]) -> int:
         await asyncio.sleep(0.01)
 
 
-def test_leaving_the_scope_closes_even_when_it_is_cancelled() -> None:
-    async def main() -> None:
-        inside = asyncio.Event()
-        cluster = seafoam.Cluster(**own())
+@in_loop
+async def test_leaving_the_scope_closes_even_when_it_is_cancelled() -> None:
+    inside = asyncio.Event()
+    cluster = seafoam.Cluster(**own())
 
-        async def hold() -> None:
-            async with cluster:
-                inside.set()
-                await asyncio.sleep(SECONDS)
+    async def hold() -> None:
+        async with cluster:
+            inside.set()
+            await asyncio.sleep(SECONDS)
 
-        task = asyncio.ensure_future(hold())
-        await asyncio.wait_for(inside.wait(), SECONDS)
-        task.cancel()
-        with pytest.raises(asyncio.CancelledError):
-            await task
-        assert cluster.is_closed()
-
-    run(main())
+    task = asyncio.ensure_future(hold())
+    await in_time(inside.wait())
+    task.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await task
+    assert cluster.is_closed()
 
 
 async def within(seconds: float, wait: Coroutine[Any, Any, object]) -> None:
@@ -177,7 +143,7 @@ def test_a_timeout_ends_every_wait() -> None:
             silent.bind(("127.0.0.1", 0))  # and never read
             waits: list[Callable[[], Coroutine[Any, Any, object]]] = [
                 lambda: one.ready(9, timeout=None),
-                lambda: _all(events),
+                lambda: collect(events),
                 lambda: one.ping_node(f"127.0.0.1:{silent.getsockname()[1]}"),
             ]
             for wait in waits:
@@ -187,29 +153,21 @@ def test_a_timeout_ends_every_wait() -> None:
                 assert not isinstance(caught.value, seafoam.SeafoamError)
             await one.ready(1)  # and nothing is broken by it
             await one.close()
-            assert [type(event) for event in await _all(events)] == [seafoam.ClosedEvent]
+            assert [type(event) for event in await collect(events)] == [seafoam.ClosedEvent]
 
     with ExitStack() as stack:
         run(main())
 
 
-def test_a_cancelled_task_stops_and_the_subscription_goes_on() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, two):
-            events = two.events(kinds=EventKind.BROADCAST)
-            for number in range(3):
-                task = asyncio.ensure_future(_all(events))
-                await asyncio.sleep(0.01)
-                task.cancel()
-                with pytest.raises(asyncio.CancelledError):
-                    await task
-                one.broadcast(f"{number}")
-                event = await asyncio.wait_for(events.__anext__(), SECONDS)
-                assert isinstance(event, seafoam.BroadcastEvent)
-                assert event.bytes == f"{number}".encode()
-
-    run(main())
-
-
-async def _all(events: seafoam.Events) -> list[seafoam.Event]:
-    return [event async for event in events]
+@in_loop
+async def test_a_cancelled_task_stops_and_the_subscription_goes_on() -> None:
+    async with joined(2) as (one, two):
+        events = two.events(kinds=EventKind.BROADCAST)
+        for number in range(3):
+            task = asyncio.ensure_future(collect(events))
+            await asyncio.sleep(0.01)
+            task.cancel()
+            with pytest.raises(asyncio.CancelledError):
+                await task
+            one.broadcast(f"{number}")
+            assert (await next_of(events, seafoam.BroadcastEvent)).bytes == f"{number}".encode()

@@ -31,12 +31,11 @@ def test_every_public_method_converts_its_durations() -> None:
                 assert f'to_seconds("{name}"' in inspect.getsource(method), (method, name)
 
 
-def test_a_timedelta_counts_with_its_days_and_fractions() -> None:
-    with blocking.Cluster(**own()) as cluster:
-        with pytest.raises(seafoam.SeafoamTimeoutError):
-            cluster.ready(2, timeout=MOMENT)
-        with pytest.raises(seafoam.SeafoamValueError, match=r"timeout = -0\.01 "):
-            cluster.ready(2, timeout=-MOMENT)
+def test_a_timedelta_counts_with_its_days_and_fractions(cluster: blocking.Cluster) -> None:
+    with pytest.raises(seafoam.SeafoamTimeoutError):
+        cluster.ready(2, timeout=MOMENT)
+    with pytest.raises(seafoam.SeafoamValueError, match=r"timeout = -0\.01 "):
+        cluster.ready(2, timeout=-MOMENT)
 
 
 def test_another_type_is_rejected_with_the_name_of_the_argument() -> None:

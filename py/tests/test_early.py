@@ -8,7 +8,16 @@ from queue import Queue
 import pytest
 import seafoam
 from seafoam import EventKind, blocking
-from support import SECONDS, needs_unix, next_of, own, python, run
+from support import (
+    SECONDS,
+    fails,
+    in_loop,
+    in_time,
+    needs_unix,
+    next_of,
+    output_of,
+    own,
+)
 
 from harness import free_port
 
@@ -28,24 +37,22 @@ def test_threads_get_the_event_of_the_first_member() -> None:
             assert seen.get(timeout=SECONDS) == "one"
 
 
-def test_asyncio_gets_the_event_of_the_first_member() -> None:
+@in_loop
+async def test_asyncio_gets_the_event_of_the_first_member() -> None:
     config = own()
     called = asyncio.Event()
     two = seafoam.Cluster(name="two", **config)  # without a loop, as at the top of a module
     two.on_status(lambda node, _: called.set() if node.name == "one" else None)
     events = two.events(kinds=EventKind.STATUS)
 
-    async def main() -> None:
-        async with (
-            two,
-            seafoam.Cluster(name="one", initial_hosts=[two.local_node().address], **config) as one,
-        ):
-            await one.ready(2)
-            while (await next_of(events, seafoam.StatusEvent)).node.name != "one":
-                pass
-            await asyncio.wait_for(called.wait(), SECONDS)
-
-    run(main())
+    async with (
+        two,
+        seafoam.Cluster(name="one", initial_hosts=[two.local_node().address], **config) as one,
+    ):
+        await one.ready(2)
+        while (await next_of(events, seafoam.StatusEvent)).node.name != "one":
+            pass
+        await in_time(called.wait())
 
 
 def test_a_message_right_after_the_start_is_not_lost() -> None:
@@ -70,7 +77,7 @@ def test_a_failed_start_keeps_callbacks_and_subscriptions() -> None:
         cluster = blocking.Cluster(**{**config, "listen_port": port})
         events = cluster.events(kinds="status")
         cluster.on_status(lambda node, _: seen.put(node.name))
-        with pytest.raises(seafoam.SeafoamError, match="address_in_use"):
+        with fails(match="address_in_use"):
             cluster.start()
     with cluster:
         seeds = [cluster.local_node().address]
@@ -80,7 +87,7 @@ def test_a_failed_start_keeps_callbacks_and_subscriptions() -> None:
 
 
 def test_invalid_calls_are_refused() -> None:
-    with pytest.raises(seafoam.SeafoamError, match="kinds"):
+    with fails(match="kinds"):
         blocking.Cluster().on_event(print, kinds="nonsense")
     with pytest.raises(TypeError, match="coroutine"):
         seafoam.Cluster().on_event(asyncio.sleep)  # type: ignore[arg-type]
@@ -88,20 +95,19 @@ def test_invalid_calls_are_refused() -> None:
 
 @needs_unix
 def test_callbacks_of_a_program_that_was_loaded_before_a_fork() -> None:
-    done = python(
+    output = output_of(
         """
         import os, queue, seafoam
         from seafoam import blocking
-        own = dict(listen_port=0, multicast_enabled=False, cluster_name=f"fork-{os.getpid()}")
-        cluster, seen = blocking.Cluster(name="worker", **own), queue.Queue()
+        cluster, seen = blocking.Cluster(name="worker"), queue.Queue()
         cluster.on_status(lambda node, status: seen.put(f"{node.name} is {status}"))
         if (child := os.fork()) == 0:
             with cluster:
                 seeds = [cluster.local_node().address]
-                with blocking.Cluster(name="peer", initial_hosts=seeds, **own):
+                with blocking.Cluster(name="peer", initial_hosts=seeds):
                     print(seen.get(timeout=20), flush=True)
             os._exit(0)
         os.waitpid(child, 0)
         """
     )
-    assert (done.returncode, done.stdout) == (0, "peer is alive\n"), done.stderr
+    assert output == "peer is alive\n"

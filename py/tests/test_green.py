@@ -6,7 +6,7 @@ from importlib.util import find_spec
 from itertools import product
 
 import pytest
-from support import python
+from support import output_of, python
 
 PATCHES = {
     "threads": "pass",  # the control: the same program without either
@@ -14,7 +14,7 @@ PATCHES = {
     "eventlet": "import eventlet; eventlet.monkey_patch()",
 }
 IMPORTS = """
-import asyncio, logging, sys, threading, time
+import asyncio, logging, threading, time
 import seafoam
 from seafoam import blocking
 """
@@ -32,14 +32,13 @@ def tick():
         ticks.append(None)
 
 threading.Thread(target=tick, daemon=True).start()
-own = dict(listen_port=0, multicast_enabled=False, cluster_name=sys.argv[1])
 """
 PROGRAMS = {
     "blocking": """
-with blocking.Cluster(name="one", **own) as one:
+with blocking.Cluster(name="one") as one:
     one.on_broadcast(lambda origin, data: heard.append(data))
     seed = one.local_node().address
-    with blocking.Cluster(name="two", initial_hosts=[seed], **own) as two:
+    with blocking.Cluster(name="two", initial_hosts=[seed]) as two:
         one.ready(2, timeout=20)
         two.ready(2, timeout=20)
         events, got = one.events(kinds="broadcast", timeout=20), []
@@ -63,11 +62,11 @@ print("done")
 """,
     "asyncio": """
 async def main():
-    async with seafoam.Cluster(name="one", **own) as one:
+    async with seafoam.Cluster(name="one") as one:
         events = one.events(kinds="broadcast")
         one.on_broadcast(lambda origin, data: heard.append(data))
         seed = one.local_node().address
-        async with seafoam.Cluster(name="two", initial_hosts=[seed], **own) as two:
+        async with seafoam.Cluster(name="two", initial_hosts=[seed]) as two:
             await one.ready(2, timeout=20)
             await two.ready(2, timeout=20)
             before = len(ticks)
@@ -97,8 +96,7 @@ def test_a_member_under_greenlets(library: str, program: str, order: str) -> Non
         pytest.skip(f"{library} is not installed")
     parts = [PATCHES[library], IMPORTS] if order == "before" else [IMPORTS, PATCHES[library]]
     source = "\n".join([*parts, BOTH, PROGRAMS[program]])
-    done = python(source, f"{library}-{program}-{order}")
-    assert (done.returncode, done.stdout) == (0, "done\n"), done.stderr
+    assert output_of(source) == "done\n"
 
 
 def test_greenlets_without_their_select_are_refused() -> None:
@@ -109,7 +107,7 @@ def test_greenlets_without_their_select_are_refused() -> None:
         from gevent import monkey; monkey.patch_all(select=False)
         import seafoam
         try:
-            seafoam.blocking.Cluster.start(listen_port=0, multicast_enabled=False)
+            seafoam.blocking.Cluster.start()
         except RuntimeError as error:
             print(error)
         """
@@ -122,9 +120,8 @@ def test_a_wait_ignores_the_module_that_eventlet_lists_during_its_import() -> No
         import sys, types
         from seafoam import blocking
 
-        with blocking.Cluster(listen_port=0, multicast_enabled=False) as cluster:
+        with blocking.Cluster() as cluster:
             sys.modules["select"] = types.SimpleNamespace(select=lambda *_: 1 / 0)
             print(cluster.events(kinds="message").next(0.01))
     """
-    done = python(program)
-    assert done.stdout == "None\n", done.stderr
+    assert output_of(program) == "None\n"

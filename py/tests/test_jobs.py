@@ -6,42 +6,36 @@ from __future__ import annotations
 
 import asyncio
 import math
-from typing import Any
 
 import pytest
 import seafoam
 from seafoam import blocking
-from support import SECONDS, joined, own, retried, run
-
-# Nobody listens at this port: the node is its own lighthouse.
-ALONE: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1", "leader_lease_millis": 500}
+from support import SECONDS, VOTER, in_loop, joined, own, retried
 
 
 @retried
-def test_the_block_of_a_job_resigns_and_is_cancelled_with_its_tenure() -> None:
+@in_loop
+async def test_the_block_of_a_job_resigns_and_is_cancelled_with_its_tenure() -> None:
     async def until_closed(cluster: seafoam.Cluster) -> None:
         async with cluster.leadership(job="mailer"):
             await cluster.close()
             await asyncio.sleep(SECONDS)
 
-    async def main() -> None:
-        async with joined(1, **ALONE) as (cluster,):
-            with pytest.raises(asyncio.TimeoutError):  # long before the first election
-                await asyncio.wait_for(until_closed(cluster), 0.01)
-            async with cluster.leadership(job="mailer") as tenure:
-                assert tenure.job == "mailer"
-                assert repr(tenure) == f"<tenure of job mailer, term {tenure.term}, held>"
-            assert not tenure.held()
-            assert not cluster.is_leader(job="mailer")
-            with pytest.raises(seafoam.LeadershipLost):
-                await until_closed(cluster)
-            assert not cluster.is_leader(job="mailer")
-
-    run(main())
+    async with joined(1, **VOTER) as (cluster,):
+        with pytest.raises(asyncio.TimeoutError):  # long before the first election
+            await asyncio.wait_for(until_closed(cluster), 0.01)
+        async with cluster.leadership(job="mailer") as tenure:
+            assert tenure.job == "mailer"
+            assert repr(tenure) == f"<tenure of job mailer, term {tenure.term}, held>"
+        assert not tenure.held()
+        assert not cluster.is_leader(job="mailer")
+        with pytest.raises(seafoam.LeadershipLost):
+            await until_closed(cluster)
+        assert not cluster.is_leader(job="mailer")
 
 
 def test_jobs_and_claims_check_their_arguments() -> None:
-    with blocking.Cluster(name="n0", **own(**ALONE)) as cluster:
+    with blocking.Cluster(name="n0", **own(**VOTER)) as cluster:
         with pytest.raises(TimeoutError, match="get the job mailer"):
             cluster.leadership(job="mailer", timeout=0).__enter__()
         for call in (cluster.is_leader, cluster.lease):

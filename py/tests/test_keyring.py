@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import seafoam
 from seafoam import ErrorCode, blocking
-from support import SECONDS, own, run
+from support import SECONDS, fails, in_loop, own
 
 
 def test_a_key_is_rotated_in_a_running_cluster() -> None:
@@ -19,9 +19,8 @@ def test_a_key_is_rotated_in_a_running_cluster() -> None:
         (old_key,) = first.keyring().list()
         assert old_key.seals
         new_id = first.keyring().install(new)
-        with pytest.raises(seafoam.SeafoamError, match="nothing was changed") as caught:
+        with fails(ErrorCode.TIMEOUT, match="nothing was changed"):
             first.keyring().rotate(new_id, timeout=0.5)
-        assert caught.value.code is ErrorCode.TIMEOUT
         assert second.keyring().install(new) == new_id
         report = first.keyring().rotate(new_id, timeout=SECONDS)
         assert [member.keys for member in report] == [[new_id, old_key.id]] * 2
@@ -32,19 +31,17 @@ def test_a_key_is_rotated_in_a_running_cluster() -> None:
         assert old not in str(first.get("keys"))
 
 
-def test_the_keyring_of_asyncio_has_coroutines() -> None:
-    async def main() -> None:
-        key = seafoam.generate_key()
-        async with seafoam.Cluster(**own(keys=key)) as cluster:
-            keyring = cluster.keyring()
-            (member,) = await keyring.report(timeout=SECONDS)
-            assert member == (cluster.local_node().name, True, [keyring.list()[0].id])
-            with pytest.raises(seafoam.SeafoamError, match="keys_file is not set"):
-                keyring.reload()
-            with pytest.raises(seafoam.SeafoamError) as caught:
-                keyring.install("secret")
-            assert caught.value.code is ErrorCode.BAD_KEY
-            assert "secret" not in str(caught.value)
-            assert await keyring.rotate(keyring.list()[0].id) == [member]
-
-    run(main())
+@in_loop
+async def test_the_keyring_of_asyncio_has_coroutines() -> None:
+    key = seafoam.generate_key()
+    async with seafoam.Cluster(**own(keys=key)) as cluster:
+        keyring = cluster.keyring()
+        (member,) = await keyring.report(timeout=SECONDS)
+        assert member == (cluster.local_node().name, True, [keyring.list()[0].id])
+        with fails(match="keys_file is not set"):
+            keyring.reload()
+        with pytest.raises(seafoam.SeafoamError) as caught:
+            keyring.install("secret")
+        assert caught.value.code is ErrorCode.BAD_KEY
+        assert "secret" not in str(caught.value)
+        assert await keyring.rotate(keyring.list()[0].id) == [member]

@@ -11,18 +11,29 @@ import json
 import pickle
 import threading
 import time
-from contextlib import ExitStack
 from typing import Any
 
 import pytest
 import seafoam
 from seafoam import ErrorCode, LeadershipLost, blocking
-from support import SAFETY, SECONDS, joined, joined_blocking, needs_unix, own, python, retried, run
+from support import (
+    SAFETY,
+    SECONDS,
+    VOTER,
+    fails,
+    in_loop,
+    in_time,
+    joined,
+    joined_blocking,
+    needs_unix,
+    output_of,
+    own,
+    retried,
+)
 
 # Nobody listens at these ports: the nodes find each other by their seed.
 LISTED = ["n0=127.0.0.1:1", "n1=127.0.0.1:2", "n2=127.0.0.1:3"]
 THREE: dict[str, Any] = {"lighthouses": LISTED, "leader_lease_millis": 1000}
-ALONE: dict[str, Any] = {"lighthouses": LISTED[:1], "leader_lease_millis": 500}
 # Every successful renewal began before the lighthouses closed, so no lease outlasts this time.
 LEASE_SECONDS = THREE["leader_lease_millis"] / 1000
 
@@ -46,199 +57,180 @@ async def entered(clusters: list[seafoam.Cluster]) -> tuple[seafoam.Cluster, sea
 
 
 @retried
-def test_leaving_the_block_resigns() -> None:
-    async def main() -> None:
-        async with joined(1, **ALONE) as (cluster,):
-            async with cluster.leadership() as tenure:
-                assert cluster.is_leader()
-                assert tenure.held()
-                lease = tenure.lease()
-                assert lease is not None
-                assert (lease.term, lease.term_quality) == (tenure.term, tenure.term_quality)
-                assert "held" in repr(tenure)
-            assert not cluster.is_leader()
-            assert not tenure.held()
-            await tenure.wait_lost()
-            await tenure.resign()
-            async with cluster.leadership(resign=False) as kept:
-                assert kept.term > tenure.term, SAFETY
-                await tenure.resign()  # of a tenure that is over
-                assert kept.held()
+@in_loop
+async def test_leaving_the_block_resigns() -> None:
+    async with joined(1, **VOTER) as (cluster,):
+        async with cluster.leadership() as tenure:
             assert cluster.is_leader()
+            assert tenure.held()
+            lease = tenure.lease()
+            assert lease is not None
+            assert (lease.term, lease.term_quality) == (tenure.term, tenure.term_quality)
+            assert "held" in repr(tenure)
+        assert not cluster.is_leader()
+        assert not tenure.held()
+        await tenure.wait_lost()
+        await tenure.resign()
+        async with cluster.leadership(resign=False) as kept:
+            assert kept.term > tenure.term, SAFETY
+            await tenure.resign()  # of a tenure that is over
             assert kept.held()
-
-    run(main())
-
-
-@retried
-def test_a_lost_lead_cancels_the_block_and_raises() -> None:
-    async def main() -> None:
-        async with joined(1, **ALONE) as (cluster,):
-            with pytest.raises(LeadershipLost) as caught:
-                async with cluster.leadership() as tenure:
-                    await cluster.resign()
-                    await for_ever()
-            assert caught.value.code is ErrorCode.NOT_LEADER
-            assert caught.value.term == tenure.term
-            assert str(tenure.term) in caught.value.message
-            assert pickle.loads(pickle.dumps(caught.value)).term == tenure.term
-            task = asyncio.current_task()
-            assert task is not None
-            if hasattr(task, "cancelling"):
-                assert task.cancelling() == 0
-            await asyncio.sleep(0)  # the task goes on
-
-    run(main())
+        assert cluster.is_leader()
+        assert kept.held()
 
 
 @retried
-def test_a_transfer_and_a_close_end_the_block() -> None:
-    async def main() -> None:
-        async with joined(3, **THREE) as clusters:
-            leader, _ = await entered(clusters)
-            heir = next(cluster for cluster in clusters if cluster is not leader)
-            with pytest.raises(LeadershipLost):
-                async with leader.leadership() as tenure:
-                    await leader.transfer_leadership(heir.local_node())
-                    await for_ever()
-            with pytest.raises(LeadershipLost):
-                async with heir.leadership() as next_tenure:
-                    assert next_tenure.term > tenure.term, SAFETY
-                    await heir.close()
-                    await for_ever()
-            with pytest.raises(seafoam.SeafoamError) as caught:
-                async with heir.leadership():
-                    pass
-            assert caught.value.code is ErrorCode.CLOSED
-
-    run(main())
+@in_loop
+async def test_a_lost_lead_cancels_the_block_and_raises() -> None:
+    async with joined(1, **VOTER) as (cluster,):
+        with pytest.raises(LeadershipLost) as caught:
+            async with cluster.leadership() as tenure:
+                await cluster.resign()
+                await for_ever()
+        assert caught.value.code is ErrorCode.NOT_LEADER
+        assert caught.value.term == tenure.term
+        assert str(tenure.term) in caught.value.message
+        assert pickle.loads(pickle.dumps(caught.value)).term == tenure.term
+        task = asyncio.current_task()
+        assert task is not None
+        if hasattr(task, "cancelling"):
+            assert task.cancelling() == 0
+        await asyncio.sleep(0)  # the task goes on
 
 
-def test_the_block_ends_within_the_lease_if_the_lighthouses_fail() -> None:
+@retried
+@in_loop
+async def test_a_transfer_and_a_close_end_the_block() -> None:
+    async with joined(3, **THREE) as clusters:
+        leader, _ = await entered(clusters)
+        heir = next(cluster for cluster in clusters if cluster is not leader)
+        with pytest.raises(LeadershipLost):
+            async with leader.leadership() as tenure:
+                await leader.transfer_leadership(heir.local_node())
+                await for_ever()
+        with pytest.raises(LeadershipLost):
+            async with heir.leadership() as next_tenure:
+                assert next_tenure.term > tenure.term, SAFETY
+                await heir.close()
+                await for_ever()
+        with fails(ErrorCode.CLOSED):
+            async with heir.leadership():
+                pass
+
+
+@in_loop
+async def test_the_block_ends_within_the_lease_if_the_lighthouses_fail() -> None:
     async def lead(cluster: seafoam.Cluster, inside: asyncio.Future[seafoam.Tenure]) -> None:
         async with cluster.leadership() as tenure:
             inside.set_result(tenure)
             await for_ever()
 
-    async def main() -> None:
-        async with joined(3, **THREE) as clusters:
-            leader, _ = await entered(clusters)
-            inside = asyncio.get_running_loop().create_future()
-            block = asyncio.ensure_future(lead(leader, inside))
-            tenure = await inside
-            for cluster in clusters:
-                if cluster is not leader:
-                    await cluster.close()
-            await asyncio.sleep(LEASE_SECONDS)
-            assert not leader.is_leader()
-            assert not tenure.held()
-            with pytest.raises(LeadershipLost):
-                await asyncio.wait_for(block, SECONDS)
-
-    run(main())
+    async with joined(3, **THREE) as clusters:
+        leader, _ = await entered(clusters)
+        inside = asyncio.get_running_loop().create_future()
+        block = asyncio.ensure_future(lead(leader, inside))
+        tenure = await inside
+        for cluster in clusters:
+            if cluster is not leader:
+                await cluster.close()
+        await asyncio.sleep(LEASE_SECONDS)
+        assert not leader.is_leader()
+        assert not tenure.held()
+        with pytest.raises(LeadershipLost):
+            await in_time(block)
 
 
 @retried
-def test_an_outer_cancellation_propagates() -> None:
-    async def main() -> None:
-        async with joined(1, **ALONE) as (cluster,):
-            inside = asyncio.Event()
+@in_loop
+async def test_an_outer_cancellation_propagates() -> None:
+    async with joined(1, **VOTER) as (cluster,):
+        inside = asyncio.Event()
 
-            async def block(then: str) -> None:
-                async with cluster.leadership(resign=False):
-                    inside.set()
-                    if then == "both":
-                        await cluster.resign()
-                    await for_ever()
-
-            # Inside of the block, and while it waits to be entered.
-            for then in ("inside", "waiting"):
-                inside.clear()
-                task = asyncio.ensure_future(block(then))
-                if then == "inside":
-                    await asyncio.wait_for(inside.wait(), SECONDS)
-                else:
+        async def block(then: str) -> None:
+            async with cluster.leadership(resign=False):
+                inside.set()
+                if then == "both":
                     await cluster.resign()
-                    await asyncio.sleep(0)
-                task.cancel()
-                with pytest.raises(asyncio.CancelledError):
-                    await task
-            # A timeout around it, whose own cancellation must come out as such.
-            with pytest.raises((TimeoutError, asyncio.TimeoutError)) as caught:
-                await asyncio.wait_for(block("inside"), 2)
-            assert not isinstance(caught.value, seafoam.SeafoamError)
+                await for_ever()
 
-    run(main())
+        # Inside of the block, and while it waits to be entered.
+        for then in ("inside", "waiting"):
+            inside.clear()
+            task = asyncio.ensure_future(block(then))
+            if then == "inside":
+                await in_time(inside.wait())
+            else:
+                await cluster.resign()
+                await asyncio.sleep(0)
+            task.cancel()
+            with pytest.raises(asyncio.CancelledError):
+                await task
+        # A timeout around it, whose own cancellation must come out as such.
+        with pytest.raises((TimeoutError, asyncio.TimeoutError)) as caught:
+            await asyncio.wait_for(block("inside"), 2)
+        assert not isinstance(caught.value, seafoam.SeafoamError)
 
 
 @retried
-def test_an_exception_in_the_block_propagates_and_resigns() -> None:
-    async def main() -> None:
-        async with joined(1, **ALONE) as (cluster,):
-            with pytest.raises(ZeroDivisionError):
-                async with cluster.leadership():
-                    _ = 1 // 0
-            assert not cluster.is_leader()
-            leadership = cluster.leadership()
-            async with leadership:
-                with pytest.raises(RuntimeError, match="entered already"):
-                    await leadership.__aenter__()
-            async with leadership:  # one after the other is fine
-                assert cluster.is_leader()
-
-    run(main())
+@in_loop
+async def test_an_exception_in_the_block_propagates_and_resigns() -> None:
+    async with joined(1, **VOTER) as (cluster,):
+        with pytest.raises(ZeroDivisionError):
+            async with cluster.leadership():
+                _ = 1 // 0
+        assert not cluster.is_leader()
+        leadership = cluster.leadership()
+        async with leadership:
+            with pytest.raises(RuntimeError, match="entered already"):
+                await leadership.__aenter__()
+        async with leadership:  # one after the other is fine
+            assert cluster.is_leader()
 
 
-def test_two_blocks_never_overlap() -> None:
-    async def main() -> None:
-        inside: list[str] = []
-        turns: list[int] = []
-        enough = asyncio.Event()
+@in_loop
+async def test_two_blocks_never_overlap() -> None:
+    inside: list[str] = []
+    turns: list[int] = []
+    enough = asyncio.Event()
 
-        async def candidate(cluster: seafoam.Cluster) -> None:
-            while not enough.is_set():
-                try:
-                    async with cluster.leadership() as tenure:
-                        inside.append(cluster.local_node().name)
-                        assert len(inside) == 1, inside
-                        turns.append(tenure.term)
-                        try:
-                            await asyncio.sleep(0.1)
-                        finally:
-                            inside.pop()
-                    if len(turns) > 3:
-                        enough.set()
-                except LeadershipLost:
-                    continue
+    async def candidate(cluster: seafoam.Cluster) -> None:
+        while not enough.is_set():
+            try:
+                async with cluster.leadership() as tenure:
+                    inside.append(cluster.local_node().name)
+                    assert len(inside) == 1, inside
+                    turns.append(tenure.term)
+                    try:
+                        await asyncio.sleep(0.1)
+                    finally:
+                        inside.pop()
+                if len(turns) > 3:
+                    enough.set()
+            except LeadershipLost:
+                continue
 
-        async with joined(3, **THREE) as clusters:
-            tasks = [asyncio.ensure_future(candidate(cluster)) for cluster in clusters]
-            await asyncio.wait_for(enough.wait(), SECONDS)
-            for task in tasks:
-                task.cancel()
-            outcomes = await asyncio.gather(*tasks, return_exceptions=True)
-            for outcome in outcomes:
-                assert outcome is None or isinstance(outcome, asyncio.CancelledError), outcome
-        assert turns == sorted(set(turns))
-
-    run(main())
+    async with joined(3, **THREE) as clusters:
+        tasks = [asyncio.ensure_future(candidate(cluster)) for cluster in clusters]
+        await in_time(enough.wait())
+        for task in tasks:
+            task.cancel()
+        outcomes = await asyncio.gather(*tasks, return_exceptions=True)
+        for outcome in outcomes:
+            assert outcome is None or isinstance(outcome, asyncio.CancelledError), outcome
+    assert turns == sorted(set(turns))
 
 
-def test_leadership_fails_at_once_if_the_node_can_never_lead() -> None:
-    async def main() -> None:
-        async with seafoam.Cluster(**own(fallback=True)) as cluster:
-            with pytest.raises(seafoam.SeafoamError) as caught:
-                async with cluster.leadership():
-                    pass
-            assert caught.value.code is ErrorCode.NOT_VALID
-
-    run(main())
+@in_loop
+async def test_leadership_fails_at_once_if_the_node_can_never_lead() -> None:
+    async with seafoam.Cluster(**own(fallback=True)) as cluster:
+        with fails(ErrorCode.NOT_VALID):
+            async with cluster.leadership():
+                pass
 
 
 @retried
 def test_threads_can_hold_a_tenure() -> None:
-    with ExitStack() as stack:
-        (cluster,) = joined_blocking(stack, 1, **ALONE)
+    with joined_blocking(1, **VOTER) as (cluster,):
         with cluster.leadership(timeout=SECONDS) as tenure:
             assert tenure.held()
             assert not tenure.wait_lost(0.01)
@@ -261,8 +253,7 @@ def test_threads_can_hold_a_tenure() -> None:
 
 
 def test_threads_see_a_tenure_end_by_expiry_and_by_close() -> None:
-    with ExitStack() as stack:
-        clusters = joined_blocking(stack, 3, **THREE)
+    with joined_blocking(3, **THREE) as clusters:
         while not (leader := next((each for each in clusters if each.is_leader()), None)):
             time.sleep(0.01)
         with leader.leadership(timeout=SECONDS) as tenure:
@@ -280,13 +271,14 @@ def test_threads_see_a_tenure_end_by_expiry_and_by_close() -> None:
         leader.close()
         assert tenure.wait_lost(0)
         assert not tenure.held()
-        with pytest.raises(seafoam.SeafoamError) as closed, leader.leadership():
+        with fails(ErrorCode.CLOSED), leader.leadership():
             pass
-        assert closed.value.code is ErrorCode.CLOSED
-    with blocking.Cluster(**own(fallback=True)) as plain:
-        with pytest.raises(seafoam.SeafoamError) as never, plain.leadership():
-            pass
-        assert never.value.code is ErrorCode.NOT_VALID
+    with (
+        blocking.Cluster(**own(fallback=True)) as plain,
+        fails(ErrorCode.NOT_VALID),
+        plain.leadership(),
+    ):
+        pass
 
 
 @needs_unix
@@ -304,5 +296,4 @@ def test_a_process_that_was_paused_beyond_its_lease_sees_the_tenure_end() -> Non
                     assert tenure.held()
                 stopper.wait()
     """
-    done = python(source, json.dumps({**own(name="n0"), **ALONE}))
-    assert (done.returncode, done.stdout) == (0, ""), done.stderr
+    assert output_of(source, json.dumps({**own(name="n0"), **VOTER})) == ""

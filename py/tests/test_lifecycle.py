@@ -11,7 +11,18 @@ from pathlib import Path
 import pytest
 import seafoam
 from seafoam import ErrorCode, EventKind, blocking
-from support import SECONDS, needs_proc, own, python, until
+from support import (
+    SECONDS,
+    collect,
+    fails,
+    in_threads,
+    in_time,
+    needs_proc,
+    output_of,
+    own,
+    python,
+    until,
+)
 
 # The allocator keeps some 600 KB in all. With fewer clusters, that would look like a leak.
 CYCLES = 1000
@@ -90,16 +101,15 @@ def test_cycles_leave_nothing_behind(kind: str) -> None:
 
 # Prints what the callback of a cluster hears that no variable refers to.
 FORGOTTEN = """
-import asyncio, gc, os, queue, sys
+import asyncio, gc, queue, sys
 import seafoam
 
-own = dict(listen_port=0, multicast_enabled=False, cluster_name=f"forgotten-{os.getpid()}")
 heard = queue.SimpleQueue()
 
 def blocking():
-    one = seafoam.blocking.Cluster.start(name="one", **own)
+    one = seafoam.blocking.Cluster.start(name="one")
     def setup():
-        two = seafoam.blocking.Cluster.start(initial_hosts=one.local_node().address, **own)
+        two = seafoam.blocking.Cluster.start(initial_hosts=one.local_node().address)
         two.on_broadcast(lambda origin, data: heard.put(data))
     setup()
     gc.collect()
@@ -108,10 +118,10 @@ def blocking():
     print(heard.get(timeout=20))
 
 async def asyncio_():
-    one = await seafoam.Cluster.start(name="one", **own)
+    one = await seafoam.Cluster.start(name="one")
     heard = asyncio.Queue()
     async def setup():
-        two = await seafoam.Cluster.start(initial_hosts=one.local_node().address, **own)
+        two = await seafoam.Cluster.start(initial_hosts=one.local_node().address)
         two.on_broadcast(lambda origin, data: heard.put_nowait(data))
     await setup()
     gc.collect()
@@ -125,17 +135,15 @@ blocking() if sys.argv[1] == "blocking" else asyncio.run(asyncio_())
 
 @pytest.mark.parametrize("kind", ["asyncio", "blocking"])
 def test_a_cluster_runs_until_it_is_closed(kind: str) -> None:
-    done = python(FORGOTTEN, kind)
-    assert (done.returncode, done.stdout) == (0, "b'hello'\n"), done.stderr
+    assert output_of(FORGOTTEN, kind) == "b'hello'\n"
 
 
 def test_a_close_during_the_start_ends_it() -> None:
     cluster = blocking.Cluster(**own())
     starting = cluster._start()  # what another thread, or task, waits for in start()
     cluster.close()
-    with pytest.raises(seafoam.SeafoamError, match="closed while it started") as caught:
+    with fails(ErrorCode.CLOSED, match="closed while it started"):
         starting.wait()
-    assert caught.value.code is ErrorCode.CLOSED
     assert cluster.is_closed()
 
 
@@ -145,14 +153,11 @@ def test_a_failed_start_can_be_repeated() -> None:
         cluster = blocking.Cluster(**{**own(), "listen_port": taken.local_node().port})
         cluster.close()  # of what never ran: nothing
         for _ in range(2):
-            with pytest.raises(seafoam.SeafoamError) as caught:
+            with fails(ErrorCode.ADDRESS_IN_USE):
                 cluster.start()
-            assert caught.value.code is ErrorCode.ADDRESS_IN_USE
         taken.close()
-        with cluster:
-            with pytest.raises(seafoam.SeafoamError) as twice:
-                cluster.start()
-            assert twice.value.code is ErrorCode.BUSY
+        with cluster, fails(ErrorCode.BUSY, match="started before"):
+            cluster.start()
 
 
 def test_a_cancelled_start_can_be_repeated() -> None:
@@ -220,14 +225,9 @@ def ends_of_waits() -> list[str]:
             cluster.ready(9, timeout=SECONDS)
         ends.append(str(caught.value.code))
 
-    threads = [threading.Thread(target=target) for target in (iterate, batches, ready)]
-    for thread in threads:
-        thread.start()
-    waiting.wait(SECONDS)
-    cluster.close()
-    for thread in threads:
-        thread.join(SECONDS)
-        assert not thread.is_alive()
+    with in_threads(iterate, batches, ready):
+        waiting.wait(SECONDS)
+        cluster.close()
     return sorted(ends)
 
 
@@ -238,12 +238,9 @@ def test_close_from_another_thread_while_a_task_waits() -> None:
         reader = asyncio.ensure_future(collect(events))
         await asyncio.sleep(0)
         closer.start()
-        read = await asyncio.wait_for(reader, SECONDS)
+        read = await in_time(reader)
         await asyncio.to_thread(closer.join)
         return read
-
-    async def collect(events: seafoam.Events) -> list[seafoam.Event]:
-        return [event async for event in events]
 
     async def once() -> list[seafoam.Event]:
         return await main(await seafoam.Cluster.start(**own()))

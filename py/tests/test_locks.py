@@ -8,14 +8,15 @@ import asyncio
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 
 import pytest
 import seafoam
-from support import SECONDS, joined, joined_blocking, run, until_true
+from support import SECONDS, fails, in_loop, joined, joined_blocking, until_true
 
 
-def test_tasks_that_share_one_object_take_turns() -> None:
+@in_loop
+async def test_tasks_that_share_one_object_take_turns() -> None:
     tokens: list[int] = []
 
     async def work(locking: seafoam.Locking) -> None:
@@ -26,39 +27,35 @@ def test_tasks_that_share_one_object_take_turns() -> None:
             with pytest.raises(RuntimeError, match="not reentrant"):
                 await locking.__aenter__()
 
-    async def main() -> None:
-        async with joined(2) as clusters:
-            await asyncio.gather(*map(work, [cluster.lock("a") for cluster in clusters] * 3))
-
-    run(main())
+    async with joined(2) as clusters:
+        await asyncio.gather(*map(work, [cluster.lock("a") for cluster in clusters] * 3))
     assert (tokens, len(tokens)) == (sorted(set(tokens)), 6)
 
 
-def test_cancelled_holders_and_waiters_leave_the_lock_free() -> None:
+@in_loop
+async def test_cancelled_holders_and_waiters_leave_the_lock_free() -> None:
     async def hold(cluster: seafoam.Cluster, entered: asyncio.Event) -> None:
         async with cluster.lock("a", lease=3600):
             entered.set()
             await asyncio.Event().wait()
 
-    async def main() -> None:
-        async with joined(1) as (cluster,):
-            entered = asyncio.Event()
-            tasks = [asyncio.create_task(hold(cluster, entered)) for _ in range(3)]
-            await entered.wait()
-            with pytest.raises(TimeoutError, match="not acquired"):
-                await cluster.lock("a", timeout=0).__aenter__()
-            for task in tasks:
-                task.cancel()
-            await asyncio.wait(tasks)
-            assert all(task.cancelled() for task in tasks)
-            async with cluster.lock("a", timeout=SECONDS) as lock:
-                assert lock.held()
-
-    run(main())
+    async with joined(1) as (cluster,):
+        entered = asyncio.Event()
+        tasks = [asyncio.create_task(hold(cluster, entered)) for _ in range(3)]
+        await entered.wait()
+        with pytest.raises(TimeoutError, match="not acquired"):
+            await cluster.lock("a", timeout=0).__aenter__()
+        for task in tasks:
+            task.cancel()
+        await asyncio.wait(tasks)
+        assert all(task.cancelled() for task in tasks)
+        async with cluster.lock("a", timeout=SECONDS) as lock:
+            assert lock.held()
 
 
 @pytest.mark.parametrize("behaviour", ["waits", "swallows", "blocks"])
-def test_no_block_can_hide_its_loss(behaviour: str) -> None:
+@in_loop
+async def test_no_block_can_hide_its_loss(behaviour: str) -> None:
     async def work(cluster: seafoam.Cluster) -> None:
         async with cluster.lock("a", at_most=3600) as lock:
             await lock.extend(at_most=0.05)
@@ -70,17 +67,15 @@ def test_no_block_can_hide_its_loss(behaviour: str) -> None:
             else:
                 await asyncio.Event().wait()
 
-    async def main() -> None:
-        async with joined(1) as (cluster,):
-            with pytest.raises(seafoam.LockLost, match='"a" was lost'):
-                await work(cluster)
-            await asyncio.sleep(0.01)  # no cancellation may follow the block
-
-    run(main())
+    async with joined(1) as (cluster,):
+        with pytest.raises(seafoam.LockLost, match='"a" was lost'):
+            await work(cluster)
+        await asyncio.sleep(0.01)  # no cancellation may follow the block
 
 
 @pytest.mark.parametrize("end", ["cancelled", "lost", "left", "released"])
-def test_a_block_lasts_as_long_as_its_thread(end: str) -> None:
+@in_loop
+async def test_a_block_lasts_as_long_as_its_thread(end: str) -> None:
     begun, may_end = threading.Event(), threading.Event()
     locks: list[seafoam.Lock] = []
     beside: list[asyncio.Task[None]] = []
@@ -102,60 +97,54 @@ def test_a_block_lasts_as_long_as_its_thread(end: str) -> None:
             else:
                 await lock.to_thread(migrate)
 
-    async def main() -> None:
-        async with joined(1) as (cluster,):
-            task = asyncio.create_task(work(cluster))
-            await until_true(begun.is_set)
-            if end == "lost":
-                await locks[0].extend(at_most=0.05)
-                await locks[0].wait_lost()
-            for _ in range(3):
-                await asyncio.wait([task], timeout=0.05)  # lets the block end, if it can
-                assert not task.done()
-                if end != "lost":
-                    assert not await cluster.try_lock("a")
-                    task.cancel()
-            may_end.set()
-            with pytest.raises(seafoam.LockLost if end == "lost" else asyncio.CancelledError):
-                await task
-            async with cluster.lock("a", timeout=SECONDS):
-                pass
-
-    run(main())
+    async with joined(1) as (cluster,):
+        task = asyncio.create_task(work(cluster))
+        await until_true(begun.is_set)
+        if end == "lost":
+            await locks[0].extend(at_most=0.05)
+            await locks[0].wait_lost()
+        for _ in range(3):
+            await asyncio.wait([task], timeout=0.05)  # lets the block end, if it can
+            assert not task.done()
+            if end != "lost":
+                assert not await cluster.try_lock("a")
+                task.cancel()
+        may_end.set()
+        with pytest.raises(seafoam.LockLost if end == "lost" else asyncio.CancelledError):
+            await task
+        async with cluster.lock("a", timeout=SECONDS):
+            pass
 
 
-def test_a_thread_needs_the_lock_and_passes_on_its_outcome() -> None:
-    async def main() -> None:
-        async with joined(1) as (cluster,):
-            async with cluster.lock("a") as lock:
-                assert await lock.to_thread("a b".split, sep=" ") == ["a", "b"]
-                with pytest.raises(RuntimeError, match="StopIteration"):
-                    await lock.to_thread(iter("").__next__)
-                with pytest.raises(TypeError, match="has not run"):
-                    _ = await lock.to_thread(main)
-            with pytest.raises(seafoam.LockLost):
-                await lock.to_thread(pytest.fail, "called without the lock")
-
-    run(main())
+@in_loop
+async def test_a_thread_needs_the_lock_and_passes_on_its_outcome() -> None:
+    async with joined(1) as (cluster,):
+        async with cluster.lock("a") as lock:
+            assert await lock.to_thread("a b".split, sep=" ") == ["a", "b"]
+            with pytest.raises(RuntimeError, match="StopIteration"):
+                await lock.to_thread(iter("").__next__)
+            with pytest.raises(TypeError, match="has not run"):
+                _ = await lock.to_thread(asyncio.sleep, 0)
+        with pytest.raises(seafoam.LockLost):
+            await lock.to_thread(pytest.fail, "called without the lock")
 
 
-def test_a_block_that_cannot_be_cancelled_is_reported(caplog: pytest.LogCaptureFixture) -> None:
-    async def main() -> None:
-        async with joined(1) as (cluster,):
-            locking = cluster.lock("a", at_most=3600)
-            lock = await asyncio.create_task(locking.__aenter__())
-            await lock.extend(at_most=0.05)
-            await until_true(lambda: "its block cannot be cancelled" in caplog.text)
-            with pytest.raises(seafoam.LockLost):
-                await locking.__aexit__(None, None, None)
-
-    run(main())
+@in_loop
+async def test_a_block_that_cannot_be_cancelled_is_reported(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    async with joined(1) as (cluster,):
+        locking = cluster.lock("a", at_most=3600)
+        lock = await asyncio.create_task(locking.__aenter__())
+        await lock.extend(at_most=0.05)
+        await until_true(lambda: "its block cannot be cancelled" in caplog.text)
+        with pytest.raises(seafoam.LockLost):
+            await locking.__aexit__(None, None, None)
     assert "its block cannot be cancelled" in caplog.text
 
 
 def test_a_loss_replaces_errors_but_not_interruptions() -> None:
-    with ExitStack() as stack:
-        (cluster,) = joined_blocking(stack, 1)
+    with joined_blocking(1) as (cluster,):
 
         def fail(error: BaseException, *, loses: bool) -> None:
             with cluster.lock("a", timeout=SECONDS) as lock:
@@ -173,8 +162,7 @@ def test_a_loss_replaces_errors_but_not_interruptions() -> None:
 
 
 def test_closing_ends_the_wait_of_a_thread() -> None:
-    with ThreadPoolExecutor() as threads, ExitStack() as stack:
-        (cluster,) = joined_blocking(stack, 1)
+    with ThreadPoolExecutor() as threads, joined_blocking(1) as (cluster,):
         assert cluster.try_lock("a", at_most=3600)
         waiting = threads.submit(cluster.lock("a").__enter__)
         with pytest.raises(TimeoutError):
@@ -182,5 +170,5 @@ def test_closing_ends_the_wait_of_a_thread() -> None:
         with pytest.raises(ValueError, match="lease"):
             cluster.try_lock("b", lease=0.001)
         cluster.close()
-        with pytest.raises(seafoam.SeafoamError, match="closed"):
+        with fails(match="closed"):
             waiting.result(SECONDS)

@@ -10,7 +10,7 @@ from queue import Empty, Queue
 import pytest
 import seafoam
 from seafoam import LogLevel, _log, blocking
-from support import SECONDS, own, python, until
+from support import SECONDS, fails, own, python, refuse_thread, until
 
 
 @pytest.fixture(autouse=True)
@@ -83,13 +83,11 @@ def test_a_logger_that_raises_stays_installed(
 
 
 def test_a_refused_thread_is_tried_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    def refuse(thread: threading.Thread) -> None:
-        raise RuntimeError("can't start new thread")  # as Python does at the limit of processes
 
     _log.stop()
     lines: Queue[str] = Queue()
     with monkeypatch.context() as full:
-        full.setattr(threading.Thread, "start", refuse)
+        full.setattr(threading.Thread, "start", refuse_thread)
         seafoam.set_logger(lambda _, text: lines.put(text))
         seafoam.log(LogLevel.ERROR, "to standard error")
     seafoam.log(LogLevel.ERROR, "to the logger")
@@ -100,9 +98,9 @@ def test_a_refused_thread_is_tried_again(monkeypatch: pytest.MonkeyPatch) -> Non
 def test_invalid_calls_are_refused() -> None:
     with pytest.raises(TypeError, match="a logger is callable"):
         seafoam.set_logger("print")  # type: ignore[arg-type]
-    with pytest.raises(seafoam.SeafoamError, match="one of all, trace"):
+    with fails(match="one of all, trace"):
         seafoam.log("loud", "text")
-    with pytest.raises(seafoam.SeafoamError, match="one of all, trace"):
+    with fails(match="one of all, trace"):
         seafoam.set_log_level(99)
 
 
@@ -111,7 +109,7 @@ def test_lines_are_flushed_at_exit() -> None:
         """
         import logging, seafoam
         logging.basicConfig(format="%(name)s %(levelname)s %(message)s")
-        with seafoam.blocking.Cluster(listen_port=0, multicast_enabled=False):
+        with seafoam.blocking.Cluster():
             for number in range(100):
                 seafoam.log("warn", f"line {number}")
         """
@@ -177,7 +175,7 @@ def test_the_logger_of_a_cluster_is_checked() -> None:
         blocking.Cluster(**own(logger="web"))
     with blocking.Cluster(**own()) as cluster, pytest.raises(TypeError, match="takes a logging"):
         cluster.set_logger(print)  # type: ignore[arg-type]
-    with pytest.raises(seafoam.SeafoamError, match="closed"):
+    with fails(match="closed"):
         cluster.set_logger(logging.getLogger("late"))
 
 
@@ -186,9 +184,8 @@ def test_records_name_their_cluster_by_default() -> None:
         """
         import logging, seafoam
         logging.basicConfig(format="%(cluster)s/%(node)s: %(message)s", level="INFO")
-        config = dict(listen_port=0, multicast_enabled=False)
         seafoam.log("info", "a line")
-        with seafoam.blocking.Cluster(cluster_name="shop", name="a", **config):
+        with seafoam.blocking.Cluster(cluster_name="shop", name="a"):
             pass
         """
     )

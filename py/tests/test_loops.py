@@ -7,6 +7,7 @@ import gc
 import sys
 import threading
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from contextvars import ContextVar
 from pathlib import Path
@@ -26,8 +27,6 @@ class PlainLoop(asyncio.SelectorEventLoop):
 
 
 def test_a_loop_in_each_thread() -> None:
-    failures: list[BaseException] = []
-
     async def talk() -> None:
         async with joined(2) as (one, two):
             heard = two.events(kinds=EventKind.BROADCAST)
@@ -35,19 +34,8 @@ def test_a_loop_in_each_thread() -> None:
                 one.broadcast(f"{number}")
                 await next_of(heard, seafoam.BroadcastEvent)
 
-    def live() -> None:
-        try:
-            run(talk())
-        except BaseException as error:  # noqa: BLE001 - told by the main thread
-            failures.append(error)
-
-    threads = [threading.Thread(target=live) for _ in range(3)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join(SECONDS * 3)
-        assert not thread.is_alive()
-    assert failures == []
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(run, [talk(), talk(), talk()]))
 
 
 def test_a_cluster_outlives_its_loop() -> None:
@@ -100,7 +88,7 @@ def test_an_open_loop_does_not_prevent_the_exit() -> None:
         import seafoam, test_loops
 
         async def main():
-            cluster = seafoam.Cluster(listen_port=0, multicast_enabled=False)
+            cluster = seafoam.Cluster()
             return await cluster.__aenter__()
 
         loop = test_loops.PlainLoop()

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import seafoam
 from seafoam import MapEntry, MapEventKind, blocking
-from support import SECONDS, joined, needs_unix, own, python, run
+from support import SECONDS, in_loop, joined, needs_unix, own, python, run
 
 
 @pytest.fixture(scope="module")
@@ -78,23 +78,21 @@ def test_a_blocking_watch_continues_after_a_timeout_and_ends_with_the_cluster() 
     assert list(watch) == []
 
 
-def test_cancelled_and_concurrent_readers_of_a_watch_get_each_event_once() -> None:
-    async def main() -> None:
-        async with joined(2) as (first, second):
-            rooms = first.map("rooms", copy=False, timeout=SECONDS)
-            watch = second.map("rooms").watch()
-            assert (await anext(watch)).kind == "synced"
-            with pytest.raises(asyncio.TimeoutError):
-                await asyncio.wait_for(anext(watch), 0.01)
-            readers = asyncio.gather(anext(watch), anext(watch))
-            counter = await rooms.add("a", ttl=3600)
-            assert await rooms.set("a", "", if_version=0) is None
-            assert await rooms.delete("a", if_version=counter.version)
-            assert sorted(str(event.kind) for event in await readers) == ["removed", "set"]
-            last = asyncio.ensure_future(anext(watch, None))
-        assert await last is None
-
-    run(main())
+@in_loop
+async def test_cancelled_and_concurrent_readers_of_a_watch_get_each_event_once() -> None:
+    async with joined(2) as (first, second):
+        rooms = first.map("rooms", copy=False, timeout=SECONDS)
+        watch = second.map("rooms").watch()
+        assert (await anext(watch)).kind == "synced"
+        with pytest.raises(asyncio.TimeoutError):
+            await asyncio.wait_for(anext(watch), 0.01)
+        readers = asyncio.gather(anext(watch), anext(watch))
+        counter = await rooms.add("a", ttl=3600)
+        assert await rooms.set("a", "", if_version=0) is None
+        assert await rooms.delete("a", if_version=counter.version)
+        assert sorted(str(event.kind) for event in await readers) == ["removed", "set"]
+        last = asyncio.ensure_future(anext(watch, None))
+    assert await last is None
 
 
 @needs_unix

@@ -10,7 +10,7 @@ import pytest
 import seafoam
 from seafoam import _native, blocking
 from seafoam._options import LiveSetters, Options
-from support import MANIFEST
+from support import MANIFEST, fails
 
 ENUMERATIONS = {
     "error_codes": seafoam.ErrorCode,
@@ -131,7 +131,7 @@ def test_every_key_is_a_keyword_argument(key: dict[str, Any]) -> None:
     given: dict[str, Any] = {key["name"]: key["default"] or None}
     assert isinstance(seafoam.Cluster(**given), seafoam.Cluster)
     given[key["name"]] = object()
-    with pytest.raises(seafoam.SeafoamError):
+    with fails():
         seafoam.Cluster(**given)
 
 

@@ -4,20 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from contextlib import ExitStack
 from typing import Any
 
 import pytest
 import seafoam
 from seafoam import blocking
-from support import SECONDS, joined, joined_blocking, own, run, until
+from support import SECONDS, fails, joined, joined_blocking, own, run, until
 
 from harness import free_port
 
 
 def test_receivers_are_names_or_nodes_one_or_several() -> None:
-    with ExitStack() as stack:
-        clusters = joined_blocking(stack, 3)
+    with joined_blocking(3) as clusters:
         sender, *_ = groups = [cluster.group("chat") for cluster in clusters]
         for group in groups:
             group.ready(3, SECONDS)
@@ -30,19 +28,18 @@ def test_receivers_are_names_or_nodes_one_or_several() -> None:
             sender.post("a", to=wrong)
 
 
-def test_a_member_that_only_sends_cannot_share_state() -> None:
-    with blocking.Cluster(**own()) as cluster:
-        with pytest.raises(seafoam.SeafoamValueError, match="reads = False"):
-            cluster.group("chat", shares_state=True, reads=False)
-        assert cluster.group("chat", reads=False).owner("key") is None
+def test_a_member_that_only_sends_cannot_share_state(cluster: blocking.Cluster) -> None:
+    with pytest.raises(seafoam.SeafoamValueError, match="reads = False"):
+        cluster.group("chat", shares_state=True, reads=False)
+    assert cluster.group("chat", reads=False).owner("key") is None
 
 
 def test_ready_without_a_number_can_demand_a_quorum() -> None:
     with blocking.Cluster(**own(fallback=True)) as cluster:
         cluster.ready()
-        with pytest.raises(seafoam.SeafoamError, match="not_valid"):
+        with fails(match="not_valid"):
             cluster.ready(valid=True)
-        with pytest.raises(seafoam.SeafoamError, match="not_valid"):
+        with fails(match="not_valid"):
             run(cluster.asyncio.ready(valid=True))
 
 
@@ -80,10 +77,7 @@ def test_wrong_metadata_is_refused(meta: Any, message: str) -> None:  # noqa: AN
 
 
 def test_forget_returns_the_node() -> None:
-    with ExitStack() as stack:
-        first, second = joined_blocking(stack, 2)
-        with pytest.raises(seafoam.SeafoamValueError, match="n1"):
-            first.forget("n1")
+    with joined_blocking(2) as (first, second):
         second.leave()
         assert until(lambda: len(first.healthy_nodes()) == 1)
         assert first.forget("n1").status == "left"

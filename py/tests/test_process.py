@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import platform
 import resource
 import signal
@@ -18,7 +17,7 @@ from pathlib import Path
 import pytest
 import seafoam
 from seafoam import _native
-from support import SECONDS, python, retried
+from support import SECONDS, output_of, python, retried
 
 from harness import Process
 
@@ -93,11 +92,10 @@ def test_ctrl_c_ends_asyncio() -> None:
 
 
 BUSY = """
-import asyncio, sys, threading, time
+import asyncio, threading, time
 import seafoam
 
-config = dict(listen_port=0, multicast_enabled=False, heartbeat_millis=20,
-              cluster_name=sys.argv[1], log_level="all")
+config = dict(heartbeat_millis=20, log_level="all")
 
 def storm(cluster):
     while True:
@@ -156,10 +154,10 @@ AT_ONCE = 4
 def test_the_interpreter_ends_with_busy_clusters(end: str, runs: int) -> None:
     late = time.monotonic() + SECONDS
 
-    def once(number: int) -> subprocess.CompletedProcess[str] | None:
+    def once(_: int) -> subprocess.CompletedProcess[str] | None:
         if time.monotonic() > late:
             return None
-        return python(BUSY + ENDS[end], f"end-{end}-{os.getpid()}-{number}", seconds=SECONDS)
+        return python(BUSY + ENDS[end], seconds=SECONDS)
 
     with ThreadPoolExecutor(AT_ONCE) as pool:
         for number, done in enumerate(pool.map(once, range(runs))):
@@ -174,27 +172,26 @@ def test_the_module_uses_the_unwinder_of_the_system() -> None:
 
 
 def test_a_thread_goes_on_with_a_cluster_after_the_main_one_has_ended() -> None:
-    done = python(
+    output = output_of(
         """
         import threading, seafoam
         def work(cluster):
             threading.main_thread().join()
             print(len(cluster.all_nodes()))
             cluster.close()
-        cluster = seafoam.blocking.Cluster.start(listen_port=0, multicast_enabled=False)
+        cluster = seafoam.blocking.Cluster.start()
         threading.Thread(target=work, args=(cluster,)).start()
         """
     )
-    assert (done.returncode, done.stdout) == (0, "1\n"), done.stderr
+    assert output == "1\n"
 
 
 def test_a_forked_child() -> None:
-    done = python(
+    output = output_of(
         """
         import os, sys, seafoam
         from seafoam import blocking
-        own = dict(listen_port=0, multicast_enabled=False, cluster_name=f"fork-{os.getpid()}")
-        parent = blocking.Cluster.start(name="parent", **own)
+        parent = blocking.Cluster.start(name="parent")
         events = parent.events()
         handle = parent.on_event(lambda event: None, kinds="message")
         seafoam.log("info", "before")
@@ -214,7 +211,7 @@ def test_a_forked_child() -> None:
             failed = [number for number, call in enumerate(calls) if not forked(call)]
             assert failed == [], failed
             assert not parent.is_leader() and parent.is_closed()
-            with blocking.Cluster(name="child", **own) as fresh:
+            with blocking.Cluster(name="child") as fresh:
                 fresh.on_event(lambda event: None)
                 assert fresh.local_node().name == "child"
             del parent, events, handle, fresh
@@ -226,20 +223,19 @@ def test_a_forked_child() -> None:
         print("done")
         """
     )
-    assert (done.returncode, done.stdout) == (0, "done\n"), done.stderr
+    assert output == "done\n"
 
 
 def test_a_forked_child_joins_its_parent() -> None:
-    done = python(
+    output = output_of(
         """
         import os, sys, seafoam
         from seafoam import blocking
-        own = dict(listen_port=0, multicast_enabled=False, cluster_name=f"fork-{os.getpid()}")
-        parent = blocking.Cluster.start(name="parent", **own)
+        parent = blocking.Cluster.start(name="parent")
         seen = parent.events(kinds="status", timeout=20)
         seed = parent.local_node().address
         if (child := os.fork()) == 0:
-            with blocking.Cluster(name="child", initial_hosts=seed, **own) as fresh:
+            with blocking.Cluster(name="child", initial_hosts=seed) as fresh:
                 fresh.ready(2, timeout=20)
             os._exit(7)
         for event in seen:
@@ -252,7 +248,7 @@ def test_a_forked_child_joins_its_parent() -> None:
         print("done")
         """
     )
-    assert (done.returncode, done.stdout) == (0, "done\n"), done.stderr
+    assert output == "done\n"
 
 
 @pytest.mark.slow
@@ -274,20 +270,20 @@ def _processor_seconds(source: str) -> float:
 
 
 def test_import_loads_neither_asyncio_nor_logging() -> None:
-    done = python(
+    output = output_of(
         "import sys, seafoam; print(sorted({'asyncio', 'logging', 'threading'} & set(sys.modules)))"
     )
-    assert done.stdout == "[]\n"
+    assert output == "[]\n"
 
 
 def test_the_calls_for_threads_load_no_slow_modules() -> None:
-    done = python(
+    output = output_of(
         "import sys; before = set(sys.modules); import seafoam; "
-        "cluster = seafoam.shared(listen_port=0, multicast_enabled=False); "
+        "cluster = seafoam.shared(); "
         "cluster.group('a').publish('x'); cluster.keyring().list(); "
         "print(sorted({'asyncio', 'inspect', 'ssl'} & set(sys.modules) - before))"
     )
-    assert done.stdout == "[]\n"
+    assert output == "[]\n"
 
 
 def test_the_module_checks_itself() -> None:
@@ -301,9 +297,7 @@ def test_the_module_checks_itself() -> None:
     lines = done.stdout.splitlines()
     assert done.returncode == 0, done.stdout + done.stderr
     assert lines[0] == f"seafoam {seafoam.__version__}"
-    assert lines[1] == "joined: one, two"
-    assert lines[2] == "one hears two: hello"
-    assert lines[3] == "two: alive -> left"
+    assert lines[1:4] == ["joined: one, two", "one hears two: hello", "two: alive -> left"]
     assert lines[-1] == "self-check passed"
 
 
@@ -312,6 +306,6 @@ def test_an_exit_handler_from_before_the_start_can_leave() -> None:
         import atexit
         from seafoam.blocking import Cluster
         atexit.register(lambda: print(cluster.broadcast("bye") and cluster.leave()))
-        cluster = Cluster.start(listen_port=0, multicast_enabled=False)
+        cluster = Cluster.start()
     """)
     assert (ended.stdout, "Traceback" in ended.stderr) == ("None\n", False), ended.stderr

@@ -1,9 +1,6 @@
 """A second import, as under `pytest --cov=shop.jobs`, has the classes of the first one."""
 
-import subprocess
-import sys
-
-from support import SECONDS
+from support import output_of
 
 PROGRAM = """
 import pickle, sys
@@ -17,7 +14,7 @@ import seafoam.blocking
 assert seafoam is not first
 for name in ("SeafoamError", "LeadershipLost", "NodeStatus", "Word", "Node", "StatusEvent"):
     assert getattr(seafoam, name) is getattr(first, name), name
-with seafoam.blocking.Cluster(listen_port=0, multicast_enabled=False) as cluster:
+with seafoam.blocking.Cluster() as cluster:
     assert pickle.loads(pickle.dumps(cluster.local_node().status)) is seafoam.NodeStatus.ALIVE
     try:
         cluster.ready(2, timeout=0)
@@ -27,4 +24,4 @@ with seafoam.blocking.Cluster(listen_port=0, multicast_enabled=False) as cluster
 
 
 def test_a_second_import_keeps_the_classes() -> None:
-    subprocess.run([sys.executable, "-c", PROGRAM], check=True, timeout=3 * SECONDS)
+    output_of(PROGRAM)

@@ -6,37 +6,22 @@ import asyncio
 import logging
 import threading
 import time
-from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
 
 import pytest
 import seafoam
-from seafoam import blocking
-from support import SECONDS, joined, joined_blocking, run, until, until_true
-
-Groups = list[seafoam.Group]
-
-
-@asynccontextmanager
-async def groups(count: int, name: str, *, shares_state: bool = False) -> AsyncIterator[Groups]:
-    """Join a group with several clusters that know each other."""
-    async with joined(count) as clusters, AsyncExitStack() as stack:
-        joined_groups = [cluster.group(name, shares_state) for cluster in clusters]
-        for group in joined_groups:
-            await stack.enter_async_context(group)
-        if not shares_state:
-            for group in joined_groups:
-                await group.ready(count, timeout=SECONDS)
-        yield joined_groups
-
-
-def join_threads(stack: ExitStack, count: int, name: str) -> list[blocking.Group]:
-    """Join a group with several clusters that know each other."""
-    clusters = joined_blocking(stack, count)
-    made = [stack.enter_context(cluster.group(name)) for cluster in clusters]
-    for group in made:
-        group.ready(count, timeout=SECONDS)
-    return made
+from support import (
+    SECONDS,
+    blocking_groups,
+    groups,
+    in_loop,
+    in_threads,
+    in_time,
+    joined,
+    next_of,
+    run,
+    until,
+    until_true,
+)
 
 
 def only_ones(seen: list[bytes]) -> None:
@@ -64,10 +49,10 @@ def test_a_failed_handler_loses_only_its_event(caplog: pytest.LogCaptureFixture)
             serving = asyncio.create_task(receiver.serve(message=message))
             await sender.publish(b"bad")
             await sender.publish(b"good")
-            await asyncio.wait_for(done.wait(), SECONDS)
+            await in_time(done.wait())
             assert clusters[1].stats()["group_failures"] == 1
             receiver.leave()
-            await asyncio.wait_for(serving, SECONDS)
+            await in_time(serving)
 
     with caplog.at_level(logging.ERROR, "seafoam"):
         run(main())
@@ -78,141 +63,126 @@ def test_a_failed_handler_loses_only_its_event(caplog: pytest.LogCaptureFixture)
 
 # Safety test: never retried.
 def test_a_failed_handler_loses_only_its_event_in_threads() -> None:
-    with ExitStack() as stack:
-        sender, receiver = join_threads(stack, 2, "chat")
+    with blocking_groups(2, "chat") as (sender, receiver):
         seen: list[bytes] = []
 
         def message(_sender: seafoam.Node, payload: bytes) -> None:
             seen.append(payload)
             only_ones(seen)
 
-        serving = threading.Thread(target=receiver.serve, kwargs={"message": message})
-        serving.start()
-        sender.publish(b"bad")
-        sender.publish(b"good")
-        assert until(lambda: seen == [b"bad", b"good"])
-        receiver.leave()
-        serving.join(SECONDS)
-        assert not serving.is_alive()
+        with in_threads(lambda: receiver.serve(message=message)):
+            sender.publish(b"bad")
+            sender.publish(b"good")
+            assert until(lambda: seen == [b"bad", b"good"])
+            receiver.leave()
 
 
-def test_stop_on_error_ends_serve_and_leaves() -> None:
-    async def main() -> None:
-        async with groups(2, "chat") as (sender, receiver):
+@in_loop
+async def test_stop_on_error_ends_serve_and_leaves() -> None:
+    async with groups(2, "chat") as (sender, receiver):
 
-            def check(_sender: seafoam.Node, payload: bytes) -> None:
-                assert payload == b"expected"
+        def check(_sender: seafoam.Node, payload: bytes) -> None:
+            assert payload == b"expected"
 
-            await sender.publish(b"another")
-            with pytest.raises(AssertionError):
-                await asyncio.wait_for(receiver.serve(message=check, stop_on_error=True), SECONDS)
-            await until_true(lambda: len(sender.members()) == 1)
-
-    run(main())
+        await sender.publish(b"another")
+        with pytest.raises(AssertionError):
+            await in_time(receiver.serve(message=check, stop_on_error=True))
+        await until_true(lambda: len(sender.members()) == 1)
 
 
-def test_a_state_that_cannot_be_merged_or_sent_does_not_end_serve() -> None:
-    async def main() -> None:
-        async with groups(2, "cache", shares_state=True) as (old, new):
-            seen = asyncio.Event()
+@in_loop
+async def test_a_state_that_cannot_be_merged_or_sent_does_not_end_serve() -> None:
+    async with groups(2, "cache", shares_state=True) as (old, new):
+        seen = asyncio.Event()
 
-            def merge(_node: seafoam.Node, _state: bytes) -> None:
-                raise ValueError("another version")
+        def merge(_node: seafoam.Node, _state: bytes) -> None:
+            raise ValueError("another version")
 
-            serving = [
-                asyncio.create_task(
-                    old.serve(
-                        message=lambda *_: seen.set(), state=lambda: bytes(65 << 20), merge=merge
-                    )
-                ),
-                asyncio.create_task(new.serve(state=lambda: b"new", merge=merge)),
-            ]
-            await until_true(lambda: len(new.members()) == 2)
-            await new.publish(b"hello")
-            await asyncio.wait_for(seen.wait(), SECONDS)
-            assert not any(task.done() for task in serving)
-
-    run(main())
+        serving = [
+            asyncio.create_task(
+                old.serve(message=lambda *_: seen.set(), state=lambda: bytes(65 << 20), merge=merge)
+            ),
+            asyncio.create_task(new.serve(state=lambda: b"new", merge=merge)),
+        ]
+        await until_true(lambda: len(new.members()) == 2)
+        await new.publish(b"hello")
+        await in_time(seen.wait())
+        assert not any(task.done() for task in serving)
 
 
-def test_requests_are_answered_while_a_function_runs() -> None:
-    async def main() -> None:
-        async with groups(2, "both") as (one, two):
-            done: list[str] = []
+@in_loop
+async def test_requests_are_answered_while_a_function_runs() -> None:
+    async with groups(2, "both") as (one, two):
+        done: list[str] = []
 
-            def serve(group: seafoam.Group, other: str) -> asyncio.Task[None]:
-                async def message(_sender: seafoam.Node, payload: bytes) -> None:
-                    if payload == b"changed":
-                        done.append((await group.request(other, b"?", SECONDS)).decode())
+        def serve(group: seafoam.Group, other: str) -> asyncio.Task[None]:
+            async def message(_sender: seafoam.Node, payload: bytes) -> None:
+                if payload == b"changed":
+                    done.append((await group.request(other, b"?", SECONDS)).decode())
 
-                return asyncio.create_task(
-                    group.serve(message=message, request=lambda *_: f"answer to {other}")
-                )
+            return asyncio.create_task(
+                group.serve(message=message, request=lambda *_: f"answer to {other}")
+            )
 
-            serving = [serve(one, "n1"), serve(two, "n0")]
-            await asyncio.gather(*(group.publish(b"changed") for group in (one, two) * 3))
-            await until_true(lambda: len(done) == 6)
-            assert sorted(set(done)) == ["answer to n0", "answer to n1"]
-            assert not any(task.done() for task in serving)
-
-    run(main())
+        serving = [serve(one, "n1"), serve(two, "n0")]
+        await asyncio.gather(*(group.publish(b"changed") for group in (one, two) * 3))
+        await until_true(lambda: len(done) == 6)
+        assert sorted(set(done)) == ["answer to n0", "answer to n1"]
+        assert not any(task.done() for task in serving)
 
 
 # Safety test: never retried.
-def test_a_request_sees_what_an_earlier_message_did_and_messages_keep_their_order() -> None:
-    async def main() -> None:
-        async with groups(2, "order") as (sender, receiver):
-            seen: list[bytes] = []
-            first = asyncio.Event()
+@in_loop
+async def test_a_request_sees_what_an_earlier_message_did_and_messages_keep_their_order() -> None:
+    async with groups(2, "order") as (sender, receiver):
+        seen: list[bytes] = []
+        first = asyncio.Event()
 
-            async def message(_sender: seafoam.Node, payload: bytes) -> None:
-                if payload == b"0":
-                    await first.wait()
-                await asyncio.sleep(0.001)
-                seen.append(payload)
+        async def message(_sender: seafoam.Node, payload: bytes) -> None:
+            if payload == b"0":
+                await first.wait()
+            await asyncio.sleep(0.001)
+            seen.append(payload)
 
-            serving = asyncio.create_task(
-                receiver.serve(message=message, request=lambda *_: b" ".join(seen))
-            )
-            for number in range(1, 4):
-                await sender.publish(str(number))
-                answer = await sender.request("n1", b"", SECONDS)
-                assert answer.split()[-1] == str(number).encode()
-            for number in range(4):
-                await sender.publish(str(number))
-            assert await sender.request("n1", b"", SECONDS) == b"1 2 3"  # the function 0 still runs
-            first.set()
-            await sender.publish(b"last")
-            await until_true(lambda: len(seen) == 8)
-            assert seen == [b"1", b"2", b"3", b"0", b"1", b"2", b"3", b"last"]
-            serving.cancel()
-
-    run(main())
+        serving = asyncio.create_task(
+            receiver.serve(message=message, request=lambda *_: b" ".join(seen))
+        )
+        for number in range(1, 4):
+            await sender.publish(str(number))
+            answer = await sender.request("n1", b"", SECONDS)
+            assert answer.split()[-1] == str(number).encode()
+        for number in range(4):
+            await sender.publish(str(number))
+        assert await sender.request("n1", b"", SECONDS) == b"1 2 3"  # the function 0 still runs
+        first.set()
+        await sender.publish(b"last")
+        await until_true(lambda: len(seen) == 8)
+        assert seen == [b"1", b"2", b"3", b"0", b"1", b"2", b"3", b"last"]
+        serving.cancel()
 
 
-def test_a_blocked_event_loop_lets_no_request_overtake() -> None:
-    async def main() -> None:
-        async with groups(2, "blocked") as (sender, receiver):
-            seen: list[bytes] = []
+@in_loop
+async def test_a_blocked_event_loop_lets_no_request_overtake() -> None:
+    async with groups(2, "blocked") as (sender, receiver):
+        seen: list[bytes] = []
 
-            def message(_sender: seafoam.Node, payload: bytes) -> None:
-                if payload == b"blocks":
-                    time.sleep(0.2)  # ten times as long as a request waits for a handler
-                seen.append(payload)
+        def message(_sender: seafoam.Node, payload: bytes) -> None:
+            if payload == b"blocks":
+                time.sleep(0.2)  # ten times as long as a request waits for a handler
+            seen.append(payload)
 
-            serving = asyncio.create_task(
-                receiver.serve(message=message, request=lambda *_: str(len(seen)))
-            )
-            for payload in [b"blocks", *[b""] * 10_000]:
-                sender.post(payload)
-            assert await sender.request("n1", b"", SECONDS) == b"10001"
-            serving.cancel()
-
-    run(main())
+        serving = asyncio.create_task(
+            receiver.serve(message=message, request=lambda *_: str(len(seen)))
+        )
+        for payload in [b"blocks", *[b""] * 10_000]:
+            sender.post(payload)
+        assert await sender.request("n1", b"", SECONDS) == b"10001"
+        serving.cancel()
 
 
 @pytest.mark.parametrize("kind", ["blocks", "blocks in a coroutine", "awaits"])
-def test_a_request_overtakes_a_series_of_slow_handlers_only_if_they_await(kind: str) -> None:
+@in_loop
+async def test_a_request_overtakes_a_series_of_slow_handlers_only_if_they_await(kind: str) -> None:
     handled = list[bytes]()
 
     def block(_: object, data: bytes) -> None:
@@ -225,24 +195,19 @@ def test_a_request_overtakes_a_series_of_slow_handlers_only_if_they_await(kind: 
         else:
             block(sender, data)
 
-    async def main() -> None:
-        async with joined(2) as nodes, nodes[0].group("g") as one, nodes[1].group("g") as other:
-            message = block if kind == "blocks" else handle
-            serving = asyncio.create_task(
-                other.serve(message=message, request=lambda *_: str(len(handled)))
-            )
-            await one.ready(2)
-            for _ in range(100):
-                one.post("")
-            assert (int(await one.request("n1", "", SECONDS)) < 100) == (kind == "awaits")
-        await serving
-
-    run(main())
+    async with groups(2, "g") as (one, other):
+        message = block if kind == "blocks" else handle
+        serving = asyncio.create_task(
+            other.serve(message=message, request=lambda *_: str(len(handled)))
+        )
+        for _ in range(100):
+            one.post("")
+        assert (int(await one.request("n1", "", SECONDS)) < 100) == (kind == "awaits")
+    await serving
 
 
 def test_threads_answer_requests_while_a_function_runs() -> None:
-    with ExitStack() as stack:
-        sender, receiver = join_threads(stack, 2, "order")
+    with blocking_groups(2, "order") as (sender, receiver):
         seen: list[bytes] = []
         release = threading.Event()
 
@@ -251,94 +216,81 @@ def test_threads_answer_requests_while_a_function_runs() -> None:
                 assert release.wait(SECONDS)
             seen.append(payload)
 
-        serve = {"message": message, "request": lambda *_: b" ".join(seen)}
-        serving = threading.Thread(target=receiver.serve, kwargs=serve)
-        serving.start()
-        for _ in range(3):
-            release.clear()
-            seen.clear()
-            for number in range(4):
-                sender.publish(str(number))
-            assert sender.request("n1", b"", SECONDS) == b""
-            release.set()
-            assert until(lambda: len(seen) == 4)
-            assert seen == [b"0", b"1", b"2", b"3"]
-            sender.publish(b"5")
-            assert sender.request("n1", b"", SECONDS) == b"0 1 2 3 5"
-        receiver.leave()
-        serving.join(SECONDS)
-        assert not serving.is_alive()
+        with in_threads(
+            lambda: receiver.serve(message=message, request=lambda *_: b" ".join(seen))
+        ):
+            for _ in range(3):
+                release.clear()
+                seen.clear()
+                for number in range(4):
+                    sender.publish(str(number))
+                assert sender.request("n1", b"", SECONDS) == b""
+                release.set()
+                assert until(lambda: len(seen) == 4)
+                assert seen == [b"0", b"1", b"2", b"3"]
+                sender.publish(b"5")
+                assert sender.request("n1", b"", SECONDS) == b"0 1 2 3 5"
+            receiver.leave()
 
 
-def test_a_cancelled_serve_finishes_running_handlers() -> None:
-    async def main() -> None:
-        async with groups(2, "end") as (asker, server):
-            begun, release, handled = asyncio.Event(), asyncio.Event(), list[bytes]()
+@in_loop
+async def test_a_cancelled_serve_finishes_running_handlers() -> None:
+    async with groups(2, "end") as (asker, server):
+        begun, release, handled = asyncio.Event(), asyncio.Event(), list[bytes]()
 
-            async def message(_sender: seafoam.Node, payload: bytes) -> None:
-                await release.wait()
-                handled.append(payload)
+        async def message(_sender: seafoam.Node, payload: bytes) -> None:
+            await release.wait()
+            handled.append(payload)
 
-            async def request(_sender: seafoam.Node, payload: bytes) -> bytes:
-                begun.set()
-                await release.wait()
-                return payload
+        async def request(_sender: seafoam.Node, payload: bytes) -> bytes:
+            begun.set()
+            await release.wait()
+            return payload
 
-            serving = asyncio.create_task(server.serve(message=message, request=request))
-            answer = asyncio.create_task(asker.request("n1", b"question", SECONDS))
-            await asyncio.wait_for(begun.wait(), SECONDS)
-            await asker.publish(b"1")
-            await asker.publish(b"2")
+        serving = asyncio.create_task(server.serve(message=message, request=request))
+        answer = asyncio.create_task(asker.request("n1", b"question", SECONDS))
+        await in_time(begun.wait())
+        await asker.publish(b"1")
+        await asker.publish(b"2")
+        serving.cancel()
+        await asyncio.sleep(0)
+        release.set()
+        assert await answer == b"question"
+        with pytest.raises(asyncio.CancelledError):
+            await in_time(serving)
+        assert handled == [b"1", b"2"]
+
+
+@in_loop
+async def test_a_second_cancellation_ends_serve_at_once() -> None:
+    async with groups(2, "end") as (sender, server):
+        begun = asyncio.Event()
+
+        async def message(*_: object) -> None:
+            begun.set()
+            await asyncio.Event().wait()
+
+        serving = asyncio.create_task(server.serve(message=message))
+        await sender.publish(b"")
+        await in_time(begun.wait())
+        for _ in range(2):
             serving.cancel()
-            await asyncio.sleep(0)
-            release.set()
-            assert await answer == b"question"
-            with pytest.raises(asyncio.CancelledError):
-                await asyncio.wait_for(serving, SECONDS)
-            assert handled == [b"1", b"2"]
-
-    run(main())
+            await asyncio.sleep(0.01)
+        assert serving.cancelled()
 
 
-def test_a_second_cancellation_ends_serve_at_once() -> None:
-    async def main() -> None:
-        async with groups(2, "end") as (sender, server):
-            begun = asyncio.Event()
-
-            async def message(*_: object) -> None:
-                begun.set()
-                await asyncio.Event().wait()
-
-            serving = asyncio.create_task(server.serve(message=message))
-            await sender.publish(b"")
-            await asyncio.wait_for(begun.wait(), SECONDS)
-            for _ in range(2):
-                serving.cancel()
-                await asyncio.sleep(0.01)
-            assert serving.cancelled()
-
-    run(main())
+@in_loop
+async def test_post_needs_no_event_loop() -> None:
+    async with groups(2, "posts") as (sender, receiver):
+        await asyncio.to_thread(sender.post, "hello")
+        assert (await next_of(receiver.events(), seafoam.MessageEvent)).bytes == b"hello"
 
 
-def test_post_needs_no_event_loop() -> None:
-    async def main() -> None:
-        async with groups(2, "posts") as (sender, receiver):
-            await asyncio.to_thread(sender.post, "hello")
-            async for event in receiver:
-                if isinstance(event, seafoam.MessageEvent):
-                    assert event.bytes == b"hello"
-                    return
-
-    run(main())
-
-
-def test_publish_and_send_take_a_timeout() -> None:
-    async def main() -> None:
-        async with groups(2, "limits") as (sender, receiver):
-            assert (await sender.publish(b"a", timeout=SECONDS)).is_complete
-            await sender.send("n1", b"b", timeout=SECONDS)
-            with pytest.raises(seafoam.SeafoamValueError, match="timeout = -1"):
-                await sender.publish(b"a", timeout=-1)
-            assert len(receiver.members()) == 2
-
-    run(main())
+@in_loop
+async def test_publish_and_send_take_a_timeout() -> None:
+    async with groups(2, "limits") as (sender, receiver):
+        assert (await sender.publish(b"a", timeout=SECONDS)).is_complete
+        await sender.send("n1", b"b", timeout=SECONDS)
+        with pytest.raises(seafoam.SeafoamValueError, match="timeout = -1"):
+            await sender.publish(b"a", timeout=-1)
+        assert len(receiver.members()) == 2

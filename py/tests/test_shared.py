@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import seafoam
 from seafoam import _shared, blocking
-from support import SECONDS, joined_blocking, needs_unix, next_of, own, python, run, until
+from support import SECONDS, fails, joined_blocking, needs_unix, next_of, own, python, run, until
 
 from harness import free_port
 
@@ -191,8 +191,7 @@ def test_one_group_serves_asyncio_and_threads() -> None:
         await asyncio.to_thread(sender.publish, b"thread")
         return [(await next_of(reader.events(), seafoam.MessageEvent)).bytes for _ in range(2)]
 
-    with ExitStack() as stack:
-        first, second = joined_blocking(stack, 2)
+    with joined_blocking(2) as (first, second):
         sender, reader = first.group("chat"), second.asyncio.group("chat")
         assert sender.asyncio.blocking is sender
         assert reader.blocking.asyncio is reader
@@ -200,7 +199,7 @@ def test_one_group_serves_asyncio_and_threads() -> None:
 
 
 def test_the_other_form_needs_a_started_cluster() -> None:
-    with pytest.raises(seafoam.SeafoamError, match="was not started"):
+    with fails(match="was not started"):
         _ = seafoam.Cluster(**own()).blocking
 
 

@@ -6,22 +6,31 @@ from __future__ import annotations
 
 import asyncio
 import json
-import subprocess
 import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
 
 import pytest
 import seafoam
 from seafoam import blocking
-from support import SECONDS, joined, joined_blocking, lease_is_renewed, own, run, until, until_true
+from support import (
+    SECONDS,
+    VOTER,
+    fails,
+    in_loop,
+    joined,
+    joined_blocking,
+    lease_is_renewed,
+    own,
+    python,
+    until,
+    until_true,
+)
 
-# Nobody listens at this port: n0 is the only voter.
-VOTER: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1", "leader_lease_millis": 500}
 # For the tests of the order of handovers, which a stall of a third of the lease can spoil.
 LEASE_MILLIS = 1000
 STEADY: dict[str, Any] = {**VOTER, "leader_lease_millis": LEASE_MILLIS}
@@ -38,7 +47,8 @@ def promptly() -> Iterator[None]:
 
 @pytest.mark.parametrize("job", [None, "mailer"])
 @lease_is_renewed(LEASE_MILLIS)
-def test_a_tenure_moves_after_its_block_has_ended(job: str | None) -> None:
+@in_loop
+async def test_a_tenure_moves_after_its_block_has_ended(job: str | None) -> None:
     seen: list[str] = []
 
     async def lead(cluster: seafoam.Cluster, began: asyncio.Event) -> None:
@@ -55,16 +65,13 @@ def test_a_tenure_moves_after_its_block_has_ended(job: str | None) -> None:
         async with cluster.leadership(job=job):
             seen.append("successor")
 
-    async def main() -> None:
-        async with joined(2, **STEADY) as (voter, node):
-            began = asyncio.Event()
-            work = asyncio.create_task(lead(node, began))
-            await began.wait()
-            with promptly():
-                await asyncio.gather(work, succeed(voter), node.leave(timeout=1))
-            assert seen == ["stopped", "successor"]
-
-    run(main())
+    async with joined(2, **STEADY) as (voter, node):
+        began = asyncio.Event()
+        work = asyncio.create_task(lead(node, began))
+        await began.wait()
+        with promptly():
+            await asyncio.gather(work, succeed(voter), node.leave(timeout=1))
+        assert seen == ["stopped", "successor"]
 
 
 @lease_is_renewed(LEASE_MILLIS)
@@ -80,8 +87,7 @@ def test_keys_move_after_a_busy_reader_has_confirmed() -> None:
 
     seen: list[str] = []
     busy = threading.Event()
-    with ExitStack() as stack:
-        voter, node = joined_blocking(stack, 2, **STEADY)
+    with joined_blocking(2, **STEADY) as (voter, node):
         first, second = node.group("feeds"), voter.group("feeds")
         first.share_exclusively(["feed"])
         reader = threading.Thread(target=read, args=(first,))
@@ -103,29 +109,27 @@ def test_leave_does_not_wait_for_the_thread_that_calls_it() -> None:
             cluster.leave()
 
 
-def test_leave_does_not_wait_for_its_caller_or_for_tasks_that_have_ended() -> None:
+@in_loop
+async def test_leave_does_not_wait_for_its_caller_or_for_tasks_that_have_ended() -> None:
     async def read(group: seafoam.Group) -> None:
         async for event in group:
             if isinstance(event, seafoam.WorkEvent):
                 return
 
-    async def main() -> None:
-        async with joined(1, **VOTER) as (cluster,):
-            async with cluster.leadership(resign=False):
-                pass
-            unread, served = cluster.group("unread"), cluster.group("served")
-            unread.share_exclusively(["feed"])
-            await asyncio.create_task(read(unread))
-            served.share_exclusively(["feed"])
+    async with joined(1, **VOTER) as (cluster,):
+        async with cluster.leadership(resign=False):
+            pass
+        unread, served = cluster.group("unread"), cluster.group("served")
+        unread.share_exclusively(["feed"])
+        await asyncio.create_task(read(unread))
+        served.share_exclusively(["feed"])
 
-            async def work(added: list[str], _: list[str]) -> None:
-                if added:
-                    await cluster.leave()
+        async def work(added: list[str], _: list[str]) -> None:
+            if added:
+                await cluster.leave()
 
-            with promptly():
-                await served.serve(work=work, stop_on_error=True)
-
-    run(main())
+        with promptly():
+            await served.serve(work=work, stop_on_error=True)
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="last wills need Linux")
@@ -143,9 +147,7 @@ raise RuntimeError("intended")
     config = own(**VOTER)
     with blocking.Cluster(name="n0", **config) as voter:
         arguments = json.dumps({**config, "initial_hosts": [voter.local_node().address]})
-        command = [sys.executable, "-c", source, arguments]
-        ended = subprocess.run(command, capture_output=True, timeout=SECONDS, check=False)
-        assert b"intended" in ended.stderr
+        assert "intended" in python(source, arguments).stderr
         assert until(lambda: voter.stats()["wills_executed"] == 1)
 
 
@@ -156,7 +158,8 @@ raise RuntimeError("intended")
     ids=["arbiter", "voter", "machine"],
 )
 @pytest.mark.slow
-def test_each_handover_waits_for_all_functions_of_the_leader(decider: dict[str, Any]) -> None:
+@in_loop
+async def test_each_handover_waits_for_all_functions_of_the_leader(decider: dict[str, Any]) -> None:
     working: list[seafoam.Cluster] = []
     overlaps: list[int] = []
 
@@ -169,28 +172,25 @@ def test_each_handover_waits_for_all_functions_of_the_leader(decider: dict[str, 
             await asyncio.sleep(stop_seconds)
             working.remove(cluster)
 
-    async def main() -> None:
-        async with joined(2, defaults="0.3", **decider) as clusters:
-            for cluster in clusters:
-                for stop_seconds in (0, 0.3):
-                    cluster.run_as_leader(partial(work, cluster, stop_seconds))
-            await until_true(lambda: len(working) == 2)
-            first = working[0]
-            (second,) = (each for each in clusters if each is not first)
-            with pytest.raises(seafoam.SeafoamError, match="nobody"):
-                await first.transfer_leadership("nobody")
-            assert first.is_leader(), "a rejected transfer changes nothing"
-            await first.resign()
-            assert first not in working
-            await until_true(lambda: working == [second, second])
-            await second.transfer_leadership(first.local_node().name)
-            await until_true(lambda: working == [first, first])
-            first.set("leader_eligible", "false")
-            assert not first.is_leader()
-            await until_true(lambda: working == [second, second])
-        assert not overlaps
-
-    run(main())
+    async with joined(2, defaults="0.3", **decider) as clusters:
+        for cluster in clusters:
+            for stop_seconds in (0, 0.3):
+                cluster.run_as_leader(partial(work, cluster, stop_seconds))
+        await until_true(lambda: len(working) == 2)
+        first = working[0]
+        (second,) = (each for each in clusters if each is not first)
+        with fails(match="nobody"):
+            await first.transfer_leadership("nobody")
+        assert first.is_leader(), "a rejected transfer changes nothing"
+        await first.resign()
+        assert first not in working
+        await until_true(lambda: working == [second, second])
+        await second.transfer_leadership(first.local_node().name)
+        await until_true(lambda: working == [first, first])
+        first.set("leader_eligible", "false")
+        assert not first.is_leader()
+        await until_true(lambda: working == [second, second])
+    assert not overlaps
 
 
 def test_resign_does_not_wait_for_the_thread_that_calls_it() -> None:
@@ -221,8 +221,7 @@ def test_work_can_send_and_lock_while_its_node_leaves(kind: str) -> None:
                 finish()
 
     began = threading.Event()
-    with ExitStack() as stack:
-        other, node = joined_blocking(stack, 2)
+    with joined_blocking(2) as (other, node):
         receiver, sender = other.group("news"), node.group("news")
         sender.ready(2)
         worker = threading.Thread(target=work)

@@ -16,14 +16,13 @@ from seafoam import (
     NodeEvent,
     NodeStatus,
     RequestEvent,
-    SeafoamError,
     SeafoamLookupError,
     SeafoamTimeoutError,
     SeafoamValueError,
     StatusEvent,
     sim,
 )
-from support import SECONDS, TREE, python
+from support import SECONDS, TREE, fails, python
 
 
 def statuses(member: sim.Member, of: str, since: float = 0.0) -> list[NodeStatus]:
@@ -107,9 +106,8 @@ def test_leadership() -> None:
         assert lease is not None
         assert 0 < lease.remaining_millis <= 3000
         heir = next(member for member in cluster if member != first)
-        with pytest.raises(SeafoamError) as refused:
+        with fails(seafoam.ErrorCode.NOT_LEADER):
             heir.resign()
-        assert refused.value.code is seafoam.ErrorCode.NOT_LEADER
         handed = first.transfer_leadership(heir)
         cluster.run_until(handed.done, timeout=3)
         assert cluster.leader() == heir
@@ -201,10 +199,9 @@ def test_a_dead_node_answers_nothing() -> None:
         sent = cluster["n1"].send("n2", "late")
         cluster.crash("n1")
         for call in (cluster["n1"].all_nodes, cluster["n1"].validity, cluster["n1"].leave):
-            with pytest.raises(SeafoamError, match="closed: n1 does not run: it was killed") as e:
+            with fails(seafoam.ErrorCode.CLOSED, match="closed: n1 does not run: it was killed"):
                 call()
-            assert e.value.code is seafoam.ErrorCode.CLOSED
-        with pytest.raises(SeafoamError, match="closed"):
+        with fails(match="closed"):
             sent.done()
         assert not cluster["n1"].is_leader()
         assert not cluster["n1"].is_valid()
@@ -355,7 +352,7 @@ def test_groups_exchange_messages_and_share_work() -> None:
         assert groups[2].fence(lost[0]) is not None
         cluster.crash("n2")
         assert groups[2].work() == []
-        with pytest.raises(SeafoamError, match="no longer in the group jobs"):
+        with fails(match="no longer in the group jobs"):
             groups[2].fence(lost[0])
         cluster.run_until(lambda: {*groups[0].work(), *groups[1].work()} == keys)
 

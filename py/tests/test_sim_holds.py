@@ -7,7 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import pytest
-from seafoam import SeafoamError, SeafoamTimeoutError, SeafoamValueError, sim
+from seafoam import SeafoamTimeoutError, SeafoamValueError, sim
+from support import fails
 
 
 @pytest.fixture
@@ -30,7 +31,7 @@ def test_an_occurrence_is_retried_until_it_succeeds(cluster: sim.Cluster) -> Non
     assert second.attempt == 2
     second.succeed()
     cluster.run_until(lambda: all(call.done() for call in calls))
-    with pytest.raises(SeafoamError, match="no work in progress"):
+    with fails(match="no work in progress"):
         second.succeed()
 
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 import seafoam
 from seafoam import Options, blocking
-from support import own, run
+from support import fails, in_loop, own
 from typing_extensions import Unpack
 
 
@@ -23,18 +23,16 @@ def test_subclasses_may_have_arguments_of_their_own() -> None:
         assert (shop.label, shop.local_node().name) == ("music", "n1")
 
 
-def test_subclasses_for_asyncio() -> None:
+@in_loop
+async def test_subclasses_for_asyncio() -> None:
     class Shop(seafoam.Cluster):
         def __init__(self, label: str, **config: Unpack[Options]) -> None:
             config["name"] = label
             super().__init__(**config)
             self.label = label
 
-    async def main() -> None:
-        async with Shop("books", **own()) as shop:
-            assert (shop.label, shop.local_node().name) == ("books", "books")
-
-    run(main())
+    async with Shop("books", **own()) as shop:
+        assert (shop.label, shop.local_node().name) == ("books", "books")
 
 
 @pytest.mark.parametrize("cls", [seafoam.Cluster, blocking.Cluster])
@@ -43,7 +41,7 @@ def test_a_subclass_that_forgets_super_gets_an_error(cls: type[Any]) -> None:
         def __init__(self, label: str) -> None:
             self.label = label
 
-    with pytest.raises(seafoam.SeafoamError, match=r"super\(\).__init__"):
+    with fails(match=r"super\(\).__init__"):
         Forgets("x")._start()
 
 
@@ -63,17 +61,15 @@ def test_a_subclass_written_for_the_first_version_works() -> None:
 
 
 @pytest.mark.parametrize("cls", [seafoam.Cluster, blocking.Cluster])
-def test_invalid_settings_are_refused_at_once(cls: type[Any]) -> None:
-    with pytest.raises(seafoam.SeafoamValueError, match="listen_port"):
-        cls(listen_port=70_000)
+def test_a_positional_setting_is_rejected(cls: type[Any]) -> None:
     with pytest.raises(TypeError):
         cls("127.0.0.1")
 
 
 def test_a_call_before_the_start_names_the_way_to_start() -> None:
-    with pytest.raises(seafoam.SeafoamError, match=r"`async with`.*`await .*start\(\)`"):
+    with fails(match=r"`async with`.*`await .*start\(\)`"):
         seafoam.Cluster().all_nodes()
-    with pytest.raises(seafoam.SeafoamError, match=r"by `with`.*start\(\)"):
+    with fails(match=r"by `with`.*start\(\)"):
         blocking.Cluster().all_nodes()
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from contextlib import ExitStack
 from contextvars import ContextVar
 
 import pytest
@@ -12,12 +11,19 @@ from seafoam import (
     Node,
     PresenceEntry,
     PresenceEvent,
-    SeafoamError,
     SubjectMessageEvent,
     SubjectRequestEvent,
     sim,
 )
-from support import SECONDS, joined, joined_blocking, run, until, until_true
+from support import (
+    SECONDS,
+    blocking_groups,
+    fails,
+    groups,
+    in_loop,
+    until,
+    until_true,
+)
 
 
 def echo(sender: Node, subject: str, data: bytes) -> str:
@@ -26,40 +32,37 @@ def echo(sender: Node, subject: str, data: bytes) -> str:
     return f"{sender.name} {subject} {data.decode()}"
 
 
-def test_serve_awaits_the_handlers_and_a_request_overtakes_them() -> None:
-    async def main() -> None:
-        seen, release = list[object](), asyncio.Event()
+@in_loop
+async def test_serve_awaits_the_handlers_and_a_request_overtakes_them() -> None:
+    seen, release = list[object](), asyncio.Event()
 
-        async def respond(sender: Node, subject: str, data: bytes) -> str:
-            return echo(sender, subject, data)
+    async def respond(sender: Node, subject: str, data: bytes) -> str:
+        return echo(sender, subject, data)
 
-        async def message(sender: Node, subject: str, data: bytes) -> None:
-            await release.wait()
-            seen.append(echo(sender, subject, data))
+    async def message(sender: Node, subject: str, data: bytes) -> None:
+        await release.wait()
+        seen.append(echo(sender, subject, data))
 
-        async def presence(entry: PresenceEntry, has_joined: bool) -> None:
-            seen.append((entry.node.name, entry.subject, entry.key, entry.value, has_joined))
+    async def presence(entry: PresenceEntry, has_joined: bool) -> None:
+        seen.append((entry.node.name, entry.subject, entry.key, entry.value, has_joined))
 
-        async with joined(2) as nodes, nodes[0].group("g") as one, nodes[1].group("g") as other:
-            serving = asyncio.create_task(
-                other.serve(subject_message=message, subject_request=respond, presence=presence)
-            )
-            await asyncio.gather(one.ready(2), other.ready(2))
-            other.watch_presence("room.*")
-            await other.subscribe("room.*")
-            one.post("first", subject="room.1")
-            assert await one.request_subject("room.2", "ask", SECONDS) == b"n0 room.2 ask"
-            with pytest.raises(SeafoamError, match="on purpose"):
-                await one.request_subject("room.2", "", SECONDS)
-            await one.announce("room.1", "ada", "away")
-            one.withdraw("room.1", "ada")
-            release.set()
-            await until_true(lambda: len(seen) == 3)
-        await serving
-        entry = ("n0", "room.1", "ada", b"away")
-        assert seen == ["n0 room.1 first", (*entry, True), (*entry, False)]
-
-    run(main())
+    async with groups(2, "g") as (one, other):
+        serving = asyncio.create_task(
+            other.serve(subject_message=message, subject_request=respond, presence=presence)
+        )
+        other.watch_presence("room.*")
+        await other.subscribe("room.*")
+        one.post("first", subject="room.1")
+        assert await one.request_subject("room.2", "ask", SECONDS) == b"n0 room.2 ask"
+        with fails(match="on purpose"):
+            await one.request_subject("room.2", "", SECONDS)
+        await one.announce("room.1", "ada", "away")
+        one.withdraw("room.1", "ada")
+        release.set()
+        await until_true(lambda: len(seen) == 3)
+    await serving
+    entry = ("n0", "room.1", "ada", b"away")
+    assert seen == ["n0 room.1 first", (*entry, True), (*entry, False)]
 
 
 def test_serve_on_a_thread_calls_the_handlers_and_a_request_overtakes_them() -> None:
@@ -71,12 +74,9 @@ def test_serve_on_a_thread_calls_the_handlers_and_a_request_overtakes_them() -> 
     def presence(entry: PresenceEntry, has_joined: bool) -> None:
         seen.append((entry.key, entry.value, has_joined))
 
-    with ExitStack() as stack:
-        one, other = (stack.enter_context(it.group("g")) for it in joined_blocking(stack, 2))
+    with blocking_groups(2, "g") as (one, other):
         handlers = {"subject_message": message, "subject_request": echo, "presence": presence}
         threading.Thread(target=other.serve, kwargs=handlers).start()
-        one.ready(2)
-        other.ready(2)
         other.watch_presence(">")
         other.subscribe(">")
         assert one.request_subject("a", "early", SECONDS) == b"n0 a early"
@@ -90,7 +90,8 @@ def test_serve_on_a_thread_calls_the_handlers_and_a_request_overtakes_them() -> 
                 send("both", to=["n1"], subject="a")
 
 
-def test_the_handler_of_plain_requests_gets_only_these_and_each_in_its_own_context() -> None:
+@in_loop
+async def test_the_handler_of_plain_requests_gets_only_these_and_each_in_its_own_context() -> None:
     user = ContextVar("user", default=b"nobody")
 
     def request(_: Node, data: bytes) -> bytes:
@@ -98,17 +99,13 @@ def test_the_handler_of_plain_requests_gets_only_these_and_each_in_its_own_conte
         user.set(data)
         return before
 
-    async def main() -> None:
-        async with joined(2) as nodes, nodes[0].group("g") as one, nodes[1].group("g") as other:
-            serving = asyncio.create_task(other.serve(request=request))
-            await asyncio.gather(one.ready(2), other.ready(2))
-            await other.subscribe("a")
-            with pytest.raises(SeafoamError, match="answers no requests"):
-                await one.request_subject("a", "ada", SECONDS)
-            assert [await one.request("n1", name, SECONDS) for name in "ab"] == [b"nobody"] * 2
-        await serving
-
-    run(main())
+    async with groups(2, "g") as (one, other):
+        serving = asyncio.create_task(other.serve(request=request))
+        await other.subscribe("a")
+        with fails(match="answers no requests"):
+            await one.request_subject("a", "ada", SECONDS)
+        assert [await one.request("n1", name, SECONDS) for name in "ab"] == [b"nobody"] * 2
+    await serving
 
 
 def test_simulated_groups_have_subjects_and_presence() -> None:

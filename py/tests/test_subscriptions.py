@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack
 from itertools import pairwise
 
 import seafoam
@@ -19,18 +18,13 @@ def wait_for_status(cluster: blocking.Cluster, name: str, status: NodeStatus) ->
 
 
 def test_every_last_status_survives_the_smallest_capacity() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         events = two.events(capacity=1)
         for number in range(50):
             one.broadcast(f"{number}")
         for _ in range(10):
             two.update_node_status("n0", NodeStatus.DEAD)
-            with two.events(kinds=EventKind.STATUS, initial=True, timeout=SECONDS) as seen:
-                for event in seen:
-                    assert isinstance(event, seafoam.StatusEvent)
-                    if (event.node.name, event.status) == ("n0", NodeStatus.ALIVE):
-                        break
+            wait_for_status(two, "n0", NodeStatus.ALIVE)
         one.leave()
         wait_for_status(two, "n0", NodeStatus.LEFT)
         assert two.stats()["events_lost"] == 49
@@ -44,22 +38,19 @@ def test_every_last_status_survives_the_smallest_capacity() -> None:
 
 
 def test_closing_a_subscription_leaves_others_open() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         first = two.events(kinds=EventKind.BROADCAST)
         second = two.events(kinds=EventKind.BROADCAST)
         one.broadcast("both")
-        assert numbers_of(first) == numbers_of(second)
+        assert next_payload(first) == next_payload(second)
         first.close()
         one.broadcast("one")
-        heard = second.next(SECONDS)
-        assert isinstance(heard, seafoam.BroadcastEvent)
-        assert heard.bytes == b"one"
+        assert next_payload(second) == b"one"
         assert [type(event) for event in first] == [seafoam.ClosedEvent]
         assert first.next(0) is None
 
 
-def numbers_of(events: blocking.Events) -> bytes:
+def next_payload(events: blocking.Events) -> bytes:
     event = events.next(SECONDS)
     assert isinstance(event, seafoam.BroadcastEvent)
     return event.bytes

@@ -10,6 +10,7 @@ import os
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from datetime import datetime
 from typing import Any
@@ -17,7 +18,7 @@ from typing import Any
 import pytest
 import seafoam
 from seafoam import blocking
-from support import SECONDS, joined, joined_blocking, own, run, until, until_true
+from support import SECONDS, fails, in_loop, joined, joined_blocking, own, run, until, until_true
 
 from harness import Process
 
@@ -28,7 +29,8 @@ DECIDERS = pytest.mark.parametrize("config", [VOTER, ARBITER, {}], ids=["voter",
 
 
 @DECIDERS
-def test_a_failure_is_retried_with_a_higher_token(config: dict[str, Any]) -> None:
+@in_loop
+async def test_a_failure_is_retried_with_a_higher_token(config: dict[str, Any]) -> None:
     runs: list[tuple[int, int]] = []
 
     async def work(run: seafoam.Run) -> None:
@@ -37,17 +39,14 @@ def test_a_failure_is_retried_with_a_higher_token(config: dict[str, Any]) -> Non
         if run.attempt == 1:
             raise LookupError("intended")
 
-    async def main() -> None:
-        async with joined(2, **config) as clusters:
-            now = time.time()
-            calls = (it.run_task("report", now, work, retries=1) for it in clusters)
-            results = await asyncio.gather(*calls, return_exceptions=True)
-            assert True in results
-            assert not await clusters[0].run_task("report", now, work, retries=5)
-            with pytest.raises(LookupError, match="intended"):
-                await clusters[0].run_task("report", None, work)
-
-    run(main())
+    async with joined(2, **config) as clusters:
+        now = time.time()
+        calls = (it.run_task("report", now, work, retries=1) for it in clusters)
+        results = await asyncio.gather(*calls, return_exceptions=True)
+        assert True in results
+        assert not await clusters[0].run_task("report", now, work, retries=5)
+        with pytest.raises(LookupError, match="intended"):
+            await clusters[0].run_task("report", None, work)
     assert [attempt for attempt, _ in runs] == [1, 2, 1]
     assert runs[0][1] < runs[1][1] < runs[2][1] < 2**53
 
@@ -66,61 +65,57 @@ def test_a_function_that_returns_a_coroutine_has_failed() -> None:
         cluster.run_task("report", None, lambda _: asyncio.sleep(0))
 
 
-def test_an_occurrence_waits_for_the_earlier_run_or_is_missed() -> None:
-    async def main() -> None:
-        async with joined(2, **VOTER) as (one, other):
-            order: list[str] = []
-            may_end, now = asyncio.Event(), time.time()
+@in_loop
+async def test_an_occurrence_waits_for_the_earlier_run_or_is_missed() -> None:
+    async with joined(2, **VOTER) as (one, other):
+        order: list[str] = []
+        may_end, now = asyncio.Event(), time.time()
 
-            async def slow(_: seafoam.Run) -> None:
-                order.append("starts")
-                await may_end.wait()
-                order.append("ends")
+        async def slow(_: seafoam.Run) -> None:
+            order.append("starts")
+            await may_end.wait()
+            order.append("ends")
 
-            async def note(_: seafoam.Run) -> None:
-                order.append("other")
+        async def note(_: seafoam.Run) -> None:
+            order.append("other")
 
-            first = asyncio.create_task(one.run_task("report", now - 4, slow))
-            await until_true(lambda: bool(order))
-            waiting = asyncio.create_task(other.run_task("report", now - 1, note))
-            assert not await other.run_task("report", now - 3, note, overlap="skip")
-            assert not await other.run_task("report", now - 2, note, grace=1)
-            may_end.set()
-            assert (await first, await waiting) == (True, True)
-            assert not await one.run_task("report", now - 3, note)
-            assert order == ["starts", "ends", "other"]
-
-    run(main())
+        first = asyncio.create_task(one.run_task("report", now - 4, slow))
+        await until_true(lambda: bool(order))
+        waiting = asyncio.create_task(other.run_task("report", now - 1, note))
+        assert not await other.run_task("report", now - 3, note, overlap="skip")
+        assert not await other.run_task("report", now - 2, note, grace=1)
+        may_end.set()
+        assert (await first, await waiting) == (True, True)
+        assert not await one.run_task("report", now - 3, note)
+        assert order == ["starts", "ends", "other"]
 
 
-def test_leave_waits_for_a_run_and_a_run_without_its_voter_is_cancelled() -> None:
-    async def main() -> None:
-        async with joined(3, **VOTER) as (voter, one, other):
-            started, may_end = asyncio.Queue[seafoam.Run](), asyncio.Event()
+@in_loop
+async def test_leave_waits_for_a_run_and_a_run_without_its_voter_is_cancelled() -> None:
+    async with joined(3, **VOTER) as (voter, one, other):
+        started, may_end = asyncio.Queue[seafoam.Run](), asyncio.Event()
 
-            async def work(run: seafoam.Run) -> None:
-                started.put_nowait(run)
-                await may_end.wait()
+        async def work(run: seafoam.Run) -> None:
+            started.put_nowait(run)
+            await may_end.wait()
 
-            running = asyncio.create_task(one.run_task("report", None, work))
-            held = await started.get()
-            leaving = asyncio.create_task(one.leave())
-            assert await asyncio.wait([leaving], timeout=0.3) == (set(), {leaving})
-            assert held.held()
-            may_end.set()
-            assert await running
-            await leaving
+        running = asyncio.create_task(one.run_task("report", None, work))
+        held = await started.get()
+        leaving = asyncio.create_task(one.leave())
+        assert await asyncio.wait([leaving], timeout=0.3) == (set(), {leaving})
+        assert held.held()
+        may_end.set()
+        assert await running
+        await leaving
 
-            may_end.clear()
-            running = asyncio.create_task(other.run_task("report", None, work))
-            await started.get()
-            await voter.close()
-            with pytest.raises(seafoam.LeadershipLost):
-                await running
-            with pytest.raises(seafoam.SeafoamTimeoutError, match="it needs 1 votes: n0"):
-                await other.try_lock("any", timeout=0.1)
-
-    run(main())
+        may_end.clear()
+        running = asyncio.create_task(other.run_task("report", None, work))
+        await started.get()
+        await voter.close()
+        with pytest.raises(seafoam.LeadershipLost):
+            await running
+        with pytest.raises(seafoam.SeafoamTimeoutError, match="it needs 1 votes: n0"):
+            await other.try_lock("any", timeout=0.1)
 
 
 def test_the_run_of_a_killed_process_starts_elsewhere() -> None:
@@ -148,8 +143,7 @@ def test_the_run_of_a_killed_process_starts_elsewhere() -> None:
 
 @DECIDERS
 def test_a_lock_excludes_threads_and_names_its_holder(config: dict[str, Any]) -> None:
-    with ExitStack() as stack:
-        clusters = joined_blocking(stack, 2, **config)
+    with joined_blocking(2, **config) as clusters:
         inside, tokens = threading.Lock(), list[int]()
 
         def contend(cluster: blocking.Cluster) -> None:
@@ -159,9 +153,8 @@ def test_a_lock_excludes_threads_and_names_its_holder(config: dict[str, Any]) ->
                         tokens.append(lock.token if inside.acquire(blocking=False) else 0)
                         inside.release()
 
-        threads = [threading.Thread(target=contend, args=[it]) for it in clusters * 2]
-        [thread.start() for thread in threads]  # type: ignore[func-returns-value]
-        [thread.join() for thread in threads]  # type: ignore[func-returns-value]
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(contend, clusters * 2))
         assert len(tokens) >= 40
         assert tokens == sorted(set(tokens) - {0})
 
@@ -208,8 +201,7 @@ def test_a_function_that_hangs_loses_its_job() -> None:
         started.set()
         may_end.wait()
 
-    with ExitStack() as stack:
-        one, other = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, other), ExitStack() as stack:
         stack.enter_context(one.run_as_leader(hang, job="mailer", progress_timeout=0.1))
         stack.callback(may_end.set)
         assert started.wait(SECONDS)
@@ -232,14 +224,15 @@ def test_wrong_arguments_and_configurations_are_rejected_immediately() -> None:
             "never lead": lambda: cluster.run_as_leader(id, job="mailer"),
         }
         for text, call in wrong.items():
-            with pytest.raises(seafoam.SeafoamError, match=text):
+            with fails(match=text):
                 call()
         with pytest.raises(TypeError, match="coroutine"):
             cluster.run_task("a", now, asyncio.sleep)  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize("is_awaited", [True, False])
-def test_a_run_lasts_as_long_as_its_thread(is_awaited: bool) -> None:
+@in_loop
+async def test_a_run_lasts_as_long_as_its_thread(is_awaited: bool) -> None:
     begun, may_end = threading.Event(), threading.Event()
     runs: list[seafoam.Run] = []
 
@@ -252,18 +245,15 @@ def test_a_run_lasts_as_long_as_its_thread(is_awaited: bool) -> None:
         beside = asyncio.create_task(run.to_thread(export))
         await (beside if is_awaited else asyncio.Event().wait())
 
-    async def main() -> None:
-        async with joined(1) as (cluster,):
-            task = asyncio.create_task(cluster.run_task("export", None, work))
-            await until_true(begun.is_set)
-            for _ in range(3):
-                task.cancel()
-                await asyncio.wait([task], timeout=0.05)  # lets the run end, if it can
-                assert (task.done(), runs[0].held()) == (False, True)
-            may_end.set()
-            with pytest.raises(asyncio.CancelledError):
-                await task
-            with pytest.raises(seafoam.LeadershipLost):
-                await runs[0].to_thread(pytest.fail, "called after the run")
-
-    run(main())
+    async with joined(1) as (cluster,):
+        task = asyncio.create_task(cluster.run_task("export", None, work))
+        await until_true(begun.is_set)
+        for _ in range(3):
+            task.cancel()
+            await asyncio.wait([task], timeout=0.05)  # lets the run end, if it can
+            assert (task.done(), runs[0].held()) == (False, True)
+        may_end.set()
+        with pytest.raises(asyncio.CancelledError):
+            await task
+        with pytest.raises(seafoam.LeadershipLost):
+            await runs[0].to_thread(pytest.fail, "called after the run")

@@ -6,20 +6,17 @@ import asyncio
 import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
 
-import pytest
 import seafoam
 from seafoam import BroadcastEvent, EventKind, blocking
-from support import SECONDS, joined_blocking, next_of, own
+from support import SECONDS, fails, joined_blocking, next_of, own
 
 THREADS = 6
 ROUNDS = 100
 
 
 def test_threads_use_one_cluster_at_once() -> None:
-    with ExitStack() as stack:
-        one, two = joined_blocking(stack, 2)
+    with joined_blocking(2) as (one, two):
         together = threading.Barrier(THREADS)
 
         def subscribes(number: int) -> None:
@@ -40,8 +37,8 @@ def test_threads_use_one_cluster_at_once() -> None:
         def sends(number: int) -> None:
             one.send(two.local_node(), f"{number}")
 
-        def fails(number: int) -> None:
-            with pytest.raises(seafoam.SeafoamError, match="nobody"):
+        def is_rejected(number: int) -> None:
+            with fails(match="nobody"):
                 one.send("nobody", b"")
 
         def repeat(call: Callable[[int], None]) -> None:
@@ -49,7 +46,7 @@ def test_threads_use_one_cluster_at_once() -> None:
             for number in range(ROUNDS):
                 call(number)
 
-        everything = (subscribes, calls_back, publishes, reads, sends, fails)
+        everything = (subscribes, calls_back, publishes, reads, sends, is_rejected)
         with ThreadPoolExecutor(THREADS) as pool:
             for done in [pool.submit(repeat, call) for call in everything]:
                 done.result(SECONDS)

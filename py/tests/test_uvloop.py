@@ -1,5 +1,7 @@
 """Under uvloop everything is as under asyncio's own loop: the same tests again."""
 
+# ruff: noqa: F401 - pytest runs the imported tests
+
 from __future__ import annotations
 
 import sys
@@ -7,32 +9,31 @@ from collections.abc import Iterator
 
 import pytest
 import support
-import test_asyncio
-import test_callbacks
-import test_cancellation
-import test_loops
 import uvloop
+from test_asyncio import (
+    test_a_broadcast_event_has_the_returned_label,
+    test_aclose_ends_a_reader_that_waits,
+    test_batches,
+    test_close_takes_less_than_a_second,
+    test_many_pings_at_once,
+)
+from test_callbacks import (
+    test_asyncio_callbacks_can_make_any_call,
+    test_asyncio_calls_on_the_thread_of_the_loop,
+    test_asyncio_no_callback_starts_after_close,
+    test_asyncio_no_callback_starts_after_removal,
+)
+from test_cancellation import (
+    test_a_cancelled_start_leaves_nothing_behind,
+    test_a_cancelled_wait_is_released,
+    test_a_timeout_keeps_the_subscription,
+    test_no_event_is_lost_by_cancelling_a_reader,
+)
+from test_loops import test_a_loop_in_each_thread
 
 pytestmark = pytest.mark.skipif(
     sys.version_info < (3, 11), reason="asyncio.Runner came with Python 3.11"
 )
-
-test_a_broadcast_event = test_asyncio.test_a_broadcast_event_has_the_returned_label
-test_batches = test_asyncio.test_batches
-test_aclose_ends_a_reader_that_waits = test_asyncio.test_aclose_ends_a_reader_that_waits
-test_close_takes_less_than_a_second = test_asyncio.test_close_takes_less_than_a_second
-test_many_pings_at_once = test_asyncio.test_many_pings_at_once
-test_callbacks_on_the_thread_of_the_loop = (
-    test_callbacks.test_asyncio_calls_on_the_thread_of_the_loop
-)
-test_callbacks_can_make_any_call = test_callbacks.test_asyncio_callbacks_can_make_any_call
-test_no_callback_starts_after_removal = test_callbacks.test_asyncio_no_callback_starts_after_removal
-test_no_callback_starts_after_close = test_callbacks.test_asyncio_no_callback_starts_after_close
-test_no_event_is_lost = test_cancellation.test_no_event_is_lost_by_cancelling_a_reader
-test_a_timeout_keeps_the_subscription = test_cancellation.test_a_timeout_keeps_the_subscription
-test_a_cancelled_wait_is_released = test_cancellation.test_a_cancelled_wait_is_released
-test_a_cancelled_start = test_cancellation.test_a_cancelled_start_leaves_nothing_behind
-test_a_loop_in_each_thread = test_loops.test_a_loop_in_each_thread
 
 
 @pytest.fixture(autouse=True)
