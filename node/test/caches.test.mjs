@@ -5,7 +5,18 @@ import { describe, test } from 'node:test'
 
 import { Invalidator } from 'seafoam/caches'
 
-import { cluster, first, handleOf, native, program, until } from './helpers.mjs'
+import {
+  addressOf,
+  cluster,
+  first,
+  handleOf,
+  outputOf,
+  publish,
+  seedOf,
+  testWithNode,
+  testWithPair,
+  until,
+} from './helpers.mjs'
 
 /** The group of all caches. Version 0.1.0 has one for each, such as `cache:prices`. */
 const COMMON = 'sf:caches'
@@ -19,11 +30,12 @@ function recording(t, node, name = 'prices') {
   return { invalidator, calls }
 }
 
+const firstMessage = (group) => first(group, 'the message', ({ type }) => type === 'message')
+
 describe('an invalidator', { concurrency: true }, () => {
-  test('sends what it got before the others were found, in order', async (t) => {
-    const [one] = await cluster(t)
+  testWithNode('sends what it got before the others were found, in order', async (one, t) => {
     const group = one.group('cache:prices')
-    const seed = { clusterName: one.get('clusterName'), initialHosts: [one.localNode().address] }
+    const seed = { clusterName: one.get('clusterName'), initialHosts: [addressOf(one)] }
     const { invalidator, calls } = recording(
       t,
       cluster(t, 1, seed).then(([node]) => node),
@@ -42,8 +54,7 @@ describe('an invalidator', { concurrency: true }, () => {
     assert.deepEqual(messages, [[1, 0xc3, 0xa4], [0], [1]])
   })
 
-  test('evicts keys, and clears whenever entries may be stale', async (t) => {
-    const [one, two] = await cluster(t, 2)
+  testWithPair('evicts keys, and clears whenever entries may be stale', async (one, two, t) => {
     const group = one.group('cache:prices')
     const { invalidator, calls } = recording(t, two)
     await invalidator.ready()
@@ -59,11 +70,10 @@ describe('an invalidator', { concurrency: true }, () => {
     await until('clear at the end of the cluster', () => calls.includes('clear'))
   })
 
-  test('repeats its invalidations for a member that it finds later', async (t) => {
-    const [one, two] = await cluster(t, 2)
+  testWithPair('repeats its invalidations for a member that it finds later', async (one, two, t) => {
     const { invalidator } = recording(t, one)
     await invalidator.invalidate('apple')
-    const { bytes } = await first(two.group('cache:prices'), 'the message', ({ type }) => type === 'message')
+    const { bytes } = await firstMessage(two.group('cache:prices'))
     assert.equal(String(bytes), '\x01apple')
   })
 })
@@ -78,8 +88,7 @@ describe('the caches of a process', { concurrency: true }, () => {
   }
   const many = Array.from({ length: 40 }, (_, number) => `ordinary_name_${number}`)
 
-  test('share one group, and leave room for others', async (t) => {
-    const [one, two] = await cluster(t, 2)
+  testWithPair('share one group, and leave room for others', async (one, two, t) => {
     const all = await caches(t, one, many)
     one.group('g'.repeat(64))
     const group = two.group(COMMON)
@@ -92,16 +101,15 @@ describe('the caches of a process', { concurrency: true }, () => {
       many.map((name) => [`for ${name}`, 'clear']),
     )
     all.at(-1).invalidator.invalidate('tea')
-    const { bytes } = await first(group, 'the message', ({ type }) => type === 'message')
+    const { bytes } = await firstMessage(group)
     assert.equal(String(bytes), `${many.at(-1)}\0\x01tea`)
   })
 
-  test('find an old process, even for a cache without a bridge', async (t) => {
-    const [one, two] = await cluster(t, 2)
+  testWithPair('find an old process, even for a cache without a bridge', async (one, two, t) => {
     const { invalidator, calls } = (await caches(t, one, many)).at(-1)
     await invalidator.invalidate('early')
     const group = two.group(`cache:${many.at(-1)}`)
-    const { bytes } = await first(group, 'the message', ({ type }) => type === 'message')
+    const { bytes } = await firstMessage(group)
     assert.equal(String(bytes), '\x01early')
     group.post('\x01tea')
     await until('the key', () => calls.includes('tea'))
@@ -126,8 +134,7 @@ describe('the caches of a process', { concurrency: true }, () => {
     await until('clear after the second death', () => calls.includes('clear'))
   })
 
-  test('change their version first', async (t) => {
-    const [one] = await cluster(t)
+  testWithNode('change their version first', async (one, t) => {
     const seen = []
     const note = () => seen.push(invalidator.version)
     const invalidator = new Invalidator('prices', { evict: note, clear: note, cluster: one })
@@ -144,12 +151,11 @@ describe('in trouble, an invalidator', { concurrency: true }, () => {
     const [one] = await cluster(t, 1, { eventCapacity: 1 })
     const { invalidator, calls } = recording(t, one)
     await invalidator.ready()
-    native.benchPublish(handleOf(one), 10, 1)
+    publish(one, 10, 1)
     await until('the second clear', () => calls.length === 2)
   })
 
-  test('rejects wrong arguments', async (t) => {
-    const [one] = await cluster(t)
+  testWithNode('rejects wrong arguments', async (one, t) => {
     assert.throws(
       () => new Invalidator('a', { evict() {} }),
       /clear = undefined is refused: it takes a function/,
@@ -160,8 +166,7 @@ describe('in trouble, an invalidator', { concurrency: true }, () => {
     assert.deepEqual(calls, [])
   })
 
-  test('rejects an invalid name, and one that is in use', async (t) => {
-    const [one] = await cluster(t)
+  testWithNode('rejects an invalid name, and one that is in use', async (one, t) => {
     const { invalidator } = recording(t, one)
     await assert.rejects(recording(t, one, 'a b').invalidator.ready(), { code: 'invalid_config' })
     await assert.rejects(recording(t, one).invalidator.ready(), { code: 'conflict' })
@@ -169,15 +174,9 @@ describe('in trouble, an invalidator', { concurrency: true }, () => {
     await recording(t, one).invalidator.ready()
   })
 
-  test('lets a script end when its invalidation has been sent', async (t) => {
-    const [one] = await cluster(t)
+  testWithNode('lets a script end when its invalidation has been sent', async (one, t) => {
     const { calls } = recording(t, one)
-    const { code, err } = await program('shared.mjs', [
-      'invalidate',
-      one.get('clusterName'),
-      one.localNode().address,
-    ])
-    assert.deepEqual([code, err], [0, ''])
+    await outputOf('shared.mjs', ['invalidate', ...seedOf(one)])
     await until('the key', () => calls.includes('apple'))
   })
 })

@@ -13,14 +13,17 @@ import {
   handleOf,
   LONG,
   manifest,
+  nameOf,
   native,
+  publish,
   retried,
+  subscriptionsOf,
+  testWithNode,
+  testWithPair,
   tickShare,
   turns,
   within,
 } from './helpers.mjs'
-
-const publish = (node, count, bytes = 8) => native.benchPublish(handleOf(node), count, bytes)
 
 /** A callback that remembers what it was called with, and a promise of its so-manieth call. */
 function recorder(count = Number.POSITIVE_INFINITY) {
@@ -35,6 +38,11 @@ function recorder(count = Number.POSITIVE_INFINITY) {
   return { calls, callback, reached: () => within(`call ${count}`, reached) }
 }
 
+function spin(millis) {
+  const end = performance.now() + millis
+  while (performance.now() < end);
+}
+
 /** Resolves when what was published before was handed over: a last callback saw its marker. */
 async function delivered(node) {
   const last = recorder(1)
@@ -44,8 +52,7 @@ async function delivered(node) {
   handle.remove()
 }
 
-test('on, onStatus and onBroadcast pass the event', async (t) => {
-  const [one, two] = await cluster(t, 2)
+testWithPair('on, onStatus and onBroadcast pass the event', async (one, two) => {
   const events = recorder(1)
   const bytes = recorder(1)
   one.on('broadcast', events.callback)
@@ -55,7 +62,7 @@ test('on, onStatus and onBroadcast pass the event', async (t) => {
   const [[event]] = events.calls
   assert.deepEqual(
     [event.type, event.bytes.toString(), event.origin.name],
-    ['broadcast', 'hello', two.localNode().name],
+    ['broadcast', 'hello', nameOf(two)],
   )
   const [[origin, payload, whole]] = bytes.calls
   assert.equal(origin, event.origin)
@@ -72,8 +79,7 @@ test('on, onStatus and onBroadcast pass the event', async (t) => {
   assert.deepEqual([node.name, left.type, left.status], [name, 'status', 'left'])
 })
 
-test('onEvent passes the requested kinds, and always closed', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('onEvent passes the requested kinds, and always closed', async (one) => {
   const some = recorder()
   const all = recorder()
   one.onEvent(some.callback, { kinds: ['status'] })
@@ -90,8 +96,7 @@ test('onEvent passes the requested kinds, and always closed', async (t) => {
   )
 })
 
-test('callbacks of different types see events in their order', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('callbacks of different types see events in their order', async (one) => {
   const order = []
   one.on('broadcast', ({ index }) => order.push(`first ${index}`))
   one.on('broadcast', ({ index }) => order.push(`second ${index}`))
@@ -101,8 +106,7 @@ test('callbacks of different types see events in their order', async (t) => {
   assert.deepEqual(order, ['first 0', 'second 0', 'first 1', 'second 1', 'closed'])
 })
 
-test('a callback gets no events from before its installation', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a callback gets no events from before its installation', async (one) => {
   const early = recorder(3)
   const late = recorder(1)
   one.on('broadcast', early.callback)
@@ -114,8 +118,7 @@ test('a callback gets no events from before its installation', async (t) => {
   assert.equal(late.calls.length, 1)
 })
 
-test('a callback that throws or rejects is logged and stays installed', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a callback that throws or rejects is logged and stays installed', async (one, t) => {
   const lines = []
   setLogLevel('error')
   setLogger((level, text) => lines.push([level, text]))
@@ -146,8 +149,7 @@ test('a callback that throws or rejects is logged and stays installed', async (t
   )
 })
 
-test('a callback can make any call', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a callback can make any call', async (one) => {
   const inner = recorder(1)
   let nodes
   one.once('broadcast', () => {
@@ -190,8 +192,7 @@ const methods = manifest.cluster_calls.filter((row) => !['start', 'job'].include
 for (const { name, waits, arguments: shapes } of methods) {
   const call = camel(name)
   const texts = shapes.filter(({ shape }) => TEXTS.includes(shape)).map(() => 'nobody')
-  test(`${call} may be called inside of a callback`, async (t) => {
-    const [one] = await cluster(t)
+  testWithNode(`${call} may be called inside of a callback`, async (one) => {
     const outcome = new Promise((resolve) => {
       one.once('broadcast', () => {
         try {
@@ -211,8 +212,7 @@ for (const { name, waits, arguments: shapes } of methods) {
   })
 }
 
-test('off inside a callback prevents further calls of any callback that it removes', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('off inside a callback prevents further calls of any callback that it removes', async (one) => {
   const counts = { self: 0, other: 0, again: 0 }
   const other = () => {
     counts.other += 1
@@ -235,9 +235,8 @@ test('off inside a callback prevents further calls of any callback that it remov
   assert.equal(counts.again, 2)
 })
 
-test('a thousand callbacks are added and removed during a flood', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('a thousand callbacks are added and removed during a flood', async (one, t) => {
+  const before = subscriptionsOf(one)
   const flood = new native.Flood(handleOf(one), 64, 64, 100)
   t.after(() => flood.stop())
   const late = []
@@ -251,11 +250,10 @@ test('a thousand callbacks are added and removed during a flood', async (t) => {
   flood.stop()
   await turns(10)
   assert.deepEqual(late, [])
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
 })
 
-test('a handle that is removed inside a callback gets no further calls', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a handle that is removed inside a callback gets no further calls', async (one) => {
   const other = recorder()
   let calls = 0
   const self = one.onEvent(() => {
@@ -271,8 +269,7 @@ test('a handle that is removed inside a callback gets no further calls', async (
   assert.equal(other.calls.length, 0)
 })
 
-test('off removes the latest listener, and once is called once', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('off removes the latest listener, and once is called once', async (one) => {
   const twice = recorder()
   const once = recorder()
   one.on('broadcast', twice.callback).on('broadcast', twice.callback).once('broadcast', once.callback)
@@ -292,8 +289,7 @@ test('off removes the latest listener, and once is called once', async (t) => {
   assert.equal(once.calls.length, 1)
 })
 
-test('a removed callback does not get queued events', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a removed callback does not get queued events', async (one) => {
   const gone = recorder()
   const handle = one.onBroadcast(gone.callback)
   publish(one, 5)
@@ -302,19 +298,17 @@ test('a removed callback does not get queued events', async (t) => {
   assert.equal(gone.calls.length, 0)
 })
 
-test('the subscription behind the callbacks ends with the last of them', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('the subscription behind the callbacks ends with the last of them', async (one) => {
+  const before = subscriptionsOf(one)
   const handles = [one.onStatus(() => {}), one.onBroadcast(() => {})]
-  assert.equal(one.stats().subscriptions, before + 1)
+  assert.equal(subscriptionsOf(one), before + 1)
   handles[0].remove()
-  assert.equal(one.stats().subscriptions, before + 1)
+  assert.equal(subscriptionsOf(one), before + 1)
   handles[1][Symbol.dispose]()
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
 })
 
-test('close delivers the queued events, and no callback runs afterwards', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('close delivers the queued events, and no callback runs afterwards', async (one) => {
   const all = recorder()
   one.onEvent(all.callback)
   publish(one, 3)
@@ -325,8 +319,7 @@ test('close delivers the queued events, and no callback runs afterwards', async 
   assert.equal(all.calls.length, length)
 })
 
-test('a callback can close its cluster', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a callback can close its cluster', async (one) => {
   const types = []
   const closed = new Promise((resolve) => {
     one.onEvent(async (event) => {
@@ -339,8 +332,7 @@ test('a callback can close its cluster', async (t) => {
   assert.deepEqual(types, ['broadcast', 'closed'])
 })
 
-test('callbacks run even if the thread was paused between two reads of the clock', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('callbacks run even if the thread was paused between two reads of the clock', async (one, t) => {
   const all = recorder(3)
   one.on('broadcast', all.callback)
   let millis = performance.now()
@@ -356,8 +348,7 @@ retried('concurrent calls of close end together', async (t) => {
   const [one] = await cluster(t)
   let calls = 0
   one.on('broadcast', () => {
-    const busy = performance.now() + 5
-    while (performance.now() < busy);
+    spin(5)
     calls += 1
   })
   publish(one, 20)
@@ -372,8 +363,7 @@ retried('concurrent calls of close end together', async (t) => {
 retried('a slow callback delays close by at most a second, and does not block the loop', async (t) => {
   const [one] = await cluster(t)
   one.on('broadcast', () => {
-    const busy = performance.now() + 5
-    while (performance.now() < busy);
+    spin(5)
   })
   publish(one, 1000)
   const start = performance.now()

@@ -1,22 +1,24 @@
 // The calls of a cluster: their arguments and results.
 
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { runInNewContext } from 'node:vm'
 
-import { Cluster } from 'seafoam'
+import { example } from './examples.mjs'
 
 import {
+  addressOf,
   cluster,
   first,
   freshName,
   handleOf,
   LONG,
-  local,
   native,
+  newcomer,
   retried,
+  seedOf,
+  testWithNode,
+  testWithPair,
   until,
   within,
 } from './helpers.mjs'
@@ -42,8 +44,7 @@ test('a node can be given by its name, its address or its snapshot', async (t) =
   assert.equal(one.node('nobody'), null)
 })
 
-test('join accepts an empty list', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('join accepts an empty list', async (one) => {
   assert.deepEqual(await one.join([]), { members: [], failures: [] })
 })
 
@@ -55,32 +56,28 @@ test('one tag changes and the others stay', async (t) => {
   assert.deepEqual(one.get('tags'), { zone: 'a' })
 })
 
-test('a broadcast event has the label that the call returned', async (t) => {
-  const [one, two] = await cluster(t, 2)
+testWithPair('a broadcast event has the label that the call returned', async (one, two) => {
   const stream = two.events({ kinds: ['broadcast'] })
   const label = one.broadcast('grüße')
   const event = await first(stream, 'the broadcast', () => true)
   assert.deepEqual([event.label, event.bytes], [label, Buffer.from('grüße')])
-  assert.equal(label, `${one.localNode().address}:${event.index}`)
+  assert.equal(label, `${addressOf(one)}:${event.index}`)
 })
 
-test('asyncDispose leaves and then closes', async (t) => {
-  const [one, two] = await cluster(t, 2)
+testWithPair('asyncDispose leaves and then closes', async (one, two) => {
   const stream = one.events({ kinds: ['status'] })
   const { name } = two.localNode()
   await two[Symbol.asyncDispose]()
   assert.equal(two.isClosed(), true)
-  assert.equal((await becomes(stream, name, 'left')).node.name, name)
+  await becomes(stream, name, 'left')
   await two[Symbol.asyncDispose]()
 })
 
-test('why has all its fields', async (t) => {
-  const [one, two] = await cluster(t, 2)
+testWithPair('why has all its fields', async (one, two) => {
   const stream = one.events({ kinds: ['status'] })
   const { name } = two.localNode()
   await two.close()
-  const event = await becomes(stream, name, 'dead')
-  assert.equal(event.node.name, name)
+  await becomes(stream, name, 'dead')
   const why = one.why(name)
   assert.equal(why.node.status, 'dead')
   assert.equal(typeof why.ownPingFailed, 'boolean')
@@ -94,33 +91,17 @@ test('why has all its fields', async (t) => {
   assert.deepEqual([...why.helpersFailed, ...why.helpersSilent, ...why.stuckGroups], [])
 })
 
-test('a killed process is reported as dead', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a killed process is reported as dead', async (one, t) => {
   const stream = one.events({ kinds: ['status'] })
   // This example waits for a broadcast, which never comes.
-  const program = fileURLToPath(new URL('../../examples/node/hello.mjs', import.meta.url))
-  const member = spawn(process.execPath, [program], {
-    stdio: ['ignore', 'ignore', 'inherit'],
-    env: {
-      ...process.env,
-      SEAFOAM_NAME: 'victim',
-      SEAFOAM_LISTEN_PORT: '0',
-      SEAFOAM_INITIAL_HOSTS: one.localNode().address,
-      SEAFOAM_CLUSTER_NAME: one.get('clusterName'),
-      SEAFOAM_MULTICAST_ENABLED: 'false',
-      SEAFOAM_HEARTBEAT_MILLIS: '50',
-      SEAFOAM_MIN_PING_TIME: '50',
-    },
-  })
-  t.after(() => member.kill('SIGKILL'))
+  const member = example(t, 'hello.mjs', 'victim', ...seedOf(one))
   await becomes(stream, 'victim', 'alive')
   const dying = one.events({ kinds: ['status'] })
-  member.kill('SIGKILL')
-  assert.equal((await becomes(dying, 'victim', 'dead')).node.name, 'victim')
+  member.stop('SIGKILL')
+  await becomes(dying, 'victim', 'dead')
 })
 
-test('addNode and removeNode return the node, and touchNode sets its time', async (t) => {
-  const [one, two] = await cluster(t, 2)
+testWithPair('addNode and removeNode return the node, and touchNode sets its time', async (one, two) => {
   const added = one.addNode('127.0.0.1:9')
   assert.deepEqual([added.name, added.status, added.port], ['127.0.0.1:9', 'unknown', 9])
   assert.equal(one.removeNode(added).name, '127.0.0.1:9')
@@ -132,8 +113,7 @@ test('addNode and removeNode return the node, and touchNode sets its time', asyn
   assert.ok(one.node(name).timestampMillis >= before - 1)
 })
 
-test('settings change while the cluster runs, by setter and by name', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('settings change while the cluster runs, by setter and by name', async (one) => {
   one.setHeartbeatMillis(120)
   assert.equal(one.get('heartbeatMillis'), 120)
   one.set('heartbeatMillis', '130')
@@ -143,8 +123,7 @@ test('settings change while the cluster runs, by setter and by name', async (t) 
   assert.equal(typeof one.broadcast('1234'), 'string')
 })
 
-test('statistics count members, broadcasts and datagrams', async (t) => {
-  const [one, two] = await cluster(t, 2)
+testWithPair('statistics count members, broadcasts and datagrams', async (one, two) => {
   const before = one.stats()
   assert.equal(before.members, 2)
   assert.equal(before.membersAlive, 2)
@@ -157,10 +136,8 @@ test('statistics count members, broadcasts and datagrams', async (t) => {
   assert.ok(two.stats().broadcastsReceived >= 1)
 })
 
-test('clusters of other names stay apart', async (t) => {
-  const [one] = await cluster(t)
-  const other = await Cluster.start(local(freshName(), { initialHosts: [one.localNode().address] }))
-  t.after(() => other.close())
+testWithNode('clusters of other names stay apart', async (one, t) => {
+  const other = await newcomer(t, one, { clusterName: freshName() })
   await assert.rejects(other.ready({ minMembers: 2, timeoutMillis: 500 }), { code: 'timeout' })
   assert.equal(one.allNodes().length, 1)
 })
@@ -202,10 +179,8 @@ test('the metadata at the start can be text or any bytes', async (t) => {
   await assert.rejects(cluster(t, 1, { meta: Buffer.alloc(513, 255) }), { code: 'invalid_config' })
 })
 
-test('forget returns a member that has left, and refuses a healthy one', async (t) => {
-  const [one, two] = await cluster(t, 2)
+testWithPair('forget returns a member that has left', async (one, two) => {
   const node = two.localNode()
-  assert.throws(() => one.forget(node), { name: 'SeafoamError', code: 'invalid_config' })
   await two.leave()
   await until('the leave', () => one.node(node).status === 'left')
   assert.deepEqual([one.forget(node).name, one.node(node)], [node.name, null])

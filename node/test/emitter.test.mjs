@@ -4,34 +4,29 @@ import assert from 'node:assert/strict'
 import { on, once } from 'node:events'
 import { test } from 'node:test'
 
-import { cluster, handleOf, native, until, within } from './helpers.mjs'
+import { cluster, nameOf, publish, subscriptionsOf, testWithNode, until, within } from './helpers.mjs'
 
-const publish = (node, count) => native.benchPublish(handleOf(node), count, 8)
-
-test('once of node:events waits for one event', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('once of node:events waits for one event', async (one) => {
+  const before = subscriptionsOf(one)
   const waiting = once(one, 'broadcast')
   publish(one, 2)
   const [event, ...more] = await within('the broadcast', waiting)
   assert.deepEqual([event.type, more], ['broadcast', []])
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
 })
 
-test('once of node:events with a signal that is aborted leaves nothing behind', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('once of node:events with a signal that is aborted leaves nothing behind', async (one) => {
+  const before = subscriptionsOf(one)
   const controller = new AbortController()
   const waiting = once(one, 'broadcast', { signal: controller.signal })
-  assert.equal(one.stats().subscriptions, before + 1)
+  assert.equal(subscriptionsOf(one), before + 1)
   controller.abort()
   await assert.rejects(waiting, { name: 'AbortError' })
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
 })
 
-test('on of node:events iterates until an event that ends it', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('on of node:events iterates until an event that ends it', async (one) => {
+  const before = subscriptionsOf(one)
   const read = async (iterator, most) => {
     const indices = []
     for await (const [{ index }] of iterator) if (indices.push(index) === most) break
@@ -40,7 +35,7 @@ test('on of node:events iterates until an event that ends it', async (t) => {
   const some = read(on(one, 'broadcast'), 2)
   publish(one, 3)
   assert.deepEqual(await within('two broadcasts', some), [0, 1])
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
 
   const all = read(on(one, 'broadcast', { close: ['closed'] }))
   publish(one, 4)
@@ -48,9 +43,8 @@ test('on of node:events iterates until an event that ends it', async (t) => {
   assert.deepEqual(await within('the end', all), [0, 1, 2, 3])
 })
 
-test('addListener and removeListener are on and off', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('addListener and removeListener are on and off', async (one) => {
+  const before = subscriptionsOf(one)
   const calls = []
   const callback = (event) => calls.push(event.type)
   assert.equal(one.addListener('broadcast', callback), one)
@@ -58,16 +52,15 @@ test('addListener and removeListener are on and off', async (t) => {
   publish(one, 1)
   await within('the broadcast', heard)
   assert.equal(one.removeListener('broadcast', callback), one)
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
   assert.deepEqual(calls, ['broadcast'])
 })
 
-test('the event error is accepted and never emitted', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('the event error is accepted and never emitted', async (one) => {
+  const before = subscriptionsOf(one)
   const never = () => assert.fail('it came')
   assert.equal(one.on('error', never).once('error', never).off('error', never), one)
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
   for (const call of ['on', 'once', 'off', 'addListener', 'removeListener']) {
     assert.throws(() => one[call]('error', 7), { code: 'invalid_config' })
     assert.throws(() => one[call]('errors', never), { code: 'invalid_config' })
@@ -76,7 +69,7 @@ test('the event error is accepted and never emitted', async (t) => {
 
 test('a status is a type of event for on, once and off', async (t) => {
   const [one, two, three] = await cluster(t, 3)
-  const names = [two, three].map((node) => node.localNode().name)
+  const names = [two, three].map(nameOf)
   const seen = []
   const removed = () => seen.push('removed')
   one.on('left', removed).off('left', removed)
@@ -89,8 +82,7 @@ test('a status is a type of event for on, once and off', async (t) => {
   assert.deepEqual(seen, [`${names[1]} left`])
 })
 
-test('the error for an unknown type lists exactly the types that are accepted', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('the error for an unknown type lists exactly the types that are accepted', async (one) => {
   let listed
   assert.throws(
     () => one.on('stauts', () => {}),

@@ -1,15 +1,26 @@
 // Subscriptions as async iterators. Events come through the benchmark's door: no network is needed.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 
-import { cluster, handleOf, native, retried, slow, tickShare, turns, until, within } from './helpers.mjs'
+import {
+  cluster,
+  handleOf,
+  native,
+  publish,
+  retried,
+  slow,
+  subscriptionsOf,
+  testWithNode,
+  tickShare,
+  turns,
+  until,
+  within,
+} from './helpers.mjs'
 
-const publish = (node, count, bytes = 8) => native.benchPublish(handleOf(node), count, bytes)
+const DONE = { value: undefined, done: true }
 const broadcasts = { kinds: ['broadcast'] }
 
-test('a waiting reader gets events in order across many batches', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a waiting reader gets events in order across many batches', async (one) => {
   const stream = one.events({ ...broadcasts, capacity: 10_000 })
   const reading = (async () => {
     const seen = []
@@ -27,23 +38,21 @@ test('a waiting reader gets events in order across many batches', async (t) => {
   )
 })
 
-test('leaving the loop ends the subscription', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('leaving the loop ends the subscription', async (one) => {
+  const before = subscriptionsOf(one)
   const stream = one.events(broadcasts)
-  assert.equal(one.stats().subscriptions, before + 1)
+  assert.equal(subscriptionsOf(one), before + 1)
   publish(one, 3)
   for await (const event of stream) {
     assert.equal(event.index, 0)
     break
   }
-  assert.equal(one.stats().subscriptions, before)
-  assert.deepEqual(await stream.next(), { value: undefined, done: true })
+  assert.equal(subscriptionsOf(one), before)
+  assert.deepEqual(await stream.next(), DONE)
 })
 
-test('a throw inside the loop ends the subscription', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('a throw inside the loop ends the subscription', async (one) => {
+  const before = subscriptionsOf(one)
   publish(one, 1)
   const reading = async () => {
     const stream = one.events(broadcasts)
@@ -51,23 +60,21 @@ test('a throw inside the loop ends the subscription', async (t) => {
     for await (const event of stream) throw new Error(`at ${event.index}`)
   }
   await assert.rejects(reading(), { message: 'at 0' })
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
 })
 
-test('return, throw and dispose end a stream, even while a reader waits', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('return, throw and dispose end a stream, even while a reader waits', async (one) => {
+  const before = subscriptionsOf(one)
   const stream = one.events(broadcasts)
   const waiting = [stream.next(), stream.next()]
-  assert.deepEqual(await stream.return(), { value: undefined, done: true })
-  for (const answer of waiting) assert.deepEqual(await answer, { value: undefined, done: true })
+  assert.deepEqual(await stream.return(), DONE)
+  for (const answer of waiting) assert.deepEqual(await answer, DONE)
   await assert.rejects(one.events().throw(new Error('mine')), { message: 'mine' })
   await one.events()[Symbol.asyncDispose]()
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
 })
 
-test('several readers of one stream share its events in the order of their calls', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('several readers of one stream share its events in the order of their calls', async (one) => {
   const stream = one.events(broadcasts)
   const answers = Array.from({ length: 4 }, () => stream.next())
   publish(one, 4)
@@ -76,51 +83,46 @@ test('several readers of one stream share its events in the order of their calls
   await stream.return()
 })
 
-test('an abort rejects the reader with its reason and ends the subscription', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('an abort rejects the reader with its reason and ends the subscription', async (one) => {
+  const before = subscriptionsOf(one)
   const controller = new AbortController()
   const stream = one.events({ signal: controller.signal })
   const [first, second] = [stream.next(), stream.next()]
   controller.abort(new Error('enough'))
   await assert.rejects(first, { message: 'enough' })
-  assert.deepEqual(await second, { value: undefined, done: true })
-  assert.deepEqual(await stream.next(), { value: undefined, done: true })
-  assert.equal(one.stats().subscriptions, before)
+  assert.deepEqual(await second, DONE)
+  assert.deepEqual(await stream.next(), DONE)
+  assert.equal(subscriptionsOf(one), before)
 })
 
-test('an abort between two reads rejects the next one, and drops queued events', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('an abort between two reads rejects the next one, and drops queued events', async (one) => {
   const controller = new AbortController()
   const stream = one.events({ ...broadcasts, signal: controller.signal })
   publish(one, 3)
   assert.equal((await stream.next()).value.index, 0)
   controller.abort()
   await assert.rejects(stream.next(), { name: 'AbortError' })
-  assert.deepEqual(await stream.next(), { value: undefined, done: true })
+  assert.deepEqual(await stream.next(), DONE)
 })
 
-test('a signal that is aborted already opens nothing', async (t) => {
-  const [one] = await cluster(t)
-  const before = one.stats().subscriptions
+testWithNode('a signal that is aborted already opens nothing', async (one) => {
+  const before = subscriptionsOf(one)
   assert.throws(
     () => one.events({ signal: AbortSignal.abort('no') }),
     (reason) => reason === 'no',
   )
-  assert.equal(one.stats().subscriptions, before)
+  assert.equal(subscriptionsOf(one), before)
 })
 
-test('a signal after the end does nothing', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a signal after the end does nothing', async (one) => {
   const controller = new AbortController()
   const stream = one.events({ signal: controller.signal })
   await stream.return()
   controller.abort()
-  assert.deepEqual(await stream.next(), { value: undefined, done: true })
+  assert.deepEqual(await stream.next(), DONE)
 })
 
-test('kinds can be a Set', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('kinds can be a Set', async (one) => {
   const stream = one.events({ kinds: new Set(['status']) })
   publish(one, 3)
   await one.close()
@@ -129,8 +131,7 @@ test('kinds can be a Set', async (t) => {
   assert.deepEqual(types, ['closed'])
 })
 
-test('close ends every stream with closed, after the queued events', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('close ends every stream with closed, after the queued events', async (one) => {
   const streams = [one.events(broadcasts), one.events(broadcasts)]
   publish(one, 2)
   await one.close()
@@ -138,12 +139,11 @@ test('close ends every stream with closed, after the queued events', async (t) =
     const types = []
     for await (const event of stream) types.push(event.type)
     assert.deepEqual(types, ['broadcast', 'broadcast', 'closed'])
-    assert.deepEqual(await stream.next(), { value: undefined, done: true })
+    assert.deepEqual(await stream.next(), DONE)
   }
 })
 
-test('payloads of one batch are independent views', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('payloads of one batch are independent views', async (one) => {
   const stream = one.events(broadcasts)
   publish(one, 2, 100)
   const first = (await stream.next()).value
@@ -193,8 +193,7 @@ slow('a loop that works for a millisecond on each event leaves the ticks, too', 
   assert.ok(share >= 0.5, `the timer had ${(share * 100).toFixed(0)} % of its ticks`)
 })
 
-test('the event loop runs between notifications that follow each other', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('the event loop runs between notifications that follow each other', async (one) => {
   let count = 0
   let countAtTurn
   one.on('broadcast', () => {

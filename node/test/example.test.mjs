@@ -3,24 +3,28 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
 
 import { io as connect } from 'socket.io-client'
 
 import { example, withPackages } from './examples.mjs'
-import { cluster, first, freshName, slow, turns, within } from './helpers.mjs'
+import { first, freshName, manifest, slow, testWithNode, turns, within } from './helpers.mjs'
 
-/** Starts the web service; resolves when it answers. */
-async function service(t, name, group, initialHosts) {
-  const started = example(t, 'members_http.mjs', name, group, initialHosts)
+/** Starts a web service; resolves when it answers. */
+async function service(t, file, name, ...more) {
+  const started = example(t, file, name, ...more)
   const [line] = await within(`the service ${name}`, once(started.lines, 'line'))
   const [, address, url] = line.match(/^(\S+) answers at (http:\S+)$/)
   return { ...started, address, url }
+}
+
+/** Stops a program, which must exit with code 0. */
+async function stop(program, signal = 'SIGTERM') {
+  program.stop(signal)
+  assert.deepEqual(await within('the end of a program', program.exit), [0, null], program.errors())
 }
 
 const members = async ({ url }) => {
@@ -38,14 +42,13 @@ const untilMembers = (service, expected) =>
 
 slow('two services list their members, forward messages, and end at SIGTERM', async (t) => {
   const group = freshName()
-  const ada = await service(t, 'ada', group)
-  const grace = await service(t, 'grace', group, ada.address)
+  const ada = await service(t, 'members_http.mjs', 'ada', group)
+  const grace = await service(t, 'members_http.mjs', 'grace', group, ada.address)
   const both = { ada: 'alive', grace: 'alive' }
   await within('both members', Promise.all([untilMembers(ada, both), untilMembers(grace, both)]))
 
   const metrics = await (await fetch(`${ada.url}/metrics`)).text()
-  const manifest = new URL('../../include/seafoam-api.json', import.meta.url)
-  const names = JSON.parse(readFileSync(manifest, 'utf8')).stats.map(({ name }) => `seafoam_${name}`)
+  const names = manifest.stats.map(({ name }) => `seafoam_${name}`)
   assert.deepEqual(metrics.match(/^\S+(?= \d+$)/gm), names)
   // Whoever was held up is suspected for a moment.
   const alive = async () =>
@@ -67,48 +70,45 @@ slow('two services list their members, forward messages, and end at SIGTERM', as
   assert.equal((await say('x'.repeat(2000))).status, 413)
   assert.equal((await fetch(`${ada.url}/nonsense`)).status, 404)
 
-  ada.stop('SIGTERM')
-  assert.deepEqual(await within('the end of ada', ada.exit), [0, null])
+  await stop(ada)
   await heard({ name: 'ada', status: 'left' })
   await within('that ada left', untilMembers(grace, { ada: 'left', grace: 'alive' }))
 
-  grace.stop('SIGTERM') // while somebody reads its events: the stream ends
-  assert.deepEqual(await within('the end of grace', grace.exit), [0, null])
+  await stop(grace) // while somebody reads its events: the stream ends
   for await (const line of lines) assert.match(line, /"name":"grace"/)
   assert.deepEqual([ada.errors(), grace.errors()], ['', ''])
 })
 
 for (const signal of ['SIGTERM', 'SIGINT']) {
-  test(`the first program of the documentation leaves at ${signal}, and ends without errors`, async (t) => {
-    const [one] = await cluster(t)
-    const { name, address } = one.localNode()
-    const statuses = one.events({ kinds: ['status'] })
-    const hello = first(one.events({ kinds: ['broadcast'] }), 'its broadcast', () => true)
-    const program = example(t, 'until_sigterm.mjs', 'ada', one.get('clusterName'), address)
-    const heard = once(program.lines, 'line')
-    assert.equal((await hello).bytes.toString(), 'hello')
-    one.broadcast('good day')
-    const [line] = await within('a line', heard)
-    assert.ok([`${address} unknown alive`, `${name} good day`].includes(line), line)
-    program.stop(signal)
-    assert.deepEqual(await within('the end of the program', program.exit), [0, null])
-    // Where it was held up it is suspected first.
-    const gone = await first(statuses, 'the end of ada', ({ status }) => ['left', 'dead'].includes(status))
-    assert.deepEqual([gone.node.name, gone.status, program.errors()], ['ada', 'left', ''])
-  })
+  testWithNode(
+    `the first program of the documentation leaves at ${signal}, and ends without errors`,
+    async (one, t) => {
+      const { name, address } = one.localNode()
+      const statuses = one.events({ kinds: ['status'] })
+      const hello = first(one.events({ kinds: ['broadcast'] }), 'its broadcast', () => true)
+      const program = example(t, 'until_sigterm.mjs', 'ada', one.get('clusterName'), address)
+      const heard = once(program.lines, 'line')
+      assert.equal((await hello).bytes.toString(), 'hello')
+      one.broadcast('good day')
+      const [line] = await within('a line', heard)
+      assert.ok([`${address} unknown alive`, `${name} good day`].includes(line), line)
+      await stop(program, signal)
+      // Where it was held up it is suspected first.
+      const gone = await first(statuses, 'the end of ada', ({ status }) => ['left', 'dead'].includes(status))
+      assert.deepEqual([gone.node.name, gone.status, program.errors()], ['ada', 'left', ''])
+    },
+  )
 }
 
 slow('the processes of the chat show the same lines, and a new one the earlier ones', async (t) => {
   const group = freshName()
   const start = async (name, initialHosts) => {
-    const started = example(t, 'chat.mjs', name, group, initialHosts)
-    const [line] = await within(`the chat ${name}`, once(started.lines, 'line'))
-    const [, address, url] = line.match(/^(\S+) answers at (http:\S+)$/)
-    const response = await fetch(`${url}/lines`)
+    const started = await service(t, 'chat.mjs', name, group, initialHosts)
+    const response = await fetch(`${started.url}/lines`)
     const shown = first(response.body, 'the line', (chunk) =>
       `${Buffer.from(chunk)}`.includes('"<b>hello</b>"'),
     )
-    return { ...started, address, url, shown }
+    return { ...started, shown }
   }
   const ada = await start('ada')
   const grace = await start('grace', ada.address)
@@ -116,21 +116,18 @@ slow('the processes of the chat show the same lines, and a new one the earlier o
   assert.equal(said.status, 204)
   const late = await start('late', ada.address)
   await Promise.all([ada, grace, late].map(({ shown }) => shown))
-  ada.stop('SIGTERM')
-  assert.deepEqual(await within('the end', ada.exit), [0, null], ada.errors())
+  await stop(ada)
 })
 
 slow('clients of two Socket.IO servers are in the same room', async (t) => {
   const [folder, group] = [withPackages(t), freshName()]
   const start = async (name, initialHosts) => {
-    const started = example(t, 'socketio_chat.mjs', name, group, initialHosts, folder)
-    const [line] = await within(`the chat ${name}`, once(started.lines, 'line'))
-    const [, address, url] = line.match(/^(\S+) answers at (http:\S+)$/)
-    const client = connect(url, { transports: ['websocket'] })
+    const started = await service(t, 'socketio_chat.mjs', name, group, initialHosts, folder)
+    const client = connect(started.url, { transports: ['websocket'] })
     t.after(() => client.close())
     await within('the connection', once(client, 'connect'))
     client.emit('join', 'lobby')
-    return { ...started, address, client }
+    return { ...started, client }
   }
   const ada = await start('ada')
   const grace = await start('grace', ada.address)
@@ -149,11 +146,9 @@ slow('clients of two Socket.IO servers are in the same room', async (t) => {
   for (const length of lengths) ada.client.emit('say', 'lobby', 'x'.repeat(length))
   assert.deepEqual(await within('all messages', heard), lengths)
 
-  grace.stop('SIGTERM')
-  assert.deepEqual(await within('the end', grace.exit), [0, null], grace.errors())
+  await stop(grace)
   assert.equal(await within('the answer of the rest', count()), 1)
-  ada.stop('SIGTERM')
-  assert.deepEqual(await within('the end', ada.exit), [0, null], ada.errors())
+  await stop(ada)
   assert.deepEqual([ada.errors(), grace.errors()], ['', ''])
 })
 

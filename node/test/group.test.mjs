@@ -4,12 +4,20 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
 
-import { Cluster } from 'seafoam'
-
-import { cluster, first, freshName, LONG, local, slow, until, within } from './helpers.mjs'
+import {
+  cluster,
+  first,
+  joined,
+  LONG,
+  nameOf,
+  newcomer,
+  slow,
+  testWithNode,
+  until,
+  within,
+} from './helpers.mjs'
 
 const timeoutMillis = LONG
-const nameOf = (node) => node.localNode().name
 
 /** The next `count` messages of a group. */
 async function messages(group, count) {
@@ -19,13 +27,6 @@ async function messages(group, count) {
     if (all.length === count) return all
   }
   throw new Error('the group ended')
-}
-
-async function joined(t, count, name, options) {
-  const nodes = await cluster(t, count)
-  const groups = nodes.map((node) => node.group(name, options))
-  await Promise.all(groups.map((group) => group.ready(count, { timeoutMillis })))
-  return [nodes, groups]
 }
 
 test('messages of any size arrive in order', async (t) => {
@@ -136,8 +137,7 @@ test('a newcomer has the state when it is ready, and work is divided', async (t)
   await within('the end of both', Promise.all(servers))
 })
 
-test('a member gets a number for each key of exclusive work', async (t) => {
-  const [before] = await cluster(t)
+testWithNode('a member gets a number for each key of exclusive work', async (before, t) => {
   const { address, port } = before.localNode()
   await before.close()
   const [one] = await cluster(t, 1, { lighthouses: [address], listenPort: port, leaderLeaseMillis: 500 })
@@ -151,25 +151,20 @@ test('a member gets a number for each key of exclusive work', async (t) => {
   assert.equal(group.fence('c'), null)
 })
 
-test('serve ends if a function closes the cluster', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('serve ends if a function closes the cluster', async (one) => {
   const group = one.group('jobs')
   group.share(['a'])
   await within('the end', group.serve({ work: () => one.close() }))
 })
 
 test('serve reports why the cluster closed itself', async (t) => {
-  const settings = local(freshName(), { name: 'taken' })
-  const one = await Cluster.start(settings)
-  const initialHosts = [one.localNode().address]
-  const other = await Cluster.start({ ...settings, initialHosts })
-  t.after(() => Promise.all([one.close(), other.close()]))
+  const [one] = await cluster(t, 1, { name: 'taken' })
+  const other = await newcomer(t, one, { name: 'taken' })
   const served = within('the end', other.group('jobs').serve({}))
   await assert.rejects(served, { code: 'closed', message: /conflict/ })
 })
 
-test('wrong recipients and contradicting options are refused', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('wrong recipients and contradicting options are refused', async (one) => {
   const group = one.group('chat')
   assert.throws(() => group.post('x', { to: 'ada' }), /to = "ada" is refused: it takes an array of names/)
   await assert.rejects(group.publish('x', { to: [7] }), /node = 7 is refused/)

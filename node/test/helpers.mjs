@@ -1,10 +1,12 @@
 // What the tests share. Every wait has a deadline; nothing sleeps.
 
+import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFileSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 
@@ -20,6 +22,18 @@ export const camel = (name) => name.replace(/_([a-z0-9])/g, (_, letter) => lette
 
 /** The addon's own object of a cluster, for its doors. */
 export const handleOf = (cluster) => cluster[Symbol.for('seafoam.native')]
+
+/** Makes so many broadcast events at a node, without the network. */
+export const publish = (node, count, bytes = 8) => native.benchPublish(handleOf(node), count, bytes)
+
+export const nameOf = (node) => node.localNode().name
+
+export const addressOf = (node) => node.localNode().address
+
+export const subscriptionsOf = (node) => node.stats().subscriptions
+
+/** The arguments with which a program joins the cluster of a node. */
+export const seedOf = (node) => [node.get('clusterName'), addressOf(node)]
 
 let clusters = 0
 /** A cluster name that no other test uses. */
@@ -43,11 +57,34 @@ export async function cluster(test, count = 1, more = {}) {
   const nodes = []
   test.after(() => Promise.all(nodes.map((node) => node.close())))
   for (let index = 0; index < count; index += 1) {
-    const initialHosts = nodes.map((node) => node.localNode().address)
+    const initialHosts = nodes.map(addressOf)
     nodes.push(await Cluster.start(local(name, { initialHosts, ...more })))
   }
   await Promise.all(nodes.map((node) => node.ready({ minMembers: count, timeoutMillis: LONG })))
   return nodes
+}
+
+/** Declares a test whose body gets a node that is alone, and the context of the test. */
+export const testWithNode = (name, body) => test(name, async (t) => body((await cluster(t))[0], t))
+
+/** Declares a test whose body gets two nodes that know each other, and the context of the test. */
+export const testWithPair = (name, body) => test(name, async (t) => body(...(await cluster(t, 2)), t))
+
+/** Starts one more node, which joins `seed` and is closed when the test ends. */
+export async function newcomer(test, seed, more = {}) {
+  const node = await Cluster.start(
+    local(seed.get('clusterName'), { initialHosts: [addressOf(seed)], ...more }),
+  )
+  test.after(() => node.close())
+  return node
+}
+
+/** Starts `count` nodes that are in one group. Resolves to the nodes and their groups. */
+export async function joined(test, count, name) {
+  const nodes = await cluster(test, count)
+  const groups = nodes.map((node) => node.group(name))
+  await Promise.all(groups.map((group) => group.ready(count, { timeoutMillis: LONG })))
+  return [nodes, groups]
 }
 
 /** The promise, or a failure that says what did not come in time. */
@@ -129,19 +166,19 @@ export async function program(name, args = [], { timeoutMillis = LONG, flags = [
   const child = spawn(process.execPath, [...flags, path, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
   })
-  let out = ''
-  let err = ''
-  child.stdout.setEncoding('utf8').on('data', (text) => {
-    out += text
-  })
-  child.stderr.setEncoding('utf8').on('data', (text) => {
-    err += text
-  })
+  const output = Promise.all([text(child.stdout), text(child.stderr)])
   const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMillis)
-  const started = performance.now()
   const [code, signal] = await once(child, 'close')
   clearTimeout(timer)
-  return { code, signal, out, err, millis: performance.now() - started }
+  const [out, err] = await output
+  return { code, signal, out, err }
+}
+
+/** Runs a program that must succeed without writing to standard error; resolves to its output. */
+export async function outputOf(name, args, options) {
+  const { code, out, err } = await program(name, args, options)
+  assert.deepEqual([code, err], [0, ''])
+  return out
 }
 
 /** Processor time of this thread where the system tells it, else the wall clock; milliseconds. */

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Cluster, SeafoamError } from 'seafoam'
 
-import { cluster, freshName, LONG, local, retried, SAFETY, within } from './helpers.mjs'
+import { addressOf, cluster, freshName, local, retried, SAFETY, until, within } from './helpers.mjs'
 
 // Nobody listens at these ports: the nodes find each other by their seed.
 const names = ['a', 'b', 'c']
@@ -20,7 +20,7 @@ async function voters(t, count) {
   const nodes = []
   t.after(() => Promise.all(nodes.map((node) => node.close())))
   for (const own of names.slice(0, count)) {
-    const initialHosts = nodes.slice(0, 1).map((node) => node.localNode().address)
+    const initialHosts = nodes.slice(0, 1).map(addressOf)
     nodes.push(
       await Cluster.start(
         local(name, { name: own, lighthouses, initialHosts, leaderLeaseMillis: LEASE_MILLIS }),
@@ -40,13 +40,9 @@ async function ended({ signal, term, ...tenure }) {
 
 /** Whoever comes to lead first. */
 async function leads(nodes) {
-  const begin = Date.now()
-  for (;;) {
-    const leader = nodes.find((node) => node.isLeader())
-    if (leader) return leader
-    assert.ok(Date.now() - begin < LONG, 'nobody leads')
-    await new Promise((resolve) => setImmediate(resolve))
-  }
+  let leader
+  await until('a leader', () => (leader = nodes.find((node) => node.isLeader())))
+  return leader
 }
 
 retried('the loop runs once for each tenure, and resigns after each iteration', async (t) => {

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
-import { test } from 'node:test'
 
 import { Cluster } from 'seafoam'
 
@@ -11,17 +10,17 @@ import {
   cluster,
   first,
   freshName,
-  handleOf,
   LONG,
   local,
-  native,
+  newcomer,
   program,
+  publish,
   retried,
   slow,
+  testWithNode,
   within,
 } from './helpers.mjs'
 
-const publish = (node, count, bytes = 64) => native.benchPublish(handleOf(node), count, bytes)
 const threads = () => readdirSync('/proc/self/task').length
 const residentBytes = () => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[1]) * 4096
 
@@ -64,8 +63,7 @@ slow(
   retried,
 )
 
-test('closing while readers and waits are open ends each of them', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('closing while readers and waits are open ends each of them', async (one) => {
   const streams = [one.events(), one.events({ kinds: ['status'] })]
   const reads = streams.flatMap((stream) => [stream.next(), stream.next()])
   const waits = [one.ready(9), one.pingNode('127.0.0.1:1')]
@@ -81,12 +79,12 @@ async function readAll(node, stream, events) {
   const burst = 256
   const start = busyMillis()
   let read = 0
-  publish(node, burst)
+  publish(node, burst, 64)
   for await (const event of stream) {
     assert.equal(event.type, 'broadcast')
     read += 1
     if (read === events) break
-    if (read % burst === 0) publish(node, Math.min(burst, events - read))
+    if (read % burst === 0) publish(node, Math.min(burst, events - read), 64)
   }
   return busyMillis() - start
 }
@@ -111,10 +109,7 @@ slow('a reader that ignores 100,000 events delays no other reader', async (t) =>
   assert.ok(ratio < 2.5, `beside a sleeping reader it takes ${ratio.toFixed(2)} times as long`)
 
   // The clock of the engine was not held up either: a ping is answered.
-  const three = await Cluster.start(
-    local(one.get('clusterName'), { initialHosts: [one.localNode().address] }),
-  )
-  t.after(() => three.close())
+  const three = await newcomer(t, one)
   await three.ready(2)
   await three.pingNode(one.localNode()) // for which it has two seconds
 
@@ -130,8 +125,7 @@ slow('a reader that ignores 100,000 events delays no other reader', async (t) =>
   assert.equal(seen.status.get(name), 'left')
 })
 
-test('a subscription that waits costs less than 128 KiB', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a subscription that waits costs less than 128 KiB', async (one) => {
   const open = (count) => Array.from({ length: count }, () => one.events())
   const warm = open(50)
   const before = residentBytes()

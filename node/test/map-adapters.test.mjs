@@ -9,7 +9,7 @@ import { RateLimitStore } from 'seafoam/express-rate-limit'
 import { KeyvStore } from 'seafoam/keyv'
 import { ThrottlerStore } from 'seafoam/nestjs-throttler'
 
-import { cluster, LONG, until } from './helpers.mjs'
+import { cluster, LONG, testWithNode, until } from './helpers.mjs'
 
 const HOUR = 3_600_000
 const PATIENT = { suspicionFloorMillis: LONG }
@@ -32,8 +32,7 @@ async function logged(text, action) {
   return lines.filter((line) => line.includes(text))
 }
 
-test('load outlasts an unavailable map, unlike ready, but not a wrong option', async (t) => {
-  const [node] = await cluster(t)
+testWithNode('load outlasts an unavailable map, unlike ready, but not a wrong option', async (node) => {
   const stores = [KeyvStore, RateLimitStore, ThrottlerStore].map(
     (Store) => new Store({ cluster: node, copy: false }),
   )
@@ -43,8 +42,7 @@ test('load outlasts an unavailable map, unlike ready, but not a wrong option', a
   await assert.rejects(new KeyvStore({ cluster: node, leaseMillis: 1 }).load(), { code: 'invalid_config' })
 })
 
-test('an oversized value leaves a miss, and fails only without evict', async (t) => {
-  const [node] = await cluster(t)
+testWithNode('an oversized value leaves a miss, and fails only without evict', async (node) => {
   const [plain, cache] = [keyvStore(node), new KeyvStore({ cluster: node, name: 'cache', evict: true })]
   const large = 'x'.repeat(2 ** 20 + 1)
   for (const store of [plain, cache]) await store.set('a', 'old')
@@ -53,8 +51,7 @@ test('an oversized value leaves a miss, and fails only without evict', async (t)
   assert.deepEqual([await plain.get('a'), await cache.get('a'), lines.length], [undefined, undefined, 1])
 })
 
-test('a full cache keeps what is read', async (t) => {
-  const [node] = await cluster(t)
+testWithNode('a full cache keeps what is read', async (node) => {
   const cache = new KeyvStore({ cluster: node, evict: true, maxBytes: 2 ** 16, timeoutMillis: LONG })
   for (let number = 0; number < 200; number++) {
     await cache.set(`${number}`, 'x'.repeat(1000))
@@ -72,8 +69,7 @@ test('Keyv 6 can store any key, and clear its namespace through the iterator', a
   assert.equal((await store.getMany(keys)).join(''), '0')
 })
 
-test('only limiters with the same default prefix cause a warning', async (t) => {
-  const [node] = await cluster(t)
+testWithNode('only limiters with the same default prefix cause a warning', async (node) => {
   const lines = await logged('share their counts', async () => {
     for (const options of [{}, {}, { name: 'other' }, { prefix: 'a' }, { prefix: 'a' }]) {
       const store = new RateLimitStore({ cluster: node, ...options })
@@ -84,8 +80,7 @@ test('only limiters with the same default prefix cause a warning', async (t) => 
   assert.equal(lines.length, 1)
 })
 
-test('a limiter hashes keys as version 0.3.0 does', async (t) => {
-  const [node] = await cluster(t)
+testWithNode('a limiter hashes keys as version 0.3.0 does', async (node) => {
   await limitStore(node, 5).increment('\0')
   const hash = createHash('sha256').update(`5/${HOUR}:\0`, 'utf16le').digest('hex')
   assert.ok(await node.map('express-rate-limit').get(`5/${HOUR}:sha256:${hash}`))
@@ -136,8 +131,7 @@ test('a throttler admits its limit across members, and blocks for the given time
   await until('the end of the block', async () => (await burst('short', 1)).some((hit) => !hit.isBlocked))
 })
 
-test('each call rejects while the map is unavailable', async (t) => {
-  const [node] = await cluster(t)
+testWithNode('each call rejects while the map is unavailable', async (node) => {
   const [values, limits] = [keyvStore(node), limitStore(node, 1)]
   await values.ready()
   await node.close()

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 
 import seafoam, * as exported from 'seafoam'
 
-import { camel, cluster, handleOf, manifest, native } from './helpers.mjs'
+import { camel, cluster, handleOf, manifest, nameOf, native, publish, testWithNode } from './helpers.mjs'
 
 const { Batch, Block } = (await import('../lib/decode.js')).default
 const { configKeys, statNames } = (await import('../lib/tables.js')).default
@@ -27,6 +27,8 @@ function body(head) {
 
 /** Names of the members of an interface, in order. */
 const members = (head) => [...body(head).matchAll(/^ {2}(?:readonly )?(\w+)\??: /gm)].map((match) => match[1])
+const namesOf = (rows) => rows.map((row) => camel(row.name))
+
 const sorted = (names) => [...names].sort()
 
 const vocabularies = {
@@ -93,10 +95,7 @@ test('constants and version', () => {
 })
 
 test('configuration keys with what they take', () => {
-  assert.deepEqual(
-    [...configKeys.keys()],
-    manifest.config_keys.map((row) => camel(row.name)),
-  )
+  assert.deepEqual([...configKeys.keys()], namesOf(manifest.config_keys))
   for (const row of manifest.config_keys) {
     for (const [column, value] of Object.entries(configKeys.get(camel(row.name)))) {
       assert.deepEqual(value, row[column], `${row.name}.${column}`)
@@ -140,24 +139,21 @@ test('every call, here and in the declarations', () => {
   }
 })
 
-test('every call of the keyring, here and in the declarations', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('every call of the keyring, here and in the declarations', async (one) => {
   const keyring = one.keyring()
   // `use` is no reserved word here.
   const calls = manifest.keyring_calls.map(({ name }) => (name === 'use_key' ? 'use' : camel(name)))
   const made = Object.getOwnPropertyNames(Object.getPrototypeOf(keyring))
   assert.deepEqual(sorted(made.filter((name) => name !== 'constructor')), sorted(calls))
   for (const call of calls) assert.match(body('export interface Keyring {'), new RegExp(`^  ${call}\\(`, 'm'))
-  const fields = (rows) => rows.map((row) => camel(row.name))
-  assert.deepEqual(members('export interface KeyInfo {'), fields(manifest.key_info_fields))
-  assert.deepEqual(members('export interface MemberKeys {'), fields(manifest.member_keys_fields))
+  assert.deepEqual(members('export interface KeyInfo {'), namesOf(manifest.key_info_fields))
+  assert.deepEqual(members('export interface MemberKeys {'), namesOf(manifest.member_keys_fields))
 })
 
-test('every call of a group, here and in the declarations', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('every call of a group, here and in the declarations', async (one) => {
   const group = one.group('parity')
   const ofLanguage = ['constructor', 'serve']
-  const calls = manifest.group_calls.map(({ name }) => camel(name))
+  const calls = namesOf(manifest.group_calls)
   const made = Object.getOwnPropertyNames(Object.getPrototypeOf(group))
   assert.deepEqual(sorted(made.filter((name) => !ofLanguage.includes(name))), sorted(calls))
   for (const { name, waits } of manifest.group_calls) {
@@ -169,8 +165,7 @@ test('every call of a group, here and in the declarations', async (t) => {
   }
 })
 
-test('every call of a map, here and in the declarations', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('every call of a map, here and in the declarations', async (one) => {
   const made = Object.getOwnPropertyNames(Object.getPrototypeOf(one.map('parity')))
   const calls = made.filter((name) => !['constructor', 'name', 'watch'].includes(name))
   assert.deepEqual(sorted(calls), sorted(manifest.map_calls.map(({ name }) => name)))
@@ -180,8 +175,7 @@ test('every call of a map, here and in the declarations', async (t) => {
   }
 })
 
-test('every call of a job takes the option job', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('every call of a job takes the option job', async (one) => {
   for (const { name } of manifest.job_calls) {
     const refused = { code: 'invalid_config', message: /two words/ }
     assert.throws(() => one[camel(name)]({ job: 'two words' }), refused, name)
@@ -194,7 +188,7 @@ test('no call but those of the manifest and of the language', () => {
     ...['constructor', 'on', 'once', 'off', 'addListener', 'removeListener'],
     ...['ref', 'unref'],
   ]
-  const known = [...manifest.cluster_calls, ...manifest.setters].map((row) => camel(row.name))
+  const known = namesOf([...manifest.cluster_calls, ...manifest.setters])
   const names = Object.getOwnPropertyNames(seafoam.Cluster.prototype)
   assert.deepEqual(
     names.filter((name) => !known.includes(name) && !ofLanguage.includes(name)),
@@ -212,10 +206,7 @@ test('both module systems export the same', async () => {
 })
 
 test('statistics', () => {
-  assert.deepEqual(
-    statNames,
-    manifest.stats.map((row) => camel(row.name)),
-  )
+  assert.deepEqual(statNames, namesOf(manifest.stats))
 })
 
 test('fields of snapshots are declared', () => {
@@ -228,10 +219,7 @@ test('fields of snapshots are declared', () => {
     ['export interface Joined {', 'joined_fields'],
     ['export interface JoinFailure {', 'join_failure_fields'],
   ]) {
-    assert.deepEqual(
-      members(head),
-      manifest[list].map((row) => camel(row.name)),
-    )
+    assert.deepEqual(members(head), namesOf(manifest[list]))
   }
 })
 
@@ -246,7 +234,7 @@ test('fields of events are declared', () => {
       continue
     }
     const head = `export interface ${name[0].toUpperCase()}${camel(name).slice(1)}Event {`
-    assert.deepEqual(members(head), ['type', ...fields.map((field) => camel(field.name))])
+    assert.deepEqual(members(head), ['type', ...namesOf(fields)])
     assert.match(body(head), new RegExp(`readonly type: '${name}'`))
   }
 })
@@ -256,6 +244,8 @@ function isOf(shape, value) {
   const vocabulary = vocabularies[shape]
   if (vocabulary) return manifest[vocabulary].some((row) => row.name === value)
   if (shape.endsWith(' or none') && value === null) return true
+  if (shape.startsWith('list of '))
+    return Array.isArray(value) && value.every((item) => isOf(shape.replace('list of ', ''), item))
   switch (shape.replace(' or none', '')) {
     case 'text':
       return typeof value === 'string'
@@ -272,14 +262,6 @@ function isOf(shape, value) {
       return Number.isSafeInteger(value) && value >= 0
     case 'Node':
       return Object.isFrozen(value) && typeof value.name === 'string'
-    case 'list of Node':
-      return Array.isArray(value) && value.every((item) => isOf('Node', item))
-    case 'list of text':
-      return Array.isArray(value) && value.every((item) => typeof item === 'string')
-    case 'list of u64':
-      return Array.isArray(value) && value.every((item) => isOf('u64', item))
-    case 'list of Hint':
-      return Array.isArray(value) && value.every((item) => isOf('Hint', item))
     case 'map of text to text':
       return typeof value === 'object' && Object.values(value).every((item) => typeof item === 'string')
   }
@@ -287,11 +269,7 @@ function isOf(shape, value) {
 }
 
 function assertFields(value, fields, what) {
-  assert.deepEqual(
-    Object.keys(value),
-    fields.map((field) => camel(field.name)),
-    what,
-  )
+  assert.deepEqual(Object.keys(value), namesOf(fields), what)
   for (const { name, shape } of fields) {
     assert.ok(
       isOf(shape, value[camel(name)]),
@@ -300,8 +278,7 @@ function assertFields(value, fields, what) {
   }
 }
 
-test('an event of each kind arrives with all fields', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('an event of each kind arrives with all fields', async (one) => {
   const batch = new Batch(new Block(native.sampleEvents(handleOf(one))))
   for (const { name, fields } of manifest.event_kinds) {
     const { type, ...event } = batch.next()
@@ -311,8 +288,7 @@ test('an event of each kind arrives with all fields', async (t) => {
   assert.equal(batch.left, 0)
 })
 
-test('a batch reuses the node of an earlier one only if they are equal', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a batch reuses the node of an earlier one only if they are equal', async (one) => {
   one.setTag('role', 'api')
   const sample = native.sampleEvents(handleOf(one))
   const alone = (buffer) => new Batch(new Block(buffer))
@@ -334,8 +310,7 @@ test('a batch reuses the node of an earlier one only if they are equal', async (
   }
 })
 
-test('the values of the sample events', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('the values of the sample events', async (one) => {
   const batch = new Batch(new Block(native.sampleEvents(handleOf(one))))
   const events = Object.fromEntries(
     manifest.event_kinds.map(() => batch.next()).map((event) => [event.type, event]),
@@ -369,25 +344,20 @@ test('the values of the sample events', async (t) => {
   assert.match(events.closed.error, /internal.*sample/)
 })
 
-test('snapshots carry every field', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('snapshots carry every field', async (one) => {
   assertFields(one.localNode(), manifest.node_fields, 'node')
   assertFields(one.validity(), manifest.validity_fields, 'validity')
   assertFields(one.why(one.localNode()), manifest.why_fields, 'why')
   assertFields(await one.broadcastWithReceipt('x'), manifest.receipt_fields, 'receipt')
-  assert.deepEqual(
-    Object.keys(one.stats()),
-    manifest.stats.map((row) => camel(row.name)),
-  )
+  assert.deepEqual(Object.keys(one.stats()), namesOf(manifest.stats))
 })
 
-test('every configuration value can be read', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('every configuration value can be read', async (one) => {
   for (const key of configKeys.keys()) assert.notEqual(one.get(key), undefined, key)
   assert.equal(one.get('listenIp'), '127.0.0.1')
   assert.equal(one.get('multicastEnabled'), false)
   assert.equal(one.get('eventCapacity'), 1024)
-  assert.equal(one.get('name'), one.localNode().name)
+  assert.equal(one.get('name'), nameOf(one))
   assert.equal(one.get('stateDir'), null)
   assert.deepEqual(one.get('initialHosts'), [])
   assert.deepEqual(one.get('tags'), {})
@@ -398,7 +368,7 @@ test('IPv6 addresses are written as the engine writes them', async (t) => {
   const { ip, port, address } = one.localNode()
   assert.deepEqual([ip, address], ['::1', `[::1]:${port}`])
   const events = one.events({ kinds: ['broadcast'] })
-  native.benchPublish(handleOf(one), 1, 1)
+  publish(one, 1, 1)
   const { value } = await events.next()
   assert.equal(value.label, `[::1]:${port}:0`)
   await events.return()

@@ -6,11 +6,26 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { test } from 'node:test'
 import { Worker } from 'node:worker_threads'
 
-import { cluster, first as firstOf, LONG, local, program, SLOW, slow, turns, within } from './helpers.mjs'
+import {
+  addressOf,
+  cluster,
+  first as firstOf,
+  LONG,
+  local,
+  nameOf,
+  outputOf,
+  program,
+  SLOW,
+  slow,
+  testWithNode,
+  testWithPair,
+  turns,
+  until,
+  within,
+} from './helpers.mjs'
 
 test('an idle cluster does not keep the process alive', async () => {
-  const { code, signal, out, err } = await program('idle.mjs')
-  assert.deepEqual([code, signal, out, err], [0, null, 'nothing kept it\n', ''])
+  assert.equal(await outputOf('idle.mjs'), 'nothing kept it\n')
 })
 
 for (const [end, output] of [
@@ -19,8 +34,7 @@ for (const [end, output] of [
   ['itself', 'heard closed\nafter itself\n'],
 ]) {
   test(`a cluster with ref keeps the process alive, until ${end}`, async () => {
-    const { code, signal, out, err } = await program('stays.mjs', [end])
-    assert.deepEqual([code, signal, out, err], [0, null, output, ''])
+    assert.equal(await outputOf('stays.mjs', [end]), output)
   })
 }
 
@@ -31,8 +45,7 @@ for (const [what, output] of [
   ['serve', 'stopped\n'],
 ]) {
   test(`a wait for ${what} keeps the process alive until it ends`, async () => {
-    const { code, signal, out, err } = await program('waits.mjs', [what])
-    assert.deepEqual([code, signal, out, err], [0, null, output, ''])
+    assert.equal(await outputOf('waits.mjs', [what]), output)
   })
 }
 
@@ -66,52 +79,38 @@ test('a process can end in any way during a flood of events', async () => {
 })
 
 test('a callback can be installed while events come faster than they are read', async () => {
-  const { code, signal, out, err } = await program('pours.mjs')
-  assert.deepEqual([code, signal, out, err], [0, null, 'called\n', ''])
+  assert.equal(await outputOf('pours.mjs'), 'called\n')
 })
 
 test('an unreferenced subscription is collected, unless a reader waits for it', async () => {
-  const { code, out, err } = await program('collect.mjs', [], { flags: ['--expose-gc'] })
-  assert.deepEqual([code, out, err], [0, '40 opened, 20 left\n', ''])
+  assert.equal(await outputOf('collect.mjs', [], { flags: ['--expose-gc'] }), '40 opened, 20 left\n')
 })
 
 test('queued lines reach the logger at exit', async () => {
-  const { code, out, err } = await program('logs.mjs')
-  assert.deepEqual([code, out, err], [0, 'info: line 0\ninfo: line 1\ninfo: line 2\n', ''])
+  assert.equal(await outputOf('logs.mjs'), 'info: line 0\ninfo: line 1\ninfo: line 2\n')
 })
 
 /** A worker, and what it said so far. */
 class Member {
   #messages = []
-  #arrived = () => {}
 
   constructor(workerData) {
     this.worker = new Worker(new URL('programs/worker.mjs', import.meta.url), { workerData })
     this.exit = once(this.worker, 'exit')
-    this.worker.on('message', (message) => {
-      this.#messages.push(message)
-      this.#arrived()
-    })
+    this.worker.on('message', (message) => this.#messages.push(message))
   }
 
   /** The first message that has this key, also one that came before. */
   async said(key) {
-    const search = async () => {
-      for (;;) {
-        const found = this.#messages.find((message) => key in message)
-        if (found) return found
-        await new Promise((resolve) => {
-          this.#arrived = resolve
-        })
-      }
-    }
-    return within(`the message ${key}`, search())
+    const find = () => this.#messages.find((message) => key in message)
+    await until(`the message ${key}`, find)
+    return find()
   }
 }
 
 /** Starts workers with nodes of their own, which join the given ones; resolves when all listen. */
 async function members(t, nodes, count, floods) {
-  const initialHosts = nodes.map((node) => node.localNode().address)
+  const initialHosts = nodes.map(addressOf)
   const config = local(nodes[0].get('clusterName'), { initialHosts })
   const all = Array.from(
     { length: count },
@@ -122,21 +121,19 @@ async function members(t, nodes, count, floods) {
   return all
 }
 
-test('worker threads have nodes of their own', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('worker threads have nodes of their own', async (one, t) => {
   const all = await members(t, [one], 3, false)
   const names = await Promise.all(all.map((member) => member.said('ready')))
   assert.equal(new Set(names.map(({ ready }) => ready)).size, 3)
   one.broadcast('to the workers')
   for (const member of all) {
-    assert.deepEqual(await member.said('heard'), { heard: 'to the workers', from: one.localNode().name })
+    assert.deepEqual(await member.said('heard'), { heard: 'to the workers', from: nameOf(one) })
   }
   // They reach their end with a cluster open, which does not keep them.
   for (const member of all) assert.deepEqual(await within('the end of a worker', member.exit), [0])
 })
 
-test('terminating a worker during a flood does not affect other nodes', async (t) => {
-  const [one, two] = await cluster(t, 2)
+testWithPair('terminating a worker during a flood does not affect other nodes', async (one, two, t) => {
   const [first, ...others] = await members(t, [one, two], 3, true)
   one.broadcast('begin')
   for (const member of [first, ...others]) await member.said('flooded')

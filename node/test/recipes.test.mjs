@@ -9,7 +9,7 @@ import { describe, test } from 'node:test'
 import { WebSocket } from 'ws'
 
 import { example, withPackages } from './examples.mjs'
-import { cluster, slow, until, within } from './helpers.mjs'
+import { cluster, seedOf, slow, until, within } from './helpers.mjs'
 
 /** Starts an example twice, and waits for the first line of each. */
 async function twice(t, file) {
@@ -18,9 +18,7 @@ async function twice(t, file) {
     await cluster(t, 1, { heartbeatMillis: 500, clusterName: 'shop' }),
   ]
   const start = async (name) => {
-    const started = example(t, file, name, seed.get('clusterName'), seed.localNode().address, folder, [
-      folder,
-    ])
+    const started = example(t, file, name, ...seedOf(seed), folder, [folder])
     const printed = []
     started.lines.on('line', (line) => printed.push(line))
     await until(`the start of ${name}`, () => printed.length > 0 || started.errors())

@@ -2,12 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { test } from 'node:test'
 
-import { cluster } from './helpers.mjs'
+import { nameOf, testWithNode } from './helpers.mjs'
 
-test('a task rejects with the error of its function, and ends with its signal', async (t) => {
-  const [one] = await cluster(t, 1)
+testWithNode('a task rejects with the error of its function, and ends with its signal', async (one) => {
   await assert.rejects(
     one.runTask('report', null, () => Promise.reject(new Error('intended'))),
     /intended/,
@@ -21,10 +19,9 @@ test('a task rejects with the error of its function, and ends with its signal', 
   })
 })
 
-test('a lock has a signal that ends with it', async (t) => {
-  const [one] = await cluster(t, 1)
+testWithNode('a lock has a signal that ends with it', async (one) => {
   const lock = await one.tryLock('migrate')
-  assert.equal((await one.tryLock('migrate')).holder, one.localNode().name)
+  assert.equal((await one.tryLock('migrate')).holder, nameOf(one))
   const ended = once(lock.signal, 'abort')
   await lock.release()
   await lock.release()
@@ -32,8 +29,7 @@ test('a lock has a signal that ends with it', async (t) => {
   assert.deepEqual([lock.acquired, lock.isHeld()], [true, false])
 })
 
-test('the function of a leader is retried, and stops with the signal', async (t) => {
-  const [one] = await cluster(t, 1)
+testWithNode('the function of a leader is retried, and stops with the signal', async (one) => {
   assert.throws(() => one.runAsLeader(assert.fail, { job: 'two words' }), { code: 'invalid_config' })
   const stop = new AbortController()
   const attempts = []
@@ -47,8 +43,7 @@ test('the function of a leader is retried, and stops with the signal', async (t)
   assert.deepEqual([attempts, one.isLeader({ job: 'mailer' })], [[1, 2], false])
 })
 
-test('lock passes on results and errors, and its signal ends the wait and the work', async (t) => {
-  const [one] = await cluster(t, 1)
+testWithNode('lock passes on results and errors, and its signal ends the wait and the work', async (one) => {
   assert.equal(await one.lock('migrate', () => 7), 7)
   const stop = new AbortController()
   const work = async ({ signal, isHeld }) => {

@@ -5,28 +5,12 @@ import { once } from 'node:events'
 import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 
-import { cluster, LONG, within } from './helpers.mjs'
+import { joined, LONG, nameOf, until, within } from './helpers.mjs'
 
 const timeoutMillis = LONG
-const nameOf = (node) => node.localNode().name
-
-async function joined(t, name) {
-  const nodes = await cluster(t, 2)
-  const groups = nodes.map((node) => node.group(name))
-  await Promise.all(groups.map((group) => group.ready(2, { timeoutMillis })))
-  return [...nodes, ...groups]
-}
-
-async function until(what, condition) {
-  const late = Date.now() + LONG
-  while (!condition()) {
-    assert.ok(Date.now() < late, what)
-    await pause(5)
-  }
-}
 
 test('a failed handler loses only its event', async (t) => {
-  const [, two, sender, receiver] = await joined(t, 'chat')
+  const [[, two], [sender, receiver]] = await joined(t, 2, 'chat')
   const seen = []
   const served = receiver.serve({
     message: async (_, bytes) => {
@@ -45,7 +29,7 @@ test('a failed handler loses only its event', async (t) => {
 })
 
 test('with stopOnError, an exception rejects serve, and the process leaves the group', async (t) => {
-  const [, , sender, receiver] = await joined(t, 'chat')
+  const [, [sender, receiver]] = await joined(t, 2, 'chat')
   await sender.publish('another')
   const message = (_, bytes) => assert.equal(bytes.toString(), 'expected')
   const served = receiver.serve({ message }, { stopOnError: true })
@@ -54,7 +38,7 @@ test('with stopOnError, an exception rejects serve, and the process leaves the g
 })
 
 test('two members that ask each other in their functions do not wait for each other', async (t) => {
-  const [one, two, ...groups] = await joined(t, 'both')
+  const [[one, two], groups] = await joined(t, 2, 'both')
   const done = []
   const names = [nameOf(two), nameOf(one)]
   const served = groups.map((group, index) =>
@@ -74,7 +58,7 @@ test('two members that ask each other in their functions do not wait for each ot
 })
 
 test('a request sees what an earlier message did, and messages keep their order', async (t) => {
-  const [, two, sender, receiver] = await joined(t, 'order')
+  const [[, two], [sender, receiver]] = await joined(t, 2, 'order')
   const seen = []
   const first = new EventTarget()
   const message = async (_, bytes) => {
@@ -99,7 +83,7 @@ test('a request sees what an earlier message did, and messages keep their order'
 })
 
 test('after an abort, serve finishes what has arrived and rejects', async (t) => {
-  const [, , sender, receiver] = await joined(t, 'end')
+  const [, [sender, receiver]] = await joined(t, 2, 'end')
   const handled = []
   const gate = new EventTarget()
   const stop = new AbortController()
@@ -119,7 +103,7 @@ test('after an abort, serve finishes what has arrived and rejects', async (t) =>
 })
 
 test('publish and send take a timeout, and post returns at once', async (t) => {
-  const [, two, sender, receiver] = await joined(t, 'limits')
+  const [[, two], [sender, receiver]] = await joined(t, 2, 'limits')
   const seen = []
   const served = receiver.serve({ message: (_, bytes) => seen.push(bytes.toString()) })
   assert.equal((await sender.publish('a', { timeoutMillis })).confirmed.length, 1)
@@ -140,7 +124,7 @@ for (const [kind, work, overtakes] of [
   ['await', () => pause(6), true],
 ]) {
   test(`a request ${overtakes ? 'overtakes' : 'waits for'} a series of slow handlers that ${kind}`, async (t) => {
-    const [, two, sender, receiver] = await joined(t, 'chat')
+    const [[, two], [sender, receiver]] = await joined(t, 2, 'chat')
     let begun = 0
     receiver.serve({ message: () => work(begun++), request: () => String(begun) })
     for (let count = 0; count < 100; count += 1) sender.post('')

@@ -6,7 +6,7 @@ import { describe, test } from 'node:test'
 
 import { generateKey, shared } from 'seafoam'
 
-import { cluster, first, freshName, LONG, local, program } from './helpers.mjs'
+import { cluster, first, freshName, LONG, local, program, seedOf } from './helpers.mjs'
 
 test('all callers get one cluster, unless their settings contradict it', async (t) => {
   const config = local(freshName(), { keys: [generateKey()], tags: { a: '1', b: '2' } })
@@ -56,11 +56,7 @@ describe('at the end of the process', { concurrency: true }, () => {
       const gone = first(one.events({ kinds: 'status' }), 'the end', ({ status }) =>
         ['left', 'dead'].includes(status),
       )
-      const { code, err } = await program('shared.mjs', [
-        way,
-        one.get('clusterName'),
-        one.localNode().address,
-      ])
+      const { code, err } = await program('shared.mjs', [way, ...seedOf(one)])
       assert.deepEqual([code, err], [exitCode, ''])
       assert.deepEqual([(await message).bytes.length, (await gone).status], [1 << 20, 'left'])
     })

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 
 import { Cluster } from 'seafoam'
 
-import { cluster, freshName, LONG, local, within } from './helpers.mjs'
+import { cluster, freshName, LONG, local, testWithNode, within } from './helpers.mjs'
 
 const SILENT = '127.0.0.1:1' // nobody answers there: a wait for it ends by its signal or its deadline
 
@@ -34,8 +34,7 @@ const answered = {
 }
 
 for (const [name, call] of Object.entries(answered)) {
-  test(`${name} that completes removes its listener from the signal`, async (t) => {
-    const [one] = await cluster(t)
+  testWithNode(`${name} that completes removes its listener from the signal`, async (one) => {
     const controller = new AbortController()
     await call(one, controller.signal)
     assert.equal(getEventListeners(controller.signal, 'abort').length, 0)
@@ -54,14 +53,12 @@ const all = {
 }
 
 for (const [name, call] of Object.entries(all)) {
-  test(`${name} with a signal that is aborted already does nothing`, async (t) => {
-    const [one] = await cluster(t)
+  testWithNode(`${name} with a signal that is aborted already does nothing`, async (one) => {
     await assert.rejects(call(one, AbortSignal.abort('no')), (reason) => reason === 'no')
     assert.deepEqual(one.localNode().status, 'alive')
   })
 
-  test(`${name} refuses an invalid signal`, async (t) => {
-    const [one] = await cluster(t)
+  testWithNode(`${name} refuses an invalid signal`, async (one) => {
     await assert.rejects(call(one, 7), {
       code: 'invalid_config',
       message: 'signal = 7 is refused: it takes an AbortSignal',
@@ -90,8 +87,7 @@ test('a start that is aborted leaves no cluster open: its port is free again', a
   }
 })
 
-test('a deadline of the platform works as a signal', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('a deadline of the platform works as a signal', async (one) => {
   await assert.rejects(one.ready({ minMembers: 2, signal: AbortSignal.timeout(20) }), {
     name: 'TimeoutError',
   })

@@ -12,7 +12,18 @@ import { io as connect } from 'socket.io-client'
 
 import { decode, encode } from '../lib/envelope.js'
 import { Membership } from '../lib/membership.js'
-import { cluster, freshName, LONG, program, until, within } from './helpers.mjs'
+import {
+  cluster,
+  freshName,
+  LONG,
+  newcomer,
+  program,
+  seedOf,
+  testWithNode,
+  testWithPair,
+  until,
+  within,
+} from './helpers.mjs'
 import { clientOfEach, next, talk } from './workers.mjs'
 
 /** Starts servers in this process, each with one client, and waits until they know each other. */
@@ -154,8 +165,7 @@ describe('rooms', { concurrency: true }, () => {
     assert.deepEqual(await last, ['bye'])
   })
 
-  test('get the events of an emitter, whose dates reach the parser', async (t) => {
-    const [one, two] = await cluster(t, 2)
+  testWithPair('get the events of an emitter, whose dates reach the parser', async (one, two, t) => {
     const [server] = await routed(t, 1, [one])
     const [{ io, client }, emitter, outgoing] = [server, createEmitter(two), []]
     await until('the emitter', async () => (await io.of('/').adapter.serverCount()) === 2)
@@ -183,16 +193,12 @@ describe('rooms', { concurrency: true }, () => {
     const [server] = await routed(t, 1)
     await socketOf(server).join('room')
     const heard = next(server.client, 'done')
-    const { code, err } = await program('emitter.mjs', [
-      server.node.get('clusterName'),
-      server.node.localNode().address,
-    ])
+    const { code, err } = await program('emitter.mjs', [...seedOf(server.node)])
     assert.deepEqual([code, err, (await heard)[0].length], [0, '', 4 << 20])
   })
 })
 
-test('several servers can run in one process', async (t) => {
-  const [one, two] = await cluster(t, 2)
+testWithPair('several servers can run in one process', async (one, two, t) => {
   const all = await servers(t, 2, [one, one, two])
   await until('both processes', async () => (await all[0].io.of('/').adapter.serverCount()) === 3)
   for (const [index, { io, client }] of all.entries()) {
@@ -222,7 +228,7 @@ test('a closed server sends until its cluster closes, and delays no request', as
 
 // In turn, because each process has only 1.5 s at its exit to deliver 4 MiB.
 describe('a job that emits', () => {
-  const run = (way, node) => program('emits.mjs', [way, node.get('clusterName'), node.localNode().address])
+  const run = (way, node) => program('emits.mjs', [way, ...seedOf(node)])
 
   for (const way of ['shared', 'own', 'own and ready', 'idle']) {
     test(`and exits loses nothing: ${way} cluster`, async (t) => {
@@ -234,13 +240,11 @@ describe('a job that emits', () => {
     })
   }
 
-  test('warns that connection state recovery is not supported', async (t) => {
-    const [node] = await cluster(t)
+  testWithNode('warns that connection state recovery is not supported', async (node) => {
     assert.match((await run('recovery', node)).err, /connectionStateRecovery is not supported/)
   })
 
-  test('warns if it exits before its cluster has started', async (t) => {
-    const [node] = await cluster(t)
+  testWithNode('warns if it exits before its cluster has started', async (node) => {
     assert.match((await run('early', node)).err, /exits with unsent messages/)
   })
 
@@ -261,11 +265,7 @@ describe('a job that emits', () => {
 describe('in trouble, the adapter', { concurrency: true }, () => {
   test('loses only the message that is malformed, or whose listener fails', async (t) => {
     const [a, b] = await servers(t, 2)
-    const { address } = a.node.localNode()
-    const [stranger] = await cluster(t, 1, {
-      clusterName: a.node.get('clusterName'),
-      initialHosts: [address],
-    })
+    const stranger = await newcomer(t, a.node)
     const group = stranger.group('socket.io')
     await group.ready(3)
     const bad = ['', 'hello', encode(7), encode(['/', 'constructor']), encode(['/', 'broadcast', null, null])]
@@ -292,9 +292,9 @@ describe('in trouble, the adapter', { concurrency: true }, () => {
     const [a, b, c] = await clientOfEach(t, Number.parseInt(line, 10), 3)
 
     primary.send('fork')
-    const [[newcomer]] = await Promise.all([a, b, c].map((client) => next(client, 'started')))
-    process.kill(newcomer, 'SIGSTOP')
-    await talk([a, b, c]).finally(() => process.kill(newcomer, 'SIGKILL'))
+    const [[added]] = await Promise.all([a, b, c].map((client) => next(client, 'started')))
+    process.kill(added, 'SIGSTOP')
+    await talk([a, b, c]).finally(() => process.kill(added, 'SIGKILL'))
     await talk([b, c, a])
 
     const ended = next(a, 'ended', 2)

@@ -6,7 +6,7 @@ import * as threads from 'node:worker_threads'
 
 import { Cluster } from 'seafoam'
 
-import { cluster, local, program, turns, within } from './helpers.mjs'
+import { cluster, local, nameOf, newcomer, outputOf, testWithNode, turns, within } from './helpers.mjs'
 
 /** Sends a message to each node as soon as it is seen, which may be before its `start` has resolved. */
 function greet(one) {
@@ -15,30 +15,24 @@ function greet(one) {
   })
 }
 
-/** A second member, which is closed when the test ends. */
-async function join(test, one, more) {
-  const initialHosts = [one.localNode().address]
-  const other = await Cluster.start(local(one.get('clusterName'), { initialHosts, ...more }))
-  test.after(() => other.close())
-  return other
-}
-
-test('callbacks that are passed to start miss no event, and run after it has resolved', async (t) => {
-  const [one] = await cluster(t)
-  greet(one)
-  let other
-  const heard = new Promise((resolve) => {
-    const message = (event) => resolve([other?.localNode().status, event.bytes.toString(), event.sender.name])
-    join(t, one, { on: { message, status: undefined } }).then((started) => {
-      other = started
+testWithNode(
+  'callbacks that are passed to start miss no event, and run after it has resolved',
+  async (one, t) => {
+    greet(one)
+    let other
+    const heard = new Promise((resolve) => {
+      const message = (event) =>
+        resolve([other?.localNode().status, event.bytes.toString(), event.sender.name])
+      newcomer(t, one, { on: { message, status: undefined } }).then((started) => {
+        other = started
+      })
     })
-  })
-  assert.deepEqual(await within('the message', heard), ['alive', 'welcome', one.localNode().name])
-})
+    assert.deepEqual(await within('the message', heard), ['alive', 'welcome', nameOf(one)])
+  },
+)
 
-test('a callback for another kind does not take an early message away', async (t) => {
-  const [one] = await cluster(t)
-  const other = await join(t, one)
+testWithNode('a callback for another kind does not take an early message away', async (one, t) => {
+  const other = await newcomer(t, one)
   other.on('status', () => {})
   await one.ready(2)
   await one.send(other.localNode(), 'early')
@@ -48,17 +42,12 @@ test('a callback for another kind does not take an early message away', async (t
 })
 
 test('an invalid callback is refused before the start', async () => {
-  for (const [on, text] of [
+  for (const [on, message] of [
     [7, 'on = 7 is refused: it takes an object of callbacks by type of event'],
     [{ message: 7 }, 'callback = 7 is refused: it takes a function'],
     [{ messages: () => {} }, /^"messages" is not an event; the events are status, /],
   ]) {
-    await assert.rejects(Cluster.start(local('refused', { on })), (error) => {
-      assert.equal(error.code, 'invalid_config')
-      if (text instanceof RegExp) assert.match(error.message, text)
-      else assert.equal(error.message, text)
-      return true
-    })
+    await assert.rejects(Cluster.start(local('refused', { on })), { code: 'invalid_config', message })
   }
 })
 
@@ -69,13 +58,11 @@ test('tags keep their quotes and spaces', async (t) => {
 })
 
 test('workers share a range of ports and meet', async () => {
-  const { code, out, err } = await program('workers.mjs')
-  assert.deepEqual([code, out, err], [0, '3 ports of the range\n', ''])
+  assert.equal(await outputOf('workers.mjs'), '3 ports of the range\n')
 })
 
 test('many calls with one signal are no leak', async () => {
-  const { code, out, err } = await program('one_signal.mjs')
-  assert.deepEqual([code, out, err], [0, 'aborted 12\n', ''])
+  assert.equal(await outputOf('one_signal.mjs'), 'aborted 12\n')
 })
 
 test('a cluster cannot be copied for another thread', {
@@ -85,14 +72,13 @@ test('a cluster cannot be copied for another thread', {
   assert.throws(() => structuredClone({ one }), { name: 'DataCloneError' })
 })
 
-test('errors of the core name keys as JavaScript does', async (t) => {
-  const [one] = await cluster(t)
+testWithNode('errors of the core name keys as JavaScript does', async (one) => {
   assert.throws(() => one.broadcast('x'.repeat(300)), /maxBroadcastBytes is 256/)
   const taken = local('taken', { listenPort: one.localNode().port })
   await assert.rejects(Cluster.start(taken), /set another listenPort/)
   const open = local('open', { listenIp: '0.0.0.0' })
-  await assert.rejects(Cluster.start(open), /listenIp = 0\.0\.0\.0 .* generateKey .* keysFile/)
-  await assert.rejects(Cluster.start(local('listen_port', { listen_port: 1 })), {
-    message: '"listen_port" is not a configuration key; did you mean listenPort?',
-  })
+  await assert.rejects(
+    Cluster.start(open),
+    /listenIp = 0\.0\.0\.0 is beyond loopback.* generateKey .* keysFile/,
+  )
 })

@@ -1,8 +1,8 @@
 // Twelve calls that wait with one signal: Node warns of a leak where each adds a listener to it.
 
-import { Cluster } from 'seafoam'
+import { startNode } from './start.mjs'
 
-const cluster = await Cluster.start({ listenPort: 0, multicastEnabled: false, logLevel: 'off' })
+const cluster = await startNode()
 const stop = new AbortController()
 const calls = Array.from({ length: 12 }, () => cluster.ready(2, { signal: stop.signal }))
 setImmediate(() => stop.abort())

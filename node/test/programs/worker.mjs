@@ -1,11 +1,11 @@
 // One worker: a node of its own, which answers the first broadcast and is flooded meanwhile.
 
-import { createRequire } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 
 import { Cluster } from 'seafoam'
 
-const native = createRequire(import.meta.url)('../../native.js')
+import { flood } from './start.mjs'
+
 const cluster = await Cluster.start(workerData.config)
 await cluster.ready({ minMembers: workerData.members })
 parentPort.postMessage({ ready: cluster.localNode().name })
@@ -18,7 +18,7 @@ for await (const event of stream) {
 }
 if (workerData.floods) {
   cluster.on('broadcast', () => {})
-  globalThis.flood = new native.Flood(cluster[Symbol.for('seafoam.native')], 256, 64, 0)
+  globalThis.flood = flood(cluster, 256, 64, 0)
   let read = 0
   for await (const event of cluster.events()) {
     read += event.type === 'broadcast' ? 1 : 0
