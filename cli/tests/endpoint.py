@@ -1,12 +1,15 @@
-"""An endpoint with prepared answers, for clusters that are too large or too sick to start."""
+"""Requests to endpoints, and a fake one for clusters that are too large or too sick to start."""
 
 from __future__ import annotations
 
 import contextlib
 import json
+import socket
 import threading
 from collections.abc import Iterator
+from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from socketserver import TCPServer
 from typing import Any
 
 from program import environment
@@ -35,6 +38,29 @@ def cluster(*members: Json, leader: Json | None = None, **more: Any) -> Json:  #
     }
 
 
+def get(address: str, path: str) -> tuple[int, str]:
+    """Send a request to the endpoint at host:port or unix:path, and return status and body."""
+    is_unix = address.startswith("unix:")
+    with contextlib.closing(HTTPConnection("localhost" if is_unix else address)) as connection:
+        if is_unix:
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.connect(address.removeprefix("unix:"))
+        connection.request("GET", path)
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+
+
+@contextlib.contextmanager
+def in_background(server: TCPServer) -> Iterator[str]:
+    """Run a server on a thread during the block, and yield its address."""
+    with server:
+        threading.Thread(target=server.serve_forever, args=(0.005,)).start()
+        try:
+            yield f"127.0.0.1:{server.server_address[1]}"
+        finally:
+            server.shutdown()
+
+
 @contextlib.contextmanager
 def serving(answers: Json) -> Iterator[dict[str, str]]:
     """Serve answers, and yield the environment in which the command asks for them.
@@ -59,12 +85,8 @@ def serving(answers: Json) -> Iterator[dict[str, str]]:
         def log_message(self, *_: object) -> None:
             pass
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        thread = threading.Thread(target=server.serve_forever, args=(0.005,))
-        thread.start()
+    with in_background(ThreadingHTTPServer(("127.0.0.1", 0), Handler)) as address:
         try:
-            yield environment(SEAFOAM_ADMIN_ADDRESS=f"127.0.0.1:{server.server_port}")
+            yield environment(SEAFOAM_ADMIN_ADDRESS=address)
         finally:
             has_ended.set()
-            server.shutdown()
-            thread.join()

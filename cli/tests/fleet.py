@@ -33,6 +33,14 @@ class Agents:
         """Return what an agent and its programs have written."""
         return (self.folder / name).read_text()
 
+    def await_log(self, name: str, text: str) -> None:
+        """Wait until the log of an agent contains a text."""
+        until(text, lambda: text in self.log(name))
+
+    def await_output(self, text: str, *words: str, node: str = "north") -> None:
+        """Repeat a command until its output contains a text."""
+        until(text, lambda: text in self.ask(*words, node=node)[1])
+
     def start(self, name: str, *options: str, **variables: str) -> Process:
         """Start an agent, and wait until its endpoint answers."""
         seeds = [f"--initial-hosts={address}" for address in self.addresses.values()][:1]

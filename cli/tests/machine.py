@@ -116,6 +116,10 @@ class Machine:
 
         return until(f"{count} workers", spread)
 
+    def await_log(self, text: str) -> None:
+        """Wait until a process has written a text."""
+        until(text, lambda: text in self.log.read_text())
+
     def kill(self, process: int) -> int:
         """Send SIGKILL, and return the time before that."""
         before = time.time_ns()

@@ -42,6 +42,12 @@ def run(*words: str, stdin: str = "", env: Mapping[str, str] | None = None) -> t
     return done.returncode, done.stdout, done.stderr
 
 
+def errors_of(result: tuple[int, str, str], code: int) -> str:
+    """Return the errors of a run that must have ended with this exit code."""
+    assert result[0] == code, result
+    return result[2]
+
+
 def running(*words: str, log: Path, env: Mapping[str, str] | None = None) -> Process:
     """Run the program during a block; what it writes goes to `log`."""
     env = env or environment()

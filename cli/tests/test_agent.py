@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import http.client
 import json
 import os
 import pty
@@ -13,7 +12,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from program import PROGRAM, environment, run, running
+from endpoint import get
+from program import PROGRAM, environment, errors_of, run, running
 
 from harness import LONG_S, Process, free_port, until
 
@@ -89,8 +89,7 @@ class TestQueries:
         assert ask("members", "--status=dead", "--only=ip") == (1, "", "")
         whole = json.loads(answer("members", "--json"))
         assert [member["name"] for member in whole["members"]] == ["a", "b"]
-        code, _, errors = ask("members", "--status=deaf")
-        assert (code, "deaf" in errors) == (2, True)
+        assert "deaf" in errors_of(ask("members", "--status=deaf"), code=2)
 
     def test_a_terminal_of_80_columns(self) -> None:
         main, terminal = pty.openpty()
@@ -140,25 +139,18 @@ class TestQueries:
             ("broadcast", "high tide"),
             ("message", "for b"),
         ]
-        code, _, errors = ask("broadcast", "x" * 301)
-        assert (code, "max_broadcast_bytes" in errors) == (2, True)
+        assert "max_broadcast_bytes" in errors_of(ask("broadcast", "x" * 301), code=2)
 
     def subscriptions(self) -> int:
         """Return how many readers of events the second node has."""
-        metrics = http.client.HTTPConnection("localhost")
-        metrics.sock = socket.socket(socket.AF_UNIX)
-        metrics.sock.connect(f"{ADMIN}-b".removeprefix("unix:"))
-        metrics.request("GET", "/stats")
-        count: int = json.loads(metrics.getresponse().read())["subscriptions"]
-        metrics.close()
+        count: int = json.loads(get(f"{ADMIN}-b", "/stats")[1])["subscriptions"]
         return count
 
     def test_ping_and_why(self) -> None:
         assert answer("ping", "b").startswith("b answered in ")
         assert answer("why", "b").startswith("b is alive; last heard ")
         for command in ("ping", "why"):
-            code, _, errors = ask(command, "nobody")
-            assert (code, "nobody" in errors) == (1, True)
+            assert "nobody" in errors_of(ask(command, "nobody"), code=1)
 
     def test_keys(self) -> None:
         code, out, errors = ask("keys")
@@ -181,8 +173,7 @@ class TestQueries:
         assert "does not resolve" in examine("no.such.host.invalid")["dns"]
 
     def test_no_node(self) -> None:
-        code, _, errors = ask("members", node="nobody")
-        assert (code, "no node answers at unix:" in errors) == (3, True)
+        assert "no node answers at unix:" in errors_of(ask("members", node="nobody"), code=3)
 
     def test_a_reader_that_ends(self) -> None:
         env = environment(SEAFOAM_ADMIN_ADDRESS=f"{ADMIN}-a")
@@ -221,11 +212,15 @@ def test_reload_and_programs_on_events(agents: dict[str, Process], folder: Path)
 
 
 def test_errors_of_the_configuration() -> None:
-    code, _, errors = run("agent", "--listen-port=x")
-    assert (code, errors.startswith('seafoam: --listen-port = "x" is refused')) == (2, True)
-    code, _, errors = run("agent", env=environment(SEAFOAM_LISTEN_PORT="x"))
-    assert (code, "environment variable SEAFOAM_LISTEN_PORT" in errors) == (2, True)
-    code, _, errors = run("agent", "--config=/no/such/file")
-    assert (code, errors.startswith("seafoam: cannot read /no/such/file: ")) == (2, True)
-    code, _, errors = run("agent", "--on", "deaf", "true")
-    assert (code, errors.startswith('seafoam: --on deaf: "deaf" is not an event')) == (2, True)
+    assert errors_of(run("agent", "--listen-port=x"), code=2).startswith(
+        'seafoam: --listen-port = "x" is refused'
+    )
+    assert "environment variable SEAFOAM_LISTEN_PORT" in errors_of(
+        run("agent", env=environment(SEAFOAM_LISTEN_PORT="x")), code=2
+    )
+    assert errors_of(run("agent", "--config=/no/such/file"), code=2).startswith(
+        "seafoam: cannot read /no/such/file: "
+    )
+    assert errors_of(run("agent", "--on", "deaf", "true"), code=2).startswith(
+        'seafoam: --on deaf: "deaf" is not an event'
+    )

@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 import re
 import socket
-import urllib.request
 import uuid
 from pathlib import Path
 
 import pytest
+from endpoint import get
 from fleet import Agents
-from program import PROGRAM, environment, run, running
+from program import PROGRAM, environment, errors_of, run, running
 
 from harness import until
 
@@ -25,10 +25,11 @@ def test_an_empty_arbiter_warns_or_is_rejected(made: Agents, tmp_path: Path, pla
     file.write_text('arbiter = " "')
     options = {"option": ["--arbiter="], "file": [f"--config={file}"]}.get(place, [])
     variables = {} if options else {"SEAFOAM_ARBITER": ""}
-    code, _, errors = run("agent", NEW, *options, env=environment(**variables))
-    assert (code, "is set but empty" in errors) == (2, True)
+    assert "is set but empty" in errors_of(
+        run("agent", NEW, *options, env=environment(**variables)), code=2
+    )
     made.start("north", *options, **variables)
-    until("the warning", lambda: "is set but empty" in made.log("north"))
+    made.await_log("north", "is set but empty")
     for command in ("status", "doctor"):
         code, out, _ = made.ask(command)
         assert (code, "The setting arbiter is empty" in out) == (1, True), out
@@ -44,7 +45,7 @@ def test_the_kernel_lock_in_a_container_is_reported(
     words = ("lead", f"--cluster-name={uuid.uuid4().hex}", "--listen-port=0", *options)
     env = made.environment("north", container="podman")
     with running(*words, "--", "sleep", "600", log=made.folder / "north", env=env):
-        until("the lead", lambda: "starts sleep" in made.log("north"))
+        made.await_log("north", "starts sleep")
         assert made.log("north").count(IN_CONTAINER) == is_reported
         for command in ("status", "doctor"):
             code, out, _ = made.ask(command)
@@ -54,7 +55,7 @@ def test_the_kernel_lock_in_a_container_is_reported(
 def test_nodes_switch_one_by_one_and_the_doctor_lists_the_rest(made: Agents) -> None:
     made.start("north", NEW, SEAFOAM_KEYS=KEY)
     made.start("south", "--wait-for-name=false", SEAFOAM_KEYS=KEY)
-    until("one cluster", lambda: "All 2" in made.ask("status")[1])
+    made.await_output("All 2", "status")
 
     def pending(node: str, *options: str) -> list[str]:
         return re.findall(
@@ -84,7 +85,7 @@ def test_a_public_file_with_a_password_warns_or_is_rejected(
     )
     file.chmod(mode)
     made.start("north", f"--config={file}", *(["--defaults=0.2"] if is_exposed else []))
-    until("the log", lambda: "listens on" in made.log("north"))
+    made.await_log("north", "listens on")
     assert ("chmod 600" in made.log("north")) == is_exposed
     if is_exposed:
         code, _, errors = run("agent", f"--config={file}")
@@ -114,21 +115,18 @@ def test_trouble_with_the_arbiter_fails_the_status_but_no_probe(made: Agents) ->
         "--admin-address=127.0.0.1:0",
     )
     arbiter = f"--arbiter=postgres://shop@{closed_port(made)}/shop"
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with running(*words, arbiter, log=made.folder / "north"):
         [address] = until(
             "the endpoint", lambda: re.findall(r"answers on (\S+);", made.log("north"))
         )
 
-        def get(path: str) -> bytes:
-            with opener.open(f"http://{address}{path}") as response:
-                return bytes(response.read())
-
         until(
-            "the failure", lambda: json.loads(get("/status"))["headlines"][0]["check"] == "arbiter"
+            "the failure",
+            lambda: json.loads(get(address, "/status")[1])["headlines"][0]["check"] == "arbiter",
         )
         assert run("--admin", address, "status")[1].startswith("problem: ")
-        assert (get("/healthz"), get("/readyz?voting=true")) == (b"ok\n", b"ready\n")
+        assert get(address, "/healthz") == (200, "ok\n")
+        assert get(address, "/readyz?voting=true") == (200, "ready\n")
 
 
 @pytest.mark.parametrize("command", [["lead"], ["once", "name"]])

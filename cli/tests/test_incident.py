@@ -9,7 +9,7 @@ import uuid
 from pathlib import Path
 
 from fleet import Agents
-from program import environment, run, running
+from program import environment, errors_of, run, running
 
 from harness import free_port, until
 
@@ -29,7 +29,7 @@ def test_dead_members_are_explained_and_forgotten(made: Agents) -> None:
     west = made.start("west", "--program=shop 2.1", "--listen-ip=127.0.0.3")
     east = made.start("east")
     until("health", lambda: made.ask("status") == (0, "ok: All 4 members are healthy\n", ""))
-    until("its process", lambda: f"{west.pid}@" in made.ask("members", "--all")[1])
+    made.await_output(f"{west.pid}@", "members", "--all")
     assert made.ask("forget", "west")[:2] == (1, "")
     west.kill()
     east.kill()
@@ -45,8 +45,7 @@ def test_dead_members_are_explained_and_forgotten(made: Agents) -> None:
         code, out, _ = made.ask("why", text)
         assert (code, out.startswith("west is dead")) == (expected, True), text
 
-    code, _, errors = made.ask("forget", "east", "wst")
-    assert (code, "the closest is west" in errors) == (1, True)
+    assert "the closest is west" in errors_of(made.ask("forget", "east", "wst"), code=1)
     assert made.ask("forget", "127.0.0.3") == (0, "forgot west\n", "")
     assert made.ask("forget", "--dead") == (0, "forgot east\n", "")
     until("everywhere", lambda: made.ask("status", node="south")[0] == 0)
@@ -56,7 +55,7 @@ def test_the_doctor_tests_the_running_node_from_its_own_port(made: Agents) -> No
     west = made.start("west")
     seed = made.addresses["west"]
     made.start("north", f"--initial-hosts=localhost:{seed.split(':')[1]}")
-    until("both", lambda: "All 2" in made.ask("status")[1])
+    made.await_output("All 2", "status")
     port = made.addresses["north"].split(":")[1]
     for words in ((), ("west", seed)):
         code, out, _ = made.ask("doctor", "--json", *words)
@@ -91,7 +90,7 @@ def test_the_doctor_does_not_judge_defaults_that_no_node_uses(made: Agents) -> N
 def test_the_doctor_reports_a_full_table(made: Agents) -> None:
     made.start("north", "--max-members=2")
     made.start("south", "--max-members=2")
-    until("both", lambda: "All 2" in made.ask("status")[1])
+    made.await_output("All 2", "status")
     [problem] = problems(made.ask("doctor", "--json")[1])
     assert problem.startswith("problem member table: ")
     newcomer = ("doctor", "--json", "--time=0.5", "--listen-port=0", made.addresses["north"])
@@ -113,8 +112,9 @@ def test_nodes_start_beside_the_one_that_the_variable_names(made: Agents, tmp_pa
         until("the endpoint of the file", lambda: "b is alone" in run("status", "--admin", own)[1])
     with running(*agent, log=tmp_path / "c", env=env):
         until("a free port", lambda: "127.0.0.1:" in made.log("c").partition("another endpoint")[2])
-    code, _, errors = run(*agent, f"--admin-address={env['SEAFOAM_ADMIN_ADDRESS']}", env=env)
-    assert (code, "in use" in errors) == (4, True), errors
+    assert "in use" in errors_of(
+        run(*agent, f"--admin-address={env['SEAFOAM_ADMIN_ADDRESS']}", env=env), code=4
+    )
 
 
 def test_nodes_are_found_in_a_range_of_ports(tmp_path: Path) -> None:

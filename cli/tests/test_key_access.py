@@ -10,14 +10,14 @@ import re
 import shutil
 import subprocess
 import tempfile
-import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
-from program import PROGRAM, environment, new_key, run, running
+from endpoint import in_background
+from program import PROGRAM, environment, errors_of, new_key, run, running
 
 from harness import LONG_S, until
 
@@ -97,8 +97,9 @@ def test_the_command_finds_the_key_without_an_option(guarded: Agent) -> None:
     assert guarded.ask("events", "--initial", "--count=1")[0] == 0
     assert "not in the group" in guarded.ask("presence", "chat")[2]
     assert guarded.ask("once", "tonight", "--", "echo", "ran")[:2] == (0, "ran\n")
-    code, _, errors = guarded.ask("tags", "role=other", SEAFOAM_KEYS=new_key())
-    assert (code, "has none of the node's keys" in errors) == (4, True), errors
+    assert "has none of the node's keys" in errors_of(
+        guarded.ask("tags", "role=other", SEAFOAM_KEYS=new_key()), code=4
+    )
     assert json.load(guarded.request("GET", "/tags")) == {"role": "api"}
 
 
@@ -170,13 +171,8 @@ def test_a_process_on_another_port_gets_no_token_by_repeating_the_challenge(
         def log_message(self, *_: object) -> None:
             pass
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.005,)).start()
-        try:
-            other = Agent(f"127.0.0.1:{server.server_port}")
-            code, _, errors = other.ask("events", SEAFOAM_KEYS_FILE=str(tmp_path / "keys"))
-        finally:
-            server.shutdown()
+    with in_background(ThreadingHTTPServer(("127.0.0.1", 0), Handler)) as address:
+        code, _, errors = Agent(address).ask("events", SEAFOAM_KEYS_FILE=str(tmp_path / "keys"))
     assert (code, f"the node listens on {guarded.address}" in errors) == (4, True), errors
     assert received == [None]
 
@@ -190,8 +186,7 @@ def test_the_endpoint_is_open_by_default_and_the_log_says_so(tmp_path: Path) -> 
 
 def test_the_setting_needs_a_key() -> None:
     words = ("agent", "--listen-port=0", "--admin-address=127.0.0.1:0", "--admin-requires-key=true")
-    code, _, errors = run(*words)
-    assert (code, "keys_file" in errors) == (2, True), errors
+    assert "keys_file" in errors_of(run(*words), code=2)
 
 
 @pytest.mark.parametrize("words", [("lead",), ("once", "tonight")], ids=lambda words: words[0])

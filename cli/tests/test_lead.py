@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 from hosts import HARMS, hosts, repair, resigned
-from program import PROGRAM, environment, run, running
+from program import PROGRAM, environment, errors_of, run, running
 
 from harness import Process, free_port, is_running, until
 
@@ -64,8 +64,7 @@ def test_input_and_exit_codes_pass_through() -> None:
     code, out, errors = alone("--", "sh", "-c", "cat; echo $SEAFOAM_TERM; exit 7", stdin="text ")
     assert (code, bool(re.fullmatch(r"text \d{14,}\n", out))) == (7, True), errors
     assert alone("--", "sh", "-c", "kill -9 $$")[0] == 137
-    code, _, errors = alone("--", "/no/such/program")
-    assert (code, "cannot run /no/such/program: " in errors) == (127, True)
+    assert "cannot run /no/such/program: " in errors_of(alone("--", "/no/such/program"), code=127)
 
 
 def test_the_first_process_of_a_container_ends_with_the_code_of_the_signal() -> None:
@@ -106,8 +105,7 @@ def test_a_command_without_a_death_signal_ends_with_member_and_guard(tmp_path: P
 
 def test_lead_fails_after_its_timeout() -> None:
     assert alone("--timeout=0.1", "--", "true")[0] == 124
-    code, _, errors = alone("--grace=9", "--", "true")
-    assert (code, "set leader_lease_millis to 22500" in errors) == (2, True)
+    assert "set leader_lease_millis to 22500" in errors_of(alone("--grace=9", "--", "true"), code=2)
 
 
 def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> None:
@@ -151,11 +149,9 @@ def test_a_job_runs_beside_the_leader_and_ends_before_a_short_permit(tmp_path: P
         assert job.wait(30) == 124
     assert "instead of 15000 ms" in log.read_text()
     assert re.search(r"the lease ends in [1-9]\d* ms", log.read_text()), log.read_text()
-    code, _, errors = alone("--job=two words", "--", "true")
-    assert (code, '"two words"' in errors) == (2, True)
+    assert '"two words"' in errors_of(alone("--job=two words", "--", "true"), code=2)
 
 
 def test_lead_reports_missing_voters() -> None:
     reachable = ("--listen-port=0", "--listen-ip=0.0.0.0", "--insecure=true")
-    code, _, errors = run("lead", *reachable, "--", "true")
-    assert (code, "  SEAFOAM_LIGHTHOUSES=" in errors) == (2, True), errors
+    assert "  SEAFOAM_LIGHTHOUSES=" in errors_of(run("lead", *reachable, "--", "true"), code=2)

@@ -5,11 +5,11 @@
 from __future__ import annotations
 
 import re
-import socket
 import sys
 from pathlib import Path
 
 import pytest
+from endpoint import get
 from hosts import hosts
 
 from harness import until
@@ -32,8 +32,6 @@ def test_the_will_of_a_killed_member_waits_for_all_of_its_command(tmp_path: Path
 
 def has_custodian(endpoint: str) -> bool:
     """Return whether the member at a Unix socket has given its will to another one."""
-    with socket.socket(socket.AF_UNIX) as admin:
-        admin.connect(endpoint.removeprefix("unix:"))
-        admin.sendall(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n")
-        with admin.makefile() as answer:
-            return any(re.fullmatch(r"seafoam_will_deposited\S* 1\n", line) for line in answer)
+    return bool(
+        re.search(r"^seafoam_will_deposited\S* 1$", get(endpoint, "/metrics")[1], re.MULTILINE)
+    )

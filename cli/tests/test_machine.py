@@ -71,7 +71,7 @@ def test_a_paused_leader_keeps_the_lock_and_the_others_log_that(
         first = made.latest()
         os.kill(paused, signal.SIGSTOP)
         made.program("lead")
-        until("a warning", lambda: f"process {paused} holds the lock" in made.log.read_text())
+        made.await_log(f"process {paused} holds the lock")
         assert {span.process for span in made.spans()["lead"]} == {paused}
         os.kill(paused, signal.SIGCONT)
         made.latest(after=first)
@@ -180,7 +180,7 @@ def test_a_node_waits_and_logs_while_all_slots_are_taken(tmp_path: Path) -> None
         for number in range(256):
             slots.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0{lock}/{number}")
         made.command()
-        until("a warning", lambda: "256 other nodes use it" in made.log.read_text())
+        made.await_log("256 other nodes use it")
         assert made.latest().number == first.number
         slots.close()
         made.latest(after=first)
@@ -202,7 +202,7 @@ def test_lock_files_are_removed_at_exit_and_never_followed_as_links(tmp_path: Pa
         assert not lock.exists()
         lock.hardlink_to(victim)
         made.program("lead")
-        until("a warning", lambda: f"{lock}: it is a link" in made.log.read_text())
+        made.await_log(f"{lock}: it is a link")
         assert not made.spans()["lead"]
         lock.unlink()
         made.latest()
@@ -215,7 +215,7 @@ def test_a_leader_whose_lock_files_are_deleted_stops_and_says_why(tmp_path: Path
         first = made.latest()
         for path in tmp_path.glob("seafoam_*.lock"):
             path.unlink()
-        until("a warning", lambda: "was deleted: restart this process" in made.log.read_text())
+        made.await_log("was deleted: restart this process")
         successor = made.program("lead")
         assert made.latest(after=first).process == successor
         assert made.overlaps() == []

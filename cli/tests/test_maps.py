@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 import signal
 import sys
-import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
+from endpoint import get
 from program import environment, run, running
 from seafoam import SeafoamError, blocking
 
@@ -34,9 +34,7 @@ def application() -> Iterator[Application]:
         variables = {f"SEAFOAM_{key.upper()}": value for key, value in settings.items()}
         yield (
             shop,
-            environment(
-                SEAFOAM_LISTEN_PORT=str(port), SEAFOAM_MULTICAST_ENABLED="false", **variables
-            ),
+            environment(SEAFOAM_LISTEN_PORT=str(port), **variables),
         )
 
 
@@ -67,8 +65,7 @@ def test_a_watching_command_is_no_backup(application: Application, tmp_path: Pat
         until("the change arrives", lambda: "set\ta\tb" in log.read_text())
         [info] = json.loads(run("maps", "--json", env=env)[1])
     assert (info["name"], info["entries"], len(info["copies"])) == ("shop", 1, 1)
-    with urllib.request.urlopen(f"http://{env['SEAFOAM_ADMIN_ADDRESS']}/metrics") as response:
-        assert 'seafoam_map_bytes{map="shop"} 114\n' in response.read().decode()
+    assert 'seafoam_map_bytes{map="shop"} 114\n' in get(env["SEAFOAM_ADMIN_ADDRESS"], "/metrics")[1]
 
 
 HOLDER = """

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import contextlib
-import http.client
 import json
 import shutil
 import signal
-import socket
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
+from endpoint import get
 from fleet import Agents
-from program import new_key, running
+from program import errors_of, new_key, running
 
 from harness import Process, free_port, until
 
@@ -55,13 +53,7 @@ class Voters:
 
     def get(self, node: str, path: str) -> tuple[int, str]:
         """Send a request to the endpoint of an agent, and return status and body."""
-        address = self.agents.environment(node)["SEAFOAM_ADMIN_ADDRESS"]
-        with contextlib.closing(http.client.HTTPConnection("localhost")) as connection:
-            connection.sock = socket.socket(socket.AF_UNIX)
-            connection.sock.connect(address.removeprefix("unix:"))
-            connection.request("GET", path)
-            response = connection.getresponse()
-            return response.status, response.read().decode()
+        return get(self.agents.environment(node)["SEAFOAM_ADMIN_ADDRESS"], path)
 
     def status(self, node: str) -> str:
         return self.agents.ask("status", node=node)[1]
@@ -111,7 +103,7 @@ def test_status_is_not_ok_until_a_restarted_voter_votes(voters: Voters) -> None:
     began = time.monotonic()
     voters.start("a", "abc", leader_eligible=False, **lease)
     assert voters.get("a", "/readyz?voting=true")[0] == 503
-    until("a warning on another node", lambda: "a cannot vote yet" in voters.status("d"))
+    voters.agents.await_output("a cannot vote yet", "status", node="d")
     until("ok", lambda: any(voters.status(it).startswith("ok: All 4") for it in "ad"))
     assert time.monotonic() - began > 3
     assert voters.get("a", "/readyz?voting=true")[0] == 200
@@ -120,7 +112,7 @@ def test_status_is_not_ok_until_a_restarted_voter_votes(voters: Voters) -> None:
 
 def test_the_first_voter_names_those_that_it_waits_for(voters: Voters) -> None:
     voters.start("a", "abc")
-    until("it has no term", lambda: "no stored term" in voters.agents.ask("voters", node="a")[1])
+    voters.agents.await_output("no stored term", "voters", node="a")
     detail = "1 of 3 voters can be reached, 2 needed. Missing: b and c"
     assert voters.status("a") == f"warning: Waiting for a quorum ({detail})\n"
 
@@ -151,7 +143,7 @@ def test_both_voter_lists_are_named(voters: Voters) -> None:
         voters.start(name, listed)
     title = "Voter lists differ: a,b,c here, but a,b,d on d"
     until("on a", lambda: voters.status("a").startswith(f"problem: {title} ("))
-    until("on d", lambda: "a,b,d here, but a,b,c on a, b, c" in voters.status("d"))
+    voters.agents.await_output("a,b,d here, but a,b,c on a, b, c", "status", node="d")
     sample = 'seafoam_voter_list_differs{own="a,b,c",other="a,b,d"} 1'
     assert sample in voters.get("a", "/metrics")[1]
     code, out, _ = voters.agents.ask("doctor", "--json", node="a")
@@ -162,7 +154,7 @@ def test_a_reload_retries_a_value_that_was_rejected(voters: Voters) -> None:
     first = voters.start("a", "a")
     voters.configure("a", "ab")
     first.send_signal(signal.SIGHUP)
-    until("a rejection", lambda: "lighthouses is unchanged" in voters.agents.log("a"))
+    voters.agents.await_log("a", "lighthouses is unchanged")
     voters.start("b", "a", leader_eligible=False)
     voters.wait_until_ok("a", 2)
 
@@ -182,14 +174,15 @@ def start_with_different_keys(made: Agents) -> tuple[str, str]:
     old, new = (key["id"] for key in json.loads(made.ask("keys", "--json")[1]))
     assert made.ask("keys", "rotate", new)[0] == 0
     made.start("south", f"--keys-file={file}")
-    until("both", lambda: "All 2" in made.ask("status")[1])
+    made.await_output("All 2", "status")
     return old, new
 
 
 def test_a_key_is_not_retired_while_a_member_encrypts_with_it(made: Agents) -> None:
     old, new = start_with_different_keys(made)
-    code, _, errors = made.ask("keys", "retire", old.upper())
-    assert (code, f"key {old} was not retired: south still encrypts" in errors) == (1, True), errors
+    assert f"key {old} was not retired: south still encrypts" in errors_of(
+        made.ask("keys", "retire", old.upper()), code=1
+    )
     assert made.ask("keys", "rotate", new)[0] == 0
     assert made.ask("keys", "retire", old) == (0, "", "")
 
@@ -198,14 +191,14 @@ def test_a_member_that_is_cut_off_by_force_is_explained(made: Agents) -> None:
     old, _ = start_with_different_keys(made)
     assert made.ask("keys", "retire", old, "--force") == (0, "", "")
     cause = f"cause          south encrypts with key {old}, which this node lacks"
-    until("the cause", lambda: cause in made.ask("why", "south")[1])
+    made.await_output(cause, "why", "south")
 
 
 @pytest.mark.slow
 def test_the_doctor_ignores_a_counter_that_no_longer_rises(made: Agents) -> None:
     made.start("north")
     stranger = made.start("stranger", "--cluster-name=other")
-    until("a drop", lambda: "another cluster_name" in made.log("north"))
+    made.await_log("north", "another cluster_name")
     code, out, _ = made.ask("doctor", "--json")
     assert (code, "(dropped_foreign_cluster), and the number rises" in out) == (1, True), out
     stranger.kill()

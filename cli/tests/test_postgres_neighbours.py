@@ -24,6 +24,7 @@ pytestmark = [
     pytest.mark.xdist_group("postgres-neighbours"),
 ]
 
+needs_pooler = pytest.mark.skipif(not find("pgbouncer"), reason="PgBouncer is not installed")
 NEW = {"SEAFOAM_DEFAULTS": "0.3"}
 SCHEMAS = "SELECT schemaname FROM pg_tables WHERE tablename = 'seafoam_records' ORDER BY 1"
 BACKENDS = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'seafoam'"
@@ -89,12 +90,12 @@ def session(postgres: Postgres) -> Iterator[Callable[[str], None]]:
 def leading(made: Agents, url: str, name: str = "north", **more: str) -> Process:
     process = made.start(name, **settings(url, **more))
     made.addresses.clear()
-    until("it leads", lambda: name in made.ask("leader", node=name)[1])
+    made.await_output(name, "leader", node=name)
     return process
 
 
-def reports(made: Agents, text: str, node: str = "north") -> None:
-    until(text, lambda: text in made.ask("status", node=node)[1])
+def await_recovery(made: Agents) -> None:
+    until("it recovers", lambda: made.ask("status")[0] == 0)
 
 
 def most_backends(postgres: Postgres, made: Agents) -> int:
@@ -157,7 +158,7 @@ def test_a_connection_outlasts_a_stall_at_the_limit(postgres: Postgres, is_poole
         assert postgres.ask(BACKENDS.replace("count(*)", "pid")) == str(backend)
 
 
-@pytest.mark.skipif(not find("pgbouncer"), reason="PgBouncer is not installed")
+@needs_pooler
 def test_further_calls_and_processes_add_no_statement_statistics(postgres: Postgres) -> None:
     postgres.ask("CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()")
     assert run("store", "rows", env=environment(SEAFOAM_ARBITER=postgres.url()))[0] == 0
@@ -179,8 +180,8 @@ def test_a_locked_table_never_costs_more_than_three_processes(
     with session(postgres) as execute:
         execute("BEGIN; LOCK seafoam_records")
         assert most_backends(postgres, made) <= 3
-        reports(made, "another transaction has locked seafoam_records")
-    until("it recovers", lambda: made.ask("status")[0] == 0)
+        made.await_output("another transaction has locked seafoam_records", "status")
+    await_recovery(made)
 
 
 def test_a_lost_standby_never_costs_more_than_three_processes(
@@ -200,10 +201,10 @@ def test_a_lost_standby_never_costs_more_than_three_processes(
     finally:
         postgres.ask("ALTER SYSTEM RESET synchronous_standby_names")
         postgres.ask("SELECT pg_reload_conf()")
-    until("it recovers", lambda: made.ask("status")[0] == 0)
+    await_recovery(made)
 
 
-@pytest.mark.skipif(not find("pgbouncer"), reason="PgBouncer is not installed")
+@needs_pooler
 def test_the_search_path_of_a_pooled_connection_never_selects_a_second_table(
     postgres: Postgres,
 ) -> None:
@@ -231,9 +232,9 @@ def test_the_search_path_of_a_pooled_connection_never_selects_a_second_table(
 
 def test_running_nodes_follow_a_table_that_hides_theirs(postgres: Postgres, made: Agents) -> None:
     leading(made, postgres.url())
-    postgres.ask(run("sql", "--schema=shop", "--role=shop", env=environment())[1])
+    postgres.ask(run("sql", "--schema=shop", "--role=shop")[1])
     until("it moves", lambda: "north" in postgres.ask("SELECT value FROM shop.seafoam_records"))
-    until("the warning", lambda: 'hides that in "public"' in made.log("north"))
+    made.await_log("north", 'hides that in "public"')
 
 
 def privileges(postgres: Postgres, role: str, table: str = "seafoam_records") -> list[str]:
@@ -267,13 +268,13 @@ def test_no_advice_opens_a_table_to_an_anonymous_role(postgres: Postgres) -> Non
 
 def test_the_printed_migration_can_run_twice_and_quotes_its_names(postgres: Postgres) -> None:
     postgres.ask("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon")
-    sql = run("sql", "--schema=A\"'$$\\", "--role=worker", env=environment())[1]
+    sql = run("sql", "--schema=A\"'$$\\", "--role=worker")[1]
     table = '"A""\'$$\\".seafoam_records'
     postgres.ask(sql)
     postgres.ask(f"GRANT DELETE ON {table} TO shop; {sql}")
     assert [privileges(postgres, role, table) for role in ("anon", "shop")] == [[], ["DELETE"]]
     assert once(postgres.url("schema=A%22%27%24%24%5C", user="worker")) == "ran"
-    assert run("sql", "--schema=", env=environment())[0] == 2
+    assert run("sql", "--schema=")[0] == 2
 
 
 @pytest.mark.parametrize("tables", ["ALL TABLES", "TABLES IN SCHEMA public"])
@@ -282,7 +283,7 @@ def test_no_table_is_created_that_would_stop_a_subscriber(postgres: Postgres, ta
     postgres.ask("SELECT pg_create_logical_replication_slot('subscriber', 'pgoutput')")
     fails_with('the publication "everything"', postgres.url())
     assert postgres.ask(SCHEMAS) == ""
-    postgres.ask(run("sql", "--role=shop", env=environment())[1])
+    postgres.ask(run("sql", "--role=shop")[1])
     assert once(postgres.url()) == "ran"
 
 
@@ -294,7 +295,7 @@ def test_with_the_new_defaults_doctor_changes_nothing(postgres: Postgres) -> Non
     assert "the first node will create the table" in doctor("shop")
     assert "permission denied for schema" in doctor("worker")
     assert postgres.ask(SCHEMAS) == ""
-    postgres.ask(run("sql", "--role=shop", env=environment())[1])
+    postgres.ask(run("sql", "--role=shop")[1])
     postgres.ask("GRANT SELECT, INSERT ON seafoam_records TO worker")
     assert "grants all that a node needs" in doctor("shop")
     assert "the role lacks UPDATE" in doctor("worker")
@@ -311,13 +312,13 @@ def test_a_node_does_not_disturb_a_restore_in_place(postgres: Postgres, made: Ag
     sections = [f"--section={name}" for name in ("pre-data", "data", "post-data")]
     table, rows, key = (call(*client(postgres, "pg_dump"), name) + "\n" for name in sections)
     postgres.ask("DROP TABLE seafoam_records")
-    reports(made, "somebody may be restoring it")
+    made.await_output("somebody may be restoring it", "status")
     with session(postgres) as execute:
-        reports(made, "psql may be restoring it")
+        made.await_output("psql may be restoring it", "status")
         execute(table)
-        reports(made, "lacks its primary key")
+        made.await_output("lacks its primary key", "status")
         execute(rows + key)
-    until("it recovers", lambda: made.ask("status")[0] == 0)
+    await_recovery(made)
     assert once(postgres.url(), "invoices") == ""
 
 
@@ -329,7 +330,7 @@ def test_a_node_on_a_copy_never_joins_and_both_sides_report_it(
     call(*client(postgres, "psql", "staging"), stdin=call(*client(postgres, "pg_dump")))
     leading(made, postgres.url().replace("/shop?", "/staging?"), "south")
     for node in ("north", "south"):
-        reports(made, "A node uses another store", node)
+        made.await_output("A node uses another store", "status", node=node)
         assert made.ask("members", "--only=name", node=node)[1].split() == [node]
 
 
@@ -342,18 +343,18 @@ def test_a_node_with_another_key_is_reported_and_returns_the_lead(
     made.start("laptop", **settings(postgres.url(), SEAFOAM_KEYS="22" * 32))
     made.addresses.clear()
     for node in ("north", "laptop"):
-        reports(made, "Another cluster uses the same arbiter", node)
+        made.await_output("Another cluster uses the same arbiter", "status", node=node)
     made.ask("leave")
-    until("it leads", lambda: "laptop" in made.ask("leader", node="laptop")[1])
+    made.await_output("laptop", "leader", node="laptop")
     leading(made, postgres.url(), "south", SEAFOAM_KEYS="11" * 32)
 
 
-@pytest.mark.skipif(not find("pgbouncer"), reason="PgBouncer is not installed")
+@needs_pooler
 def test_the_server_probes_the_sessions_of_a_node_but_not_those_of_a_pooler(
     postgres: Postgres,
 ) -> None:
     """Without the probes, a session stays for two hours if the packet that closes it is lost."""
-    postgres.ask(run("sql", "--role=shop", env=environment())[1])
+    postgres.ask(run("sql", "--role=shop")[1])
     pooled = postgres.pooler("default_pool_size = 1\n")
     sockets = f"sleep 0.3; ss -tno state established sport = :{postgres.port}"
     for url, are_minutes in ((postgres.url(), False), (pooled, True)):

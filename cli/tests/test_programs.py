@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from fleet import Agents
-from program import PROGRAM, run, running
+from program import PROGRAM, errors_of, run, running
 from seafoam import blocking
 
 from harness import LONG_S, Process, is_running, until
@@ -56,7 +56,7 @@ def test_programs_end_with_the_agent(made: Agents, signals: list[signal.Signals]
 def test_a_service_that_a_finished_program_has_started_stays(made: Agents) -> None:
     agent = made.start("north", "--on", "alive", FAMILY.format("exit 3"))
     _, service = family(made)
-    until("the end of the program", lambda: "failed with exit code 3" in made.log("north"))
+    made.await_log("north", "failed with exit code 3")
     agent.terminate()
     assert (agent.wait(LONG_S), is_running(service)) == (0, True)
     os.kill(service, signal.SIGKILL)
@@ -105,5 +105,4 @@ def test_systemd_can_listen_on_an_abstract_socket(made: Agents) -> None:
 
 
 def test_an_endless_configuration_is_refused() -> None:
-    code, _, errors = run("agent", "--config=/dev/zero")
-    assert (code, "larger than the limit of 1 MiB" in errors) == (2, True), errors
+    assert "larger than the limit of 1 MiB" in errors_of(run("agent", "--config=/dev/zero"), code=2)

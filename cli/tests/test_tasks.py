@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from endpoint import get
 from nights import no_agent
 from program import environment, run, running
 from seafoam import LockLost, blocking
@@ -33,7 +34,6 @@ def agent(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[dict[str, 
         SEAFOAM_CLUSTER_NAME=f"tasks-{port}",
         SEAFOAM_NAME="agent",
         SEAFOAM_LISTEN_PORT=str(port),
-        SEAFOAM_MULTICAST_ENABLED="false",
         SEAFOAM_ADMIN_ADDRESS=f"127.0.0.1:{free_port()}",
         **decider,
     )
@@ -71,8 +71,10 @@ def test_a_failed_command_is_retried_and_its_runs_are_shown(agent: dict[str, str
     )
     assert run("once", "--task", "report", "--at=now", "--", "false", env=agent)[0] == 1
     assert run("tasks", env=agent)[0] == 1
-    with urllib.request.urlopen(f"http://{agent['SEAFOAM_ADMIN_ADDRESS']}/metrics") as response:
-        assert 'seafoam_task_last_run{task="report",outcome="failed"' in response.read().decode()
+    assert (
+        'seafoam_task_last_run{task="report",outcome="failed"'
+        in get(agent["SEAFOAM_ADMIN_ADDRESS"], "/metrics")[1]
+    )
     assert run("tasks", "--remove", "report", env=agent)[:2] == (0, "removed\n")
     assert run("tasks", "--remove", "report", env=agent)[:2] == (1, "no record\n")
     assert run("tasks", "--json", env=agent)[1] == "[]\n"
@@ -83,15 +85,14 @@ def test_a_lock_is_listed_and_taken_from_its_holder(arbiter: str | None) -> None
     address, name = f"127.0.0.1:{free_port()}", "a b&c"
     env = environment(SEAFOAM_ADMIN_ADDRESS=address)
 
-    def is_in_metrics() -> bool:
-        with urllib.request.urlopen(f"http://{address}/metrics") as response:
-            return b"\nseafoam_locks_held 1\n" in response.read()
-
     def lose(lock: blocking.Lock) -> None:
         (listed,) = json.loads(run("locks", "--json", env=env)[1])
         assert (listed["name"], listed["holder"], listed["token"]) == (name, "one", lock.token)
         assert name in run("locks", env=env)[1]
-        until("the metrics have the lock", is_in_metrics)
+        until(
+            "the metrics have the lock",
+            lambda: "\nseafoam_locks_held 1\n" in get(address, "/metrics")[1],
+        )
         assert run("locks", "--release", name, env=env)[1].startswith("taken from one")
         assert lock.wait_lost(20)
 
