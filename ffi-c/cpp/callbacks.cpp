@@ -26,6 +26,7 @@ static void functions_are_called() {
   const Cluster b = start("called", "b", a.local_node().address());
   CHECK(alive.wait(1));
   b.ready(2, check::deadline);
+  THROWS(invalid_config, "NULL", b.broadcast(nullptr, 3));
   b.broadcast(std::string_view("a\0b", 3));
   CHECK(heard.wait(1) && events.wait(1));
 }

@@ -407,8 +407,8 @@ public:
     return broadcast(bytes.data(), bytes.size());
   }
   std::string broadcast(const void* bytes, std::size_t length) const {
-    return detail::obtain<detail::OwnedText>(seafoam_cluster_broadcast, raw(), length == 0 ? "" : bytes,
-                                             length)
+    return detail::obtain<detail::OwnedText>(seafoam_cluster_broadcast, raw(),
+                                             length == 0 ? "" : bytes, length)
         .get();
   }
   /// Sends a broadcast, as `broadcast` does. Returns `nullopt` and sets `error` instead of

@@ -13,7 +13,6 @@ use super::session::Session;
 use super::succession::{SILENCE, Succession};
 use super::watches::Watches;
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::level::LogLevel;
 use crate::api::map::MapOptions;
 use crate::coordination::map_record::{Intent, MapRecord};
 use crate::coordination::tasks::registers::Response;
@@ -277,7 +276,7 @@ impl OpenMap {
             let text = format!(
                 "this node leaves with the last copy of the map {name:?}, so its entries ({entries}) are lost"
             );
-            io.ctx.log(LogLevel::Warn, text);
+            io.ctx.warn(text);
         }
         if leads || self.primary.is_some() {
             self.peers.send_status_to_all(io, record, false);
@@ -287,10 +286,7 @@ impl OpenMap {
             let leads = leads && self.stage != LeaveStage::Resigned;
             let clock = self.session.map_clock(io.now).unwrap_or(Time::ZERO);
             self.primary = leads.then(|| {
-                io.ctx.log(
-                    LogLevel::Info,
-                    format!("{} is the primary of the map {name:?}", io.local.label),
-                );
+                io.ctx.info(format!("{} is the primary of the map {name:?}", io.local.label));
                 let replica = self
                     .session
                     .replica
@@ -317,7 +313,7 @@ impl OpenMap {
             let text = format!(
                 "the map {name:?} has max_bytes {other}, but will have {own} if this process becomes its primary"
             );
-            io.ctx.log(LogLevel::Warn, text);
+            io.ctx.warn(text);
         }
     }
 
@@ -326,7 +322,7 @@ impl OpenMap {
         self.session.calls.fail_sent_writes(io, &text);
         self.session.forget_generation(io);
         self.resets += 1;
-        io.ctx.log(LogLevel::Warn, text);
+        io.ctx.warn(text);
     }
 
     /// Does everything that is due.
@@ -446,10 +442,10 @@ impl OpenMap {
             self.session.probe_primary();
         }
         if self.works(io.now) && std::mem::take(&mut self.has_warned) {
-            io.ctx.log(LogLevel::Info, format!("the map {:?} is available", self.register.name));
+            io.ctx.info(format!("the map {:?} is available", self.register.name));
         } else if io.now > self.worked_at + OUTAGE && !std::mem::replace(&mut self.has_warned, true)
         {
-            io.ctx.log(LogLevel::Warn, self.describe(io, "is not available"));
+            io.ctx.warn(self.describe(io, "is not available"));
         }
     }
 
@@ -529,7 +525,7 @@ impl OpenMap {
                  give leave a longer timeout",
                 self.register.name
             );
-            io.ctx.log(LogLevel::Warn, text);
+            io.ctx.warn(text);
         }
         self.session.calls.fail_all(io, &has_left());
         self.session.forget_generation(io);

@@ -7,7 +7,6 @@
 
 use super::Membership;
 use super::members::MemberId;
-use crate::api::level::LogLevel;
 use crate::limits;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
@@ -75,13 +74,13 @@ impl Membership {
                 "{keys}. {name} is therefore reported as dead again and again. Install both keys on \
                  both nodes, and rotate again"
             );
-            return self.ctx.log(LogLevel::Warn, text);
+            return self.ctx.warn(text);
         }
         if self.tunnels.is_udp_off {
             let text = format!(
                 "{name} at {theirs} responds to no probe over TCP. With udp = false, all members need version 0.3.0"
             );
-            return self.ctx.log(LogLevel::Warn, text);
+            return self.ctx.warn(text);
         }
         let text = format!(
             "UDP between {own} and {theirs} seems to be blocked: {name} answers over TCP alone, so it is reported as \
@@ -89,7 +88,7 @@ impl Membership {
             theirs.port(),
             own.port()
         );
-        self.ctx.log(LogLevel::Warn, text);
+        self.ctx.warn(text);
     }
 
     /// Returns whether no datagram can reach a member because of its address family. Warns of the first such member.
@@ -104,7 +103,7 @@ impl Membership {
                 member.identity.name,
                 member.address()
             );
-            self.ctx.log(LogLevel::Warn, text);
+            self.ctx.warn(text);
         }
         true
     }

@@ -50,7 +50,6 @@ use super::layers::Layers;
 use super::members::{Member, MemberId, SELF, public_status};
 use super::probe::{Probe, ProbeKind};
 use crate::api::event::Event;
-use crate::api::level::LogLevel;
 use crate::hash;
 use crate::support::gossip_queue::{GossipQueue, retransmit_limit};
 use crate::support::paged::PagedSet;
@@ -493,10 +492,8 @@ impl Membership {
             view.told = true;
             self.ctx.emit(Event::Datacenter { number, lost: true });
         }
-        self.ctx.log(
-            LogLevel::Warn,
-            format!("datacenter {number} is lost: {} members of it are silent", there.len()),
-        );
+        self.ctx
+            .warn(format!("datacenter {number} is lost: {} members of it are silent", there.len()));
         for (id, before, incarnation) in there {
             self.set_status(layers, now, id, Status::Dead, incarnation, source);
             self.ctx.members.update(id, Member::lose);

@@ -198,7 +198,7 @@ impl Membership {
         if member.is_some_and(|it| !overrides(&tombstone, &it.identity, it.incarnation)) {
             return;
         }
-        if identity.name == self.ctx.me().identity.name {
+        if identity.name == self.ctx.name() {
             let death = MemberRecord::bare(tombstone.identity, tombstone.address, Status::Dead);
             self.apply_update(layers, now, &MemberRecord { incarnation, ..death }, source);
             return;

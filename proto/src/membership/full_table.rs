@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use super::Membership;
 use super::members::SELF;
-use crate::api::level::LogLevel;
 use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::wire::MemberRecord;
@@ -45,7 +44,7 @@ impl Membership {
              on all nodes",
             self.ctx.settings.max_members, refused.identity.name, refused.address
         );
-        self.ctx.log(LogLevel::Warn, text);
+        self.ctx.warn(text);
     }
 
     /// Returns the flag for a node, by its short id, that has just sent its record in vain.
@@ -75,7 +74,7 @@ impl Membership {
         let reason = format!(
             "{name} refuses this node because its member table is full: raise max_members on all nodes"
         );
-        self.ctx.log(LogLevel::Warn, format!("{reason}. Until then it does not list this node"));
+        self.ctx.warn(format!("{reason}. Until then it does not list this node"));
         self.full_table.refusal = Some((now, reason.into()));
     }
 

@@ -9,7 +9,6 @@ use super::key_rotation::Goal;
 use super::layers::Layers;
 use super::members::MemberId;
 use crate::api::error::Result;
-use crate::api::level::LogLevel;
 use crate::ids::Ticket;
 use crate::secure::{Key, KeyId};
 use crate::time::Time;
@@ -64,10 +63,10 @@ impl Membership {
             && self.ring().first().map(Key::id) != Some(id)
             && self.use_key(layers, id).is_ok()
         {
-            let name = self.ctx.me().identity.name;
+            let name = self.ctx.name();
             let text =
                 format!("{name}: encrypts with key {id} from now on, as {to} rotates the keys");
-            self.ctx.log(LogLevel::Info, text);
+            self.ctx.info(text);
         }
         if self.channel.is_some() {
             let ids = self.ring().ids().into_iter().map(|id| id.0).collect();

@@ -259,7 +259,7 @@ impl LinkMonitor {
             if link.reported.is_some() {
                 report(ctx, id, LinkDirection::Both);
             } else if let Some(node) = ctx.node(id) {
-                ctx.log(LogLevel::Info, format!("the link to {} works again", node.name));
+                ctx.info(format!("the link to {} works again", node.name));
             }
             self.unwatch(ctx, id);
         } else if link.good == 1 {
@@ -298,7 +298,7 @@ impl LinkMonitor {
                         node.address,
                         ctx.network_advice(now, "Check firewalls and routes")
                     );
-                    ctx.log(LogLevel::Warn, text);
+                    ctx.warn(text);
                 }
                 return false;
             }

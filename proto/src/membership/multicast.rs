@@ -102,8 +102,7 @@ impl Membership {
             return;
         }
         self.ctx.stats.multicast_received += 1;
-        let known =
-            self.ctx.members.by_name(&record.identity.name).and_then(|id| self.ctx.members.get(id));
+        let known = self.ctx.members.with_name(&record.identity.name);
         if known.is_some_and(|m| m.identity == record.identity && m.is_healthy()) {
             return;
         }

@@ -21,7 +21,6 @@ use super::members::SELF;
 use super::merge::{UpdateSource, instance_rank, is_usable};
 use super::probe::ProbeKind;
 use crate::api::event::Event;
-use crate::api::level::LogLevel;
 use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
@@ -195,7 +194,7 @@ impl Membership {
         if !self.own_name.waits || !self.is_newcomer(now) {
             return;
         }
-        let name = self.ctx.me().identity.name;
+        let name = self.ctx.name();
         for packet in packets(table, self.ctx.cluster_tag).map_while(Result::ok) {
             let speaker = packet.message.sender().unwrap_or(0);
             for record in packet.records.map_while(Result::ok) {
@@ -221,10 +220,10 @@ impl Membership {
 
     fn begin_waiting(&mut self, layers: &mut impl Layers, now: Time, other: SocketAddr) {
         if self.own_name.waiting.is_none() {
-            let name = self.ctx.me().identity.name;
+            let name = self.ctx.name();
             let reason =
                 format!("this node waits until the process at {other} frees the name {name}");
-            self.ctx.log(LogLevel::Info, reason.clone());
+            self.ctx.info(reason.clone());
             self.own_name.waiting = Some(Waiting { reason: reason.into(), members: Vec::new() });
             layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
         }
@@ -232,8 +231,8 @@ impl Membership {
     }
 
     fn end_waiting(&mut self, layers: &mut impl Layers, now: Time, members: Vec<SocketAddr>) {
-        let text = format!("the name {} is free: this node joins", self.ctx.me().identity.name);
-        self.ctx.log(LogLevel::Info, text);
+        let text = format!("the name {} is free: this node joins", self.ctx.name());
+        self.ctx.info(text);
         layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
         self.report_departure(layers, now, now);
         for address in members {
@@ -258,13 +257,10 @@ impl Membership {
         }
         self.own_name.topped = Some((*instance, since, times + 1));
         let own = self.ctx.me().identity.generation;
-        self.ctx.log(
-            LogLevel::Info,
-            format!(
-                "an earlier run of {name} has generation {generation}: this one takes a higher one \
+        self.ctx.info(format!(
+            "an earlier run of {name} has generation {generation}: this one takes a higher one \
                  than its own {own}"
-            ),
-        );
+        ));
         self.rise_above(*generation);
         self.enqueue_update(now, SELF);
     }
@@ -280,7 +276,7 @@ impl Membership {
              called {}: set advertise_address on each to an address that is its own",
             record.address, record.identity.name
         );
-        self.ctx.log(LogLevel::Warn, text);
+        self.ctx.warn(text);
     }
 
     // Other running processes with the same name.
@@ -430,14 +426,11 @@ impl Membership {
         self.ctx.stats.conflicts += 1;
         self.own_name.outranked = Some(rival.short_id());
         self.rise_above(rival.generation);
-        self.ctx.log(
-            LogLevel::Warn,
-            format!(
-                "another running node, at {address}, started later with the name of this one, {}: this \
+        self.ctx.warn(format!(
+            "another running node, at {address}, started later with the name of this one, {}: this \
                  node keeps the name",
-                rival.name
-            ),
-        );
+            rival.name
+        ));
         self.enqueue_update(now, SELF);
         self.send_update(layers, now, address, SELF);
     }

@@ -8,7 +8,6 @@ use super::links::LinkRecord;
 use super::members::{MemberId, SELF};
 use super::merge::UpdateSource;
 use super::probe::ProbeKind;
-use crate::api::level::LogLevel;
 use crate::output::StreamFailure;
 use crate::time::Time;
 use crate::wire::report::from_stream;
@@ -98,7 +97,7 @@ impl Membership {
         };
         if warning.take(now) {
             let text = format!("{from} speaks to this node {why}, so its packets are dropped");
-            self.ctx.log(LogLevel::Warn, text);
+            self.ctx.warn(text);
         }
     }
 

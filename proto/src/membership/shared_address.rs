@@ -8,7 +8,6 @@ use super::Membership;
 use super::layers::Layers;
 use super::members::{Member, MemberId, SELF};
 use super::probe::Probe;
-use crate::api::level::LogLevel;
 use crate::api::validity::Hint;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
@@ -111,7 +110,7 @@ impl Membership {
                 other.identity.name,
                 one.address()
             );
-            self.ctx.log(LogLevel::Warn, text);
+            self.ctx.warn(text);
         }
     }
 }

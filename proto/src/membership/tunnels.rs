@@ -9,7 +9,6 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::members::SELF;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::output::Transmit;
 use crate::support::sorted::SortedMap;
@@ -187,7 +186,7 @@ impl Tunnels {
         };
         if sequence == doubt.udp_sequence {
             if doubt.is_blocked() {
-                ctx.log(LogLevel::Info, format!("UDP reaches {address} again"));
+                ctx.info(format!("UDP reaches {address} again"));
             }
             self.doubts.remove(&address);
             self.trusted.insert(address, now + TRUST);
@@ -198,7 +197,7 @@ impl Tunnels {
                     "UDP does not reach {address}, so this node uses TCP instead. Open the port for UDP in both \
                      directions, or set udp = false on all nodes"
                 );
-                ctx.log(LogLevel::Warn, text);
+                ctx.warn(text);
             }
         }
     }

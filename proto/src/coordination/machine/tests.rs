@@ -93,7 +93,7 @@ impl Node {
 
     /// Returns the status of a member that waits and holds no permits.
     fn status_of(&self, name: &str) -> Status {
-        let member = self.ctx.members.by_name(name).and_then(|id| self.ctx.members.get(id));
+        let member = self.ctx.members.with_name(name);
         let member = member.expect("a member");
         Status {
             misses_process: false,

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
 use crate::membership::members::{Member, MemberId};
@@ -117,7 +116,7 @@ impl Handover {
                 "this node has left the cluster, and {count} silent or dead members have not \
                  acknowledged its last broadcasts"
             );
-            ctx.log(LogLevel::Warn, text);
+            ctx.warn(text);
         }
     }
 

@@ -225,7 +225,7 @@ impl Broadcasts {
                     record.origin.name,
                     record.bytes.len()
                 );
-                ctx.log(crate::api::level::LogLevel::Warn, text);
+                ctx.warn(text);
             }
             return false;
         }
@@ -303,7 +303,7 @@ impl Broadcasts {
 
     /// Reports a possible loss, unless the origin has returned in time for the repair.
     pub(crate) fn lost_origin_timer(&mut self, ctx: &mut Context, now: Time, origin: u32) {
-        let member = ctx.members.by_short_id(origin).and_then(|id| ctx.members.get(id));
+        let member = ctx.members.with_short_id(origin);
         let is_reported = self.last_lagged.is_some_and(|at| now.since(at) < gaps::PERIOD);
         if !is_reported && !member.is_some_and(Member::is_healthy) {
             self.report_absence(ctx, now);
@@ -435,7 +435,7 @@ mod tests {
 
     /// The first broadcast of a member, as another node receives it.
     fn first_of(ctx: &Context, name: &str, receipt: bool) -> (SocketAddr, BroadcastRecord) {
-        let member = ctx.members.by_name(name).and_then(|id| ctx.members.get(id)).unwrap();
+        let member = ctx.members.with_name(name).unwrap();
         let (origin, address) = (member.identity.clone(), member.address());
         (address, BroadcastRecord { origin, address, index: 1, receipt, bytes: [7].into() })
     }

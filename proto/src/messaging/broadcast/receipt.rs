@@ -148,7 +148,7 @@ impl Receipts {
 }
 
 fn find(ctx: &Context, short_id: u32) -> Option<&Member> {
-    ctx.members.by_short_id(short_id).and_then(|id| ctx.members.get(id))
+    ctx.members.with_short_id(short_id)
 }
 
 /// Sends a receipt to the origin of a broadcast.

@@ -44,7 +44,7 @@ impl Broadcasts {
 
     pub(crate) fn repair_timer(&mut self, ctx: &mut Context, now: Time, origin: u32) {
         let open = self.take_unrepaired(ctx, origin);
-        let member = ctx.members.by_short_id(origin).and_then(|id| ctx.members.get(id));
+        let member = ctx.members.with_short_id(origin);
         let departed = member.filter(|it| it.has_exited()).map_or(Time::NEVER, |it| it.since);
         if open.sets.is_empty() || self.last_lagged >= Some(open.added.min(departed)) {
             return;

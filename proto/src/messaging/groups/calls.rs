@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode};
 use crate::api::event::GroupEvent;
-use crate::api::level::LogLevel;
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::{GroupId, Ticket};
@@ -201,7 +200,7 @@ impl Calls {
             let others = if others > 0 { format!(" and {others} others") } else { String::new() };
             let seconds = LONG_WAIT.as_secs();
             let text = format!("a request has waited for {seconds} s for {names}{others}");
-            ctx.log(LogLevel::Warn, text);
+            ctx.warn(text);
             return None;
         }
         let ended = Request { group: *group, waiting: waiting.clone(), until: *until };

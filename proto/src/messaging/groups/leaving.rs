@@ -14,7 +14,6 @@ use super::last_state::LastState;
 use super::peer::{END_PATIENCE, Peer};
 use super::questions::{Purpose, Question};
 use crate::api::event::GroupEvent;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
 use crate::messaging::Undelivered;
@@ -221,7 +220,7 @@ pub(super) fn warn_of_dead_members(group: &Group, io: &mut Io<'_>) {
              declared dead meanwhile",
             group.name
         );
-        io.ctx.log(LogLevel::Warn, text);
+        io.ctx.warn(text);
     }
 }
 

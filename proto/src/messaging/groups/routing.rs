@@ -10,7 +10,6 @@ use super::peer::Peer;
 use super::sending::{Audience, Sender};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::ids::Ticket;
 use crate::membership::members::{MemberId, SELF};
@@ -325,7 +324,7 @@ impl Router<'_> {
             let text = format!(
                 "presence in the group {group:?} is incomplete: {name} has not sent its entries"
             );
-            io.ctx.log(LogLevel::Warn, text);
+            io.ctx.warn(text);
         }
         self.list(io, query, slice)
     }

@@ -8,7 +8,6 @@ use super::opening::{self, Opening};
 use super::sending::Link;
 use super::stall::CHECK_INTERVAL;
 use super::{Channel, FrameSink, Numbering, Transport};
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::ids::{ConnectionId, Ticket};
 use crate::output::StreamFailure;
@@ -89,7 +88,7 @@ impl Channel {
             return;
         };
         let (name, group) = (&member.identity.name, &self.group_name);
-        ctx.log(LogLevel::Info, format!("reconnecting to {name} in the group {group:?}: {reason}"));
+        ctx.info(format!("reconnecting to {name} in the group {group:?}: {reason}"));
         self.sending.link = Link::Closed(now);
         transport.connections.close(id);
     }
