@@ -19,31 +19,32 @@ static void dropped(void* user_data) {
 
 static void on_broadcast(void* user_data, const seafoam_node* origin, const uint8_t* bytes,
                          size_t length) {
-  CHECK(strcmp(seafoam_node_name(origin), "b") == 0);
+  CHECK(is_named(origin, "b"));
   CHECK(length == 5 && memcmp(bytes, "hello", 5) == 0);
   latch_up(&((struct notes*)user_data)->calls);
 }
 
+/* Installs a callback for the broadcasts that a receives. */
+static bool install(seafoam_broadcast_function function, struct notes* notes) {
+  return worked(
+      seafoam_cluster_on_broadcast(pair.a, function, notes, dropped, &notes->callback, &error),
+      &error);
+}
+
 static void say_hello(void) {
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_broadcast_text(pair.b, "hello", NULL, &error), &error));
+  say(pair.b, "hello");
 }
 
 static void on_broadcast_is_called_until_removal(void) {
   struct notes notes = NOTES;
-  seafoam_error* error = NULL;
-  REQUIRE(worked(
-      seafoam_cluster_on_broadcast(pair.a, on_broadcast, &notes, dropped, &notes.callback, &error),
-      &error));
+  REQUIRE(install(on_broadcast, &notes));
   say_hello();
   CHECK(latch_wait(&notes.calls, 1) && latch_count(&notes.drops) == 0);
   seafoam_callback_remove(notes.callback);
   CHECK(latch_count(&notes.drops) == 1);
   /* Another callback shows that a later broadcast came, and the removed one was not called. */
   struct notes later = NOTES;
-  REQUIRE(worked(
-      seafoam_cluster_on_broadcast(pair.a, on_broadcast, &later, dropped, &later.callback, &error),
-      &error));
+  REQUIRE(install(on_broadcast, &later));
   say_hello();
   CHECK(latch_wait(&later.calls, 1) && latch_count(&notes.calls) == 1);
   seafoam_callback_remove(later.callback);
@@ -62,11 +63,9 @@ static void on_event(void* user_data, const seafoam_event* event) {
 
 static void on_event_filters_by_kind(void) {
   struct notes notes = NOTES;
-  seafoam_error* error = NULL;
   uint32_t kinds = SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_BROADCAST);
-  REQUIRE(worked(
-      seafoam_cluster_on_event(pair.a, kinds, on_event, &notes, dropped, &notes.callback, &error),
-      &error));
+  MUST_WORK(
+      seafoam_cluster_on_event(pair.a, kinds, on_event, &notes, dropped, &notes.callback, &error));
   say_hello();
   CHECK(latch_wait(&notes.calls, 1));
   seafoam_callback_remove(notes.callback);
@@ -76,7 +75,7 @@ static void on_event_filters_by_kind(void) {
 static void on_status(void* user_data, const seafoam_node* node, seafoam_status status) {
   struct notes* notes = user_data;
   CHECK(seafoam_node_status(node) == status);
-  if (strcmp(seafoam_node_name(node), "c") == 0 && status == SEAFOAM_STATUS_ALIVE) {
+  if (is_named(node, "c") && status == SEAFOAM_STATUS_ALIVE) {
     latch_up(&notes->calls);
   }
 }
@@ -84,13 +83,10 @@ static void on_status(void* user_data, const seafoam_node* node, seafoam_status 
 static void on_status_is_called(void) {
   char address[80];
   struct notes notes = NOTES;
-  seafoam_error* error = NULL;
-  REQUIRE(
-      worked(seafoam_cluster_on_status(pair.a, on_status, &notes, dropped, &notes.callback, &error),
-             &error));
+  MUST_WORK(seafoam_cluster_on_status(pair.a, on_status, &notes, dropped, &notes.callback, &error));
   seafoam_cluster* c = start_node("callbacks", "c", address_of(pair.b, address, sizeof address));
   CHECK(latch_wait(&notes.calls, 1));
-  CHECK(worked(seafoam_cluster_leave(c, DEADLINE, &error), &error));
+  WORKS(seafoam_cluster_leave(c, DEADLINE, &error));
   seafoam_cluster_free(c);
   seafoam_callback_remove(notes.callback);
   CHECK(latch_count(&notes.drops) == 1);
@@ -102,15 +98,12 @@ static void on_broadcast_inside(void* user_data, const seafoam_node* origin, con
   struct notes* notes = user_data;
   seafoam_nodes* nodes = NULL;
   seafoam_callback* other = NULL;
-  seafoam_error* error = NULL;
   (void)origin, (void)bytes, (void)length;
-  CHECK(worked(seafoam_cluster_all_nodes(notes->cluster, &nodes, &error), &error));
+  WORKS(seafoam_cluster_all_nodes(notes->cluster, &nodes, &error));
   CHECK(seafoam_nodes_length(nodes) >= 2);
   seafoam_nodes_free(nodes);
-  CHECK(worked(seafoam_cluster_broadcast_text(notes->cluster, "inside", NULL, &error), &error));
-  CHECK(worked(
-      seafoam_cluster_on_broadcast(notes->cluster, on_broadcast, notes, NULL, &other, &error),
-      &error));
+  say(notes->cluster, "inside");
+  WORKS(seafoam_cluster_on_broadcast(notes->cluster, on_broadcast, notes, NULL, &other, &error));
   seafoam_callback_remove(other);
   seafoam_callback_remove(notes->callback);
   CHECK(latch_count(&notes->drops) == 0); /* it still runs */
@@ -119,11 +112,8 @@ static void on_broadcast_inside(void* user_data, const seafoam_node* origin, con
 
 static void a_callback_can_make_any_call(void) {
   struct notes notes = NOTES;
-  seafoam_error* error = NULL;
   notes.cluster = pair.a;
-  REQUIRE(worked(seafoam_cluster_on_broadcast(pair.a, on_broadcast_inside, &notes, dropped,
-                                              &notes.callback, &error),
-                 &error));
+  REQUIRE(install(on_broadcast_inside, &notes));
   say_hello();
   CHECK(latch_wait(&notes.calls, 1) && latch_wait(&notes.drops, 1));
   say_hello();
@@ -151,11 +141,8 @@ static void* release(void* nothing) {
 
 static void removal_waits_for_a_running_call(void) {
   struct notes notes = NOTES;
-  seafoam_error* error = NULL;
   pthread_t thread;
-  REQUIRE(worked(seafoam_cluster_on_broadcast(pair.a, on_broadcast_slow, &notes, dropped,
-                                              &notes.callback, &error),
-                 &error));
+  REQUIRE(install(on_broadcast_slow, &notes));
   say_hello();
   REQUIRE(latch_wait(&entered, 1));
   REQUIRE(pthread_create(&thread, NULL, release, NULL) == 0);
@@ -170,12 +157,9 @@ static void removal_waits_for_a_running_call(void) {
  * dropped once, after the call. */
 static void removal_gives_up_after_a_second(void) {
   struct notes notes = NOTES;
-  seafoam_error* error = NULL;
   entered = (struct latch)LATCH;
   released = (struct latch)LATCH;
-  REQUIRE(worked(seafoam_cluster_on_broadcast(pair.a, on_broadcast_slow, &notes, dropped,
-                                              &notes.callback, &error),
-                 &error));
+  REQUIRE(install(on_broadcast_slow, &notes));
   say_hello();
   REQUIRE(latch_wait(&entered, 1));
   say_hello(); /* waits behind the running call, and is never told */
@@ -192,19 +176,18 @@ static void removal_gives_up_after_a_second(void) {
 
 static void a_refused_callback_is_dropped(void) {
   struct notes notes = NOTES;
-  seafoam_error* error = NULL;
   seafoam_callback* callback = (seafoam_callback*)(uintptr_t)1;
-  CHECK(failed_with(seafoam_cluster_on_broadcast(pair.a, NULL, &notes, dropped, &callback, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "function is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "function is NULL",
+        seafoam_cluster_on_broadcast(pair.a, NULL, &notes, dropped, &callback, &error));
   CHECK(latch_count(&notes.drops) == 1 && callback == NULL);
-  CHECK(failed_with(seafoam_cluster_on_status(NULL, on_status, &notes, dropped, &callback, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "cluster is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "cluster is NULL",
+        seafoam_cluster_on_status(NULL, on_status, &notes, dropped, &callback, &error));
   CHECK(latch_count(&notes.drops) == 2);
-  CHECK(failed_with(seafoam_cluster_on_event(NULL, 0, on_event, &notes, dropped, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "cluster is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "cluster is NULL",
+        seafoam_cluster_on_event(NULL, 0, on_event, &notes, dropped, NULL, &error));
   CHECK(latch_count(&notes.drops) == 3);
-  CHECK(failed_with(seafoam_cluster_on_status(pair.a, NULL, NULL, NULL, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "function is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "function is NULL",
+        seafoam_cluster_on_status(pair.a, NULL, NULL, NULL, NULL, &error));
 }
 
 /* Calls the library from `drop`, which may want to put something else in its place. */
@@ -213,36 +196,30 @@ static void dropped_with_a_call(void* user_data) {
   seafoam_error* error = NULL;
   seafoam_code code =
       seafoam_cluster_on_broadcast(notes->cluster, on_broadcast, notes, NULL, NULL, &error);
-  CHECK(failed_with(code, SEAFOAM_CLOSED, &error, "closed"));
+  FAILS(SEAFOAM_CLOSED, "closed", code);
   latch_up(&notes->drops);
 }
 
 static void close_drops_all_callbacks(void) {
   struct notes held = NOTES, detached = NOTES, closed = NOTES;
-  seafoam_error* error = NULL;
   detached.cluster = pair.a;
-  REQUIRE(worked(
-      seafoam_cluster_on_broadcast(pair.a, on_broadcast, &held, dropped, &held.callback, &error),
-      &error));
-  REQUIRE(worked(seafoam_cluster_on_broadcast(pair.a, on_broadcast, &detached, dropped_with_a_call,
-                                              NULL, &error),
-                 &error));
-  CHECK(worked(seafoam_cluster_close(pair.a, &error), &error));
+  REQUIRE(install(on_broadcast, &held));
+  MUST_WORK(seafoam_cluster_on_broadcast(pair.a, on_broadcast, &detached, dropped_with_a_call, NULL,
+                                         &error));
+  WORKS(seafoam_cluster_close(pair.a, &error));
   CHECK(latch_wait(&held.drops, 1) && latch_wait(&detached.drops, 1));
   seafoam_callback_remove(held.callback);
   CHECK(latch_count(&held.drops) == 1 && latch_count(&detached.drops) == 1);
-  CHECK(failed_with(
-      seafoam_cluster_on_broadcast(pair.a, on_broadcast, &closed, dropped, NULL, &error),
-      SEAFOAM_CLOSED, &error, "closed"));
+  FAILS(SEAFOAM_CLOSED, "closed",
+        seafoam_cluster_on_broadcast(pair.a, on_broadcast, &closed, dropped, NULL, &error));
   CHECK(latch_count(&closed.drops) == 1);
 }
 
 static void on_broadcast_closes(void* user_data, const seafoam_node* origin, const uint8_t* bytes,
                                 size_t length) {
   struct notes* notes = user_data;
-  seafoam_error* error = NULL;
   (void)origin, (void)bytes, (void)length;
-  CHECK(worked(seafoam_cluster_close(notes->cluster, &error), &error));
+  WORKS(seafoam_cluster_close(notes->cluster, &error));
   CHECK(seafoam_cluster_is_closed(notes->cluster));
   latch_up(&notes->calls);
 }
@@ -250,12 +227,10 @@ static void on_broadcast_closes(void* user_data, const seafoam_node* origin, con
 static void a_cluster_is_closed_from_inside(void) {
   struct pair two = start_pair("inside");
   struct notes notes = NOTES;
-  seafoam_error* error = NULL;
   notes.cluster = two.a;
-  REQUIRE(worked(
-      seafoam_cluster_on_broadcast(two.a, on_broadcast_closes, &notes, dropped, NULL, &error),
-      &error));
-  CHECK(worked(seafoam_cluster_broadcast_text(two.b, "end", NULL, &error), &error));
+  MUST_WORK(
+      seafoam_cluster_on_broadcast(two.a, on_broadcast_closes, &notes, dropped, NULL, &error));
+  say(two.b, "end");
   CHECK(latch_wait(&notes.calls, 1) && latch_wait(&notes.drops, 1));
   CHECK(latch_count(&notes.calls) == 1);
   free_pair(two);
@@ -264,7 +239,7 @@ static void a_cluster_is_closed_from_inside(void) {
 
 int main(void) {
   pair = start_pair("callbacks");
-  if (pair.a == NULL || pair.b == NULL) {
+  if (pair.b == NULL) {
     return 1;
   }
   RUN(on_broadcast_is_called_until_removal);

@@ -3,11 +3,6 @@
 
 #include "waiting.h"
 
-#define WORKS(call) CHECK(worked(call, &error))
-#define FAILS(code, fragment, call) CHECK(failed_with(call, code, &error, fragment))
-
-static seafoam_error* error;
-
 static bool is_readable(seafoam_completions* queue, int timeout_millis) {
   struct pollfd watched = {.events = POLLIN};
   WORKS(seafoam_completions_fd(queue, &watched.fd, &error));
@@ -38,7 +33,7 @@ static void one_thread_sends_requests_and_responds_to_them(void) {
     WORKS(seafoam_completions_next(queue, 0, &tag, &error));
     CHECK(tag == i && seafoam_call_poll(calls[i], 0));
     seafoam_event* response = NULL;
-    REQUIRE(worked(seafoam_call_finish_event(calls[i], &response, &error), &error));
+    MUST_WORK(seafoam_call_finish_event(calls[i], &response, &error));
     CHECK(seafoam_event_bytes(response, NULL)[0] == i);
     seafoam_event_free(response);
     seafoam_call_free(calls[i]);
@@ -47,8 +42,7 @@ static void one_thread_sends_requests_and_responds_to_them(void) {
   seafoam_events_free(events);
   seafoam_group_free(client);
   seafoam_group_free(server);
-  seafoam_cluster_free(pair.a);
-  seafoam_cluster_free(pair.b);
+  free_pair(pair);
 }
 
 static void a_freed_call_leaves_no_tag_and_a_call_outlives_its_queue_and_cluster(void) {
@@ -96,8 +90,7 @@ static void a_cancelled_call_gives_back_what_it_has_won(void) {
     call = NULL;
   }
   CHECK(token != 0);
-  seafoam_cluster_free(pair.a);
-  seafoam_cluster_free(pair.b);
+  free_pair(pair);
 }
 
 static void a_result_is_taken_once_by_the_function_of_its_type(void) {

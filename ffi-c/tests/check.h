@@ -75,4 +75,9 @@ static inline bool worked(seafoam_code got, seafoam_error** error) {
   return as_wanted;
 }
 
+/* Checks of a call whose last argument is `&error`. MUST_WORK ends the test like REQUIRE. */
+#define WORKS(call) CHECK(worked(call, &error))
+#define MUST_WORK(call) REQUIRE(worked(call, &error))
+#define FAILS(code, fragment, call) CHECK(failed_with(call, code, &error, fragment))
+
 #endif

@@ -7,9 +7,8 @@ static seafoam_cluster* cluster; /* started by main, closed by the last tests */
 
 static void local_node_is_as_configured(void) {
   seafoam_node* node = NULL;
-  seafoam_error* error = NULL;
-  REQUIRE(worked(seafoam_cluster_local_node(cluster, &node, &error), &error));
-  CHECK(strcmp(seafoam_node_name(node), "solo") == 0);
+  MUST_WORK(seafoam_cluster_local_node(cluster, &node, &error));
+  CHECK(is_named(node, "solo"));
   CHECK(strcmp(seafoam_node_ip(node), "127.0.0.1") == 0);
   CHECK(seafoam_node_port(node) != 0);
   char address[40];
@@ -23,109 +22,98 @@ static void local_node_is_as_configured(void) {
   CHECK(seafoam_node_tags_length(node) == 0 && seafoam_node_tag_name(node, 0) == NULL);
   seafoam_node* copy = seafoam_node_clone(node);
   seafoam_node_free(node);
-  CHECK(strcmp(seafoam_node_name(copy), "solo") == 0);
+  CHECK(is_named(copy, "solo"));
   seafoam_node_free(copy);
 }
 
 static void lists_hold_the_local_node(void) {
-  seafoam_error* error = NULL;
   seafoam_nodes* nodes = NULL;
   seafoam_node* node = NULL;
-  REQUIRE(worked(seafoam_cluster_all_nodes(cluster, &nodes, &error), &error));
+  MUST_WORK(seafoam_cluster_all_nodes(cluster, &nodes, &error));
   CHECK(seafoam_nodes_length(nodes) == 1 && seafoam_nodes_get(nodes, 1) == NULL);
-  CHECK(strcmp(seafoam_node_name(seafoam_nodes_get(nodes, 0)), "solo") == 0);
+  CHECK(is_named(seafoam_nodes_get(nodes, 0), "solo"));
   seafoam_nodes_free(nodes);
-  REQUIRE(worked(seafoam_cluster_healthy_nodes(cluster, &nodes, &error), &error));
-  CHECK(seafoam_nodes_length(nodes) == 1);
-  seafoam_nodes_free(nodes);
-  CHECK(worked(seafoam_cluster_node(cluster, "nobody", &node, &error), &error));
+  CHECK(healthy_count(cluster) == 1);
+  WORKS(seafoam_cluster_node(cluster, "nobody", &node, &error));
   CHECK(node == NULL);
-  CHECK(worked(seafoam_cluster_node(cluster, "solo", &node, &error), &error));
+  WORKS(seafoam_cluster_node(cluster, "solo", &node, &error));
   CHECK(node != NULL);
   seafoam_node_free(node);
 }
 
 static void owner_and_owners_check_their_arguments(void) {
-  seafoam_error* error = NULL;
   seafoam_node* owner = NULL;
   seafoam_nodes* owners = NULL;
   const char* const names[] = {"role"};
   const char* const values[] = {"cache"};
-  CHECK(
-      worked(seafoam_cluster_owners(cluster, NULL, 0, 3, NULL, NULL, 0, &owners, &error), &error));
+  WORKS(seafoam_cluster_owners(cluster, NULL, 0, 3, NULL, NULL, 0, &owners, &error));
   CHECK(seafoam_nodes_length(owners) == 1);
   seafoam_nodes_free(owners);
-  CHECK(failed_with(seafoam_cluster_owner(cluster, NULL, 1, NULL, NULL, 0, &owner, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "key is NULL with length 1"));
-  CHECK(failed_with(seafoam_cluster_owner(cluster, "k", 1, names, NULL, 1, &owner, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "values is NULL"));
-  CHECK(failed_with(seafoam_cluster_owner(cluster, "k", 1, names, values, SIZE_MAX, &owner, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "count"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "key is NULL with length 1",
+        seafoam_cluster_owner(cluster, NULL, 1, NULL, NULL, 0, &owner, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "values is NULL",
+        seafoam_cluster_owner(cluster, "k", 1, names, NULL, 1, &owner, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "count",
+        seafoam_cluster_owner(cluster, "k", 1, names, values, SIZE_MAX, &owner, &error));
 }
 
 static void expect_setting(const char* key, const char* wanted) {
   char* value = NULL;
-  seafoam_error* error = NULL;
-  REQUIRE(worked(seafoam_cluster_get(cluster, key, &value, &error), &error));
+  MUST_WORK(seafoam_cluster_get(cluster, key, &value, &error));
   CHECK(strcmp(value, wanted) == 0);
   seafoam_string_free(value);
 }
 
 static void settings_are_read_and_changed(void) {
   char* value = (char*)(uintptr_t)1;
-  seafoam_error* error = NULL;
   expect_setting(SEAFOAM_KEY_NAME, "solo");
   expect_setting(SEAFOAM_KEY_EVENT_CAPACITY, SEAFOAM_DEFAULT_EVENT_CAPACITY);
-  CHECK(worked(seafoam_cluster_set(cluster, SEAFOAM_KEY_HEARTBEAT_MILLIS, "200", &error), &error));
+  WORKS(seafoam_cluster_set(cluster, SEAFOAM_KEY_HEARTBEAT_MILLIS, "200", &error));
   expect_setting(SEAFOAM_KEY_HEARTBEAT_MILLIS, "200");
-  CHECK(failed_with(seafoam_cluster_get(cluster, "heart", &value, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "\"heart\" is not a configuration key"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "\"heart\" is not a configuration key",
+        seafoam_cluster_get(cluster, "heart", &value, &error));
   CHECK(value == NULL);
-  CHECK(failed_with(seafoam_cluster_set(cluster, SEAFOAM_KEY_LISTEN_PORT, "1", &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "fixed when the cluster starts"));
-  CHECK(failed_with(seafoam_cluster_set(cluster, SEAFOAM_KEY_HEARTBEAT_MILLIS, "5", &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "from 10 to 60000"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "fixed when the cluster starts",
+        seafoam_cluster_set(cluster, SEAFOAM_KEY_LISTEN_PORT, "1", &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "from 10 to 60000",
+        seafoam_cluster_set(cluster, SEAFOAM_KEY_HEARTBEAT_MILLIS, "5", &error));
   expect_setting(SEAFOAM_KEY_HEARTBEAT_MILLIS, "200");
 }
 
 static void each_live_key_has_a_setter(void) {
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_set_heartbeat_millis(cluster, 100, &error), &error));
+  WORKS(seafoam_cluster_set_heartbeat_millis(cluster, 100, &error));
   expect_setting(SEAFOAM_KEY_HEARTBEAT_MILLIS, "100");
-  CHECK(worked(seafoam_cluster_set_max_broadcast_bytes(cluster, 300, &error), &error));
+  WORKS(seafoam_cluster_set_max_broadcast_bytes(cluster, 300, &error));
   expect_setting(SEAFOAM_KEY_MAX_BROADCAST_BYTES, "300");
-  CHECK(
-      worked(seafoam_cluster_set_multicast_announce_interval_seconds(cluster, 0, &error), &error));
+  WORKS(seafoam_cluster_set_multicast_announce_interval_seconds(cluster, 0, &error));
   expect_setting(SEAFOAM_KEY_MULTICAST_ANNOUNCE_INTERVAL_SECONDS, "0");
-  CHECK(worked(seafoam_cluster_set_ping_history_frontload_millis(cluster, 250, &error), &error));
+  WORKS(seafoam_cluster_set_ping_history_frontload_millis(cluster, 250, &error));
   expect_setting(SEAFOAM_KEY_PING_HISTORY_FRONTLOAD_MILLIS, "250");
-  CHECK(worked(seafoam_cluster_set_min_ping_time_millis(cluster, 151, &error), &error));
+  WORKS(seafoam_cluster_set_min_ping_time_millis(cluster, 151, &error));
   expect_setting(SEAFOAM_KEY_MIN_PING_TIME_MILLIS, "151");
-  CHECK(worked(seafoam_cluster_set_leader_eligible(cluster, true, &error), &error));
-  CHECK(failed_with(seafoam_cluster_set_leader_priority(cluster, 300, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "from 0 to 255"));
-  CHECK(worked(seafoam_cluster_set_log_level(cluster, SEAFOAM_LOG_ERROR, &error), &error));
-  CHECK(failed_with(seafoam_cluster_set_log_level(cluster, 8, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "value = 8"));
-  CHECK(failed_with(seafoam_cluster_set_heartbeat_millis(cluster, 0, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "heartbeat_millis"));
+  WORKS(seafoam_cluster_set_leader_eligible(cluster, true, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "from 0 to 255",
+        seafoam_cluster_set_leader_priority(cluster, 300, &error));
+  WORKS(seafoam_cluster_set_log_level(cluster, SEAFOAM_LOG_ERROR, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "value = 8", seafoam_cluster_set_log_level(cluster, 8, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "heartbeat_millis",
+        seafoam_cluster_set_heartbeat_millis(cluster, 0, &error));
 }
 
 static void statistics_are_read_by_name_and_by_row(void) {
-  seafoam_error* error = NULL;
   seafoam_stats* stats = NULL;
   uint64_t members = 0;
-  REQUIRE(worked(seafoam_cluster_stats(cluster, &stats, &error), &error));
+  MUST_WORK(seafoam_cluster_stats(cluster, &stats, &error));
   CHECK(worked(seafoam_stats_get(stats, "members", &members, &error), &error) && members == 1);
-  CHECK(failed_with(seafoam_stats_get(stats, "membres", &members, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "members_alive"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "members_alive",
+        seafoam_stats_get(stats, "membres", &members, &error));
   CHECK(members == 0);
   size_t rows = seafoam_stats_length(stats), counters = 0;
   for (size_t i = 0; i < rows; i++) {
     uint64_t value = 0;
     counters += seafoam_stats_is_counter(stats, i);
     CHECK(strlen(seafoam_stats_doc(stats, i)) > 5);
-    CHECK(worked(seafoam_stats_get(stats, seafoam_stats_name(stats, i), &value, &error), &error));
+    WORKS(seafoam_stats_get(stats, seafoam_stats_name(stats, i), &value, &error));
     CHECK(value == seafoam_stats_value(stats, i));
   }
   CHECK(rows > 40 && counters > 20 && counters < rows);
@@ -135,39 +123,35 @@ static void statistics_are_read_by_name_and_by_row(void) {
 }
 
 static void add_node_and_remove_node_have_optional_results(void) {
-  seafoam_error* error = NULL;
   seafoam_node* node = NULL;
-  REQUIRE(worked(seafoam_cluster_add_node(cluster, "127.0.0.1:1", &node, &error), &error));
+  MUST_WORK(seafoam_cluster_add_node(cluster, "127.0.0.1:1", &node, &error));
   CHECK(seafoam_node_status(node) == SEAFOAM_STATUS_UNKNOWN);
-  CHECK(strcmp(seafoam_node_name(node), "127.0.0.1:1") == 0);
+  CHECK(is_named(node, "127.0.0.1:1"));
   seafoam_node_free(node);
-  CHECK(worked(seafoam_cluster_touch_node(cluster, "solo", &error), &error));
-  CHECK(worked(seafoam_cluster_remove_node(cluster, "127.0.0.1:1", &node, &error), &error));
+  WORKS(seafoam_cluster_touch_node(cluster, "solo", &error));
+  WORKS(seafoam_cluster_remove_node(cluster, "127.0.0.1:1", &node, &error));
   CHECK(node != NULL);
   seafoam_node_free(node);
-  CHECK(worked(seafoam_cluster_add_node(cluster, "127.0.0.1:1", NULL, &error), &error));
-  CHECK(worked(seafoam_cluster_remove_node(cluster, "127.0.0.1:1", NULL, &error), &error));
+  WORKS(seafoam_cluster_add_node(cluster, "127.0.0.1:1", NULL, &error));
+  WORKS(seafoam_cluster_remove_node(cluster, "127.0.0.1:1", NULL, &error));
   node = (seafoam_node*)(uintptr_t)1;
-  CHECK(failed_with(seafoam_cluster_add_node(cluster, "not an address", &node, &error),
-                    SEAFOAM_INVALID_ADDRESS, &error, "not an address"));
+  FAILS(SEAFOAM_INVALID_ADDRESS, "not an address",
+        seafoam_cluster_add_node(cluster, "not an address", &node, &error));
   CHECK(node == NULL);
 }
 
 static void touch_node_and_why_refuse_unknown_nodes(void) {
-  seafoam_error* error = NULL;
   seafoam_why* why = (seafoam_why*)(uintptr_t)1;
-#define UNKNOWN(call) CHECK(failed_with(call, SEAFOAM_UNKNOWN_NODE, &error, "nobody"))
+#define UNKNOWN(call) FAILS(SEAFOAM_UNKNOWN_NODE, "nobody", call)
   UNKNOWN(seafoam_cluster_touch_node(cluster, "nobody", &error));
   UNKNOWN(seafoam_cluster_why(cluster, "nobody", &why, &error));
   CHECK(why == NULL);
 }
 
 static void update_node_status_refuses_numbers_out_of_range(void) {
-  seafoam_error* error = NULL;
 #define REFUSED(status, rank, datacenter, fragment)                                                \
-  CHECK(failed_with(                                                                               \
-      seafoam_cluster_update_node_status(cluster, "x", status, rank, datacenter, &error),          \
-      SEAFOAM_INVALID_CONFIG, &error, fragment))
+  FAILS(SEAFOAM_INVALID_CONFIG, fragment,                                                          \
+        seafoam_cluster_update_node_status(cluster, "x", status, rank, datacenter, &error))
   REFUSED(4, -1, -1, "status = 4 is none of 0, 1, 2, 3, 5");
   REFUSED(257, -1, -1, "status = 257");
   REFUSED(SEAFOAM_STATUS_DEAD, 3, -1, "rank = 3");
@@ -178,17 +162,15 @@ static void update_node_status_refuses_numbers_out_of_range(void) {
 }
 
 static void results_are_empty_without_a_leader(void) {
-  seafoam_error* error = NULL;
   seafoam_node* leader = (seafoam_node*)(uintptr_t)1;
   seafoam_validity* validity = NULL;
   bool held = true;
   CHECK(worked(seafoam_cluster_leader(cluster, &leader, &error), &error) && leader == NULL);
   CHECK(!seafoam_cluster_is_leader(cluster) && !seafoam_cluster_is_valid(cluster));
   CHECK(worked(seafoam_cluster_lease(cluster, &held, NULL, NULL, NULL, &error), &error) && !held);
-  CHECK(failed_with(seafoam_cluster_resign(cluster, &error), SEAFOAM_NOT_LEADER, &error, "lead"));
-  CHECK(failed_with(seafoam_cluster_transfer_leadership(cluster, "x", &error), SEAFOAM_NOT_LEADER,
-                    &error, "lead"));
-  REQUIRE(worked(seafoam_cluster_validity(cluster, &validity, &error), &error));
+  FAILS(SEAFOAM_NOT_LEADER, "lead", seafoam_cluster_resign(cluster, &error));
+  FAILS(SEAFOAM_NOT_LEADER, "lead", seafoam_cluster_transfer_leadership(cluster, "x", &error));
+  MUST_WORK(seafoam_cluster_validity(cluster, &validity, &error));
   CHECK(seafoam_validity_state(validity) == SEAFOAM_VALIDITY_FALLBACK);
   CHECK(seafoam_validity_basis(validity) == SEAFOAM_BASIS_LISTED);
   CHECK(seafoam_validity_needed(validity) == 0 && seafoam_validity_seen_length(validity) == 0);
@@ -199,7 +181,6 @@ static void results_are_empty_without_a_leader(void) {
 }
 
 static void a_plain_cluster_has_no_keys(void) {
-  seafoam_error* error = NULL;
   seafoam_keys* keys = NULL;
   char* key = NULL;
   char* id = NULL;
@@ -208,7 +189,7 @@ static void a_plain_cluster_has_no_keys(void) {
   CHECK(seafoam_keys_length(keys) == 0 && seafoam_keys_id(keys, 0) == NULL);
   CHECK(!seafoam_keys_seals(keys, 0));
   seafoam_keys_free(keys);
-#define BAD_KEY(call, text) CHECK(failed_with(call, SEAFOAM_BAD_KEY, &error, text))
+#define BAD_KEY(call, text) FAILS(SEAFOAM_BAD_KEY, text, call)
   BAD_KEY(seafoam_cluster_keyring_install(cluster, "x", &id, &error), "32 bytes in base64");
   BAD_KEY(seafoam_cluster_keyring_install(cluster, key, &id, &error), "is unencrypted");
   BAD_KEY(seafoam_cluster_keyring_use(cluster, "x", &error), "four hexadecimal digits");
@@ -219,37 +200,29 @@ static void a_plain_cluster_has_no_keys(void) {
 
 /* Two nodes under one key: a second one is installed, rotated to, and the first retired. */
 static void keys_are_rotated(void) {
-  seafoam_error* error = NULL;
   char* keys[2] = {NULL, NULL};
   char* ids[2] = {NULL, NULL};
   char* first_id = NULL;
-  char seed[64];
+  char seed[64] = "";
   seafoam_cluster* nodes[2] = {NULL, NULL};
   seafoam_key_report* report = NULL;
   seafoam_keys* list = NULL;
   CHECK(seafoam_generate_key(&keys[0], NULL) == SEAFOAM_OK);
   CHECK(seafoam_generate_key(&keys[1], NULL) == SEAFOAM_OK);
   for (int i = 0; i < 2; i++) {
-    seafoam_config* config =
-        test_config("c-keys", i == 0 ? "keys-1" : "keys-2", i == 0 ? "" : seed);
-    CHECK(seafoam_config_set(config, "keys", keys[0], NULL) == SEAFOAM_OK);
-    CHECK(seafoam_cluster_start(config, &nodes[i], &error) == SEAFOAM_OK);
-    seafoam_config_free(config);
-    if (i == 0) {
-      seafoam_node* node = NULL;
-      CHECK(seafoam_cluster_local_node(nodes[0], &node, NULL) == SEAFOAM_OK);
-      snprintf(seed, sizeof seed, "%s", seafoam_node_address(node));
-      seafoam_node_free(node);
-    }
+    seafoam_config* config = test_config("c-keys", i == 0 ? "keys-1" : "keys-2", seed);
+    set_key(config, "keys", keys[0]);
+    nodes[i] = start_with(config);
+    address_of(nodes[0], seed, sizeof seed);
   }
   CHECK(seafoam_cluster_ready(nodes[0], 2, false, 20000, NULL) == SEAFOAM_OK);
   CHECK(seafoam_cluster_keyring_install(nodes[0], keys[1], &ids[0], NULL) == SEAFOAM_OK);
-  CHECK(failed_with(seafoam_cluster_keyring_rotate(nodes[0], ids[0], 500, &report, &error),
-                    SEAFOAM_TIMEOUT, &error, "nothing was changed"));
+  FAILS(SEAFOAM_TIMEOUT, "nothing was changed",
+        seafoam_cluster_keyring_rotate(nodes[0], ids[0], 500, &report, &error));
   CHECK(report == NULL);
   CHECK(seafoam_cluster_keyring_install(nodes[1], keys[1], &ids[1], NULL) == SEAFOAM_OK);
   CHECK(strcmp(ids[0], ids[1]) == 0);
-  CHECK(seafoam_cluster_keyring_rotate(nodes[0], ids[0], 20000, &report, &error) == SEAFOAM_OK);
+  WORKS(seafoam_cluster_keyring_rotate(nodes[0], ids[0], 20000, &report, &error));
   CHECK(seafoam_key_report_length(report) == 2 && seafoam_key_report_name(report, 2) == NULL);
   for (size_t i = 0; i < 2; i++) {
     const seafoam_keys* found = seafoam_key_report_keys(report, i);
@@ -266,8 +239,8 @@ static void keys_are_rotated(void) {
   CHECK(seafoam_cluster_keyring_report(nodes[1], 20000, &report, NULL) == SEAFOAM_OK);
   CHECK(seafoam_key_report_length(report) == 2);
   seafoam_key_report_free(report);
-  CHECK(failed_with(seafoam_cluster_keyring_reload(nodes[0], NULL, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "keys_file is not set"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "keys_file is not set",
+        seafoam_cluster_keyring_reload(nodes[0], NULL, &error));
   for (int i = 0; i < 2; i++) {
     CHECK(seafoam_cluster_keyring_retire(nodes[i], first_id, NULL) == SEAFOAM_OK);
     seafoam_cluster_free(nodes[i]);
@@ -279,44 +252,38 @@ static void keys_are_rotated(void) {
 
 static void tags_metadata_and_messages_check_their_arguments(void) {
   static const char bytes[SEAFOAM_LIMIT_MESSAGE_BYTES + 1];
-  seafoam_error* error = NULL;
   const char* const names[] = {"role"};
   const char* const values[] = {"cache"};
-  CHECK(seafoam_cluster_set_tags(cluster, names, values, 1, &error) == SEAFOAM_OK);
-  CHECK(seafoam_cluster_set_tag(cluster, "zone", "a", &error) == SEAFOAM_OK);
+  WORKS(seafoam_cluster_set_tags(cluster, names, values, 1, &error));
+  WORKS(seafoam_cluster_set_tag(cluster, "zone", "a", &error));
   char* tags = NULL;
-  CHECK(seafoam_cluster_get(cluster, "tags", &tags, &error) == SEAFOAM_OK);
+  WORKS(seafoam_cluster_get(cluster, "tags", &tags, &error));
   CHECK(strcmp(tags, "role=cache,zone=a") == 0);
   seafoam_string_free(tags);
-  CHECK(seafoam_cluster_remove_tag(cluster, "zone", &error) == SEAFOAM_OK);
+  WORKS(seafoam_cluster_remove_tag(cluster, "zone", &error));
   static const char meta[SEAFOAM_LIMIT_META_BYTES + 1] = "{\"a\":0}";
-  CHECK(seafoam_cluster_set_meta(cluster, meta, 9, &error) == SEAFOAM_OK); /* with the NUL */
-  seafoam_node* node = NULL;
+  WORKS(seafoam_cluster_set_meta(cluster, meta, 9, &error)); /* with the NUL */
+  seafoam_node* node = local_node(cluster);
   size_t length = 0;
-  CHECK(seafoam_cluster_local_node(cluster, &node, &error) == SEAFOAM_OK);
   CHECK(memcmp(seafoam_node_meta(node, &length), meta, 9) == 0 && length == 9);
   seafoam_node_free(node);
   CHECK(seafoam_node_meta(NULL, &length) == NULL && length == 0);
-  CHECK(failed_with(seafoam_cluster_set_meta(cluster, meta, sizeof meta, &error),
-                    SEAFOAM_PAYLOAD_TOO_LARGE, &error, "513"));
-  CHECK(failed_with(seafoam_cluster_set_tag(cluster, "role", "a,b", &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "role=a,b"));
-  CHECK(failed_with(seafoam_cluster_set_tag(cluster, "role", NULL, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "value"));
-  CHECK(seafoam_cluster_send(cluster, "solo", "x", 1, &error) == SEAFOAM_OK);
-  CHECK(failed_with(seafoam_cluster_send(cluster, "solo", bytes, sizeof bytes, &error),
-                    SEAFOAM_PAYLOAD_TOO_LARGE, &error, "65537"));
-  CHECK(failed_with(seafoam_cluster_send(cluster, "nobody", "x", 1, &error), SEAFOAM_UNKNOWN_NODE,
-                    &error, "nobody"));
+  FAILS(SEAFOAM_PAYLOAD_TOO_LARGE, "513",
+        seafoam_cluster_set_meta(cluster, meta, sizeof meta, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "role=a,b",
+        seafoam_cluster_set_tag(cluster, "role", "a,b", &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "value", seafoam_cluster_set_tag(cluster, "role", NULL, &error));
+  WORKS(seafoam_cluster_send(cluster, "solo", "x", 1, &error));
+  FAILS(SEAFOAM_PAYLOAD_TOO_LARGE, "65537",
+        seafoam_cluster_send(cluster, "solo", bytes, sizeof bytes, &error));
+  FAILS(SEAFOAM_UNKNOWN_NODE, "nobody", seafoam_cluster_send(cluster, "nobody", "x", 1, &error));
 }
 
 static void the_accessors_of_a_join_check_their_index(void) {
-  seafoam_error* error = NULL;
   seafoam_joined* joined = NULL;
-  seafoam_node* node = NULL;
-  CHECK(seafoam_cluster_local_node(cluster, &node, &error) == SEAFOAM_OK);
+  seafoam_node* node = local_node(cluster);
   const char* const addresses[] = {seafoam_node_address(node), "127.0.0.1:1"};
-  CHECK(seafoam_cluster_join(cluster, addresses, 2, DEADLINE, &joined, &error) == SEAFOAM_OK);
+  WORKS(seafoam_cluster_join(cluster, addresses, 2, DEADLINE, &joined, &error));
   CHECK(seafoam_joined_members_length(joined) == 0); // the address of this node is left out
   CHECK(seafoam_joined_members(joined, 0) == NULL);
   CHECK(seafoam_joined_failures_length(joined) == 1);
@@ -329,49 +296,46 @@ static void the_accessors_of_a_join_check_their_index(void) {
   seafoam_joined_free(joined);
   seafoam_node_free(node);
   const char* const wrong[] = {"no address"};
-  CHECK(failed_with(seafoam_cluster_join(cluster, wrong, 1, DEADLINE, &joined, &error),
-                    SEAFOAM_INVALID_ADDRESS, &error, "no address"));
+  FAILS(SEAFOAM_INVALID_ADDRESS, "no address",
+        seafoam_cluster_join(cluster, wrong, 1, DEADLINE, &joined, &error));
   CHECK(joined == NULL && seafoam_joined_failures_length(NULL) == 0);
 }
 
 static void broadcasts_check_their_pointers_and_lengths(void) {
   static const char bytes[SEAFOAM_LIMIT_BROADCAST_BYTES + 1];
-  seafoam_error* error = NULL;
   char* label = (char*)(uintptr_t)1;
-  CHECK(failed_with(seafoam_cluster_broadcast(cluster, bytes, sizeof bytes, &label, &error),
-                    SEAFOAM_PAYLOAD_TOO_LARGE, &error, "1025"));
+  FAILS(SEAFOAM_PAYLOAD_TOO_LARGE, "1025",
+        seafoam_cluster_broadcast(cluster, bytes, sizeof bytes, &label, &error));
   CHECK(label == NULL);
-  CHECK(failed_with(seafoam_cluster_broadcast(cluster, NULL, 1, &label, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "bytes is NULL with length 1"));
-  CHECK(failed_with(seafoam_cluster_broadcast(cluster, bytes, SIZE_MAX, &label, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "length"));
-  CHECK(worked(seafoam_cluster_broadcast(cluster, NULL, 0, NULL, &error), &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "bytes is NULL with length 1",
+        seafoam_cluster_broadcast(cluster, NULL, 1, &label, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "length",
+        seafoam_cluster_broadcast(cluster, bytes, SIZE_MAX, &label, &error));
+  WORKS(seafoam_cluster_broadcast(cluster, NULL, 0, NULL, &error));
   seafoam_receipt* receipt = (seafoam_receipt*)(uintptr_t)1;
 #define RECEIPT_INTO(into, bytes, length)                                                          \
   seafoam_cluster_broadcast_with_receipt(cluster, bytes, length, DEADLINE, into, &error)
 #define RECEIPT(bytes, length) RECEIPT_INTO(&receipt, bytes, length)
-  CHECK(failed_with(RECEIPT(bytes, sizeof bytes), SEAFOAM_PAYLOAD_TOO_LARGE, &error, "1025"));
+  FAILS(SEAFOAM_PAYLOAD_TOO_LARGE, "1025", RECEIPT(bytes, sizeof bytes));
   CHECK(receipt == NULL);
-  CHECK(failed_with(RECEIPT(NULL, 1), SEAFOAM_INVALID_CONFIG, &error, "NULL with length 1"));
-  CHECK(failed_with(RECEIPT_INTO(NULL, "x", 1), SEAFOAM_INVALID_CONFIG, &error, "receipt is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "NULL with length 1", RECEIPT(NULL, 1));
+  FAILS(SEAFOAM_INVALID_CONFIG, "receipt is NULL", RECEIPT_INTO(NULL, "x", 1));
   CHECK(worked(RECEIPT("to nobody", 9), &error) && seafoam_receipt_is_complete(receipt));
   CHECK(seafoam_receipt_confirmed_length(receipt) == 0);
   CHECK(seafoam_receipt_missing(receipt, SIZE_MAX) == NULL);
   seafoam_receipt_free(receipt);
-  REQUIRE(worked(seafoam_cluster_broadcast_text(cluster, "\xc3\xa4", &label, &error), &error));
+  MUST_WORK(seafoam_cluster_broadcast_text(cluster, "\xc3\xa4", &label, &error));
   CHECK(strncmp(label, "127.0.0.1:", 10) == 0);
   seafoam_string_free(label);
 }
 
 static void a_port_in_use_is_reported(void) {
   char address[80];
-  seafoam_error* error = NULL;
   seafoam_cluster* second = (seafoam_cluster*)(uintptr_t)1;
   seafoam_config* config = test_config("cluster", "second", "");
   const char* port = strrchr(address_of(cluster, address, sizeof address), ':') + 1;
-  CHECK(worked(seafoam_config_set(config, SEAFOAM_KEY_LISTEN_PORT, port, &error), &error));
-  CHECK(failed_with(seafoam_cluster_start(config, &second, &error), SEAFOAM_ADDRESS_IN_USE, &error,
-                    address));
+  set_key(config, SEAFOAM_KEY_LISTEN_PORT, port);
+  FAILS(SEAFOAM_ADDRESS_IN_USE, address, seafoam_cluster_start(config, &second, &error));
   CHECK(second == NULL);
   seafoam_config_free(config);
 }
@@ -402,13 +366,12 @@ static void* hammer(void* nothing) {
 
 static void close_is_safe_while_threads_make_calls(void) {
   pthread_t threads[4];
-  seafoam_error* error = NULL;
   for (int i = 0; i < 4; i++) {
     REQUIRE(pthread_create(&threads[i], NULL, hammer, NULL) == 0);
   }
-  CHECK(worked(seafoam_cluster_leave(cluster, DEADLINE, &error), &error));
+  WORKS(seafoam_cluster_leave(cluster, DEADLINE, &error));
   uint64_t before = seafoam_now_millis();
-  CHECK(worked(seafoam_cluster_close(cluster, &error), &error));
+  WORKS(seafoam_cluster_close(cluster, &error));
   /* Under 1 s on a quiet machine; memcheck runs one of these threads at a time. */
   CHECK(seafoam_now_millis() - before < (getenv("RUNNER") ? 30000 : 3000));
   goes_on = false;
@@ -418,7 +381,6 @@ static void close_is_safe_while_threads_make_calls(void) {
 }
 
 static void a_closed_handle_fails_and_clears_the_results(void) {
-  seafoam_error* error = NULL;
   seafoam_node* node = (seafoam_node*)(uintptr_t)1;
   seafoam_keys* keys = NULL;
   seafoam_nodes* nodes = NULL;
@@ -429,7 +391,7 @@ static void a_closed_handle_fails_and_clears_the_results(void) {
   seafoam_receipt* receipt = (seafoam_receipt*)(uintptr_t)1;
   char* value = NULL;
   bool held = true;
-#define CLOSED(call) CHECK(failed_with(call, SEAFOAM_CLOSED, &error, "closed"))
+#define CLOSED(call) FAILS(SEAFOAM_CLOSED, "closed", call)
   CHECK(seafoam_cluster_is_closed(cluster));
   CHECK(!seafoam_cluster_is_leader(cluster) && !seafoam_cluster_is_valid(cluster));
   CLOSED(seafoam_cluster_local_node(cluster, &node, &error));
@@ -475,16 +437,13 @@ static void a_member_that_has_left_can_be_forgotten(void) {
   struct pair pair = start_pair("forget");
   seafoam_events* events = open_events(pair.a, false);
   seafoam_node* node = NULL;
-  seafoam_error* error = NULL;
-  CHECK(failed_with(seafoam_cluster_forget(pair.a, "b", &node, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "b"));
-  CHECK(worked(seafoam_cluster_leave(pair.b, DEADLINE, &error), &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "b", seafoam_cluster_forget(pair.a, "b", &node, &error));
+  WORKS(seafoam_cluster_leave(pair.b, DEADLINE, &error));
   CHECK(sees(events, "b", SEAFOAM_STATUS_LEFT));
-  CHECK(worked(seafoam_cluster_forget(pair.a, "b", &node, &error), &error));
+  WORKS(seafoam_cluster_forget(pair.a, "b", &node, &error));
   CHECK(seafoam_node_status(node) == SEAFOAM_STATUS_LEFT);
   seafoam_node_free(node);
-  CHECK(failed_with(seafoam_cluster_forget(pair.a, "b", NULL, &error), SEAFOAM_UNKNOWN_NODE, &error,
-                    "b"));
+  FAILS(SEAFOAM_UNKNOWN_NODE, "b", seafoam_cluster_forget(pair.a, "b", NULL, &error));
   seafoam_events_free(events);
   free_pair(pair);
 }

@@ -18,42 +18,38 @@ static void a_timeout_sets_no_error(void) {
   const seafoam_event* event = (const seafoam_event*)(uintptr_t)1;
   size_t count = 7;
   uint32_t kinds = SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_MESSAGE);
-  REQUIRE(worked(seafoam_cluster_events(pair.a, kinds, 0, true, &events, &error), &error));
+  MUST_WORK(seafoam_cluster_events(pair.a, kinds, 0, true, &events, &error));
   error = (seafoam_error*)(uintptr_t)1;
   CHECK(seafoam_events_next(events, 0, &event, &error) == SEAFOAM_TIMEOUT);
   CHECK(event == NULL && error == NULL);
   CHECK(seafoam_events_next(events, 20, &event, NULL) == SEAFOAM_TIMEOUT);
   CHECK(seafoam_events_next_batch(events, 20, &event, 1, &count, &error) == SEAFOAM_TIMEOUT);
   CHECK(count == 0 && error == NULL);
-  CHECK(failed_with(seafoam_events_next(events, 0, NULL, &error), SEAFOAM_INVALID_CONFIG, &error,
-                    "event is NULL"));
-  CHECK(failed_with(seafoam_events_next_batch(events, 0, NULL, 1, &count, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "batch has no room"));
-  CHECK(failed_with(seafoam_events_next_batch(events, 0, &event, 0, &count, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "batch has no room"));
-  CHECK(failed_with(seafoam_events_next_batch(events, 0, &event, 1, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "count is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "event is NULL", seafoam_events_next(events, 0, NULL, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "batch has no room",
+        seafoam_events_next_batch(events, 0, NULL, 1, &count, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "batch has no room",
+        seafoam_events_next_batch(events, 0, &event, 0, &count, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "count is NULL",
+        seafoam_events_next_batch(events, 0, &event, 1, NULL, &error));
   seafoam_events_free(events);
 }
 
 static void capacities_out_of_range_are_refused(void) {
   seafoam_events* events = (seafoam_events*)(uintptr_t)1;
-  seafoam_error* error = NULL;
   size_t beyond = (size_t)SEAFOAM_LIMIT_EVENT_CAPACITY_MAXIMUM + 1;
-  CHECK(failed_with(seafoam_cluster_events(pair.a, 0, beyond, false, &events, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "1048576"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "1048576",
+        seafoam_cluster_events(pair.a, 0, beyond, false, &events, &error));
   CHECK(events == NULL);
-  CHECK(failed_with(seafoam_cluster_events(pair.a, 0, 0, false, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "events is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "events is NULL",
+        seafoam_cluster_events(pair.a, 0, 0, false, NULL, &error));
 }
 
 static void a_broadcast_has_all_its_fields(void) {
   seafoam_events* events = open_events(pair.a, false);
-  seafoam_error* error = NULL;
   char* label = NULL;
   const char payload[] = {'x', '\0', 'y', (char)0xff};
-  REQUIRE(
-      worked(seafoam_cluster_broadcast(pair.b, payload, sizeof payload, &label, &error), &error));
+  MUST_WORK(seafoam_cluster_broadcast(pair.b, payload, sizeof payload, &label, &error));
   const seafoam_event* event = next_of_kind(events, SEAFOAM_EVENT_BROADCAST);
   REQUIRE(event != NULL);
   size_t length = 0;
@@ -64,7 +60,7 @@ static void a_broadcast_has_all_its_fields(void) {
   char tail[16];
   snprintf(tail, sizeof tail, ":%u", (unsigned)seafoam_event_index(event));
   CHECK(strcmp(strrchr(label, ':'), tail) == 0);
-  CHECK(strcmp(seafoam_node_name(seafoam_event_origin(event)), "b") == 0);
+  CHECK(is_named(seafoam_event_origin(event), "b"));
   /* What belongs to other kinds is nothing. */
   CHECK(seafoam_event_node(event) == NULL && seafoam_event_sender(event) == NULL);
   CHECK(seafoam_event_leader(event) == NULL && seafoam_event_source(event) == NULL);
@@ -80,20 +76,18 @@ static void a_broadcast_has_all_its_fields(void) {
 
 static void a_clone_outlives_its_stream(void) {
   seafoam_events* events = open_events(pair.a, false);
-  seafoam_error* error = NULL;
-  REQUIRE(worked(seafoam_cluster_broadcast_text(pair.b, "keep me", NULL, &error), &error));
+  MUST_WORK(seafoam_cluster_broadcast_text(pair.b, "keep me", NULL, &error));
   const seafoam_event* event = next_of_kind(events, SEAFOAM_EVENT_BROADCAST);
   REQUIRE(event != NULL);
   seafoam_event* kept = seafoam_event_clone(event);
   seafoam_event* again = seafoam_event_clone(kept);
   seafoam_node* origin = seafoam_node_clone(seafoam_event_origin(event));
   seafoam_events_free(events);
-  size_t length = 0;
-  CHECK(memcmp(seafoam_event_bytes(kept, &length), "keep me", 7) == 0 && length == 7);
+  CHECK(carries(kept, "keep me"));
   seafoam_event_free(kept);
-  CHECK(strcmp(seafoam_node_name(seafoam_event_origin(again)), "b") == 0);
+  CHECK(is_named(seafoam_event_origin(again), "b"));
   seafoam_event_free(again);
-  CHECK(strcmp(seafoam_node_name(origin), "b") == 0);
+  CHECK(is_named(origin, "b"));
   seafoam_node_free(origin);
 }
 
@@ -103,19 +97,16 @@ static bool is_readable(int fd, int timeout_millis) {
 }
 
 static void the_descriptor_follows_the_queue(void) {
-  seafoam_events* events = NULL;
-  seafoam_error* error = NULL;
+  seafoam_events* events = open_broadcasts(pair.a);
   const seafoam_event* event = NULL;
   int fd = -1, again = -1;
-  uint32_t kinds = SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_BROADCAST);
-  REQUIRE(worked(seafoam_cluster_events(pair.a, kinds, 0, false, &events, &error), &error));
-  REQUIRE(worked(seafoam_events_fd(events, &fd, &error), &error));
+  MUST_WORK(seafoam_events_fd(events, &fd, &error));
   CHECK(worked(seafoam_events_fd(events, &again, &error), &error) && again == fd);
   CHECK((fcntl(fd, F_GETFD) & FD_CLOEXEC) != 0 && (fcntl(fd, F_GETFL) & O_NONBLOCK) != 0);
   CHECK(!is_readable(fd, 0));
   for (int round = 0; round < 20; round++) {
-    CHECK(worked(seafoam_cluster_broadcast_text(pair.b, "one", NULL, &error), &error));
-    CHECK(worked(seafoam_cluster_broadcast_text(pair.b, "two", NULL, &error), &error));
+    say(pair.b, "one");
+    say(pair.b, "two");
     CHECK(is_readable(fd, DEADLINE));
     CHECK(seafoam_events_next(events, DEADLINE, &event, NULL) == SEAFOAM_OK);
     CHECK(is_readable(fd, DEADLINE)); /* the second one waits, or comes */
@@ -129,9 +120,8 @@ static void the_descriptor_follows_the_queue(void) {
 
 static void a_late_descriptor_is_readable_if_events_are_queued(void) {
   seafoam_events* events = open_events(pair.a, true);
-  seafoam_error* error = NULL;
   int fd = -1;
-  REQUIRE(worked(seafoam_events_fd(events, &fd, &error), &error));
+  MUST_WORK(seafoam_events_fd(events, &fd, &error));
   CHECK(is_readable(fd, 0));
   seafoam_events_close(events);
   const seafoam_event* event = NULL;
@@ -144,19 +134,16 @@ static void a_late_descriptor_is_readable_if_events_are_queued(void) {
 
 static void a_batch_is_borrowed_as_a_whole(void) {
   enum { SENT = 10 };
-  seafoam_events* events = NULL;
-  seafoam_error* error = NULL;
+  seafoam_events* events = open_broadcasts(pair.a);
   const seafoam_event* batch[64] = {NULL};
-  uint32_t kinds = SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_BROADCAST);
-  REQUIRE(worked(seafoam_cluster_events(pair.a, kinds, 0, false, &events, &error), &error));
   for (int i = 0; i < SENT; i++) {
     char text[2] = {(char)('0' + i), '\0'};
-    CHECK(worked(seafoam_cluster_broadcast_text(pair.b, text, NULL, &error), &error));
+    say(pair.b, text);
   }
   unsigned seen = 0;
   for (int got = 0; got < SENT;) {
     size_t count = 0;
-    REQUIRE(worked(seafoam_events_next_batch(events, DEADLINE, batch, 3, &count, &error), &error));
+    MUST_WORK(seafoam_events_next_batch(events, DEADLINE, batch, 3, &count, &error));
     REQUIRE(count >= 1 && count <= 3);
     for (size_t i = 0; i < count; i++) { /* the last is read while the first is still borrowed */
       size_t length = 0;
@@ -172,12 +159,10 @@ static void a_batch_is_borrowed_as_a_whole(void) {
 
 static void reading_after_the_closed_event_fails(void) {
   seafoam_events* events = open_events(pair.a, false);
-  seafoam_error* error = NULL;
   seafoam_cluster_close(pair.a, NULL);
   const seafoam_event* event = next_of_kind(events, SEAFOAM_EVENT_CLOSED);
   CHECK(event != NULL && seafoam_event_error(event) == NULL);
-  CHECK(failed_with(seafoam_events_next(events, -1, &event, &error), SEAFOAM_CLOSED, &error,
-                    "closed"));
+  FAILS(SEAFOAM_CLOSED, "closed", seafoam_events_next(events, -1, &event, &error));
   CHECK(event == NULL);
   seafoam_events_free(events);
 }
@@ -199,12 +184,11 @@ static void readers_share_a_stream_and_end_with_it(void) {
   enum { SENT = 200, READERS = 4 };
   pthread_t threads[READERS];
   seafoam_events *shared = open_events(pair.a, false), *own = open_events(pair.a, false);
-  seafoam_error* error = NULL;
   for (int i = 0; i < READERS; i++) {
     REQUIRE(pthread_create(&threads[i], NULL, reader, shared) == 0);
   }
   for (int i = 0; i < SENT; i++) {
-    CHECK(worked(seafoam_cluster_broadcast_text(pair.b, "x", NULL, &error), &error));
+    say(pair.b, "x");
     CHECK(next_of_kind(own, SEAFOAM_EVENT_BROADCAST) != NULL);
   }
   seafoam_events_close(shared);
@@ -232,7 +216,7 @@ static void a_stream_outlives_its_cluster(void) {
 
 int main(void) {
   pair = start_pair("events");
-  if (pair.a == NULL || pair.b == NULL) {
+  if (pair.b == NULL) {
     return 1;
   }
   RUN(a_status_event_has_a_source);

@@ -36,7 +36,6 @@ static bool within(seafoam_flat_bytes inner, seafoam_flat_bytes outer) {
 }
 
 static size_t read_batch(seafoam_events* events, size_t most) {
-  seafoam_error* error = NULL;
   size_t count = 0;
   memset(&buffer, 0xee, sizeof buffer);
   seafoam_code code =
@@ -86,16 +85,9 @@ static void members_come_with_all_their_fields(void) {
   seafoam_events_free(events);
 }
 
-static seafoam_events* open_broadcasts(void) {
-  seafoam_events* events = NULL;
-  uint32_t kinds = SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_BROADCAST);
-  CHECK(seafoam_cluster_events(pair.a, kinds, 0, false, &events, NULL) == SEAFOAM_OK);
-  return events;
-}
-
 static void broadcasts_share_their_origin(void) {
   enum { SENT = 20 };
-  seafoam_events* events = open_broadcasts();
+  seafoam_events* events = open_broadcasts(pair.a);
   char* labels[SENT];
   unsigned seen = 0;
   for (int i = 0; i < SENT; i++) {
@@ -133,8 +125,7 @@ static void broadcasts_share_their_origin(void) {
 }
 
 static void events_that_do_not_fit_stay_queued(void) {
-  seafoam_events* events = open_broadcasts();
-  seafoam_error* error = NULL;
+  seafoam_events* events = open_broadcasts(pair.a);
   char payload[200];
   memset(payload, 'x', sizeof payload);
   for (int i = 0; i < 2; i++) {
@@ -151,7 +142,7 @@ static void events_that_do_not_fit_stay_queued(void) {
     REQUIRE(room < 1000);
     code = seafoam_events_next_flat(events, DEADLINE, 9, &buffer, room, &count, &error);
     if (code != SEAFOAM_OK) {
-      CHECK(failed_with(code, SEAFOAM_INVALID_CONFIG, &error, "the next event takes"));
+      FAILS(SEAFOAM_INVALID_CONFIG, "the next event takes", code);
       CHECK(count == 0 && buffer.bytes[0] == 0xee);
     }
   }
@@ -164,35 +155,33 @@ static void events_that_do_not_fit_stay_queued(void) {
 }
 
 static void arguments_are_checked(void) {
-  seafoam_events* events = open_broadcasts();
-  seafoam_error* error = NULL;
+  seafoam_events* events = open_broadcasts(pair.a);
   size_t count = 7;
-  CHECK(failed_with(seafoam_events_next_flat(events, 0, 1, NULL, 9, &count, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "buffer is NULL"));
-  CHECK(failed_with(seafoam_events_next_flat(events, 0, 0, &buffer, 9, &count, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "most = 0"));
-  CHECK(failed_with(seafoam_events_next_flat(events, 0, 1, &buffer, 9, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "count is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "buffer is NULL",
+        seafoam_events_next_flat(events, 0, 1, NULL, 9, &count, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "most = 0",
+        seafoam_events_next_flat(events, 0, 0, &buffer, 9, &count, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "count is NULL",
+        seafoam_events_next_flat(events, 0, 1, &buffer, 9, NULL, &error));
   CHECK(count == 0);
   seafoam_events_free(events);
 }
 
 static void the_end_is_an_event(void) {
-  seafoam_events* events = open_broadcasts();
-  seafoam_error* error = NULL;
+  seafoam_events* events = open_broadcasts(pair.a);
   size_t count = 7;
   seafoam_events_close(events);
   CHECK(read_batch(events, 9) == 1 && buffer.batch.nodes == 0);
   CHECK(event_at(0)->kind == SEAFOAM_EVENT_CLOSED && event_at(0)->node == SEAFOAM_FLAT_NO_NODE);
   CHECK(event_at(0)->number == 0 && event_at(0)->text.length == 0);
-  CHECK(failed_with(seafoam_events_next_flat(events, -1, 9, &buffer, sizeof buffer, &count, &error),
-                    SEAFOAM_CLOSED, &error, "closed"));
+  FAILS(SEAFOAM_CLOSED, "closed",
+        seafoam_events_next_flat(events, -1, 9, &buffer, sizeof buffer, &count, &error));
   seafoam_events_free(events);
 }
 
 int main(void) {
   pair = start_pair("flat");
-  if (pair.a == NULL || pair.b == NULL) {
+  if (pair.b == NULL) {
     return 1;
   }
   RUN(members_come_with_all_their_fields);

@@ -12,10 +12,9 @@ static void ignore(void* user_data, const seafoam_event* event) {
   (void)user_data, (void)event;
 }
 
-#define FORKED(call) CHECK(failed_with(call, SEAFOAM_FORKED, &error, "parent process"))
+#define FORKED(call) FAILS(SEAFOAM_FORKED, "parent process", call)
 
 static void calls_of_the_child_fail_with_forked(void) {
-  seafoam_error* error = NULL;
   seafoam_nodes* nodes = NULL;
   seafoam_node* node = NULL;
   seafoam_stats* stats = NULL;
@@ -51,8 +50,7 @@ static void handles_are_freed_in_the_child(void) {
 static void the_child_starts_anew(void) {
   struct pair own = start_pair("child");
   seafoam_events* heard = open_events(own.a, false);
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_broadcast_text(own.b, "from the child", NULL, &error), &error));
+  say(own.b, "from the child");
   CHECK(hears(heard, "from the child"));
   seafoam_events_free(heard);
   free_pair(own);
@@ -81,24 +79,18 @@ static void the_child_exits_cleanly(void) {
 }
 
 static void the_parent_keeps_running(void) {
-  seafoam_error* error = NULL;
-  seafoam_nodes* nodes = NULL;
-  CHECK(worked(seafoam_cluster_healthy_nodes(pair.a, &nodes, &error), &error));
-  CHECK(seafoam_nodes_length(nodes) == 2);
-  seafoam_nodes_free(nodes);
-  CHECK(worked(seafoam_cluster_broadcast_text(pair.b, "still here", NULL, &error), &error));
+  CHECK(healthy_count(pair.a) == 2);
+  say(pair.b, "still here");
   CHECK(hears(events, "still here"));
 }
 
 int main(void) {
-  seafoam_error* error = NULL;
   pair = start_pair("fork");
-  if (pair.a == NULL || pair.b == NULL) {
+  if (pair.b == NULL) {
     return 1;
   }
   events = open_events(pair.a, false);
-  CHECK(worked(seafoam_cluster_on_event(pair.a, 0, ignore, &drops, latch_drop, &callback, &error),
-               &error));
+  WORKS(seafoam_cluster_on_event(pair.a, 0, ignore, &drops, latch_drop, &callback, &error));
   RUN(the_child_exits_cleanly);
   RUN(the_parent_keeps_running);
   seafoam_callback_remove(callback);

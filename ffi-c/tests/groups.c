@@ -9,16 +9,18 @@ struct member {
 
 static struct member join(seafoam_cluster* cluster, const char* name, bool shares_state) {
   struct member member = {cluster, NULL, NULL};
-  seafoam_error* error = NULL;
-  CHECK(worked(
-      seafoam_cluster_group(cluster, name, shares_state, &member.group, &member.events, &error),
-      &error));
+  WORKS(seafoam_cluster_group(cluster, name, shares_state, &member.group, &member.events, &error));
   return member;
 }
 
 static void end(struct member* member) {
   seafoam_events_free(member->events);
   seafoam_group_free(member->group);
+}
+
+/* Whether the next message of the member has this text. */
+static bool receives(struct member* member, const char* text) {
+  return carries(next_of_kind(member->events, SEAFOAM_EVENT_MESSAGE), text);
 }
 
 /* Answers "add 1" to requests, and refuses others, until the group ends. */
@@ -44,60 +46,44 @@ static void* serve(void* argument) {
 static void calls_take_a_timeout_or_do_not_wait(void) {
   struct pair pair = start_pair("group-timeouts");
   struct member a = join(pair.a, "chat", false), b = join(pair.b, "chat", false);
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_group_ready(a.group, 2, DEADLINE, &error), &error));
+  WORKS(seafoam_group_ready(a.group, 2, DEADLINE, &error));
   seafoam_nodes* members = NULL;
-  CHECK(worked(seafoam_group_members(a.group, &members, &error), &error));
+  WORKS(seafoam_group_members(a.group, &members, &error));
   CHECK(seafoam_nodes_length(members) == 2);
   seafoam_nodes_free(members);
   seafoam_receipt* receipt = NULL;
-  CHECK(worked(seafoam_group_publish_within(a.group, "1", 1, DEADLINE, &receipt, &error), &error));
+  WORKS(seafoam_group_publish_within(a.group, "1", 1, DEADLINE, &receipt, &error));
   CHECK(seafoam_receipt_is_complete(receipt));
   seafoam_receipt_free(receipt);
-  CHECK(worked(seafoam_group_send_within(a.group, "b", "2", 1, DEADLINE, &error), &error));
-  CHECK(worked(seafoam_group_post(a.group, "3", 1, &error), &error));
-  for (uint8_t expected = '1'; expected <= '3'; expected++) {
-    const seafoam_event* event = next_of_kind(b.events, SEAFOAM_EVENT_MESSAGE);
-    REQUIRE(event != NULL);
-    size_t length = 0;
-    CHECK(seafoam_event_bytes(event, &length)[0] == expected && length == 1);
-  }
-  CHECK(failed_with(seafoam_group_send_within(a.group, "c", "", 0, DEADLINE, &error),
-                    SEAFOAM_UNKNOWN_NODE, &error, "c"));
+  WORKS(seafoam_group_send_within(a.group, "b", "2", 1, DEADLINE, &error));
+  WORKS(seafoam_group_post(a.group, "3", 1, &error));
+  CHECK(receives(&b, "1") && receives(&b, "2") && receives(&b, "3"));
+  FAILS(SEAFOAM_UNKNOWN_NODE, "c",
+        seafoam_group_send_within(a.group, "c", "", 0, DEADLINE, &error));
   seafoam_group_count_failure(a.group);
   seafoam_group_count_failure(NULL);
   end(&a);
   end(&b);
-  seafoam_cluster_free(pair.a);
-  seafoam_cluster_free(pair.b);
+  free_pair(pair);
 }
 
 static void messages_go_to_the_named_members(void) {
   struct pair pair = start_pair("group-recipients");
   struct member a = join(pair.a, "chat", false), b = join(pair.b, "chat", false);
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_group_ready(a.group, 2, DEADLINE, &error), &error));
+  WORKS(seafoam_group_ready(a.group, 2, DEADLINE, &error));
   const char* names[] = {"a", "nobody", "b"};
   seafoam_receipt* receipt = NULL;
-  CHECK(worked(seafoam_group_publish_to(a.group, NULL, 0, "0", 1, NULL, &error), &error));
-  CHECK(worked(seafoam_group_post_to(a.group, names, 2, "0", 1, &error), &error));
-  CHECK(worked(seafoam_group_publish_to(a.group, names, 3, "1", 1, NULL, &error), &error));
-  CHECK(
-      worked(seafoam_group_publish_to_within(a.group, names, 3, "2", 1, DEADLINE, &receipt, &error),
-             &error));
+  WORKS(seafoam_group_publish_to(a.group, NULL, 0, "0", 1, NULL, &error));
+  WORKS(seafoam_group_post_to(a.group, names, 2, "0", 1, &error));
+  WORKS(seafoam_group_publish_to(a.group, names, 3, "1", 1, NULL, &error));
+  WORKS(seafoam_group_publish_to_within(a.group, names, 3, "2", 1, DEADLINE, &receipt, &error));
   CHECK(seafoam_receipt_confirmed_length(receipt) == 1 && seafoam_receipt_is_complete(receipt));
   seafoam_receipt_free(receipt);
-  CHECK(worked(seafoam_group_post_to(a.group, names, 3, "3", 1, &error), &error));
-  for (uint8_t expected = '1'; expected <= '3'; expected++) {
-    const seafoam_event* event = next_of_kind(b.events, SEAFOAM_EVENT_MESSAGE);
-    REQUIRE(event != NULL);
-    size_t length = 0;
-    CHECK(seafoam_event_bytes(event, &length)[0] == expected && length == 1);
-  }
-  CHECK(failed_with(seafoam_group_post_to(a.group, NULL, 1, "", 0, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "members"));
-  CHECK(failed_with(seafoam_group_publish_to(a.group, names, 16385, "", 0, &receipt, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "16384"));
+  WORKS(seafoam_group_post_to(a.group, names, 3, "3", 1, &error));
+  CHECK(receives(&b, "1") && receives(&b, "2") && receives(&b, "3"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "members", seafoam_group_post_to(a.group, NULL, 1, "", 0, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "16384",
+        seafoam_group_publish_to(a.group, names, 16385, "", 0, &receipt, &error));
   CHECK(receipt == NULL);
   end(&a);
   end(&b);
@@ -108,17 +94,16 @@ static void a_member_that_only_sends_owns_no_key(void) {
   struct pair pair = start_pair("group-sending");
   seafoam_group* sender = NULL;
   seafoam_node* owner = NULL;
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_settled(pair.a, DEADLINE, &error), &error));
-  CHECK(worked(seafoam_cluster_group_for_sending(pair.a, "chat", &sender, NULL, &error), &error));
-  CHECK(worked(seafoam_group_settled(sender, DEADLINE, &error), &error));
+  WORKS(seafoam_cluster_settled(pair.a, DEADLINE, &error));
+  WORKS(seafoam_cluster_group_for_sending(pair.a, "chat", &sender, NULL, &error));
+  WORKS(seafoam_group_settled(sender, DEADLINE, &error));
   CHECK(worked(seafoam_group_owner(sender, "key", 3, &owner, &error), &error) && owner == NULL);
   struct member b = join(pair.b, "chat", false);
-  CHECK(worked(seafoam_group_ready(sender, 2, DEADLINE, &error), &error));
-  CHECK(worked(seafoam_group_owner(sender, "key", 3, &owner, &error), &error));
-  CHECK(owner != NULL && strcmp(seafoam_node_name(owner), "b") == 0);
+  WORKS(seafoam_group_ready(sender, 2, DEADLINE, &error));
+  WORKS(seafoam_group_owner(sender, "key", 3, &owner, &error));
+  CHECK(owner != NULL && is_named(owner, "b"));
   seafoam_node_free(owner);
-  CHECK(worked(seafoam_group_post(sender, "x", 1, &error), &error));
+  WORKS(seafoam_group_post(sender, "x", 1, &error));
   CHECK(next_of_kind(b.events, SEAFOAM_EVENT_MESSAGE) != NULL);
   seafoam_group_free(sender);
   end(&b);
@@ -128,28 +113,25 @@ static void a_member_that_only_sends_owns_no_key(void) {
 static void requests_get_answers(void) {
   struct pair pair = start_pair("group-requests");
   struct member a = join(pair.a, "sums", false), b = join(pair.b, "sums", false);
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_group_ready(a.group, 2, DEADLINE, &error), &error));
+  WORKS(seafoam_group_ready(a.group, 2, DEADLINE, &error));
   pthread_t server;
   REQUIRE(pthread_create(&server, NULL, serve, &b) == 0);
 
   seafoam_event* answer = NULL;
-  size_t length = 0;
-  CHECK(worked(seafoam_group_request(a.group, "b", "\x29", 1, DEADLINE, &answer, &error), &error));
-  const uint8_t* bytes = seafoam_event_bytes(answer, &length);
-  CHECK(length == 1 && bytes[0] == 0x2a);
+  WORKS(seafoam_group_request(a.group, "b", "\x29", 1, DEADLINE, &answer, &error));
+  CHECK(carries(answer, "\x2a"));
   seafoam_event_free(answer);
-  CHECK(failed_with(seafoam_group_request(a.group, "b", "xy", 2, DEADLINE, &answer, &error),
-                    SEAFOAM_NOT_AVAILABLE, &error, "one byte, please"));
+  FAILS(SEAFOAM_NOT_AVAILABLE, "one byte, please",
+        seafoam_group_request(a.group, "b", "xy", 2, DEADLINE, &answer, &error));
   CHECK(answer == NULL);
-  CHECK(failed_with(seafoam_group_request(a.group, "c", "x", 1, DEADLINE, &answer, &error),
-                    SEAFOAM_UNKNOWN_NODE, &error, "c"));
+  FAILS(SEAFOAM_UNKNOWN_NODE, "c",
+        seafoam_group_request(a.group, "c", "x", 1, DEADLINE, &answer, &error));
 
   seafoam_events* answers = NULL;
-  CHECK(worked(seafoam_group_ask(a.group, "\x01", 1, DEADLINE, &answers, &error), &error));
+  WORKS(seafoam_group_ask(a.group, "\x01", 1, DEADLINE, &answers, &error));
   const seafoam_event* event = next_of_kind(answers, SEAFOAM_EVENT_ANSWER);
   CHECK(event != NULL && seafoam_event_error(event) == NULL);
-  CHECK(strcmp(seafoam_node_name(seafoam_event_node(event)), "b") == 0);
+  CHECK(is_named(seafoam_event_node(event), "b"));
   CHECK(next_of_kind(answers, SEAFOAM_EVENT_CLOSED) != NULL);
   seafoam_events_free(answers);
 
@@ -157,38 +139,34 @@ static void requests_get_answers(void) {
   pthread_join(server, NULL);
   end(&a);
   end(&b);
-  seafoam_cluster_free(pair.a);
-  seafoam_cluster_free(pair.b);
+  free_pair(pair);
 }
 
 static void a_newcomer_gets_the_state(void) {
   struct pair pair = start_pair("group-state");
   struct member a = join(pair.a, "cache", true), b = join(pair.b, "cache", true);
-  seafoam_error* error = NULL;
   /* b asks its own program for its state first, then a for its own. */
   const seafoam_event* event = next_of_kind(b.events, SEAFOAM_EVENT_STATE);
   REQUIRE(event != NULL && seafoam_event_wanted(event));
-  CHECK(worked(seafoam_group_reply(b.group, seafoam_event_id(event), "of b", 4, &error), &error));
+  WORKS(seafoam_group_reply(b.group, seafoam_event_id(event), "of b", 4, &error));
   event = next_of_kind(a.events, SEAFOAM_EVENT_STATE);
   while (event != NULL && seafoam_event_node(event) == NULL) {
     /* a has begun an exchange of its own, which b does not need. */
     event = next_of_kind(a.events, SEAFOAM_EVENT_STATE);
   }
   REQUIRE(event != NULL);
-  size_t length = 0;
-  CHECK(memcmp(seafoam_event_bytes(event, &length), "of b", 4) == 0 && length == 4);
-  CHECK(worked(seafoam_group_reply(a.group, seafoam_event_id(event), "of a", 4, &error), &error));
+  CHECK(carries(event, "of b"));
+  WORKS(seafoam_group_reply(a.group, seafoam_event_id(event), "of a", 4, &error));
   do {
     event = next_of_kind(b.events, SEAFOAM_EVENT_STATE);
   } while (event != NULL && seafoam_event_wanted(event));
   REQUIRE(event != NULL);
-  CHECK(memcmp(seafoam_event_bytes(event, &length), "of a", 4) == 0 && length == 4);
-  CHECK(worked(seafoam_group_reply(b.group, seafoam_event_id(event), "", 0, &error), &error));
-  CHECK(worked(seafoam_group_ready(b.group, 2, DEADLINE, &error), &error));
+  CHECK(carries(event, "of a"));
+  WORKS(seafoam_group_reply(b.group, seafoam_event_id(event), "", 0, &error));
+  WORKS(seafoam_group_ready(b.group, 2, DEADLINE, &error));
   end(&a);
   end(&b);
-  seafoam_cluster_free(pair.a);
-  seafoam_cluster_free(pair.b);
+  free_pair(pair);
 }
 
 static void wrong_input_is_refused(void) {
@@ -196,24 +174,21 @@ static void wrong_input_is_refused(void) {
   struct member a = join(cluster, "chat", false);
   seafoam_group* group = NULL;
   seafoam_events* events = NULL;
-  seafoam_error* error = NULL;
-  CHECK(failed_with(seafoam_cluster_group(cluster, "a b", false, &group, &events, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "\"a b\""));
-  CHECK(failed_with(seafoam_cluster_group(cluster, "chat", false, &group, &events, &error),
-                    SEAFOAM_CONFLICT, &error, "chat"));
-  CHECK(failed_with(seafoam_cluster_group(cluster, NULL, false, &group, &events, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "name"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "\"a b\"",
+        seafoam_cluster_group(cluster, "a b", false, &group, &events, &error));
+  FAILS(SEAFOAM_CONFLICT, "chat",
+        seafoam_cluster_group(cluster, "chat", false, &group, &events, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "name",
+        seafoam_cluster_group(cluster, NULL, false, &group, &events, &error));
   CHECK(group == NULL && events == NULL);
-  CHECK(failed_with(seafoam_group_publish(a.group, NULL, 4, NULL, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "bytes"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "bytes", seafoam_group_publish(a.group, NULL, 4, NULL, &error));
   const char* keys[] = {"a"};
-  CHECK(failed_with(seafoam_group_share(a.group, keys, 1, 0, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "weight 0"));
-  CHECK(worked(seafoam_group_share(a.group, keys, 1, 1, &error), &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "weight 0", seafoam_group_share(a.group, keys, 1, 0, &error));
+  WORKS(seafoam_group_share(a.group, keys, 1, 1, &error));
   const seafoam_event* work = next_of_kind(a.events, SEAFOAM_EVENT_WORK);
   CHECK(seafoam_event_added(work, 0) != NULL && seafoam_event_removed(work, 0) == NULL);
   uint64_t number = 7;
-  CHECK(worked(seafoam_group_fence(a.group, "a", &number, &error), &error));
+  WORKS(seafoam_group_fence(a.group, "a", &number, &error));
   CHECK(number == 0);
   CHECK(seafoam_event_id(NULL) == 0 && !seafoam_event_joined(NULL) && !seafoam_event_wanted(NULL));
   seafoam_group_free(NULL);
@@ -238,19 +213,16 @@ static void echo(void* messages, const seafoam_event* event, seafoam_outcome* ou
 static void serve_sends_the_outcome_of_its_handler(void) {
   struct pair pair = start_pair("group-serve");
   struct member a = join(pair.a, "chat", false), b = join(pair.b, "chat", false);
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_group_ready(a.group, 2, DEADLINE, &error), &error));
+  WORKS(seafoam_group_ready(a.group, 2, DEADLINE, &error));
   seafoam_call* calls[3];
   for (size_t i = 0; i < 3; i++) {
-    CHECK(worked(seafoam_group_request_async(a.group, "b", "xy", i, DEADLINE, &calls[i], &error),
-                 &error));
-    CHECK(worked(seafoam_group_post(a.group, "xy", i, &error), &error));
+    WORKS(seafoam_group_request_async(a.group, "b", "xy", i, DEADLINE, &calls[i], &error));
+    WORKS(seafoam_group_post(a.group, "xy", i, &error));
   }
   int messages = 0;
-  CHECK(failed_with(seafoam_group_serve(b.group, NULL, NULL, true, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "NULL"));
-  CHECK(failed_with(seafoam_group_serve(b.group, echo, &messages, true, &error),
-                    SEAFOAM_NOT_AVAILABLE, &error, "message event of a: too long"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "NULL", seafoam_group_serve(b.group, NULL, NULL, true, &error));
+  FAILS(SEAFOAM_NOT_AVAILABLE, "message event of a: too long",
+        seafoam_group_serve(b.group, echo, &messages, true, &error));
   CHECK(messages == 3);
   const char* const reasons[] = {"no requests", NULL, "too long"};
   for (size_t i = 0; i < 3; i++) {
@@ -263,27 +235,24 @@ static void serve_sends_the_outcome_of_its_handler(void) {
   }
   end(&a);
   end(&b);
-  seafoam_cluster_free(pair.a);
-  seafoam_cluster_free(pair.b);
+  free_pair(pair);
 }
 
 static void a_presence_list_outlives_its_cluster_and_ends_with_null(void) {
   struct pair pair = start_pair("group-presence");
   struct member a = join(pair.a, "chat", false);
-  seafoam_error* error = NULL;
   seafoam_call* call = NULL;
   seafoam_presence* list = NULL;
-  CHECK(failed_with(seafoam_group_announce(a.group, "room", NULL, "", 0, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "key"));
-  CHECK(worked(seafoam_group_announce(a.group, "room", "ann", "", 0, &error), &error));
-  CHECK(worked(seafoam_group_presence_async(a.group, ">", &call, &error), &error));
-  CHECK(worked(seafoam_call_finish_presence(call, &list, &error), &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "key",
+        seafoam_group_announce(a.group, "room", NULL, "", 0, &error));
+  WORKS(seafoam_group_announce(a.group, "room", "ann", "", 0, &error));
+  WORKS(seafoam_group_presence_async(a.group, ">", &call, &error));
+  WORKS(seafoam_call_finish_presence(call, &list, &error));
   seafoam_call_free(call);
   end(&a);
-  seafoam_cluster_free(pair.a);
-  seafoam_cluster_free(pair.b);
+  free_pair(pair);
   CHECK(seafoam_presence_length(list) == 1 && seafoam_presence_length(NULL) == 0);
-  CHECK(strcmp(seafoam_node_name(seafoam_presence_node(list, 0)), "a") == 0);
+  CHECK(is_named(seafoam_presence_node(list, 0), "a"));
   CHECK(seafoam_presence_value(list, 0, NULL) != NULL);
   size_t length = 1;
   CHECK(seafoam_presence_value(list, 1, &length) == NULL && length == 0);

@@ -8,14 +8,9 @@ static const char* const LIGHTHOUSES = "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:
 static seafoam_cluster* start_one(const char* group, const char* name, const char* lighthouses,
                                   const char* lease, const char* seed) {
   seafoam_config* config = test_config(group, name, seed);
-  seafoam_cluster* cluster = NULL;
-  seafoam_error* error = NULL;
-  CHECK(
-      worked(seafoam_config_set(config, SEAFOAM_KEY_LIGHTHOUSES, lighthouses, &error), &error) &&
-      worked(seafoam_config_set(config, SEAFOAM_KEY_LEADER_LEASE_MILLIS, lease, &error), &error) &&
-      worked(seafoam_cluster_start(config, &cluster, &error), &error));
-  seafoam_config_free(config);
-  return cluster;
+  set_key(config, SEAFOAM_KEY_LIGHTHOUSES, lighthouses);
+  set_key(config, SEAFOAM_KEY_LEADER_LEASE_MILLIS, lease);
+  return start_with(config);
 }
 
 /* One lighthouse, which leads alone. */
@@ -38,9 +33,7 @@ static void start_three(const char* group, seafoam_cluster** nodes) {
 
 static uint64_t elected(seafoam_cluster* cluster, uint64_t after) {
   uint64_t term = 0;
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_leadership(cluster, after, DEADLINE, &term, NULL, NULL, &error),
-               &error));
+  WORKS(seafoam_cluster_leadership(cluster, after, DEADLINE, &term, NULL, NULL, &error));
   return term;
 }
 
@@ -51,7 +44,7 @@ static int leader_of(seafoam_events* events, uint64_t above, uint64_t* term) {
     const seafoam_node* leader = seafoam_event_leader(event);
     *term = seafoam_event_term(event);
     for (int i = 0; leader != NULL && *term > above && i < 3; i++) {
-      if (strcmp(seafoam_node_name(leader), NAMES[i]) == 0) {
+      if (is_named(leader, NAMES[i])) {
         return i;
       }
     }
@@ -61,7 +54,6 @@ static int leader_of(seafoam_events* events, uint64_t above, uint64_t* term) {
 
 static void a_lease_fills_all_its_results(void) {
   seafoam_cluster* cluster = start_one("lease", "a", "a=127.0.0.1:1", "3000", "");
-  seafoam_error* error = NULL;
   uint64_t term = 0, leased = 0, remaining = 0;
   bool held = false;
   seafoam_quality quality = -1;
@@ -69,11 +61,10 @@ static void a_lease_fills_all_its_results(void) {
   REQUIRE(cluster != NULL);
   seafoam_events* events = open_events(cluster, true);
   CHECK(leader_of(events, 0, &term) == 0);
-  CHECK(
-      worked(seafoam_cluster_lease(cluster, &held, &leased, &remaining, &quality, &error), &error));
+  WORKS(seafoam_cluster_lease(cluster, &held, &leased, &remaining, &quality, &error));
   CHECK(held && leased == term && remaining > 0 && remaining <= 2950);
   CHECK(quality == SEAFOAM_TERM_CLOCK_FLOOR);
-  CHECK(worked(seafoam_cluster_leader(cluster, &known, &error), &error));
+  WORKS(seafoam_cluster_leader(cluster, &known, &error));
   CHECK(seafoam_node_rank(known) == SEAFOAM_RANK_LEADER);
   seafoam_node_free(known);
   seafoam_events_free(events);
@@ -83,7 +74,6 @@ static void a_lease_fills_all_its_results(void) {
 /* Validity and a tenure end when the lighthouses go, the tenure within its lease. */
 static void the_loss_of_lighthouses_ends_a_tenure_and_validity(void) {
   seafoam_cluster* nodes[3] = {NULL, NULL, NULL};
-  seafoam_error* error = NULL;
   uint64_t term = 0;
   start_three("cut", nodes);
   REQUIRE(nodes[0] != NULL && nodes[1] != NULL && nodes[2] != NULL);
@@ -93,11 +83,11 @@ static void the_loss_of_lighthouses_ends_a_tenure_and_validity(void) {
   seafoam_events* told = open_events(nodes[first], false);
   for (int i = 0; i < 3; i++) {
     if (i != first) {
-      CHECK(worked(seafoam_cluster_close(nodes[i], &error), &error));
+      WORKS(seafoam_cluster_close(nodes[i], &error));
     }
   }
   const uint64_t cut = seafoam_now_millis();
-  CHECK(worked(seafoam_cluster_leadership_lost(nodes[first], term, DEADLINE, &error), &error));
+  WORKS(seafoam_cluster_leadership_lost(nodes[first], term, DEADLINE, &error));
   CHECK(!seafoam_cluster_is_leader(nodes[first]));
   CHECK(seafoam_now_millis() - cut < 5000);
   const seafoam_event* event = next_of_kind(told, SEAFOAM_EVENT_LEADER);
@@ -119,30 +109,26 @@ static void the_loss_of_lighthouses_ends_a_tenure_and_validity(void) {
 
 static void a_tenure_can_be_awaited_and_resigned(void) {
   seafoam_cluster* cluster = start_alone("waits");
-  seafoam_error* error = NULL;
   uint64_t term = 0, remaining = 0;
   seafoam_quality quality = -1;
   REQUIRE(cluster != NULL);
-  CHECK(
-      worked(seafoam_cluster_leadership(cluster, 0, DEADLINE, &term, &remaining, &quality, &error),
-             &error));
+  WORKS(seafoam_cluster_leadership(cluster, 0, DEADLINE, &term, &remaining, &quality, &error));
   CHECK(term > 0 && remaining > 0 && quality == SEAFOAM_TERM_CLOCK_FLOOR);
-  CHECK(failed_with(seafoam_cluster_leadership_lost(cluster, term, 0, &error), SEAFOAM_TIMEOUT,
-                    &error, "still leads"));
+  FAILS(SEAFOAM_TIMEOUT, "still leads", seafoam_cluster_leadership_lost(cluster, term, 0, &error));
   uint64_t next = 7;
-  CHECK(failed_with(seafoam_cluster_leadership(cluster, term, 0, &next, NULL, NULL, &error),
-                    SEAFOAM_TIMEOUT, &error, "does not lead yet"));
+  FAILS(SEAFOAM_TIMEOUT, "does not lead yet",
+        seafoam_cluster_leadership(cluster, term, 0, &next, NULL, NULL, &error));
   CHECK(next == 0);
-  CHECK(worked(seafoam_cluster_leadership_resign(cluster, term, &error), &error));
+  WORKS(seafoam_cluster_leadership_resign(cluster, term, &error));
   CHECK(!seafoam_cluster_is_leader(cluster));
   next = elected(cluster, term);
   CHECK(next > term);
-  CHECK(worked(seafoam_cluster_leadership_resign(cluster, term, &error), &error));
+  WORKS(seafoam_cluster_leadership_resign(cluster, term, &error));
   CHECK(seafoam_cluster_is_leader(cluster));
-  CHECK(worked(seafoam_cluster_close(cluster, &error), &error));
-  CHECK(worked(seafoam_cluster_leadership_lost(cluster, next, DEADLINE, &error), &error));
-  CHECK(failed_with(seafoam_cluster_leadership(cluster, 0, DEADLINE, &term, NULL, NULL, &error),
-                    SEAFOAM_CLOSED, &error, "closed"));
+  WORKS(seafoam_cluster_close(cluster, &error));
+  WORKS(seafoam_cluster_leadership_lost(cluster, next, DEADLINE, &error));
+  FAILS(SEAFOAM_CLOSED, "closed",
+        seafoam_cluster_leadership(cluster, 0, DEADLINE, &term, NULL, NULL, &error));
   seafoam_cluster_free(cluster);
 }
 
@@ -179,21 +165,18 @@ static void tenures_dropped(void* user_data) {
 static void elected_and_lost_are_called_alternately(void) {
   struct tenures tenures = TENURES, later = TENURES;
   seafoam_cluster* cluster = start_alone("pair");
-  seafoam_error* error = NULL;
   REQUIRE(cluster != NULL);
-  REQUIRE(worked(seafoam_cluster_on_leadership(cluster, on_elected, on_lost, &tenures,
-                                               tenures_dropped, &tenures.callback, &error),
-                 &error));
+  MUST_WORK(seafoam_cluster_on_leadership(cluster, on_elected, on_lost, &tenures, tenures_dropped,
+                                          &tenures.callback, &error));
   CHECK(latch_wait(&tenures.elected, 1));
-  CHECK(worked(seafoam_cluster_resign(cluster, &error), &error));
+  WORKS(seafoam_cluster_resign(cluster, &error));
   CHECK(latch_wait(&tenures.lost, 1) && latch_wait(&tenures.elected, 2));
   seafoam_callback_remove(tenures.callback);
   CHECK(latch_count(&tenures.drops) == 1 && seafoam_cluster_is_leader(cluster));
-  REQUIRE(worked(seafoam_cluster_on_leadership(cluster, on_elected, on_lost, &later,
-                                               tenures_dropped, NULL, &error),
-                 &error));
+  MUST_WORK(seafoam_cluster_on_leadership(cluster, on_elected, on_lost, &later, tenures_dropped,
+                                          NULL, &error));
   CHECK(latch_wait(&later.elected, 1));
-  CHECK(worked(seafoam_cluster_close(cluster, &error), &error));
+  WORKS(seafoam_cluster_close(cluster, &error));
   CHECK(latch_count(&later.lost) == 1 && latch_count(&later.drops) == 1);
   CHECK(latch_count(&tenures.elected) == 2 && latch_count(&tenures.lost) == 1);
   seafoam_cluster_free(cluster);
@@ -202,22 +185,19 @@ static void elected_and_lost_are_called_alternately(void) {
 static void closes(void* user_data, uint64_t term, uint64_t remaining_millis,
                    seafoam_quality quality) {
   struct tenures* tenures = user_data;
-  seafoam_error* error = NULL;
   on_elected(user_data, term, remaining_millis, quality);
   seafoam_callback_remove(tenures->callback);
-  CHECK(worked(seafoam_cluster_close(tenures->cluster, &error), &error));
+  WORKS(seafoam_cluster_close(tenures->cluster, &error));
   latch_up(&tenures->lost);
 }
 
 static void a_callback_can_remove_itself_and_close_the_cluster(void) {
   struct tenures tenures = TENURES;
-  seafoam_error* error = NULL;
   tenures.cluster = start_alone("inside");
   REQUIRE(tenures.cluster != NULL);
   /* It is installed while nobody leads: `callback` is set before it is called. */
-  REQUIRE(worked(seafoam_cluster_on_leadership(tenures.cluster, closes, on_lost, &tenures,
-                                               tenures_dropped, &tenures.callback, &error),
-                 &error));
+  MUST_WORK(seafoam_cluster_on_leadership(tenures.cluster, closes, on_lost, &tenures,
+                                          tenures_dropped, &tenures.callback, &error));
   CHECK(latch_wait(&tenures.lost, 1) && latch_wait(&tenures.drops, 1));
   seafoam_cluster_free(tenures.cluster);
 }
@@ -225,47 +205,43 @@ static void a_callback_can_remove_itself_and_close_the_cluster(void) {
 static void refused_calls_drop_the_user_data(void) {
   struct tenures tenures = TENURES;
   seafoam_cluster* plain = start_leaderless("plain");
-  seafoam_error* error = NULL;
   uint64_t term = 7;
   REQUIRE(plain != NULL);
-  CHECK(failed_with(seafoam_cluster_leadership(plain, 0, -1, &term, NULL, NULL, &error),
-                    SEAFOAM_NOT_VALID, &error, "can never lead"));
+  FAILS(SEAFOAM_NOT_VALID, "can never lead",
+        seafoam_cluster_leadership(plain, 0, -1, &term, NULL, NULL, &error));
   CHECK(term == 0);
-  CHECK(failed_with(seafoam_cluster_leadership(plain, 0, -1, NULL, NULL, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "term"));
-  CHECK(failed_with(seafoam_cluster_on_leadership(plain, on_elected, on_lost, &tenures,
-                                                  tenures_dropped, &tenures.callback, &error),
-                    SEAFOAM_NOT_VALID, &error, "can never lead"));
-  CHECK(failed_with(seafoam_cluster_on_leadership(plain, NULL, on_lost, &tenures, tenures_dropped,
-                                                  &tenures.callback, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "function"));
-  CHECK(failed_with(seafoam_cluster_on_leadership(NULL, on_elected, on_lost, &tenures,
-                                                  tenures_dropped, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "cluster"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "term",
+        seafoam_cluster_leadership(plain, 0, -1, NULL, NULL, NULL, &error));
+  FAILS(SEAFOAM_NOT_VALID, "can never lead",
+        seafoam_cluster_on_leadership(plain, on_elected, on_lost, &tenures, tenures_dropped,
+                                      &tenures.callback, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "function",
+        seafoam_cluster_on_leadership(plain, NULL, on_lost, &tenures, tenures_dropped,
+                                      &tenures.callback, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "cluster",
+        seafoam_cluster_on_leadership(NULL, on_elected, on_lost, &tenures, tenures_dropped, NULL,
+                                      &error));
   CHECK(latch_count(&tenures.drops) == 3 && tenures.callback == NULL);
-  CHECK(worked(seafoam_cluster_leadership_lost(plain, 7, -1, &error), &error));
-  CHECK(worked(seafoam_cluster_leadership_resign(plain, 7, &error), &error));
-  CHECK(failed_with(seafoam_cluster_leadership_lost(NULL, 7, -1, &error), SEAFOAM_INVALID_CONFIG,
-                    &error, "cluster"));
+  WORKS(seafoam_cluster_leadership_lost(plain, 7, -1, &error));
+  WORKS(seafoam_cluster_leadership_resign(plain, 7, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "cluster", seafoam_cluster_leadership_lost(NULL, 7, -1, &error));
   seafoam_cluster_free(plain);
 }
 
 static void the_callbacks_of_a_job_run_until_the_close(void) {
   struct tenures tenures = TENURES;
   seafoam_cluster* cluster = start_alone("job");
-  seafoam_error* error = NULL;
   REQUIRE(cluster != NULL);
-  REQUIRE(worked(seafoam_cluster_job_on_leadership(cluster, "mailer", on_elected, on_lost, &tenures,
-                                                   tenures_dropped, NULL, &error),
-                 &error));
+  MUST_WORK(seafoam_cluster_job_on_leadership(cluster, "mailer", on_elected, on_lost, &tenures,
+                                              tenures_dropped, NULL, &error));
   CHECK(latch_wait(&tenures.elected, 1));
   const uint64_t term = tenures.term;
-  CHECK(failed_with(seafoam_cluster_job_leadership_lost(cluster, "mailer", term, 0, &error),
-                    SEAFOAM_TIMEOUT, &error, "mailer"));
-  CHECK(worked(seafoam_cluster_close(cluster, &error), &error));
+  FAILS(SEAFOAM_TIMEOUT, "mailer",
+        seafoam_cluster_job_leadership_lost(cluster, "mailer", term, 0, &error));
+  WORKS(seafoam_cluster_close(cluster, &error));
   CHECK(latch_count(&tenures.lost) == 1 && latch_count(&tenures.drops) == 1);
-  CHECK(worked(seafoam_cluster_job_leadership_lost(cluster, "mailer", term, -1, &error), &error));
-  CHECK(worked(seafoam_cluster_job_leadership_resign(cluster, "mailer", term, &error), &error));
+  WORKS(seafoam_cluster_job_leadership_lost(cluster, "mailer", term, -1, &error));
+  WORKS(seafoam_cluster_job_leadership_resign(cluster, "mailer", term, &error));
   CHECK(!seafoam_cluster_job_is_leader(cluster, "mailer"));
   seafoam_cluster_free(cluster);
 }
@@ -273,24 +249,23 @@ static void the_callbacks_of_a_job_run_until_the_close(void) {
 static void jobs_and_claims_check_their_arguments(void) {
   struct tenures tenures = TENURES;
   seafoam_cluster* cluster = start_alone("arguments");
-  seafoam_error* error = NULL;
   uint64_t term = 7;
   bool won = true;
   REQUIRE(cluster != NULL);
-  CHECK(failed_with(seafoam_cluster_job_leadership(cluster, NULL, 0, 0, &term, NULL, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "job is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "job is NULL",
+        seafoam_cluster_job_leadership(cluster, NULL, 0, 0, &term, NULL, NULL, &error));
   CHECK(term == 0 && !seafoam_cluster_job_is_leader(cluster, NULL));
-  CHECK(failed_with(seafoam_cluster_job_leadership_resign(cluster, "two words", 7, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "two words"));
-  CHECK(failed_with(seafoam_cluster_job_on_leadership(cluster, "two words", on_elected, on_lost,
-                                                      &tenures, tenures_dropped, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "two words"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "two words",
+        seafoam_cluster_job_leadership_resign(cluster, "two words", 7, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "two words",
+        seafoam_cluster_job_on_leadership(cluster, "two words", on_elected, on_lost, &tenures,
+                                          tenures_dropped, NULL, &error));
   CHECK(latch_count(&tenures.drops) == 1);
-  CHECK(failed_with(seafoam_cluster_claim(cluster, NULL, 0, 0, &won, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "name is NULL"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "name is NULL",
+        seafoam_cluster_claim(cluster, NULL, 0, 0, &won, &error));
   CHECK(!won);
-  CHECK(failed_with(seafoam_cluster_claim(cluster, "nightly", 0, 0, NULL, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "won"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "won",
+        seafoam_cluster_claim(cluster, "nightly", 0, 0, NULL, &error));
   seafoam_cluster_free(cluster);
 }
 

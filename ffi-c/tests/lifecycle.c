@@ -36,10 +36,9 @@ static bool start_victim(void) {
 }
 
 static void explain(seafoam_cluster* cluster, const char* name) {
-  seafoam_error* error = NULL;
   seafoam_why* why = NULL;
-  REQUIRE(worked(seafoam_cluster_why(cluster, name, &why, &error), &error));
-  CHECK(strcmp(seafoam_node_name(seafoam_why_node(why)), name) == 0);
+  MUST_WORK(seafoam_cluster_why(cluster, name, &why, &error));
+  CHECK(is_named(seafoam_why_node(why), name));
   CHECK(seafoam_why_source(why) != NULL && seafoam_why_since_millis(why) < 2 * DEADLINE);
   CHECK(seafoam_why_own_health(why) >= 0 && seafoam_why_own_health(why) <= 8);
   size_t witnesses = seafoam_why_witnesses_length(why);
@@ -74,25 +73,20 @@ static void why_explains_a_killed_process(void) {
   /* Its cluster is named by its own process. */
   snprintf(group, sizeof group, "test-lifecycle-victim-%ld", (long)victim);
   seafoam_config* config = test_config("lifecycle-victim", "witness", address);
-  seafoam_cluster* witness = NULL;
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_config_set(config, SEAFOAM_KEY_CLUSTER_NAME, group, &error), &error));
-  REQUIRE(worked(seafoam_cluster_start(config, &witness, &error), &error));
-  seafoam_config_free(config);
+  set_key(config, SEAFOAM_KEY_CLUSTER_NAME, group);
+  seafoam_cluster* witness = start_with(config);
+  REQUIRE(witness != NULL);
   seafoam_events* events = open_events(witness, true);
   CHECK(sees(events, "victim", SEAFOAM_STATUS_ALIVE));
   double millis = -7;
-  CHECK(worked(seafoam_cluster_ping_node(witness, "victim", &millis, &error), &error));
+  WORKS(seafoam_cluster_ping_node(witness, "victim", &millis, &error));
   CHECK(millis >= 0 && millis < DEADLINE);
   kill(victim, SIGKILL);
   waitpid(victim, NULL, 0);
   victim = 0;
   CHECK(sees(events, "victim", SEAFOAM_STATUS_DEAD));
   explain(witness, "victim");
-  seafoam_nodes* healthy = NULL;
-  CHECK(worked(seafoam_cluster_healthy_nodes(witness, &healthy, &error), &error));
-  CHECK(seafoam_nodes_length(healthy) == 1);
-  seafoam_nodes_free(healthy);
+  CHECK(healthy_count(witness) == 1);
   seafoam_events_free(events);
   seafoam_cluster_free(witness);
 }

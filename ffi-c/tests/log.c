@@ -23,20 +23,17 @@ static void note(void* user_data, seafoam_level level, const char* line) {
 }
 
 static void install(seafoam_logger logger, struct notes* notes) {
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_set_logger(logger, notes, dropped, &error), &error));
+  WORKS(seafoam_set_logger(logger, notes, dropped, &error));
 }
 
 static void restore(void) {
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_set_logger(NULL, NULL, NULL, &error), &error));
+  WORKS(seafoam_set_logger(NULL, NULL, NULL, &error));
 }
 
 static void lines_reach_the_logger(void) {
   static struct notes notes = NOTES;
-  seafoam_error* error = NULL;
   install(note, &notes);
-  CHECK(worked(seafoam_log(SEAFOAM_LOG_WARN, "a line \xc3\xa4", &error), &error));
+  WORKS(seafoam_log(SEAFOAM_LOG_WARN, "a line \xc3\xa4", &error));
   CHECK(latch_wait(&notes.lines, 1));
   seafoam_flush_log(DEADLINE);
   CHECK(notes.level == SEAFOAM_LOG_WARN && strcmp(notes.line, "a line \xc3\xa4") == 0);
@@ -46,27 +43,25 @@ static void lines_reach_the_logger(void) {
 
 static void lines_below_the_threshold_are_skipped(void) {
   static struct notes notes = NOTES;
-  seafoam_error* error = NULL;
   install(note, &notes);
-  CHECK(worked(seafoam_set_log_level(SEAFOAM_LOG_ERROR, &error), &error));
+  WORKS(seafoam_set_log_level(SEAFOAM_LOG_ERROR, &error));
   CHECK(seafoam_log_level() == SEAFOAM_LOG_ERROR);
-  CHECK(worked(seafoam_log(SEAFOAM_LOG_WARN, "too low", &error), &error));
-  CHECK(worked(seafoam_log(SEAFOAM_LOG_ERROR, "enough", &error), &error));
+  WORKS(seafoam_log(SEAFOAM_LOG_WARN, "too low", &error));
+  WORKS(seafoam_log(SEAFOAM_LOG_ERROR, "enough", &error));
   CHECK(latch_wait(&notes.lines, 1));
   seafoam_flush_log(DEADLINE);
   CHECK(latch_count(&notes.lines) == 1 && strcmp(notes.line, "enough") == 0);
-  CHECK(worked(seafoam_set_log_level(SEAFOAM_LOG_INFO, &error), &error));
+  WORKS(seafoam_set_log_level(SEAFOAM_LOG_INFO, &error));
   restore();
   CHECK(latch_count(&notes.drops) == 1);
 }
 
 static void a_new_logger_drops_the_old_one(void) {
   static struct notes first = NOTES, second = NOTES;
-  seafoam_error* error = NULL;
   install(note, &first);
   install(note, &second);
   CHECK(latch_count(&first.drops) == 1 && latch_count(&second.drops) == 0);
-  CHECK(worked(seafoam_log(SEAFOAM_LOG_WARN, "second", &error), &error));
+  WORKS(seafoam_log(SEAFOAM_LOG_WARN, "second", &error));
   CHECK(latch_wait(&second.lines, 1) && latch_count(&first.lines) == 0);
   restore();
   CHECK(latch_count(&second.drops) == 1);
@@ -79,11 +74,10 @@ static void a_new_logger_drops_the_old_one(void) {
 static struct notes refused = NOTES;
 
 static void note_and_call(void* user_data, seafoam_level level, const char* line) {
-  seafoam_error* error = NULL;
   if (strcmp(line, "first") == 0) {
-    CHECK(failed_with(seafoam_set_logger(note, &refused, dropped, &error), SEAFOAM_BUSY, &error,
-                      "cannot replace itself"));
-    CHECK(worked(seafoam_log(SEAFOAM_LOG_WARN, "from inside", &error), &error));
+    FAILS(SEAFOAM_BUSY, "cannot replace itself",
+          seafoam_set_logger(note, &refused, dropped, &error));
+    WORKS(seafoam_log(SEAFOAM_LOG_WARN, "from inside", &error));
     seafoam_flush_log(-1); /* returns at once instead of waiting for this call */
   }
   note(user_data, level, line);
@@ -91,9 +85,8 @@ static void note_and_call(void* user_data, seafoam_level level, const char* line
 
 static void calls_from_inside_the_logger_end(void) {
   static struct notes notes = NOTES;
-  seafoam_error* error = NULL;
   install(note_and_call, &notes);
-  CHECK(worked(seafoam_log(SEAFOAM_LOG_WARN, "first", &error), &error));
+  WORKS(seafoam_log(SEAFOAM_LOG_WARN, "first", &error));
   CHECK(latch_wait(&notes.lines, 2));
   seafoam_flush_log(DEADLINE);
   CHECK(strcmp(notes.line, "from inside") == 0);
@@ -110,8 +103,7 @@ static void drop_and_log(void* user_data) {
 
 static void drop_may_call_the_library(void) {
   static struct notes notes = NOTES;
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_set_logger(note, &notes, drop_and_log, &error), &error));
+  WORKS(seafoam_set_logger(note, &notes, drop_and_log, &error));
   restore();
   CHECK(latch_count(&notes.drops) == 1);
 }
@@ -140,17 +132,15 @@ static void each_cluster_can_have_its_own_logger(void) {
                              {LATCH, LATCH, LATCH, "own-south", "south"}};
   static struct notes common = NOTES;
   seafoam_cluster* clusters[2] = {NULL, NULL};
-  seafoam_error* error = NULL;
   install(note, &common);
   for (int i = 0; i < 2; i++) {
     seafoam_config* config = test_config("own", all[i].node, "");
-    CHECK(worked(seafoam_config_set(config, "cluster_name", all[i].cluster, &error), &error));
-    CHECK(worked(seafoam_config_set(config, "log_level", "info", &error), &error));
-    REQUIRE(worked(seafoam_cluster_prepare(config, &clusters[i], &error), &error));
+    set_key(config, "cluster_name", all[i].cluster);
+    set_key(config, "log_level", "info");
+    MUST_WORK(seafoam_cluster_prepare(config, &clusters[i], &error));
     seafoam_config_free(config);
-    CHECK(worked(seafoam_cluster_set_logger(clusters[i], note_own, &all[i], drop_own, &error),
-                 &error));
-    CHECK(worked(seafoam_cluster_start_prepared(clusters[i], &error), &error));
+    WORKS(seafoam_cluster_set_logger(clusters[i], note_own, &all[i], drop_own, &error));
+    WORKS(seafoam_cluster_start_prepared(clusters[i], &error));
   }
   for (int i = 0; i < 2; i++) {
     CHECK(latch_wait(&all[i].lines, 1));

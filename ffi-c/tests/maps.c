@@ -3,10 +3,8 @@
 
 static seafoam_map* open_map(const seafoam_cluster* cluster) {
   seafoam_map* map = NULL;
-  seafoam_error* error = NULL;
-  CHECK(
-      worked(seafoam_cluster_map(cluster, "m", 0, false, true, 0, DEADLINE, &map, &error), &error));
-  CHECK(worked(seafoam_map_ready(map, DEADLINE, &error), &error));
+  WORKS(seafoam_cluster_map(cluster, "m", 0, false, true, 0, DEADLINE, &map, &error));
+  WORKS(seafoam_map_ready(map, DEADLINE, &error));
   return map;
 }
 

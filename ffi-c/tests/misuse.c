@@ -84,10 +84,9 @@ static void accessors_of_events_accept_null(void) {
 
 /* One look at each fallible call: NULL handles answer, set every result to nothing, and say which
  * argument it was. */
-#define NULL_HANDLE(call) CHECK(failed_with(call, SEAFOAM_INVALID_CONFIG, &error, "is NULL"))
+#define NULL_HANDLE(call) FAILS(SEAFOAM_INVALID_CONFIG, "is NULL", call)
 
 static void null_handles_of_reading_calls(void) {
-  seafoam_error* error = NULL;
   seafoam_node* node = (seafoam_node*)(uintptr_t)1;
   seafoam_nodes* nodes = (seafoam_nodes*)(uintptr_t)1;
   seafoam_why* why = (seafoam_why*)(uintptr_t)1;
@@ -126,7 +125,6 @@ static void null_handles_of_reading_calls(void) {
 }
 
 static void null_handles_of_acting_calls(void) {
-  seafoam_error* error = NULL;
   NULL_HANDLE(seafoam_cluster_ready(NULL, 1, false, 0, &error));
   NULL_HANDLE(seafoam_cluster_leave(NULL, 0, &error));
   NULL_HANDLE(seafoam_cluster_close(NULL, &error));
@@ -172,7 +170,6 @@ static void null_handles_of_acting_calls(void) {
 }
 
 static void null_streams(void) {
-  seafoam_error* error = NULL;
   const seafoam_event* event = (const seafoam_event*)(uintptr_t)1;
   size_t count = 7;
   int fd = 7;
@@ -188,11 +185,9 @@ static void null_streams(void) {
 }
 
 static void configuration_is_checked_where_it_is_set(void) {
-  seafoam_error* error = NULL;
   seafoam_config* config = seafoam_config_new();
 #define REFUSED(key, value, fragment)                                                              \
-  CHECK(failed_with(seafoam_config_set(config, key, value, &error), SEAFOAM_INVALID_CONFIG,        \
-                    &error, fragment))
+  FAILS(SEAFOAM_INVALID_CONFIG, fragment, seafoam_config_set(config, key, value, &error))
   REFUSED(NULL, "1", "key is NULL");
   REFUSED(SEAFOAM_KEY_NAME, NULL, "value is NULL");
   REFUSED(BAD_UTF8, "1", "key is not UTF-8 from byte 1");
@@ -202,29 +197,26 @@ static void configuration_is_checked_where_it_is_set(void) {
   REFUSED(SEAFOAM_KEY_LISTEN_PORT, "", "from 0 to 65535");
   REFUSED(SEAFOAM_KEY_NAME, "a b", "name");
   REFUSED(SEAFOAM_KEY_PROFILE, "faster", "one of fast, patient");
-  CHECK(worked(seafoam_config_set(config, SEAFOAM_KEY_LISTEN_PORT, "0", &error), &error));
+  set_key(config, SEAFOAM_KEY_LISTEN_PORT, "0");
   seafoam_config_free(config);
 }
 
 static void conflicting_values_are_refused(void) {
-  seafoam_error* error = NULL;
   seafoam_cluster* cluster = (seafoam_cluster*)(uintptr_t)1;
   seafoam_config* config = test_config("misuse", "a", "");
-  CHECK(worked(seafoam_config_set(config, SEAFOAM_KEY_LEADER_SCOPE, "datacenter", &error), &error));
-  CHECK(worked(seafoam_config_set(config, SEAFOAM_KEY_LIGHTHOUSES, "127.0.0.1:1", &error), &error));
-  CHECK(failed_with(seafoam_cluster_start(config, &cluster, &error), SEAFOAM_INVALID_CONFIG, &error,
-                    "has no @datacenter"));
+  set_key(config, SEAFOAM_KEY_LEADER_SCOPE, "datacenter");
+  set_key(config, SEAFOAM_KEY_LIGHTHOUSES, "127.0.0.1:1");
+  FAILS(SEAFOAM_INVALID_CONFIG, "has no @datacenter",
+        seafoam_cluster_start(config, &cluster, &error));
   CHECK(cluster == NULL);
   seafoam_config_free(config);
 }
 
 static void listening_beyond_loopback_needs_a_key(void) {
-  seafoam_error* error = NULL;
   seafoam_cluster* cluster = NULL;
   seafoam_config* config = test_config("misuse", "a", "");
-  CHECK(worked(seafoam_config_set(config, SEAFOAM_KEY_LISTEN_IP, "0.0.0.0", &error), &error));
-  CHECK(failed_with(seafoam_cluster_start(config, &cluster, &error), SEAFOAM_KEY_REQUIRED, &error,
-                    "0.0.0.0"));
+  set_key(config, SEAFOAM_KEY_LISTEN_IP, "0.0.0.0");
+  FAILS(SEAFOAM_KEY_REQUIRED, "0.0.0.0", seafoam_cluster_start(config, &cluster, &error));
   CHECK(cluster == NULL);
   seafoam_config_free(config);
 }
@@ -234,8 +226,7 @@ static void errors_are_always_set_and_may_be_ignored(void) {
   CHECK(seafoam_set_log_level(99, NULL) == SEAFOAM_INVALID_CONFIG);
   CHECK(seafoam_set_log_level(SEAFOAM_LOG_WARN, &error) == SEAFOAM_OK && error == NULL);
   CHECK(seafoam_log_level() == SEAFOAM_LOG_WARN);
-  CHECK(failed_with(seafoam_set_log_level(-1, &error), SEAFOAM_INVALID_CONFIG, &error,
-                    "level = -1 is none of 0, 1"));
+  FAILS(SEAFOAM_INVALID_CONFIG, "level = -1 is none of 0, 1", seafoam_set_log_level(-1, &error));
   CHECK(seafoam_set_log_level(256, NULL) == SEAFOAM_INVALID_CONFIG); /* not cut to a byte */
   CHECK(seafoam_log_level() == SEAFOAM_LOG_WARN);
   CHECK(seafoam_log(8, "line", NULL) == SEAFOAM_INVALID_CONFIG);

@@ -10,16 +10,8 @@ seafoam_code seafoam_bench_publish(const seafoam_cluster* cluster, uint32_t coun
 
 static struct pair pair;
 
-static seafoam_events* open_kinds(uint32_t kinds) {
-  seafoam_events* events = NULL;
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_events(pair.a, kinds, 0, false, &events, &error), &error));
-  return events;
-}
-
 static void publish(uint32_t count) {
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_bench_publish(pair.a, count, PAYLOAD, &error), &error));
+  WORKS(seafoam_bench_publish(pair.a, count, PAYLOAD, &error));
 }
 
 /* What the eager reader notes; it reads until its stream ends. */
@@ -66,9 +58,8 @@ static void check_what_was_kept(seafoam_events* lazy) {
 }
 
 static void an_idle_reader_slows_no_other_reader(void) {
-  uint32_t broadcasts = SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_BROADCAST);
-  seafoam_events* lazy = open_kinds(broadcasts);
-  struct eager eager = {.events = open_kinds(broadcasts), .chunks = LATCH, .in_order = true};
+  seafoam_events* lazy = open_broadcasts(pair.a);
+  struct eager eager = {.events = open_broadcasts(pair.a), .chunks = LATCH, .in_order = true};
   pthread_t thread;
   REQUIRE(pthread_create(&thread, NULL, read_eagerly, &eager) == 0);
   for (int chunk = 1; chunk <= WRITTEN / CHUNK; chunk++) {
@@ -84,14 +75,13 @@ static void an_idle_reader_slows_no_other_reader(void) {
 }
 
 static void the_last_status_survives_a_flood(void) {
-  seafoam_events *lazy = open_kinds(0), *eager = open_kinds(0);
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_leave(pair.b, DEADLINE, &error), &error));
+  seafoam_events *lazy = open_events(pair.a, false), *eager = open_events(pair.a, false);
+  WORKS(seafoam_cluster_leave(pair.b, DEADLINE, &error));
   CHECK(sees(eager, "b", SEAFOAM_STATUS_LEFT));
   uint64_t before = seafoam_now_millis();
   publish(WRITTEN);
   /* A hundred thousand went past a queue that is full: the engine still answers at once. */
-  CHECK(worked(seafoam_cluster_touch_node(pair.a, "a", &error), &error));
+  WORKS(seafoam_cluster_touch_node(pair.a, "a", &error));
   CHECK(seafoam_now_millis() - before < DEADLINE / 2);
   CHECK(sees(lazy, "b", SEAFOAM_STATUS_LEFT));
   CHECK(next_of_kind(lazy, SEAFOAM_EVENT_LAGGED) != NULL);
@@ -101,7 +91,7 @@ static void the_last_status_survives_a_flood(void) {
 
 int main(void) {
   pair = start_pair("streams");
-  if (pair.a == NULL || pair.b == NULL) {
+  if (pair.b == NULL) {
     return 1;
   }
   RUN(an_idle_reader_slows_no_other_reader);

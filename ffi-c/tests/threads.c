@@ -33,8 +33,7 @@ static void* configure(void* argument) {
 
 static void* start(void* argument) {
   struct shared* shared = argument;
-  CHECK(worked(seafoam_cluster_start(shared->config, &shared->cluster, &shared->error),
-               &shared->error));
+  WORKS(seafoam_cluster_start(shared->config, &shared->cluster, &error));
   return NULL;
 }
 
@@ -44,19 +43,16 @@ static void look_at(void* latch, const seafoam_event* event) {
 
 static void* subscribe(void* argument) {
   struct shared* shared = argument;
-  seafoam_error** error = &shared->error;
-  CHECK(worked(seafoam_cluster_events(shared->cluster, 0, 0, true, &shared->events, error), error));
-  CHECK(worked(seafoam_cluster_on_event(shared->cluster, 0, look_at, &shared->dropped, latch_drop,
-                                        &shared->callback, error),
-               error));
+  WORKS(seafoam_cluster_events(shared->cluster, 0, 0, true, &shared->events, &error));
+  WORKS(seafoam_cluster_on_event(shared->cluster, 0, look_at, &shared->dropped, latch_drop,
+                                 &shared->callback, &error));
   return NULL;
 }
 
 static void* take(void* argument) {
   struct shared* shared = argument;
   shared->event = seafoam_event_clone(next_of_kind(shared->events, SEAFOAM_EVENT_STATUS));
-  CHECK(worked(seafoam_cluster_all_nodes(shared->cluster, &shared->nodes, &shared->error),
-               &shared->error));
+  WORKS(seafoam_cluster_all_nodes(shared->cluster, &shared->nodes, &error));
   CHECK(seafoam_cluster_set(shared->cluster, "nonsense", "1", &shared->error) != SEAFOAM_OK);
   return NULL;
 }

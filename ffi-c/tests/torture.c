@@ -44,17 +44,15 @@ static void ignore(void* user_data, const seafoam_event* event) {
 /* One life with everything that holds memory, threads and descriptors. */
 static void live(int round) {
   struct latch drops = LATCH;
-  seafoam_error* error = NULL;
   seafoam_callback* callback = NULL;
   seafoam_cluster* cluster = start_node("cycle", "n", "");
   seafoam_events* events = open_events(cluster, true);
   int fd = -1;
-  CHECK(worked(seafoam_events_fd(events, &fd, &error), &error));
-  CHECK(worked(seafoam_cluster_on_event(cluster, 0, ignore, &drops, latch_drop, &callback, &error),
-               &error));
+  WORKS(seafoam_events_fd(events, &fd, &error));
+  WORKS(seafoam_cluster_on_event(cluster, 0, ignore, &drops, latch_drop, &callback, &error));
   CHECK(next_of_kind(events, SEAFOAM_EVENT_STATUS) != NULL);
   if (round % 2 == 0) {
-    CHECK(worked(seafoam_cluster_close(cluster, &error), &error));
+    WORKS(seafoam_cluster_close(cluster, &error));
   }
   if (round % 3 == 0) {
     seafoam_callback_remove(callback);
@@ -156,7 +154,6 @@ static void closing_ends_every_wait(void) {
 static void many_clusters_run_in_one_process(void) {
   char address[80];
   seafoam_cluster* clusters[MANY] = {start_node("many", "n0", "")};
-  seafoam_error* error = NULL;
   REQUIRE(clusters[0] != NULL);
   address_of(clusters[0], address, sizeof address);
   for (int i = 1; i < MANY; i++) {
@@ -165,7 +162,7 @@ static void many_clusters_run_in_one_process(void) {
     clusters[i] = start_node("many", name, address);
   }
   for (int i = 0; i < MANY; i++) {
-    CHECK(worked(seafoam_cluster_ready(clusters[i], MANY, false, DEADLINE, &error), &error));
+    WORKS(seafoam_cluster_ready(clusters[i], MANY, false, DEADLINE, &error));
   }
   for (int i = 0; i < MANY; i++) {
     seafoam_cluster_free(clusters[i]);
@@ -196,7 +193,7 @@ static void* leave_process(void* nothing) {
 static int end_in_the_midst(int how) {
   pthread_t thread;
   struct pair two = start_pair("exit");
-  if (two.a == NULL || two.b == NULL) {
+  if (two.b == NULL) {
     return 1;
   }
   if (seafoam_cluster_on_event(two.a, 0, count_event, &busy, latch_drop, NULL, NULL) !=

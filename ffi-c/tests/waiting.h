@@ -73,8 +73,7 @@ static inline const seafoam_event* next_of_kind(seafoam_events* events, seafoam_
 static inline bool sees(seafoam_events* events, const char* name, seafoam_status status) {
   const seafoam_event* event;
   while ((event = next_of_kind(events, SEAFOAM_EVENT_STATUS)) != NULL) {
-    if (seafoam_event_status(event) == status &&
-        strcmp(seafoam_node_name(seafoam_event_node(event)), name) == 0) {
+    if (seafoam_event_status(event) == status && is_named(seafoam_event_node(event), name)) {
       return true;
     }
   }
@@ -82,13 +81,22 @@ static inline bool sees(seafoam_events* events, const char* name, seafoam_status
   return false;
 }
 
+static inline void say(seafoam_cluster* cluster, const char* text) {
+  WORKS(seafoam_cluster_broadcast_text(cluster, text, NULL, &error));
+}
+
+/* Whether the payload of the event is exactly this text. */
+static inline bool carries(const seafoam_event* event, const char* text) {
+  size_t length = 0;
+  const uint8_t* bytes = seafoam_event_bytes(event, &length);
+  return length == strlen(text) && memcmp(bytes, text, length) == 0;
+}
+
 /* Whether the stream delivers in time a broadcast of this text. */
 static inline bool hears(seafoam_events* events, const char* text) {
   const seafoam_event* event;
   while ((event = next_of_kind(events, SEAFOAM_EVENT_BROADCAST)) != NULL) {
-    size_t length = 0;
-    const uint8_t* bytes = seafoam_event_bytes(event, &length);
-    if (length == strlen(text) && memcmp(bytes, text, length) == 0) {
+    if (carries(event, text)) {
       return true;
     }
   }
@@ -98,12 +106,19 @@ static inline bool hears(seafoam_events* events, const char* text) {
 /* A stream of everything from now on; NULL fails the test. */
 static inline seafoam_events* open_events(seafoam_cluster* cluster, bool initial) {
   seafoam_events* events = NULL;
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_events(cluster, 0, 0, initial, &events, &error), &error));
+  WORKS(seafoam_cluster_events(cluster, 0, 0, initial, &events, &error));
   return events;
 }
 
-/* Two nodes that know each other. */
+/* A stream of the broadcasts from now on; NULL fails the test. */
+static inline seafoam_events* open_broadcasts(seafoam_cluster* cluster) {
+  seafoam_events* events = NULL;
+  uint32_t kinds = SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_BROADCAST);
+  WORKS(seafoam_cluster_events(cluster, kinds, 0, false, &events, &error));
+  return events;
+}
+
+/* Two nodes that know each other. `b` is NULL if either did not start. */
 struct pair {
   seafoam_cluster* a;
   seafoam_cluster* b;
@@ -111,14 +126,13 @@ struct pair {
 
 static inline struct pair start_pair(const char* group) {
   char address[80];
-  seafoam_error* error = NULL;
   struct pair pair = {start_node(group, "a", ""), NULL};
   if (pair.a != NULL) {
     pair.b = start_node(group, "b", address_of(pair.a, address, sizeof address));
   }
   if (pair.b != NULL) {
-    CHECK(worked(seafoam_cluster_ready(pair.a, 2, false, DEADLINE, &error), &error));
-    CHECK(worked(seafoam_cluster_ready(pair.b, 2, false, DEADLINE, &error), &error));
+    WORKS(seafoam_cluster_ready(pair.a, 2, false, DEADLINE, &error));
+    WORKS(seafoam_cluster_ready(pair.b, 2, false, DEADLINE, &error));
   }
   return pair;
 }

@@ -126,7 +126,7 @@ static void the_clock_is_the_wall_clock(void) {
 static void own_address(void) {
   char* ip = NULL;
   seafoam_error* error = NULL;
-  CHECK(worked(seafoam_local_ip(&ip, &error), &error));
+  WORKS(seafoam_local_ip(&ip, &error));
   CHECK(ip == NULL || strlen(ip) >= 2);
   seafoam_string_free(ip);
 }
