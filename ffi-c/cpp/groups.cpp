@@ -38,8 +38,7 @@ static void members_exchange_messages_and_requests() {
 
   std::thread server([&] { serve(b); });
   CHECK(a.request("b", "tick", check::deadline) == "ticktick");
-  CHECK(check::throws(seafoam::ErrorCode::not_available, "nothing was asked",
-                      [&] { a.request("b", "", check::deadline); }));
+  THROWS(not_available, "nothing was asked", a.request("b", "", check::deadline));
   int answers = 0;
   for (const Event& event : a.ask("7", check::deadline)) {
     answers += event.kind() == EventKind::answer && event.bytes() == "77";
@@ -47,7 +46,7 @@ static void members_exchange_messages_and_requests() {
   CHECK(answers == 1);
   b.leave();
   server.join();
-  CHECK(check::throws(seafoam::ErrorCode::closed, "left", [&] { b.publish("x"); }));
+  THROWS(closed, "left", b.publish("x"));
   a.count_failure();
   CHECK(pair.a.stats().get("group_failures") == 1);
 }

@@ -15,18 +15,14 @@ static const std::string names = "abc";
 // Nobody listens at the listed ports: the nodes find each other by their seed.
 static std::vector<Cluster> lighthouses(const std::string& group, std::size_t count) {
   std::vector<Cluster> clusters;
-  std::vector<std::string> list;
+  std::string list;
   for (std::size_t i = 0; i < count; i++) {
-    list.push_back(names.substr(i, 1) + "=127.0.0.1:" + std::to_string(i + 1));
+    list += (i == 0 ? "" : ",") + names.substr(i, 1) + "=127.0.0.1:" + std::to_string(i + 1);
   }
   for (std::size_t i = 0; i < count; i++) {
     const std::string seed(i == 0 ? "" : clusters[0].local_node().address());
-    std::string text = list[0];
-    for (std::size_t other = 1; other < count; other++) {
-      text += "," + list[other];
-    }
     Config each = config(group, names.substr(i, 1), seed);
-    each.set("lighthouses", text);
+    each.set("lighthouses", list);
     clusters.emplace_back(each.leader_lease_millis(count == 1 ? 1000 : 3000));
   }
   return clusters;
@@ -180,10 +176,7 @@ static void a_tenure_of_a_job_ends_with_its_scope() {
 static void leaving_waits_for_a_tenure_that_has_moved_to_another_thread() {
   const auto nodes = lighthouses("waits-for-work", 1);
   std::optional<Tenure> obtained = nodes[0].job("mailer").leadership().next(Millis(20000));
-  CHECK(obtained.has_value());
-  if (!obtained) {
-    return;
-  }
+  REQUIRE(obtained);
   std::promise<bool> began;
   std::atomic<bool> has_stopped{false};
   std::thread worker([&, tenure = std::move(*obtained)] {

@@ -74,14 +74,10 @@ void the_last_status_survives_a_flood() {
   Pair pair("streams-status");
   Events lazy = everything(pair.a);
   Events eager = everything(pair.a);
-  const auto left = [](const Event& event) {
-    return event.kind() == EventKind::status && event.node()->name() == "b" &&
-           event.status() == NodeStatus::left;
-  };
   pair.b.leave(check::deadline);
-  CHECK(tells(eager, left));
+  CHECK(sees(eager, "b", NodeStatus::left));
   publish(pair.a, written);
-  CHECK(tells(lazy, left));
+  CHECK(sees(lazy, "b", NodeStatus::left));
   CHECK(tells(lazy, [](const Event& event) { return event.kind() == EventKind::lagged; }));
 }
 
