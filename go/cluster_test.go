@@ -14,14 +14,14 @@ import (
 func TestEventsAndStatisticsHaveTheirFields(t *testing.T) {
 	a := start(t, seafoam.WithName("a"))
 	events := must1(a.Subscribe())(t)
-	b := start(t, seafoam.WithName("b"), seafoam.WithInitialHosts(local(t, a).Address))
+	b := start(t, seafoam.WithName("b"), seededBy(t, a))
 	joined := awaitStatus(t, events, "b", seafoam.StatusAlive)
 	if joined.Source == "" || joined.Node.Generation == 0 {
 		t.Errorf("the event is %+v of %+v", joined, joined.Node)
 	}
 	must(t, b.Ready(soon(t), 2))
 	label := must1(b.Broadcast(nil))(t)
-	await(t, events, func(event *seafoam.BroadcastEvent) bool { return event.Label() == label })
+	awaitBroadcast(t, events, label)
 	if took := must1(a.PingNode(soon(t), "b"))(t); took <= 0 || took > patience {
 		t.Errorf("the round trip took %v", took)
 	}
@@ -37,7 +37,7 @@ func TestEventsAndStatisticsHaveTheirFields(t *testing.T) {
 func TestWhyHasAllFields(t *testing.T) {
 	t.Parallel()
 	clusters := startAll(t, "a", "b", "victim")
-	events := must1(clusters[0].Subscribe(seafoam.OnlyKinds(seafoam.KindStatus)))(t)
+	events := subscribeTo(t, clusters[0], seafoam.KindStatus)
 	must(t, clusters[2].Close()) // without leaving: a crash to the others
 	awaitStatus(t, events, "victim", seafoam.StatusSuspected)
 	awaitStatus(t, events, "victim", seafoam.StatusDead)
@@ -66,11 +66,7 @@ func TestWhyHasAllFields(t *testing.T) {
 }
 
 func TestAReceiptFailsWithACancelledContext(t *testing.T) {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	if _, err := start(t).BroadcastWithReceipt(ctx, nil, patience); !errors.Is(err, context.Canceled) {
-		t.Errorf("the error is %v", err)
-	}
+	failsWith(t, errorOf(start(t).BroadcastWithReceipt(cancelled(), nil, patience)), context.Canceled)
 }
 
 func TestCallsAboutANodeReturnItAndRefuseClaims(t *testing.T) {
@@ -85,9 +81,7 @@ func TestCallsAboutANodeReturnItAndRefuseClaims(t *testing.T) {
 	must(t, a.TouchNode("b"))
 	for _, claim := range []seafoam.Claim{seafoam.ClaimRank(seafoam.RankLeader), seafoam.ClaimDatacenter(3)} {
 		err := a.UpdateNodeStatus("b", seafoam.StatusAlive, claim)
-		if !errors.Is(err, seafoam.ErrInvalidConfig) {
-			t.Errorf("a claim about a peer: %v", err)
-		}
+		failsWith(t, err, seafoam.ErrInvalidConfig)
 	}
 }
 
@@ -101,9 +95,7 @@ func TestSettingsAreReadAndChanged(t *testing.T) {
 		t.Errorf("heartbeat_millis is %s", value)
 	}
 	must(t, cluster.Set(seafoam.KeyMaxBroadcastBytes, "3"))
-	if _, err := cluster.Broadcast([]byte("four")); !errors.Is(err, seafoam.ErrPayloadTooLarge) {
-		t.Errorf("too long a payload: %v", err)
-	}
+	failsWith(t, errorOf(cluster.Broadcast([]byte("four"))), seafoam.ErrPayloadTooLarge)
 	if node := local(t, cluster); node.Datacenter != 7 || !node.IP.IsLoopback() || node.Port == 0 || len(node.Tags) != 0 {
 		t.Errorf("a strange node: %+v", node)
 	}
@@ -153,14 +145,12 @@ func TestMetadataIsThereFromTheFirstEvent(t *testing.T) {
 	first := start(t)
 	events := must1(first.Subscribe())(t)
 	meta := []byte(" \x00\xff'")
-	start(t, seafoam.WithName("b"), seafoam.WithMeta(meta), seafoam.WithInitialHosts(local(t, first).Address))
+	start(t, seafoam.WithName("b"), seafoam.WithMeta(meta), seededBy(t, first))
 	if found := awaitStatus(t, events, "b", seafoam.StatusAlive).Node.Meta; !bytes.Equal(found, meta) {
 		t.Errorf("the metadata is %q", found)
 	}
 	tooLong := seafoam.WithMeta(make([]byte, seafoam.LimitMetaBytes+1))
-	if _, err := seafoam.Start(soon(t), quiet(t.Name(), tooLong)...); !errors.Is(err, seafoam.ErrInvalidConfig) {
-		t.Errorf("too much metadata: %v", err)
-	}
+	failsWith(t, errorOf(seafoam.Start(soon(t), quiet(t.Name(), tooLong)...)), seafoam.ErrInvalidConfig)
 }
 
 func TestOnlyADeadNodeIsForgotten(t *testing.T) {

@@ -2,7 +2,6 @@ package seafoam_test
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"runtime/pprof"
 	"sync"
@@ -21,13 +20,9 @@ func TestWaitingCallsTakeNoThreadsAndCanBeCancelled(t *testing.T) {
 	var returned sync.WaitGroup
 	for range calls / 10 {
 		for range 10 {
-			returned.Add(1)
-			go func() {
-				defer returned.Done()
-				if _, err := a.Request(ctx, "b", nil); !errors.Is(err, context.Canceled) {
-					t.Errorf("a cancelled request returned %v", err)
-				}
-			}()
+			spawn(&returned, func() {
+				failsWith(t, errorOf(a.Request(ctx, "b", nil)), context.Canceled)
+			})
 		}
 		for arrived := 0; arrived < 10; {
 			if must1(b.Next(soon(t)))(t).Kind() == seafoam.KindRequest {
@@ -44,23 +39,17 @@ func TestWaitingCallsTakeNoThreadsAndCanBeCancelled(t *testing.T) {
 
 func TestATimeoutHasTheDetailsOfTheEngineAndTheErrorOfTheContext(t *testing.T) {
 	cluster := start(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-	defer cancel()
-	if err := cluster.Ready(ctx, 2); !errors.Is(err, context.DeadlineExceeded) || !contains(err.Error(), "members") {
-		t.Errorf("error %v", err)
-	}
+	ctx := expiring(t, 200*time.Millisecond)
+	failsWith(t, cluster.Ready(ctx, 2), context.DeadlineExceeded, "members")
 }
 
 func TestAWaitingCallKeepsItsGroup(t *testing.T) {
 	a := must1(start(t).Group("collected"))(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
-	defer cancel()
+	ctx := expiring(t, 300*time.Millisecond)
 	go func() {
 		for ctx.Err() == nil {
 			runtime.GC()
 		}
 	}()
-	if err := a.Ready(ctx, 2); !errors.Is(err, seafoam.ErrTimeout) {
-		t.Errorf("error %v", err)
-	}
+	failsWith(t, a.Ready(ctx, 2), seafoam.ErrTimeout)
 }

@@ -13,14 +13,14 @@ import (
 )
 
 func TestAnIteratorSubscribesBeforeItsLoop(t *testing.T) {
-	clusters := startAll(t, "a", "b")
+	a, b := startTwo(t)
 	ctx, cancel := context.WithCancel(soon(t))
 	defer cancel()
-	events := clusters[0].Events(ctx, seafoam.OnlyKinds(seafoam.KindBroadcast))
-	reader := must1(clusters[0].Subscribe())(t)
-	label := must1(clusters[1].Broadcast([]byte("before the loop")))(t)
+	events := a.Events(ctx, seafoam.OnlyKinds(seafoam.KindBroadcast))
+	reader := must1(a.Subscribe())(t)
+	label := must1(b.Broadcast([]byte("before the loop")))(t)
 	// It has arrived before the loop begins.
-	await(t, reader, func(event *seafoam.BroadcastEvent) bool { return event.Label() == label })
+	awaitBroadcast(t, reader, label)
 	seen := 0
 	for event := range events {
 		if heard, ok := event.(*seafoam.BroadcastEvent); !ok || heard.Label() != label {
@@ -100,11 +100,7 @@ func TestCancellingEndsAWaitAtOnce(t *testing.T) {
 			t.Errorf("%s with a context that is done: %v", name, err)
 		}
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	if _, err := seafoam.Start(ctx, quiet(t.Name())...); !errors.Is(err, context.Canceled) {
-		t.Errorf("Start with a context that is done: %v", err)
-	}
+	failsWith(t, errorOf(seafoam.Start(cancelled(), quiet(t.Name())...)), context.Canceled)
 }
 
 func TestADeadlineIsTheTimeoutOfTheCall(t *testing.T) {
@@ -125,21 +121,18 @@ func TestADeadlineIsTheTimeoutOfTheCall(t *testing.T) {
 			t.Errorf("%s took %v", name, took)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 1100*time.Millisecond)
-	defer cancel()
+	ctx := expiring(t, 1100*time.Millisecond)
 	err := cluster.Ready(ctx, 5) // longer than one look of the wait takes
-	if text := fmt.Sprint(err); !errors.Is(err, seafoam.ErrTimeout) || !contains(text, "1 of 5") {
-		t.Errorf("Ready does not tell how many there were: %v", err)
-	}
+	failsWith(t, err, seafoam.ErrTimeout, "1 of 5")
 }
 
 // Safety test: never retried.
 func TestAWaitThatWasCancelledLosesNothing(t *testing.T) {
-	clusters := startAll(t, "a", "b")
-	events := must1(clusters[0].Subscribe(seafoam.OnlyKinds(seafoam.KindBroadcast)))(t)
+	a, b := startTwo(t)
+	events := subscribeTo(t, a, seafoam.KindBroadcast)
 	for round := range 20 {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Duration(round)*time.Millisecond)
-		sent := must1(clusters[1].Broadcast([]byte{byte(round)}))(t)
+		sent := must1(b.Broadcast([]byte{byte(round)}))(t)
 		event, err := events.Next(ctx)
 		cancel()
 		if err != nil {
@@ -157,35 +150,28 @@ func TestCloseEndsAllWaits(t *testing.T) {
 	other := must1(cluster.Subscribe())(t)
 	loop := cluster.Events(context.Background())
 	var waiting sync.WaitGroup
-	waiting.Add(4)
-	go func() {
-		defer waiting.Done()
+	spawn(&waiting, func() {
 		if event, err := events.Next(context.Background()); err != nil || event.Kind() != seafoam.KindClosed {
 			t.Errorf("Next: %+v, %v", event, err)
 		}
 		if event, err := events.Next(context.Background()); !errors.Is(err, seafoam.ErrClosed) {
 			t.Errorf("Next after the closed event: %+v, %v", event, err)
 		}
-	}()
-	go func() {
-		defer waiting.Done()
+	})
+	spawn(&waiting, func() {
 		for event := range loop {
 			if closed, ok := event.(*seafoam.ClosedEvent); !ok || closed.Error != nil {
 				t.Errorf("a strange end: %+v", event)
 			}
 		}
-	}()
-	go func() {
-		defer waiting.Done()
-		if err := cluster.Ready(context.Background(), 9); !errors.Is(err, seafoam.ErrClosed) {
-			t.Errorf("Ready: %v", err)
-		}
-	}()
-	go func() {
-		defer waiting.Done()
+	})
+	spawn(&waiting, func() {
+		failsWith(t, cluster.Ready(context.Background(), 9), seafoam.ErrClosed)
+	})
+	spawn(&waiting, func() {
 		for range other.All(context.Background()) {
 		}
-	}()
+	})
 	other.Close() // a subscription alone; its reader ends too
 	other.Close()
 	within(t, time.Second, "closing", func() { must(t, cluster.Close()) })
@@ -193,8 +179,8 @@ func TestCloseEndsAllWaits(t *testing.T) {
 }
 
 func TestManyReadersShareOneSubscription(t *testing.T) {
-	clusters := startAll(t, "a", "b")
-	events := must1(clusters[0].Subscribe(seafoam.OnlyKinds(seafoam.KindBroadcast)))(t)
+	a, b := startTwo(t)
+	events := subscribeTo(t, a, seafoam.KindBroadcast)
 	const count = 200
 	var lock sync.Mutex
 	var readers sync.WaitGroup
@@ -202,9 +188,7 @@ func TestManyReadersShareOneSubscription(t *testing.T) {
 	ctx, cancel := context.WithCancel(soon(t))
 	defer cancel()
 	for range 4 {
-		readers.Add(1)
-		go func() {
-			defer readers.Done()
+		spawn(&readers, func() {
 			for event := range events.All(ctx) {
 				lock.Lock()
 				seen[event.(*seafoam.BroadcastEvent).Label()]++
@@ -213,13 +197,13 @@ func TestManyReadersShareOneSubscription(t *testing.T) {
 				}
 				lock.Unlock()
 			}
-		}()
+		})
 	}
 	for number := range count {
-		_, err := clusters[1].Broadcast([]byte(fmt.Sprint(number)))
+		_, err := b.Broadcast([]byte(fmt.Sprint(number)))
 		for errors.Is(err, seafoam.ErrBusy) && ctx.Err() == nil {
 			runtime.Gosched()
-			_, err = clusters[1].Broadcast([]byte(fmt.Sprint(number)))
+			_, err = b.Broadcast([]byte(fmt.Sprint(number)))
 		}
 		must(t, err)
 	}

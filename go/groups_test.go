@@ -27,13 +27,11 @@ func TestServeAnswersRequests(t *testing.T) {
 	groups := join(t, startAll(t, "a", "b", "c"), "jobs")
 	var served sync.WaitGroup
 	serve := func(group *seafoam.Group, request func(*seafoam.Node, []byte) ([]byte, error)) {
-		served.Add(1)
-		go func() {
-			defer served.Done()
+		spawn(&served, func() {
 			if err := group.Serve(context.Background(), seafoam.Handlers{Request: request}); err != nil {
 				t.Error(err)
 			}
-		}()
+		})
 	}
 	serve(groups[1], func(_ *seafoam.Node, payload []byte) ([]byte, error) { return append(payload, '!'), nil })
 	serve(groups[2], func(*seafoam.Node, []byte) ([]byte, error) { return nil, errors.New("out of order") })
@@ -41,10 +39,7 @@ func TestServeAnswersRequests(t *testing.T) {
 	if answer := must1(groups[0].Request(soon(t), "b", []byte("x")))(t); string(answer) != "x!" {
 		t.Errorf("answer %q", answer)
 	}
-	_, err := groups[0].Request(soon(t), "c", nil)
-	if !errors.Is(err, seafoam.ErrNotAvailable) || !contains(err.Error(), "out of order") {
-		t.Errorf("error %v", err)
-	}
+	failsWith(t, errorOf(groups[0].Request(soon(t), "c", nil)), seafoam.ErrNotAvailable, "out of order")
 	answers := map[string]string{}
 	for answer := range must1(groups[0].Ask(soon(t), []byte("y")))(t) {
 		answers[answer.Node.Name] = fmt.Sprintf("%s %v", answer.Bytes, answer.Error != nil)
@@ -55,9 +50,7 @@ func TestServeAnswersRequests(t *testing.T) {
 	groups[1].Leave()
 	groups[2].Leave()
 	within(t, patience, "Serve", served.Wait)
-	if _, err := groups[1].Publish(soon(t), nil); !errors.Is(err, seafoam.ErrClosed) {
-		t.Errorf("a group that was left: %v", err)
-	}
+	failsWith(t, errorOf(groups[1].Publish(soon(t), nil)), seafoam.ErrClosed)
 }
 
 // Safety test: never retried.
@@ -84,7 +77,7 @@ func TestGroupsShareStateAndWork(t *testing.T) {
 				return nil
 			},
 		}
-		go func() { _ = group.Serve(context.Background(), handlers) }()
+		serve(context.Background(), group, handlers)
 	}
 	must(t, groups[1].Ready(soon(t), 2))
 	keys := make([]string, 50)
@@ -100,15 +93,13 @@ func TestGroupsShareStateAndWork(t *testing.T) {
 	if first.member == second.member || !slices.Equal(all, keys) {
 		t.Errorf("%v and %v", first, second)
 	}
-	if err := groups[0].Share(keys, 0); !errors.Is(err, seafoam.ErrInvalidConfig) {
-		t.Errorf("weight 0: %v", err)
-	}
+	failsWith(t, groups[0].Share(keys, 0), seafoam.ErrInvalidConfig)
 }
 
 func TestServeReportsWhyTheClusterClosedItself(t *testing.T) {
 	t.Parallel()
 	one := start(t, seafoam.WithName("taken"))
-	other := start(t, seafoam.WithName("taken"), seafoam.WithInitialHosts(local(t, one).Address))
+	other := start(t, seafoam.WithName("taken"), seededBy(t, one))
 	group := must1(other.Group("jobs"))(t)
 	if err := group.Serve(soon(t), seafoam.Handlers{}); err == nil || !contains(err.Error(), "conflict") {
 		t.Errorf("error %v", err)
@@ -119,9 +110,7 @@ func TestArgumentsOfCallsForAPartOfAGroup(t *testing.T) {
 	t.Parallel()
 	clusters := startAll(t, "a", "b", "c")
 	groups := join(t, clusters[1:], "chat")
-	if _, err := clusters[0].Group("chat", seafoam.OnlySends(), seafoam.SharesState()); !errors.Is(err, seafoam.ErrInvalidConfig) {
-		t.Errorf("state without reading: %v", err)
-	}
+	failsWith(t, errorOf(clusters[0].Group("chat", seafoam.OnlySends(), seafoam.SharesState())), seafoam.ErrInvalidConfig)
 	sender := join(t, clusters[:1], "chat", seafoam.OnlySends())[0]
 	must(t, sender.Ready(soon(t), 3))
 	for _, ctx := range []context.Context{context.Background(), soon(t)} {
@@ -133,9 +122,7 @@ func TestArgumentsOfCallsForAPartOfAGroup(t *testing.T) {
 			t.Errorf("%v have confirmed a message to nobody", receipt.Confirmed)
 		}
 	}
-	if err := groups[0].PostTo([]string{"c\x00"}, nil); !errors.Is(err, seafoam.ErrInvalidConfig) {
-		t.Errorf("a name with a NUL byte: %v", err)
-	}
+	failsWith(t, groups[0].PostTo([]string{"c\x00"}, nil), seafoam.ErrInvalidConfig)
 }
 
 func TestSlowCancelledRequestsFreeTheirPlaces(t *testing.T) {

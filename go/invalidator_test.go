@@ -1,7 +1,6 @@
 package seafoam_test
 
 import (
-	"errors"
 	"testing"
 
 	"seafoam.internal/seafoam"
@@ -21,13 +20,8 @@ func TestAnInvalidatorRemovesKeysAndClearsInDoubt(t *testing.T) {
 	defer writer.Close()
 	expect := func(wanted string) {
 		t.Helper()
-		select {
-		case key := <-removed:
-			if key != wanted {
-				t.Fatalf("removed %q, not %q", key, wanted)
-			}
-		case <-soon(t).Done():
-			t.Fatalf("%q was not removed", wanted)
+		if key := receive(t, removed, "the removal of "+wanted); key != wanted {
+			t.Fatalf("removed %q, not %q", key, wanted)
 		}
 	}
 	for key, wanted := range map[string]string{"tea\x00☕": "tea\x00☕", "": "", "fails": "all"} {
@@ -36,12 +30,8 @@ func TestAnInvalidatorRemovesKeysAndClearsInDoubt(t *testing.T) {
 	}
 	must(t, writer.InvalidateAll(soon(t)))
 	expect("all")
-	if err := writer.Invalidate(soon(t), "\xff"); !errors.Is(err, seafoam.ErrInvalidConfig) {
-		t.Errorf("a key that is not UTF-8: %v", err)
-	}
+	failsWith(t, writer.Invalidate(soon(t), "\xff"), seafoam.ErrInvalidConfig)
 	reader.Close()
 	expect("all")
-	if err := reader.InvalidateAll(soon(t)); !errors.Is(err, seafoam.ErrClosed) {
-		t.Errorf("after Close: %v", err)
-	}
+	failsWith(t, reader.InvalidateAll(soon(t)), seafoam.ErrClosed)
 }

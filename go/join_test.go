@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -34,9 +33,7 @@ func TestJoinFailsIfNobodyAnswers(t *testing.T) {
 	cluster, nobody, mute := start(t), refusing(t), silent(t)
 	// Without a deadline, the result does not depend on how soon this process runs again.
 	joined, err := cluster.Join(context.Background(), nobody, mute)
-	if !errors.Is(err, seafoam.ErrNotAvailable) || !strings.Contains(err.Error(), nobody) {
-		t.Errorf("the error is %v", err)
-	}
+	failsWith(t, err, seafoam.ErrNotAvailable, nobody)
 	if joined == nil || len(joined.Failures) != 2 {
 		t.Fatalf("the result is %+v", joined)
 	}
@@ -53,8 +50,7 @@ func TestJoinFailsIfNobodyAnswers(t *testing.T) {
 func TestADeadlineEndsAJoin(t *testing.T) {
 	t.Parallel()
 	cluster, mute := start(t), silent(t)
-	short, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
-	defer cancel()
+	short := expiring(t, 100*time.Millisecond)
 	var err error
 	within(t, 4*time.Second, "the join", func() { _, err = cluster.Join(short, mute) })
 	// If the engine's result is late, the call returns the context's error.

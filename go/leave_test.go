@@ -28,7 +28,7 @@ func TestLeaveWithACancelledContextIsReportedAsLeft(t *testing.T) {
 	for name, ctx := range map[string]context.Context{"cancelled": cancelled(), "late": late(t)} {
 		t.Run(name, func(t *testing.T) {
 			clusters := startAll(t, "a", "b", "c")
-			events := must1(clusters[0].Subscribe(seafoam.OnlyKinds(seafoam.KindStatus)))(t)
+			events := subscribeTo(t, clusters[0], seafoam.KindStatus)
 			// At a deadline the engine's own answer is waited for, which may come in time.
 			if err := clusters[1].Leave(ctx); !errors.Is(err, ctx.Err()) && (err != nil || name != "late") {
 				t.Errorf("leaving: %v", err)

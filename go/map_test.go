@@ -45,13 +45,11 @@ func TestMapHandlesAreCollectedDuringTheirCalls(t *testing.T) {
 	var adders sync.WaitGroup
 	for range 64 {
 		shared := readyMap(t, cluster)
-		adders.Add(1)
-		go func() {
-			defer adders.Done()
+		spawn(&adders, func() {
 			if _, err := shared.Add(soon(t), "k", 1, 0); err != nil {
 				t.Error(err)
 			}
-		}()
+		})
 	}
 	runtime.GC()
 	adders.Wait()

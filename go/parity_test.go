@@ -3,7 +3,6 @@ package seafoam_test
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -28,9 +27,7 @@ var otherNames = map[string]string{"LogLevel": "GetLogLevel"}
 func declared(t *testing.T) (functions []string, constants map[string]string) {
 	t.Helper()
 	constants = map[string]string{}
-	files, err := os.ReadDir(".")
-	must(t, err)
-	for _, entry := range files {
+	for _, entry := range must1(os.ReadDir("."))(t) {
 		if !strings.HasSuffix(entry.Name(), ".go") || strings.HasSuffix(entry.Name(), "_test.go") {
 			continue
 		}
@@ -123,9 +120,7 @@ func TestWordsAreTexts(t *testing.T) {
 	if status != seafoam.StatusLeft || status.String() != "left" {
 		t.Errorf("read %v", status)
 	}
-	if err := status.UnmarshalText([]byte("gone")); !errors.Is(err, seafoam.ErrInvalidConfig) {
-		t.Errorf("read a word that is none: %v", err)
-	}
+	failsWith(t, status.UnmarshalText([]byte("gone")), seafoam.ErrInvalidConfig)
 	if text := seafoam.NodeStatus(77).String(); text != "NodeStatus(77)" {
 		t.Errorf("a later status is %s", text)
 	}
@@ -276,16 +271,7 @@ func TestEveryCall(t *testing.T) {
 			expected = append(expected, pascal(row.Name))
 		}
 	}
-	var made []string
-	cluster := reflect.TypeOf(&seafoam.Cluster{})
-	for index := range cluster.NumMethod() {
-		made = append(made, cluster.Method(index).Name)
-	}
-	slices.Sort(expected)
-	slices.Sort(made)
-	if !slices.Equal(made, expected) {
-		t.Errorf("calls are %v, not %v", made, expected)
-	}
+	sameMethods(t, &seafoam.Cluster{}, expected)
 }
 
 func TestEveryCallOfAGroup(t *testing.T) {
@@ -305,6 +291,11 @@ func sameCalls(t *testing.T, value any, name string, expected ...string) {
 	for _, row := range table[[]named](t, name) {
 		expected = append(expected, pascal(row.Name))
 	}
+	sameMethods(t, value, expected)
+}
+
+func sameMethods(t *testing.T, value any, expected []string) {
+	t.Helper()
 	var made []string
 	methods := reflect.TypeOf(value)
 	for index := range methods.NumMethod() {

@@ -24,7 +24,7 @@ func TestSubscriptionsOfStartMissNothing(t *testing.T) {
 	greet(t, first)
 	var events *seafoam.Subscription
 	heard := make(chan string, 1)
-	start(t, seafoam.WithName("second"), seafoam.WithInitialHosts(local(t, first).Address),
+	start(t, seafoam.WithName("second"), seededBy(t, first),
 		seafoam.WithSubscription(&events, seafoam.OnlyKinds(seafoam.KindMessage)),
 		seafoam.WithEventHandler(func(cluster *seafoam.Cluster, event seafoam.Event) {
 			heard <- local(t, cluster).Name + " heard " + string(event.(*seafoam.MessageEvent).Bytes)
@@ -46,9 +46,7 @@ func TestSubscriptionsOfAFailedStart(t *testing.T) {
 		seafoam.WithSubscription(nil), seafoam.WithEventHandler(nil),
 		seafoam.WithSubscription(&events, seafoam.Capacity(0)),
 	} {
-		if _, err := seafoam.Start(soon(t), quiet(t.Name(), option)...); !errors.Is(err, seafoam.ErrInvalidConfig) {
-			t.Errorf("Start answered %v", err)
-		}
+		failsWith(t, errorOf(seafoam.Start(soon(t), quiet(t.Name(), option)...)), seafoam.ErrInvalidConfig)
 	}
 	taken := local(t, start(t)).Port
 	port := seafoam.WithListenPort(int(taken))

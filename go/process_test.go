@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"log/slog"
 	"math"
 	"os"
@@ -52,9 +51,7 @@ func TestLinesArriveAtTheLogger(t *testing.T) {
 	for _, err := range []error{
 		seafoam.Log(99, "x"), seafoam.Log(seafoam.LevelInfo, "a\x00b"), seafoam.SetLogLevel(-1),
 	} {
-		if !errors.Is(err, seafoam.ErrInvalidConfig) {
-			t.Errorf("a bad line or level: %v", err)
-		}
+		failsWith(t, err, seafoam.ErrInvalidConfig)
 	}
 }
 
@@ -90,9 +87,7 @@ func TestALoggerCannotBeChangedFromInside(t *testing.T) {
 		result <- seafoam.SetLogger(nil)
 	}))
 	must(t, seafoam.Log(seafoam.LevelInfo, "line"))
-	if err := receive(t, result, "the call"); !errors.Is(err, seafoam.ErrBusy) {
-		t.Errorf("changed from inside: %v", err)
-	}
+	failsWith(t, receive(t, result, "the call"), seafoam.ErrBusy)
 }
 
 func TestSlogGetsLevelsAndLines(t *testing.T) {
@@ -152,12 +147,8 @@ func TestALoggerThatChangesItselfIsRefused(t *testing.T) {
 	result := make(chan error, 100)
 	handler := slog.NewTextHandler(writer(func() { result <- seafoam.SetLogger(nil) }), nil)
 	start(t, seafoam.WithLogLevel(seafoam.LevelInfo), seafoam.WithLogger(slog.New(handler)))
-	if err := receive(t, result, "the call"); !errors.Is(err, seafoam.ErrBusy) {
-		t.Errorf("changed from inside: %v", err)
-	}
-	if _, err := seafoam.Start(context.Background(), seafoam.WithLogger(nil)); !errors.Is(err, seafoam.ErrInvalidConfig) {
-		t.Errorf("no logger: %v", err)
-	}
+	failsWith(t, receive(t, result, "the call"), seafoam.ErrBusy)
+	failsWith(t, errorOf(seafoam.Start(context.Background(), seafoam.WithLogger(nil))), seafoam.ErrInvalidConfig)
 }
 
 // writer calls a function for each line.

@@ -63,58 +63,31 @@ func TestAnErrorMatchesOnlyItsCode(t *testing.T) {
 
 func TestAnAddressInUse(t *testing.T) {
 	port := int(local(t, start(t)).Port)
-	_, err := seafoam.Start(context.Background(), quiet(t.Name(), seafoam.WithListenPort(port))...)
-	if !errors.Is(err, seafoam.ErrAddressInUse) {
-		t.Errorf("the port is taken: %v", err)
-	}
+	failsWith(t, errorOf(seafoam.Start(context.Background(), quiet(t.Name(), seafoam.WithListenPort(port))...)), seafoam.ErrAddressInUse)
 }
 
-// refused are calls that a running cluster refuses.
-func refused(t *testing.T, cluster *seafoam.Cluster) map[string]struct {
-	err  error
-	code seafoam.ErrorCode
-} {
-	t.Helper()
-	type result = struct {
+func TestBadArguments(t *testing.T) {
+	cluster := start(t)
+	ctx := soon(t)
+	refused := map[string]struct {
 		err  error
 		code seafoam.ErrorCode
-	}
-	ctx := soon(t)
-	_, ping := cluster.PingNode(ctx, "nobody")
-	_, nul := cluster.PingNode(ctx, "no\x00body")
-	_, why := cluster.Why("nobody")
-	_, removed := cluster.RemoveNode("nobody")
-	_, self := cluster.RemoveNode(local(t, cluster).Name)
-	_, added := cluster.AddNode("not an address")
-	_, owners := cluster.Owners("key", -1, nil)
-	_, tags := cluster.Owner("key", map[string]string{"a\x00": "b"})
-	_, join := cluster.Join(ctx, "no address")
-	_, label := cluster.Broadcast(make([]byte, seafoam.LimitBroadcastBytes+1))
-	_, receipt := cluster.BroadcastWithReceipt(ctx, make([]byte, seafoam.LimitBroadcastBytes+1), patience)
-	_, negative := cluster.BroadcastWithReceipt(ctx, nil, -1)
-	_, get := cluster.Get("no_such_key")
-	_, capacity := cluster.Subscribe(seafoam.Capacity(0))
-	_, much := cluster.Subscribe(seafoam.Capacity(seafoam.LimitEventCapacityMaximum + 1))
-	_, kind := cluster.Subscribe(seafoam.OnlyKinds(99))
-	_, onEvent := cluster.OnEvent(nil)
-	_, onStatus := cluster.OnStatus(nil)
-	_, onBroadcast := cluster.OnBroadcast(nil)
-	return map[string]result{
-		"PingNode":           {ping, seafoam.ErrUnknownNode},
-		"PingNode, NUL":      {nul, seafoam.ErrInvalidConfig},
-		"Why":                {why, seafoam.ErrUnknownNode},
-		"RemoveNode":         {removed, seafoam.ErrUnknownNode},
-		"RemoveNode, self":   {self, seafoam.ErrInvalidAddress},
-		"AddNode":            {added, seafoam.ErrInvalidAddress},
+	}{
+		"PingNode":           {errorOf(cluster.PingNode(ctx, "nobody")), seafoam.ErrUnknownNode},
+		"PingNode, NUL":      {errorOf(cluster.PingNode(ctx, "no\x00body")), seafoam.ErrInvalidConfig},
+		"Why":                {errorOf(cluster.Why("nobody")), seafoam.ErrUnknownNode},
+		"RemoveNode":         {errorOf(cluster.RemoveNode("nobody")), seafoam.ErrUnknownNode},
+		"RemoveNode, self":   {errorOf(cluster.RemoveNode(local(t, cluster).Name)), seafoam.ErrInvalidAddress},
+		"AddNode":            {errorOf(cluster.AddNode("not an address")), seafoam.ErrInvalidAddress},
 		"TouchNode":          {cluster.TouchNode("nobody"), seafoam.ErrUnknownNode},
 		"UpdateNodeStatus":   {cluster.UpdateNodeStatus("nobody", seafoam.StatusDead), seafoam.ErrUnknownNode},
 		"UpdateNodeStatus 9": {cluster.UpdateNodeStatus("nobody", 9), seafoam.ErrInvalidConfig},
-		"Owners":             {owners, seafoam.ErrInvalidConfig},
-		"Owner, NUL":         {tags, seafoam.ErrInvalidConfig},
-		"Broadcast":          {label, seafoam.ErrPayloadTooLarge},
-		"Receipt":            {receipt, seafoam.ErrPayloadTooLarge},
-		"Receipt, negative":  {negative, seafoam.ErrInvalidConfig},
-		"Get":                {get, seafoam.ErrInvalidConfig},
+		"Owners":             {errorOf(cluster.Owners("key", -1, nil)), seafoam.ErrInvalidConfig},
+		"Owner, NUL":         {errorOf(cluster.Owner("key", map[string]string{"a\x00": "b"})), seafoam.ErrInvalidConfig},
+		"Broadcast":          {errorOf(cluster.Broadcast(make([]byte, seafoam.LimitBroadcastBytes+1))), seafoam.ErrPayloadTooLarge},
+		"Receipt":            {errorOf(cluster.BroadcastWithReceipt(ctx, make([]byte, seafoam.LimitBroadcastBytes+1), patience)), seafoam.ErrPayloadTooLarge},
+		"Receipt, negative":  {errorOf(cluster.BroadcastWithReceipt(ctx, nil, -1)), seafoam.ErrInvalidConfig},
+		"Get":                {errorOf(cluster.Get("no_such_key")), seafoam.ErrInvalidConfig},
 		"Set, fixed":         {cluster.Set(seafoam.KeyName, "other"), seafoam.ErrInvalidConfig},
 		"SetHeartbeatMillis": {cluster.SetHeartbeatMillis(1), seafoam.ErrInvalidConfig},
 		"SetTags":            {cluster.SetTags(map[string]string{"a": "b,c"}), seafoam.ErrInvalidConfig},
@@ -122,23 +95,20 @@ func refused(t *testing.T, cluster *seafoam.Cluster) map[string]struct {
 		"SetMeta":            {cluster.SetMeta(make([]byte, seafoam.LimitMetaBytes+1)), seafoam.ErrPayloadTooLarge},
 		"SetTag, NUL":        {cluster.SetTag("a", "\x00"), seafoam.ErrInvalidConfig},
 		"RemoveTag":          {cluster.RemoveTag("a,b"), seafoam.ErrInvalidConfig},
-		"Join":               {join, seafoam.ErrInvalidAddress},
+		"Join":               {errorOf(cluster.Join(ctx, "no address")), seafoam.ErrInvalidAddress},
 		"Send":               {cluster.Send(ctx, "nobody", []byte("x")), seafoam.ErrUnknownNode},
 		"Resign":             {cluster.Resign(ctx), seafoam.ErrNotLeader},
 		"TransferLeadership": {cluster.TransferLeadership(ctx, "nobody"), seafoam.ErrNotLeader},
 		"Ready":              {cluster.Ready(ctx, -1), seafoam.ErrInvalidConfig},
 		"ReadyValid":         {cluster.ReadyValid(ctx, 1), seafoam.ErrNotValid},
-		"capacity 0":         {capacity, seafoam.ErrInvalidConfig},
-		"capacity too large": {much, seafoam.ErrInvalidConfig},
-		"kind 99":            {kind, seafoam.ErrInvalidConfig},
-		"OnEvent":            {onEvent, seafoam.ErrInvalidConfig},
-		"OnStatus":           {onStatus, seafoam.ErrInvalidConfig},
-		"OnBroadcast":        {onBroadcast, seafoam.ErrInvalidConfig},
+		"capacity 0":         {errorOf(cluster.Subscribe(seafoam.Capacity(0))), seafoam.ErrInvalidConfig},
+		"capacity too large": {errorOf(cluster.Subscribe(seafoam.Capacity(seafoam.LimitEventCapacityMaximum + 1))), seafoam.ErrInvalidConfig},
+		"kind 99":            {errorOf(cluster.Subscribe(seafoam.OnlyKinds(99))), seafoam.ErrInvalidConfig},
+		"OnEvent":            {errorOf(cluster.OnEvent(nil)), seafoam.ErrInvalidConfig},
+		"OnStatus":           {errorOf(cluster.OnStatus(nil)), seafoam.ErrInvalidConfig},
+		"OnBroadcast":        {errorOf(cluster.OnBroadcast(nil)), seafoam.ErrInvalidConfig},
 	}
-}
-
-func TestBadArguments(t *testing.T) {
-	for name, result := range refused(t, start(t)) {
+	for name, result := range refused {
 		if !errors.Is(result.err, result.code) {
 			t.Errorf("%s: %v, not %v", name, result.err, result.code)
 		}
@@ -148,62 +118,42 @@ func TestBadArguments(t *testing.T) {
 // onClosed are all calls that answer ErrClosed once the cluster is closed.
 func onClosed(cluster *seafoam.Cluster) map[string]error {
 	ctx := context.Background()
-	failures := map[string]error{}
-	note := func(name string, err error) { failures[name] = err }
-	_, err := cluster.LocalNode()
-	note("LocalNode", err)
-	_, err = cluster.AllNodes()
-	note("AllNodes", err)
-	_, err = cluster.HealthyNodes()
-	note("HealthyNodes", err)
-	_, err = cluster.Node("a")
-	note("Node", err)
-	_, err = cluster.AddNode("127.0.0.1:1")
-	note("AddNode", err)
-	_, err = cluster.RemoveNode("a")
-	note("RemoveNode", err)
-	_, err = cluster.PingNode(ctx, "a")
-	note("PingNode", err)
-	_, err = cluster.Why("a")
-	note("Why", err)
-	_, err = cluster.Broadcast(nil)
-	note("Broadcast", err)
-	_, err = cluster.BroadcastWithReceipt(ctx, nil, patience)
-	note("BroadcastWithReceipt", err)
-	_, err = cluster.Leader()
-	note("Leader", err)
-	_, err = cluster.Lease()
-	note("Lease", err)
-	_, err = cluster.Validity()
-	note("Validity", err)
-	_, err = cluster.Owner("a", nil)
-	note("Owner", err)
-	_, err = cluster.Owners("a", 1, nil)
-	note("Owners", err)
-	_, err = cluster.Stats()
-	note("Stats", err)
-	_, err = cluster.Get("name")
-	note("Get", err)
-	_, err = cluster.Subscribe()
-	note("Subscribe", err)
-	remove, err := cluster.OnEvent(func(seafoam.Event) {})
-	note("OnEvent", err)
+	remove, onEvent := cluster.OnEvent(func(seafoam.Event) {})
 	remove() // nothing to remove, and harmless
-	note("Set", cluster.Set("name", "a"))
-	note("SetTags", cluster.SetTags(nil))
-	note("SetTag", cluster.SetTag("a", "b"))
-	note("RemoveTag", cluster.RemoveTag("a"))
-	note("SetMeta", cluster.SetMeta(nil))
-	_, err = cluster.Join(ctx)
-	note("Join", err)
-	note("Send", cluster.Send(ctx, "a", nil))
-	note("Ready", cluster.Ready(ctx, 1))
-	note("Leave", cluster.Leave(ctx))
-	note("Resign", cluster.Resign(ctx))
-	note("TransferLeadership", cluster.TransferLeadership(ctx, "a"))
-	note("TouchNode", cluster.TouchNode("a"))
-	note("UpdateNodeStatus", cluster.UpdateNodeStatus("a", seafoam.StatusDead))
-	return failures
+	return map[string]error{
+		"LocalNode":            errorOf(cluster.LocalNode()),
+		"AllNodes":             errorOf(cluster.AllNodes()),
+		"HealthyNodes":         errorOf(cluster.HealthyNodes()),
+		"Node":                 errorOf(cluster.Node("a")),
+		"AddNode":              errorOf(cluster.AddNode("127.0.0.1:1")),
+		"RemoveNode":           errorOf(cluster.RemoveNode("a")),
+		"PingNode":             errorOf(cluster.PingNode(ctx, "a")),
+		"Why":                  errorOf(cluster.Why("a")),
+		"Broadcast":            errorOf(cluster.Broadcast(nil)),
+		"BroadcastWithReceipt": errorOf(cluster.BroadcastWithReceipt(ctx, nil, patience)),
+		"Leader":               errorOf(cluster.Leader()),
+		"Lease":                errorOf(cluster.Lease()),
+		"Validity":             errorOf(cluster.Validity()),
+		"Owner":                errorOf(cluster.Owner("a", nil)),
+		"Owners":               errorOf(cluster.Owners("a", 1, nil)),
+		"Stats":                errorOf(cluster.Stats()),
+		"Get":                  errorOf(cluster.Get("name")),
+		"Subscribe":            errorOf(cluster.Subscribe()),
+		"OnEvent":              onEvent,
+		"Set":                  cluster.Set("name", "a"),
+		"SetTags":              cluster.SetTags(nil),
+		"SetTag":               cluster.SetTag("a", "b"),
+		"RemoveTag":            cluster.RemoveTag("a"),
+		"SetMeta":              cluster.SetMeta(nil),
+		"Join":                 errorOf(cluster.Join(ctx)),
+		"Send":                 cluster.Send(ctx, "a", nil),
+		"Ready":                cluster.Ready(ctx, 1),
+		"Leave":                cluster.Leave(ctx),
+		"Resign":               cluster.Resign(ctx),
+		"TransferLeadership":   cluster.TransferLeadership(ctx, "a"),
+		"TouchNode":            cluster.TouchNode("a"),
+		"UpdateNodeStatus":     cluster.UpdateNodeStatus("a", seafoam.StatusDead),
+	}
 }
 
 func TestClosedAndZeroClustersReturnErrClosed(t *testing.T) {

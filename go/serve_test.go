@@ -33,10 +33,8 @@ func (s *seen) all() []string {
 // expect waits until these texts have come.
 func (s *seen) expect(t *testing.T, texts ...string) {
 	t.Helper()
-	for late := time.Now().Add(patience); len(s.all()) < len(texts); time.Sleep(time.Millisecond) {
-		if time.Now().After(late) {
-			break
-		}
+	for ctx := soon(t); len(s.all()) < len(texts) && ctx.Err() == nil; {
+		time.Sleep(time.Millisecond)
 	}
 	if all := s.all(); !slices.Equal(all, texts) {
 		t.Fatalf("%v came, not %v", all, texts)
@@ -48,12 +46,6 @@ func serve(ctx context.Context, group *seafoam.Group, handlers seafoam.Handlers)
 	result := make(chan error, 1)
 	go func() { result <- group.Serve(ctx, handlers) }()
 	return result
-}
-
-func resultOf(t *testing.T, result <-chan error) (err error) {
-	t.Helper()
-	within(t, patience, "Serve", func() { err = <-result })
-	return err
 }
 
 func pair(t *testing.T, name string) (a, b *seafoam.Group, clusters []*seafoam.Cluster) {
@@ -87,14 +79,12 @@ func TestAFailedHandlerLosesOnlyItsEvent(t *testing.T) {
 		must1(a.Publish(soon(t), []byte(text)))(t)
 	}
 	got.expect(t, "bad", "worse", "good")
-	if _, err := a.Request(soon(t), "b", nil); !errors.Is(err, seafoam.ErrNotAvailable) {
-		t.Errorf("error %v", err)
-	}
+	failsWith(t, errorOf(a.Request(soon(t), "b", nil)), seafoam.ErrNotAvailable)
 	if failures := must1(clusters[1].Stats())(t).GroupFailures; failures != 3 {
 		t.Errorf("%d failures", failures)
 	}
 	b.Leave()
-	must(t, resultOf(t, result))
+	must(t, receive(t, result, "the end of Serve"))
 }
 
 func TestStopOnErrorEndsServeAndLeaves(t *testing.T) {
@@ -103,14 +93,8 @@ func TestStopOnErrorEndsServeAndLeaves(t *testing.T) {
 	fail := func(*seafoam.Node, []byte) error { return problem }
 	result := serve(context.Background(), b, seafoam.Handlers{Message: fail, StopOnError: true})
 	must1(a.Publish(soon(t), nil))(t)
-	if err := resultOf(t, result); !errors.Is(err, problem) {
-		t.Errorf("error %v", err)
-	}
-	for late := time.Now().Add(patience); len(must1(a.Members())(t)) > 1; time.Sleep(time.Millisecond) {
-		if time.Now().After(late) {
-			t.Fatal("b is still a member")
-		}
-	}
+	failsWith(t, receive(t, result, "the end of Serve"), problem)
+	eventually(t, "the departure of b", func() bool { return len(must1(a.Members())(t)) <= 1 })
 }
 
 func TestRequestsAreAnsweredWhileAFunctionRuns(t *testing.T) {
@@ -148,7 +132,7 @@ func TestRequestsAreAnsweredWhileAFunctionRuns(t *testing.T) {
 		ask(strings.Join(all, " "))
 	}
 	b.Leave()
-	must(t, resultOf(t, result))
+	must(t, receive(t, result, "the end of Serve"))
 }
 
 func TestADoneContextLetsServeFinish(t *testing.T) {
@@ -181,9 +165,7 @@ func TestADoneContextLetsServeFinish(t *testing.T) {
 	must1(a.Publish(soon(t), []byte("2")))(t)
 	cancel()
 	close(release)
-	if err := resultOf(t, result); !errors.Is(err, context.Canceled) {
-		t.Errorf("error %v", err)
-	}
+	failsWith(t, receive(t, result, "the end of Serve"), context.Canceled)
 	got.expect(t, "1", "2")
 	if text := <-answer; text != "question" {
 		t.Errorf("answer %q", text)
@@ -203,5 +185,5 @@ func TestPostReturnsAtOnce(t *testing.T) {
 	must1(a.Publish(context.Background(), []byte("4")))(t)
 	got.expect(t, "1", "2", "3", "4")
 	b.Leave()
-	must(t, resultOf(t, result))
+	must(t, receive(t, result, "the end of Serve"))
 }

@@ -16,7 +16,7 @@ func TestAllCallersShareOneCluster(t *testing.T) {
 	}
 	other := start(t)
 	events := must1(other.Subscribe())(t)
-	options := quiet(t.Name(), seafoam.WithName("shared"), seafoam.WithInitialHosts(local(t, other).Address))
+	options := quiet(t.Name(), seafoam.WithName("shared"), seededBy(t, other))
 	ctx, found := soon(t), make(chan *seafoam.Cluster)
 	for range 8 {
 		go func() {
@@ -35,10 +35,7 @@ func TestAllCallersShareOneCluster(t *testing.T) {
 		t.Error("a value that the cluster has gives another one")
 	}
 	awaitStatus(t, own, local(t, other).Name, seafoam.StatusAlive)
-	if _, err := seafoam.Shared(ctx, seafoam.WithName("second")); !errors.Is(err, seafoam.ErrInvalidConfig) ||
-		!contains(err.Error(), `name = "shared", not "second"`) {
-		t.Errorf("another name: %v", err)
-	}
+	failsWith(t, errorOf(seafoam.Shared(ctx, seafoam.WithName("second"))), seafoam.ErrInvalidConfig, `name = "shared", not "second"`)
 	key := must1(seafoam.GenerateKey())(t)
 	if _, err := seafoam.Shared(ctx, seafoam.With(seafoam.KeyKeys, key)); err == nil || contains(err.Error(), key) {
 		t.Errorf("another key: %v", err)

@@ -4,7 +4,6 @@ package seafoam_test
 
 import (
 	"context"
-	"errors"
 	"os"
 	"os/exec"
 	"syscall"
@@ -43,8 +42,6 @@ func TestACancelledLeaveDelaysCloseBriefly(t *testing.T) {
 			cancel() // leaving has begun, and nobody answers
 		}
 	}))(t)
-	if err := cluster.Leave(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("leaving: %v", err)
-	}
+	failsWith(t, cluster.Leave(ctx), context.Canceled)
 	within(t, 950*time.Millisecond, "closing", func() { must(t, cluster.Close()) })
 }

@@ -2,7 +2,6 @@ package seafoam_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 
@@ -12,12 +11,9 @@ import (
 // subscribed returns a sender, and a member that has subscribed to all subjects.
 func subscribed(t *testing.T) (sender, subscriber *seafoam.Group) {
 	t.Helper()
-	groups := join(t, startAll(t, "a", "b"), "chat")
-	for _, group := range groups {
-		must(t, group.Ready(soon(t), 2))
-	}
-	must(t, groups[1].Subscribe(soon(t), ">"))
-	return groups[0], groups[1]
+	sender, subscriber, _ = pair(t, "chat")
+	must(t, subscriber.Subscribe(soon(t), ">"))
+	return sender, subscriber
 }
 
 func TestServeCallsTheHandlersOfSubjectsAndPresence(t *testing.T) {
@@ -40,18 +36,13 @@ func TestServeCallsTheHandlersOfSubjectsAndPresence(t *testing.T) {
 			return nil
 		},
 	}
-	go func() { _ = server.Serve(context.Background(), handlers) }()
+	serve(context.Background(), server, handlers)
 	expect := func(line string) {
-		within(t, patience, line, func() {
-			if got := <-seen; got != line {
-				t.Errorf("%q instead of %q", got, line)
-			}
-		})
+		if got := receive(t, seen, line); got != line {
+			t.Errorf("%q instead of %q", got, line)
+		}
 	}
-	_, err := client.RequestSubject(soon(t), "room.2", nil)
-	if !errors.Is(err, seafoam.ErrNotAvailable) || !contains(err.Error(), "panic") {
-		t.Errorf("a handler that panics: %v", err)
-	}
+	failsWith(t, errorOf(client.RequestSubject(soon(t), "room.2", nil)), seafoam.ErrNotAvailable, "panic")
 	must(t, client.PostSubject("room.1", []byte("hello")))
 	expect("a room.1 hello")
 	if got := must1(client.RequestSubject(soon(t), "room.2", []byte("?")))(t); string(got) != "room.2?" {
@@ -66,10 +57,8 @@ func TestARequestToASubjectNeedsItsOwnHandler(t *testing.T) {
 	t.Parallel()
 	client, server := subscribed(t)
 	echo := func(_ *seafoam.Node, payload []byte) ([]byte, error) { return payload, nil }
-	go func() { _ = server.Serve(context.Background(), seafoam.Handlers{Request: echo}) }()
-	if _, err := client.RequestSubject(soon(t), "room", nil); !errors.Is(err, seafoam.ErrNotAvailable) {
-		t.Errorf("error %v", err)
-	}
+	serve(context.Background(), server, seafoam.Handlers{Request: echo})
+	failsWith(t, errorOf(client.RequestSubject(soon(t), "room", nil)), seafoam.ErrNotAvailable)
 }
 
 func TestSubjectsAndKeysWithANulByteAreRejected(t *testing.T) {
@@ -78,9 +67,7 @@ func TestSubjectsAndKeysWithANulByteAreRejected(t *testing.T) {
 	for _, err := range []error{
 		group.PostSubject("room\x00.1", nil), group.Withdraw("room\x00", "ann"), group.Withdraw("room", "ann\x00"),
 	} {
-		if !errors.Is(err, seafoam.ErrInvalidConfig) {
-			t.Errorf("error %v", err)
-		}
+		failsWith(t, err, seafoam.ErrInvalidConfig)
 	}
 	must(t, group.PostSubject("room", nil))
 }

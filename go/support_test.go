@@ -3,9 +3,11 @@ package seafoam_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,14 +26,9 @@ type named struct {
 // table reads one table of the manifest.
 func table[T any](t *testing.T, name string) T {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "include", "seafoam-api.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := must1(os.ReadFile(filepath.Join("..", "include", "seafoam-api.json")))(t)
 	var tables map[string]json.RawMessage
-	if err := json.Unmarshal(text, &tables); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal(text, &tables))
 	var rows T
 	if err := json.Unmarshal(tables[name], &rows); err != nil {
 		t.Fatalf("%s: %v", name, err)
@@ -51,12 +48,14 @@ func pascal(name string) string {
 	return made
 }
 
-func soon(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+// expiring returns a context that ends after this time, or with the test.
+func expiring(t *testing.T, limit time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	t.Cleanup(cancel)
 	return ctx
 }
+
+func soon(t *testing.T) context.Context { return expiring(t, patience) }
 
 // quiet are the options of every test: no multicast, any free port, nothing from the environment.
 func quiet(cluster string, more ...seafoam.Option) []seafoam.Option {
@@ -71,10 +70,7 @@ func quiet(cluster string, more ...seafoam.Option) []seafoam.Option {
 // start begins a node that is closed when the test ends.
 func start(t testing.TB, more ...seafoam.Option) *seafoam.Cluster {
 	t.Helper()
-	cluster, err := seafoam.Start(context.Background(), quiet(t.Name(), more...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := must1(seafoam.Start(context.Background(), quiet(t.Name(), more...)...))(t)
 	t.Cleanup(func() {
 		if err := cluster.Close(); err != nil {
 			t.Error(err)
@@ -83,21 +79,41 @@ func start(t testing.TB, more ...seafoam.Option) *seafoam.Cluster {
 	return cluster
 }
 
-// startAll begins nodes of these names that know each other.
-func startAll(t *testing.T, names ...string) []*seafoam.Cluster {
+// seededBy makes a new node join this one.
+func seededBy(t *testing.T, cluster *seafoam.Cluster) seafoam.Option {
+	t.Helper()
+	return seafoam.WithInitialHosts(local(t, cluster).Address)
+}
+
+// startEach begins nodes of these names. The first is the seed of the others.
+func startEach(t *testing.T, names []string, more ...seafoam.Option) []*seafoam.Cluster {
 	t.Helper()
 	var clusters []*seafoam.Cluster
 	for _, name := range names {
-		options := []seafoam.Option{seafoam.WithName(name)}
+		options := append([]seafoam.Option{seafoam.WithName(name)}, more...)
 		if len(clusters) > 0 {
-			options = append(options, seafoam.WithInitialHosts(local(t, clusters[0]).Address))
+			options = append(options, seededBy(t, clusters[0]))
 		}
 		clusters = append(clusters, start(t, options...))
 	}
+	return clusters
+}
+
+// startAll begins nodes of these names that know each other.
+func startAll(t *testing.T, names ...string) []*seafoam.Cluster {
+	t.Helper()
+	clusters := startEach(t, names)
 	for _, cluster := range clusters {
 		must(t, cluster.Ready(soon(t), len(names)))
 	}
 	return clusters
+}
+
+// startTwo begins the nodes a and b, which know each other.
+func startTwo(t *testing.T) (a, b *seafoam.Cluster) {
+	t.Helper()
+	clusters := startAll(t, "a", "b")
+	return clusters[0], clusters[1]
 }
 
 func local(t testing.TB, cluster *seafoam.Cluster) *seafoam.Node {
@@ -119,6 +135,47 @@ func must1[T any](value T, err error) func(testing.TB) T {
 		must(t, err)
 		return value
 	}
+}
+
+// errorOf drops the result of a call.
+func errorOf[T any](_ T, err error) error { return err }
+
+// failsWith checks that err matches the wanted error, and that its text contains all parts.
+func failsWith(t *testing.T, err, wanted error, parts ...string) {
+	t.Helper()
+	if !errors.Is(err, wanted) {
+		t.Errorf("the error is %v, not %v", err, wanted)
+		return
+	}
+	for _, part := range parts {
+		if !contains(err.Error(), part) {
+			t.Errorf("%q does not contain %q", err, part)
+		}
+	}
+}
+
+// spawn is WaitGroup.Go, which needs Go 1.25.
+func spawn(group *sync.WaitGroup, run func()) {
+	group.Add(1)
+	go func() {
+		defer group.Done()
+		run()
+	}()
+}
+
+// eventually waits until a condition holds.
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); !holds(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("%s did not happen", what)
+		}
+	}
+}
+
+func subscribeTo(t *testing.T, cluster *seafoam.Cluster, kind seafoam.EventKind) *seafoam.Subscription {
+	t.Helper()
+	return must1(cluster.Subscribe(seafoam.OnlyKinds(kind)))(t)
 }
 
 // await reads until an event of this type fulfils a condition.
@@ -143,6 +200,24 @@ func awaitStatus(t *testing.T, events *seafoam.Subscription, name string, status
 	})
 }
 
+func awaitBroadcast(t *testing.T, events *seafoam.Subscription, label string) {
+	t.Helper()
+	await(t, events, func(event *seafoam.BroadcastEvent) bool { return event.Label() == label })
+}
+
+// receive waits for a value.
+func receive[T any](t *testing.T, from <-chan T, what string) T {
+	t.Helper()
+	select {
+	case value := <-from:
+		return value
+	case <-time.After(patience):
+		var none T
+		t.Fatalf("%s did not happen", what)
+		return none
+	}
+}
+
 // within fails where something does not end in time.
 func within(t *testing.T, limit time.Duration, what string, run func()) {
 	t.Helper()
@@ -152,11 +227,7 @@ func within(t *testing.T, limit time.Duration, what string, run func()) {
 		defer close(done)
 		run()
 	}()
-	select {
-	case <-done:
-	case <-time.After(patience):
-		t.Fatalf("%s does not end", what)
-	}
+	receive(t, done, "the end of "+what)
 	if took := time.Since(begin); took > limit {
 		t.Fatalf("%s took %v, at most %v is fine", what, took, limit)
 	}

@@ -21,14 +21,10 @@ func TestATaskReturnsTheErrorOfItsFunctionOrItsContext(t *testing.T) {
 	if ran, err := cluster.RunTask(soon(t), "report", time.Time{}, seafoam.TaskOptions{}, fail); ran || !errors.Is(err, errIntended) || last.IsHeld() {
 		t.Errorf("a function that fails: %v, %v", ran, err)
 	}
-	if _, err := cluster.RunTask(soon(t), "report", time.Time{}, seafoam.TaskOptions{Lease: time.Millisecond}, fail); !errors.Is(err, seafoam.ErrInvalidConfig) {
-		t.Errorf("a lease that is too short: %v", err)
-	}
+	failsWith(t, errorOf(cluster.RunTask(soon(t), "report", time.Time{}, seafoam.TaskOptions{Lease: time.Millisecond}, fail)), seafoam.ErrInvalidConfig)
 	ctx, cancel := context.WithCancel(context.Background())
 	time.AfterFunc(10*time.Millisecond, cancel)
-	if _, err := cluster.RunTask(ctx, "report", time.Now().Add(time.Hour), seafoam.TaskOptions{}, fail); !errors.Is(err, context.Canceled) {
-		t.Errorf("a cancelled wait: %v", err)
-	}
+	failsWith(t, errorOf(cluster.RunTask(ctx, "report", time.Now().Add(time.Hour), seafoam.TaskOptions{}, fail)), context.Canceled)
 }
 
 func TestTheFunctionOfALeaderIsRetriedAndEndsWithItsContext(t *testing.T) {

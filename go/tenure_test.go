@@ -5,6 +5,7 @@ package seafoam_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,27 +17,14 @@ import (
 func voters(t *testing.T, count int) []*seafoam.Cluster {
 	t.Helper()
 	list := []string{"a=127.0.0.1:1", "b=127.0.0.1:2", "c=127.0.0.1:3"}[:count]
-	var clusters []*seafoam.Cluster
-	for _, name := range []string{"a", "b", "c"}[:count] {
-		options := []seafoam.Option{
-			seafoam.WithName(name), seafoam.WithLighthouses(list...), seafoam.WithLeaderLeaseMillis(1000),
-		}
-		if len(clusters) > 0 {
-			options = append(options, seafoam.WithInitialHosts(local(t, clusters[0]).Address))
-		}
-		clusters = append(clusters, start(t, options...))
-	}
-	return clusters
+	names := []string{"a", "b", "c"}[:count]
+	return startEach(t, names, seafoam.WithLighthouses(list...), seafoam.WithLeaderLeaseMillis(1000))
 }
 
 // ended waits for the end of a tenure's context, and checks its cause.
 func ended(t *testing.T, tenure *seafoam.Tenure) {
 	t.Helper()
-	select {
-	case <-tenure.Context().Done():
-	case <-time.After(patience):
-		t.Fatal("the context does not end")
-	}
+	receive(t, tenure.Context().Done(), "the end of the context")
 	cause := context.Cause(tenure.Context())
 	if !errors.Is(cause, seafoam.ErrLeadershipLost) || !errors.Is(cause, seafoam.ErrNotLeader) {
 		t.Errorf("the cause is %v", cause)
@@ -163,11 +151,7 @@ func TestTwoTenuresNeverOverlap(t *testing.T) {
 		}()
 	}
 	for range clusters {
-		select {
-		case <-ends:
-		case <-time.After(patience):
-			t.Fatal("a range does not end")
-		}
+		receive(t, ends, "the end of a range")
 	}
 	cancel()
 	if turns.Load() < 4 {
@@ -187,9 +171,7 @@ func TestLeadershipFailsAtOnceIfTheNodeCanNeverLead(t *testing.T) {
 	if turns != 1 {
 		t.Errorf("%d turns", turns)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	for range start(t).Leadership(ctx) {
+	for range start(t).Leadership(cancelled()) {
 		t.Error("a turn after the end of the context")
 	}
 }
@@ -197,13 +179,10 @@ func TestLeadershipFailsAtOnceIfTheNodeCanNeverLead(t *testing.T) {
 // leads waits until one of them leads.
 func leads(t *testing.T, clusters []*seafoam.Cluster) int {
 	t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-		for number, cluster := range clusters {
-			if cluster.IsLeader() {
-				return number
-			}
-		}
-	}
-	t.Fatal("nobody leads")
-	return -1
+	leader := -1
+	eventually(t, "an election", func() bool {
+		leader = slices.IndexFunc(clusters, (*seafoam.Cluster).IsLeader)
+		return leader >= 0
+	})
+	return leader
 }

@@ -17,7 +17,7 @@ func TestSlowFiftyClustersRunInOneProcess(t *testing.T) {
 	const count = 50
 	slow := seafoam.WithHeartbeatMillis(250)
 	first := start(t, slow, seafoam.WithName("n0"))
-	seed := seafoam.WithInitialHosts(local(t, first).Address)
+	seed := seededBy(t, first)
 	clusters := []*seafoam.Cluster{first}
 	for number := 1; number < count; number++ {
 		clusters = append(clusters, start(t, slow, seed, seafoam.WithName(fmt.Sprint("n", number))))
@@ -27,17 +27,15 @@ func TestSlowFiftyClustersRunInOneProcess(t *testing.T) {
 	}
 	events := must1(first.Subscribe())(t)
 	label := must1(clusters[count-1].Broadcast([]byte("to all")))(t)
-	await(t, events, func(event *seafoam.BroadcastEvent) bool { return event.Label() == label })
+	awaitBroadcast(t, events, label)
 	within(t, 10*time.Second, "closing all at once", func() {
 		var closing sync.WaitGroup
 		for _, cluster := range clusters {
-			closing.Add(1)
-			go func() {
-				defer closing.Done()
+			spawn(&closing, func() {
 				if err := cluster.Close(); err != nil {
 					t.Error(err)
 				}
-			}()
+			})
 		}
 		closing.Wait()
 	})
@@ -139,7 +137,7 @@ func TestAProcessCanExitWithRunningClusters(t *testing.T) {
 // What is kept of an event stays as it is, whatever comes afterwards and whoever writes to payloads.
 func TestEventsThatAreKeptDoNotChange(t *testing.T) {
 	clusters := startAll(t, "a", "b")
-	events := must1(clusters[0].Subscribe(seafoam.OnlyKinds(seafoam.KindBroadcast)))(t)
+	events := subscribeTo(t, clusters[0], seafoam.KindBroadcast)
 	const count = 300
 	kept := map[string]*seafoam.BroadcastEvent{}
 	go func() {
@@ -183,12 +181,10 @@ func TestAnIdleSubscriptionUsesLittleMemory(t *testing.T) {
 	var readers sync.WaitGroup
 	for range count {
 		events := must1(cluster.Subscribe(seafoam.Initial()))(t)
-		readers.Add(1)
-		go func() {
-			defer readers.Done()
+		spawn(&readers, func() {
 			for range events.All(ctx) {
 			}
-		}()
+		})
 	}
 	if each := (resident(t) - before) / count; each > most {
 		t.Errorf("a subscription takes %d bytes, at most %d are fine", each, most)

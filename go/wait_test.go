@@ -2,7 +2,6 @@ package seafoam_test
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"slices"
 	"testing"
@@ -14,7 +13,7 @@ import (
 func TestWaitingOnAThread(t *testing.T) {
 	t.Cleanup(seafoam.WaitOnThreads())
 	cluster := start(t, seafoam.WithName("a"))
-	events := must1(cluster.Subscribe(seafoam.OnlyKinds(seafoam.KindNode)))(t)
+	events := subscribeTo(t, cluster, seafoam.KindNode)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error)
 	next := func(ctx context.Context) {
@@ -24,9 +23,7 @@ func TestWaitingOnAThread(t *testing.T) {
 
 	go next(ctx)
 	cancel()
-	if err := receive(t, ended, "an end"); !errors.Is(err, context.Canceled) {
-		t.Errorf("a cancelled wait returned %v", err)
-	}
+	failsWith(t, receive(t, ended, "an end"), context.Canceled)
 
 	go next(soon(t))
 	must(t, cluster.SetTags(map[string]string{"role": "worker"}))
@@ -48,14 +45,12 @@ func TestACancelledWaitLeavesNoGoroutine(t *testing.T) {
 	cluster := start(t)
 	goroutines := runtime.NumGoroutine()
 	func() {
-		events := must1(cluster.Subscribe(seafoam.OnlyKinds(seafoam.KindMessage)))(t)
+		events := subscribeTo(t, cluster, seafoam.KindMessage)
 		ctx, cancel := context.WithCancel(context.Background())
 		waits := make(chan struct{})
 		context.AfterFunc(ctx, func() { close(waits) })
 		go cancel()
-		if _, err := events.Next(ctx); !errors.Is(err, context.Canceled) {
-			t.Errorf("a cancelled wait returned %v", err)
-		}
+		failsWith(t, errorOf(events.Next(ctx)), context.Canceled)
 		<-waits
 	}()
 	settle(t, "goroutines", goroutines, func() int {

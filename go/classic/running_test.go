@@ -49,12 +49,19 @@ func TestAMemberIsOnePointer(t *testing.T) {
 	}
 }
 
-func TestANodeThatLeavesIsDead(t *testing.T) {
-	fresh(t)
-	self, heard := begin(t)
+// meet starts a peer, and waits until this node sees it alive.
+func meet(t *testing.T, self *seafoam.Node, heard changes) (*engine.Cluster, *seafoam.Node) {
+	t.Helper()
 	other := peer(t, engine.WithInitialHosts(self.Address()))
 	node := must1(seafoam.CreateNodeByAddress(addressOf(t, other)))(t)
 	heard.await(t, node, seafoam.StatusAlive)
+	return other, node
+}
+
+func TestANodeThatLeavesIsDead(t *testing.T) {
+	fresh(t)
+	self, heard := begin(t)
+	other, node := meet(t, self, heard)
 	must(t, other.Leave(soon(t)))
 	must(t, other.Close())
 	heard.await(t, node, seafoam.StatusDead)
@@ -105,9 +112,7 @@ func TestANodeThatMovesStaysTheSame(t *testing.T) {
 func TestAProgramCanReportTheStatusOfAMember(t *testing.T) {
 	fresh(t)
 	self, heard := begin(t)
-	other := peer(t, engine.WithInitialHosts(self.Address()))
-	node := must1(seafoam.CreateNodeByAddress(addressOf(t, other)))(t)
-	heard.await(t, node, seafoam.StatusAlive)
+	_, node := meet(t, self, heard)
 
 	// The member proves that it runs, and keeps its rank and its datacenter.
 	seafoam.UpdateNodeStatus(node, seafoam.StatusDead, self, seafoam.RankLeader, 3)
@@ -150,10 +155,8 @@ func TestBroadcasts(t *testing.T) {
 	heardBroadcasts := make(broadcasts, 10)
 	seafoam.AddBroadcastListener(heardBroadcasts)
 	self, heard := begin(t)
-	other := peer(t, engine.WithInitialHosts(self.Address()))
+	other, node := meet(t, self, heard)
 	events := must1(other.Subscribe(engine.OnlyKinds(engine.KindBroadcast)))(t)
-	node := must1(seafoam.CreateNodeByAddress(addressOf(t, other)))(t)
-	heard.await(t, node, seafoam.StatusAlive)
 	must(t, other.Ready(soon(t), 2))
 
 	label := must1(other.Broadcast([]byte("hello")))(t)
