@@ -356,7 +356,9 @@ def test_the_server_probes_the_sessions_of_a_node_but_not_those_of_a_pooler(
     """Without the probes, a session stays for two hours if the packet that closes it is lost."""
     postgres.ask(run("sql", "--role=shop")[1])
     pooled = postgres.pooler("default_pool_size = 1\n")
-    sockets = f"sleep 0.3; ss -tno state established sport = :{postgres.port}"
+    # A socket shows another timer while its data is unacknowledged.
+    probed = f"ss -tno state established sport = :{postgres.port} | grep keepalive"
+    sockets = f"for _ in $(seq 20); do sleep 0.3; {probed} && break; done"
     for url, are_minutes in ((postgres.url(), False), (pooled, True)):
         env = environment(**settings(url, SEAFOAM_LEADER_LEASE_MILLIS="10000"))
         listed = run("once", "--task", str(uuid.uuid4()), "--", "sh", "-c", sockets, env=env)[1]

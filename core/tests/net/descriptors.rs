@@ -64,7 +64,9 @@ fn publish(seed: &str) {
         assert_eq!((receipt.confirmed.len(), receipt.missing.len()), (OTHERS, 0));
     };
     #[cfg(target_os = "linux")]
-    let before = descriptors().unwrap();
+    let mut before = 0;
+    #[cfg(target_os = "linux")]
+    eventually("the join leaves a descriptor", || descriptors().map(|now| before = now).is_ok());
     publish();
     publish();
     #[cfg(target_os = "linux")]
