@@ -131,8 +131,9 @@ def overlay(release: Release, folder: Path) -> Path:
         (folder / name).write_text(text, "utf-8")
     _leave_out_new_steps(release, folder)
     lab = release.tree() / ("lab" if _has_old_places(release) else "testing/lab")
-    if (release.tree() / "cli").is_dir():  # its tests use the relay of their own version
-        shutil.copytree(lab / "rig", folder / "cli" / "tests" / "rig")
+    if (release.tree() / "cli").is_dir():  # its tests use the rig of their own version
+        for name in ("rig", "agents"):
+            shutil.copytree(lab / name, folder / "cli" / "tests" / name)
     return folder
 
 
