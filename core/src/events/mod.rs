@@ -289,12 +289,18 @@ impl<E: EventType> Events<E> {
     pub(crate) fn readable(&self) -> Pending<()> {
         let (promise, pending) = pending();
         let waker = Waker::from(Arc::new(Readable(Mutex::new(Some(promise)))));
-        let inner = self.queue.home.is_here().then(|| self.queue.inner.lock());
-        match inner.filter(|inner| inner.is_empty() && !inner.ended && !inner.is_probed) {
-            Some(mut inner) => inner.wake_at_next(&waker),
-            None => waker.wake(),
+        if self.poll_readable(&waker).is_ready() {
+            waker.wake();
         }
         pending
+    }
+
+    pub(crate) fn poll_readable(&self, waker: &Waker) -> Poll<()> {
+        let inner = self.queue.home.is_here().then(|| self.queue.inner.lock());
+        let idle = inner.filter(|inner| inner.is_empty() && !inner.ended && !inner.is_probed);
+        let Some(mut inner) = idle else { return Poll::Ready(()) };
+        inner.wake_at_next(waker);
+        Poll::Pending
     }
 }
 

@@ -8,7 +8,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::validity::Lease;
 use crate::limits;
 use crate::shared::pending::{Delivery, Promise, Sleepers};
-use crate::system::thread_mark::ThreadMark;
+use crate::system::thread_mark::{ThreadMark, Worker};
 use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{Engine, Time};
 
@@ -257,12 +257,12 @@ impl HoldCalls {
         self.stale.extend(self.users.keys().cloned());
     }
 
-    /// Returns whether a thread takes part in a tenure, which a leave ends. Tasks and locks continue.
-    pub(super) fn has_tenure_on(&mut self, thread: &ThreadMark) -> bool {
+    /// Returns whether a thread or task takes part in a tenure, which a leave ends. Tasks and locks continue.
+    pub(super) fn has_tenure_on(&mut self, worker: &Worker) -> bool {
         let tenures = self.users.iter_mut().filter(|(key, _)| !matches!(key, HoldKey::Run(_)));
         tenures
             .flat_map(|(_, users)| users.holders.values_mut())
-            .any(|holders| holders.runs_on(thread))
+            .any(|holders| holders.runs_on(worker))
     }
 
     pub(super) fn set_leave_callers(&mut self, callers: Vec<ThreadMark>) {

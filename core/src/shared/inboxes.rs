@@ -6,7 +6,7 @@ use seafoam_proto::SortedMap;
 
 use crate::events::queue::{Batch, Queue};
 use crate::sync::Mutex;
-use crate::system::thread_mark::ThreadMark;
+use crate::system::thread_mark::Worker;
 use crate::{Error, GroupEvent};
 
 struct Inbox {
@@ -35,11 +35,11 @@ impl Inboxes {
         self.0.lock().insert(id, Inbox { queue, others: 0, is_current: !shares_state, reads });
     }
 
-    /// Returns each thread that blocks until a group has an event, with that group.
-    pub(super) fn blocked_threads(&self) -> Vec<(ThreadMark, u64)> {
+    /// Returns each thread or task that waits for an event of a group, with that group.
+    pub(super) fn waiting(&self) -> Vec<(Worker, u64)> {
         let mut all = Vec::new();
         for (group, inbox) in self.0.lock().iter() {
-            all.extend(inbox.queue.inner.lock().blocked.iter().map(|it| (it.clone(), *group)));
+            all.extend(inbox.queue.inner.lock().waiting().map(|worker| (worker, *group)));
         }
         all
     }

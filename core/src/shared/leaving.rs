@@ -3,7 +3,7 @@
 //! A thread that blocks in `leave` cannot stop any work, so the node does not wait for the tenures that it
 //! holds, or for the groups that it reads. The same applies to threads that have exited.
 //!
-//! A leader or job whose thread blocks on the events of a group cannot stop before they end, so the node leaves that
+//! A leader or job whose thread or async task waits for the events of a group cannot stop before they end, so the node leaves that
 //! group first. The work can send to it until it has stopped.
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -132,14 +132,14 @@ impl Shared {
         {
             return;
         }
-        let blocked = self.inboxes.blocked_threads();
+        let waiting = self.inboxes.waiting();
         self.feed(|engine, now| {
             let callers = self.waiters.leave_callers();
             for (group, has_stopped) in self.leaving.unread_groups(&callers) {
                 engine.end_work_wait(now, group, has_stopped);
             }
-            for (thread, group) in blocked {
-                let has_tenure = self.holds.lock().has_tenure_on(&thread);
+            for (worker, group) in waiting {
+                let has_tenure = self.holds.lock().has_tenure_on(&worker);
                 if has_tenure && self.leaving.begin_ending(group) {
                     engine.leave_group(now, group);
                 }

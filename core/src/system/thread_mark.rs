@@ -1,9 +1,24 @@
 //! [`ThreadMark`]: identifies a thread of the application, and shows whether it has exited.
 
 use std::sync::{Arc, Weak};
+use std::task::Waker;
 
 thread_local! {
     static ALIVE: Arc<()> = Arc::new(());
+}
+
+/// A thread or an async task of the application.
+#[derive(Clone, PartialEq)]
+pub(crate) enum Worker {
+    Thread(ThreadMark),
+    Task(usize),
+}
+
+impl Worker {
+    /// Identifies a task by the address in its waker, because `will_wake` can deny that two clones are equal.
+    pub(crate) fn task(waker: &Waker) -> Self {
+        Self::Task(waker.data().addr())
+    }
 }
 
 #[derive(Clone, Debug)]

@@ -28,7 +28,7 @@ impl Drop for Leaves<'_> {
 }
 
 impl Pair {
-    fn with(change: impl Fn(Config) -> Config) -> Self {
+    pub(crate) fn with(change: impl Fn(Config) -> Config) -> Self {
         let config = change(config(&cluster_name()));
         let a = start(config.clone().name("a"));
         let b = start(config.name("b").initial_hosts([address(&a).as_str()]));

@@ -1,6 +1,7 @@
 //! `serve_async`, on runtimes with one thread, and the clones of a group.
 
 use std::future::{pending, ready};
+use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
@@ -39,6 +40,37 @@ fn the_membership_ends_with_the_last_clone() {
     assert!(clone.publish(b"").wait().unwrap().is_complete());
     drop(clone);
     eventually("b leaves", || client.members().unwrap().len() == 1);
+}
+
+#[tokio::test]
+async fn leave_ends_a_group_first_only_if_a_job_waits_for_that() {
+    for awaits_end in [false, true] {
+        let pair = Pair::with(|config| config.work_timeout_millis(600_000_u32));
+        let handlers = AsyncHandlers::new().on_request(async |_, _| Ok(vec![]));
+        let tenure = pair.clusters[1].job("j").unwrap().leadership().next().await.unwrap();
+        let (cluster, client) = (pair.clusters[1].clone(), pair.client.clone());
+        let left = tokio::spawn(async move {
+            client.request("b", b"", LONG).await?;
+            cluster.leave(LONG).await
+        });
+        let mut served = pin!(pair.server.serve_async(handlers));
+        if awaits_end {
+            let stopped = async {
+                tenure.lost().await?;
+                pair.client.request("b", b"", LONG).await
+            };
+            tokio::select! {
+                _ = &mut served => panic!("the group has ended before the work"),
+                response = stopped => drop(response.unwrap()),
+            }
+            drop(tenure);
+            soon(served).await.unwrap();
+        } else {
+            soon(served).await.unwrap();
+            drop(tenure);
+        }
+        soon(left).await.unwrap().unwrap();
+    }
 }
 
 #[tokio::test]

@@ -8,7 +8,9 @@ mod tenures;
 mod until_lost;
 
 use std::fmt;
+use std::future::poll_fn;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use seafoam_proto::unstable::{EngineExt, HoldKey};
@@ -17,6 +19,7 @@ use crate::cluster::Cluster;
 use crate::shared::Shared;
 use crate::shared::holders::Sign;
 use crate::shared::pending::Pending;
+use crate::system::thread_mark::Worker;
 use crate::{Error, ErrorCode, Lease, Node, Result};
 
 pub(crate) use callbacks::LeadershipCallbacks;
@@ -218,6 +221,8 @@ impl Leadership {
     /// Those of [`Cluster::elected`] or [`Job::elected`].
     pub async fn next(&mut self) -> Result<Tenure> {
         let lease = self.elected().await?;
+        let task = poll_fn(|context| Poll::Ready(Worker::task(context.waker()))).await;
+        self.cluster.shared.set_task(&self.key, lease.term, Some(task));
         Ok(self.begin(lease))
     }
 

@@ -10,6 +10,7 @@ use crate::shared::calls::{Call, Reply};
 use crate::shared::holders::{Holders, Sign};
 use crate::shared::holds::Waiter;
 use crate::shared::pending::{Pending, pending};
+use crate::system::thread_mark::Worker;
 
 /// Returns the key of a job, or that of the lead.
 pub(crate) fn key_of(job: Option<&str>) -> HoldKey {
@@ -55,6 +56,7 @@ impl Shared {
 
     pub(crate) fn deposed(self: &Arc<Self>, key: &HoldKey, term: u64) -> Pending<()> {
         self.note_work(key, term, Sign::Watches);
+        self.set_task(key, term, None);
         let pending = self.await_hold(key, |promise| Waiter::Deposed { term, promise });
         let shared = Arc::downgrade(self);
         let key = key.clone();
@@ -63,6 +65,15 @@ impl Shared {
                 shared.feed(|_, _| shared.holds.lock().mark_stale(&key));
             }
         })
+    }
+
+    /// Sets the async task whose work in a tenure does not notice the end of that tenure.
+    pub(crate) fn set_task(&self, key: &HoldKey, term: u64, task: Option<Worker>) {
+        if self.check().is_ok()
+            && let Some(holders) = self.holds.lock().holders(key, term)
+        {
+            holders.task = task;
+        }
     }
 
     /// Notes what a call of the application shows about its work in a tenure, without ending the tenure.

@@ -14,7 +14,7 @@ use crate::events::wakeups::wake_soon;
 use crate::shared::cancellation::Canceller;
 use crate::sync::{Condvar, Mutex, MutexGuard};
 use crate::system::fork::Home;
-use crate::system::thread_mark::ThreadMark;
+use crate::system::thread_mark::{ThreadMark, Worker};
 use crate::{Error, Event, EventKind, EventKinds, GroupEvent, NodeStatus, Result, limits};
 pub(crate) use encoded::Batch;
 use encoded::Batches;
@@ -221,6 +221,12 @@ impl<E> Inner<E> {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.len() == 0 && self.missed == 0 && self.closed.is_none()
+    }
+
+    /// Returns the threads and tasks that wait for an event.
+    pub(crate) fn waiting(&self) -> impl Iterator<Item = Worker> {
+        let threads = self.blocked.iter().cloned().map(Worker::Thread);
+        threads.chain(self.wakers.iter().map(Worker::task))
     }
 
     /// Wakes a task when the next event arrives. The queue must be empty.

@@ -1,6 +1,7 @@
 //! The two loops of `serve` on the application's tokio runtime.
 
 use std::collections::BTreeSet;
+use std::future::poll_fn;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -94,7 +95,7 @@ impl Server {
         let mut last_yield = Instant::now();
         while let Ok(count) = events.drain(&mut batch, BATCH) {
             if count == 0 {
-                events.readable().await?;
+                poll_fn(|context| events.poll_readable(context.waker())).await;
             }
             for event in batch.drain(..) {
                 if let GroupEvent::Closed { error } = &*event {
