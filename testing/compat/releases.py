@@ -569,12 +569,19 @@ RELEASES = (
         "0.3.0",
         "e82fdf1eba7520139625a8eec86bbf8e63a1558c",
         corrected=_SEED_ONCE,
-        # Two tests need the default log level, which an earlier file has changed.
         adapted={
+            # Two tests need the default log level, which an earlier file has changed.
             "py/tests/test_log.py": (
                 "    yield\n",
                 '    seafoam.set_log_level("info")\n    yield\n',
-            )
+            ),
+            "cli/tests/test_tutorial.py": ('"make wheels"', '"pip wheel"'),
+            # Replicas that started together lost messages without `lagged`. Today's rig checks that
+            # each such report follows a loss.
+            "cli/tests/rig/production/message_checks.py": (
+                'Traffic) if step.kind == "lagged"',
+                'Traffic) if step.kind == "lagged" and step.at > history.all(Traffic)[0].at + 5',
+            ),
         },
     ),
 )

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from harness import clean_environment
-from releases import TREE, Release
+from releases import TREE, WITH_ARBITER, Release
 
 # Directories with tests, and the patterns of the files that are taken from the release. Everything
 # else there is today's.
@@ -123,6 +123,11 @@ def overlay(release: Release, folder: Path) -> Path:
     for name in release.replaced:
         top, _, rest = name.replace("src/swarm_groups", "src/messaging/swarm_groups").partition("/")
         shutil.copy2(TREE / MOVED.get(top, top) / rest, folder / name)
+    lab = release.tree() / ("lab" if _has_old_places(release) else "testing/lab")
+    if (release.tree() / "cli").is_dir():  # its tests use the rig of their own version
+        for name in ("rig", "agents"):
+            shutil.copytree(lab / name, folder / "cli" / "tests" / name)
+        (folder / "cli" / "histories").symlink_to(TREE / "testing" / "histories")
     for name, texts in release.adapted.items():
         text = (folder / name).read_text("utf-8")
         for old, new in zip(texts[::2], texts[1::2], strict=True):
@@ -130,10 +135,6 @@ def overlay(release: Release, folder: Path) -> Path:
             text = text.replace(old, new)
         (folder / name).write_text(text, "utf-8")
     _leave_out_new_steps(release, folder)
-    lab = release.tree() / ("lab" if _has_old_places(release) else "testing/lab")
-    if (release.tree() / "cli").is_dir():  # its tests use the rig of their own version
-        for name in ("rig", "agents"):
-            shutil.copytree(lab / name, folder / "cli" / "tests" / name)
     return folder
 
 
@@ -160,7 +161,10 @@ def run_pytest(release: Release, tree: Path, *paths: str) -> str:
     """Run released tests that are written in Python. All paths are in one top-level directory."""
     left_out = release.skipped(paths[0].partition("/")[0] + "/")
     chosen = " and ".join(f"not {name}" for name in left_out) or "test"
-    return run(tree, "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", *paths, "-k", chosen)
+    options = ["-q", "--tb=short", "-p", "no:cacheprovider", "-k", chosen]
+    if release in WITH_ARBITER and (tree / paths[0]).is_dir():  # as these releases ran them
+        options += ["-n", "4", "--dist", "loadgroup" if paths[0] == "cli/tests" else "loadfile"]
+    return run(tree, "pytest", *options, *paths)
 
 
 def run_node(release: Release, tree: Path, *patterns: str) -> str:
