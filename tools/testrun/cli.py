@@ -13,7 +13,7 @@ from typing import TextIO
 
 from testrun import choice, records, report
 from testrun.counts import Counts
-from testrun.model import EACH_PUSH, MINUTE, Result, Step
+from testrun.model import EACH_PUSH, MINUTE, Step
 from testrun.runner import LOG_FOLDER, Run, step_environment
 from testrun.steps import STEPS
 
@@ -122,29 +122,36 @@ def main(
                 say(f"{part}: {step.label}" if part else step.label)
         return 0
     started = time.monotonic()
-    counts, findings = Counts(), []
-    for part, asked in parts.items():
-        is_whole = part != EACH_PUSH and asked == [step for step in steps if step.part == part]
-        recorder = records.Recorder(tree, part) if is_whole else None
-        results = _run(tree, part, choice.with_builds(steps, asked), say)
-        counts += sum((result.counts for result in results), Counts())
-        findings += report.findings(results, tree / LOG_FOLDER)
-        if not any(result.counts.executed for result in results if result.step in asked):
-            counts += Counts(failed=1)
-            findings.append(f"failed: no step{f' of {part}' if part else ''} executed a check")
-        if recorder:
-            findings.append(recorder.finish(results))
+    counts, findings = _run(tree, steps, parts, say)
     say(f"\n{(time.monotonic() - started) / MINUTE:.1f} minutes")
     say("\n".join([*findings, counts.line()]))
     return 1 if counts.failed else 0
 
 
-def _run(tree: Path, part: str, steps: Sequence[Step], say: Callable[[str], None]) -> list[Result]:
+def _run(
+    tree: Path, steps: Sequence[Step], parts: dict[str, list[Step]], say: Callable[[str], None]
+) -> tuple[Counts, list[str]]:
+    """Run the lanes of all parts side by side. Return the counts, and the lines of the report."""
+    needed = {part: choice.with_builds(steps, asked) for part, asked in parts.items()}
+    unique = list({step.name: step for each in needed.values() for step in each}.values())
     env = step_environment(tree, os.environ)
-    if any(step.nightly for step in steps):
+    if any(step.nightly for step in unique):
         env |= {"SLOW_TESTS": "1", "PROFILE": "release"}
     else:
         # Otherwise each Makefile would call cargo, and wait while it compiles the tests.
         env |= {"PROFILE": "debug", "BUILT": "1"}
-    say(f"{f'part {part}: ' if part else ''}{len(steps)} steps; their output goes to {LOG_FOLDER}")
-    return Run(tree, env, say).all(steps)
+    whole = {
+        part: needed[part]
+        for part, asked in parts.items()
+        if part != EACH_PUSH and asked == [step for step in steps if step.part == part]
+    }
+    recorder = records.Recorder(tree, whole)
+    say(f"{len(unique)} steps; their output goes to {LOG_FOLDER}")
+    results = Run(tree, env, say, recorder.add).all(unique)
+    counts = sum((result.counts for result in results), Counts())
+    findings = report.findings(results, tree / LOG_FOLDER)
+    for part, asked in parts.items():
+        if not any(result.counts.executed for result in results if result.step in asked):
+            counts += Counts(failed=1)
+            findings.append(f"failed: no step{f' of {part}' if part else ''} executed a check")
+    return counts, [*findings, *recorder.lines]

@@ -22,6 +22,8 @@ MINUTE = 60.0
 EACH_PUSH = ""
 ON_DEMAND = "-"
 """A build that runs only if a chosen step uses it."""
+COMPUTING = "computing"
+"""The lane of the parts that have no time limits. It uses the time for which the others wait."""
 
 
 class Outcome(enum.Enum):
@@ -117,9 +119,12 @@ class Step:
         return self.part not in (EACH_PUSH, ON_DEMAND)
 
     @property
-    def background(self) -> bool:
-        """Whether the step runs at a low priority, to let tests with time limits go first."""
-        return self.room == "lint" or (self.room == "unit" and self.reads is cargo)
+    def niceness(self) -> int:
+        """How far the step lowers its priority, to let tests with time limits go first."""
+        if self.lane == COMPUTING:
+            return 15
+        # At 5, a busy neighbour gets three times as much processor time, and does not starve it.
+        return 5 if self.room == "lint" or (self.room == "unit" and self.reads is cargo) else 0
 
     @property
     def label(self) -> str:

@@ -14,9 +14,6 @@ from pathlib import Path
 
 GRACE_S = 5.0
 POLL_S = 0.05
-BACKGROUND_NICENESS = 5
-"""A process with the default priority gets three times as much processor time. With a larger
-difference, other work on the machine would starve the step."""
 
 
 @dataclass(frozen=True)
@@ -38,7 +35,7 @@ def run(
     log: Path,
     timeout_s: float,
     stop: threading.Event,
-    background: bool = False,
+    niceness: int = 0,
 ) -> Ended:
     """Run to the end, to the deadline, or until `stop` is set.
 
@@ -63,8 +60,8 @@ def run(
             sink.write(f"cannot start: {error}\n".encode())
             return Ended(127, 0.0, timed_out=False)
         try:
-            if background:
-                _lower_priority(child.pid)
+            if niceness:
+                _lower_priority(child.pid, niceness)
             processor_s = _wait(child, started + timeout_s, stop)
         finally:
             _end_group(child)
@@ -72,13 +69,13 @@ def run(
     return Ended(child.returncode, seconds, processor_s is None, processor_s or 0.0)
 
 
-def _lower_priority(session: int) -> None:
+def _lower_priority(session: int, niceness: int) -> None:
     """Lower the priority of a new session, as far as the system allows."""
     with contextlib.suppress(OSError):
-        os.setpriority(os.PRIO_PGRP, session, max(os.nice(0), BACKGROUND_NICENESS))
+        os.setpriority(os.PRIO_PGRP, session, max(os.nice(0), niceness))
     # With autogrouping, Linux compares nice values only within a session: see sched(7).
     with contextlib.suppress(OSError):
-        Path(f"/proc/{session}/autogroup").write_text(str(BACKGROUND_NICENESS))
+        Path(f"/proc/{session}/autogroup").write_text(str(niceness))
 
 
 def _wait(child: subprocess.Popen[bytes], deadline: float, stop: threading.Event) -> float | None:

@@ -10,12 +10,12 @@ import re
 import subprocess
 import time
 import uuid
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from testrun.counts import Counts
-from testrun.model import MINUTE, Outcome, Result
+from testrun.model import MINUTE, Outcome, Result, Step
 
 DIRECTORY = Path("build", "nightly")
 PASSED = "passed"
@@ -36,27 +36,36 @@ class Record:
 
 
 class Recorder:
-    """Watches one run. Create it before the first step starts."""
+    """Writes the record of each part as soon as it ends. Create it before the first step starts."""
 
-    def __init__(self, tree: Path, part: str) -> None:
-        """Note the time and the state of the working tree."""
-        self._tree, self._part = tree, part
+    def __init__(self, tree: Path, parts: Mapping[str, Sequence[Step]]) -> None:
+        """Note the time and the state of the tree. The steps of a part include its builds."""
+        self._tree, self._parts = tree, dict(parts)
         self._commit = _clean_commit(tree)
         self._started = time.strftime("%Y-%m-%d %H:%M", time.gmtime())
-        self._clock = time.monotonic()
+        self._results: dict[str, Result] = {}
+        self.lines: list[str] = []
+        """One for each record, for the report."""
 
-    def finish(self, results: Sequence[Result]) -> str:
-        """Write the record, and return a line for the report."""
-        own = sum((each.counts for each in results if each.step.part == self._part), Counts())
-        minutes = (time.monotonic() - self._clock) / MINUTE
+    def add(self, result: Result) -> None:
+        """Note that a step has ended."""
+        self._results[result.step.name] = result
+        for part, steps in list(self._parts.items()):
+            if all(step.name in self._results for step in steps):
+                self._write(part, [self._results[step.name] for step in self._parts.pop(part)])
+
+    def _write(self, part: str, results: Sequence[Result]) -> None:
+        own = [each for each in results if each.step.part == part]
+        minutes = sum(each.seconds for each in own) / MINUTE
         verdict = self._verdict(results)
         retries = sum(len(each.flaky) + len(each.retries) for each in results)
-        tests = own.line() + (f", {retries} retried" if retries else "")
-        record = Record(self._part, self._commit, self._started, minutes, tests, verdict)
-        file = self._tree / DIRECTORY / f"{self._part}-{uuid.uuid4().hex[:12]}.json"
+        tests = sum((each.counts for each in own), Counts()).line()
+        tests += f", {retries} retried" if retries else ""
+        record = Record(part, self._commit, self._started, minutes, tests, verdict)
+        file = self._tree / DIRECTORY / f"{part}-{uuid.uuid4().hex[:12]}.json"
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(json.dumps(asdict(record), indent=2) + "\n", encoding="utf-8")
-        return f"part {self._part}, {minutes:.1f} minutes: {verdict}"
+        self.lines.append(f"part {part}, {minutes:.1f} minutes: {verdict}")
 
     def _verdict(self, results: Sequence[Result]) -> str:
         if any(each.outcome is Outcome.FAILED for each in results):

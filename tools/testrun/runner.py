@@ -60,9 +60,15 @@ def step_environment(tree: Path, base: Mapping[str, str]) -> dict[str, str]:
 class Run:
     """One run of some steps."""
 
-    def __init__(self, tree: Path, env: Mapping[str, str], say: Callable[[str], None]) -> None:
-        """Run commands in `tree`, and pass the line of each step to `say`."""
-        self._tree, self._env, self._say = tree, env, say
+    def __init__(
+        self,
+        tree: Path,
+        env: Mapping[str, str],
+        say: Callable[[str], None],
+        note: Callable[[Result], None],
+    ) -> None:
+        """Run commands in `tree`. Pass the line of each step to `say`, and its result to `note`."""
+        self._tree, self._env, self._say, self._note = tree, env, say, note
         self._logs = tree / LOG_FOLDER
         self._results: dict[str, Future[Result]] = {}
         self._screen = threading.Lock()
@@ -77,7 +83,7 @@ class Run:
             lanes.setdefault(step.lane, []).append(step)
             for name in (step.log_name, step.first_log_name, step.notes_name):
                 (self._logs / name).unlink(missing_ok=True)
-        with ThreadPoolExecutor(len(lanes)) as pool:
+        with ThreadPoolExecutor(len(lanes) or 1) as pool:
             try:
                 for lane in [pool.submit(self._lane, lane) for lane in lanes.values()]:
                     while wait([lane], PROGRESS_INTERVAL_S).not_done:
@@ -108,6 +114,7 @@ class Run:
                     ended = sum(each.done() for each in self._results.values())
                     place = f"[{ended:>3}/{len(self._results)}]"
                     self._say(report.progress(place, result, self._logs / step.log_name))
+                    self._note(result)
 
     def _step(self, step: Step) -> Result:
         for name in step.after:
@@ -157,7 +164,7 @@ class Run:
             log=log,
             timeout_s=step.timeout_s,
             stop=self._stop,
-            background=step.background,
+            niceness=step.niceness,
         )
         output = log.read_text(errors="replace")
         counts, reason = judge(step.reads, ended.status, output)

@@ -4,8 +4,8 @@ Four lanes run side by side, so that tests which wait overlap with the compilers
 disturb each other share a lane: those that lock cargo's folder for debug builds, and those that use
 the default ports.
 
-The steps of `make nightly` and `make release-check` are grouped into parts. A part runs alone, with
-the builds that it uses, and should take at most 25 minutes on two cores in a clean clone.
+The steps of `make nightly` and `make release-check` are grouped into parts. These run in three
+lanes, and each should take at most 25 minutes alone on two cores.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ import bindings
 
 from testrun.counts import Counts, cargo, go, junit, node, plain, pytest
 from testrun.model import (
+    COMPUTING,
     LINUX,
     MINUTE,
     ON_DEMAND,
@@ -395,8 +396,19 @@ _PLATFORMS = (
 )
 
 
+# The other parts share the lane "languages".
+_LANES = {
+    **dict.fromkeys(("simulator", "seeds", "coverage", "rust", "gate", "map-histories"), COMPUTING),
+    **dict.fromkeys(("models", "arbiter-model"), COMPUTING),
+    **dict.fromkeys(("arbiter", "rig", "default-rig", "map-rig", "map-recipes"), "faults"),
+    **dict.fromkeys(("deployment", "lab", "soak"), "faults"),
+}
+
+
 def _part(name: str, *steps: Step) -> list[Step]:
-    return [replace(step, part=name, lane="nightly", timeout_s=60 * MINUTE) for step in steps]
+    lane = _LANES.get(name, "languages")
+    timeout_s = (180 if lane == COMPUTING else 60) * MINUTE
+    return [replace(step, part=name, lane=lane, timeout_s=timeout_s) for step in steps]
 
 
 def _slow(name: str, after: tuple[str, ...] = ()) -> Step:
@@ -501,6 +513,9 @@ _NIGHTLY = (
             _rust("long tests", "unit", "--test world --test engine -- --ignored", _SIMULATOR),
             after=(),
         ),
+    ),
+    *_part(
+        "connections",
         replace(
             _rust("long tests on sockets", "network", "--test net -- --ignored pairs::", _RUNTIME),
             after=(),

@@ -153,7 +153,7 @@ def test_linters_have_a_lower_priority_than_tests_and_builds(run: Run, tmp_path:
     lowered = f"import os\nwhile os.nice(0) < 5: os.sched_yield()\n{code}"
     timed = replace(step("b", code), room="network")
     run(replace(step("a", lowered, timeout_s=20), room="lint"), timed)
-    assert not replace(timed, room="builds").background
+    assert replace(timed, room="builds").niceness == 0
     logs = [tmp_path / "build" / "test-logs" / name for name in ("lint-a.log", "network-b.log")]
     lint, test = (int(log.read_text().splitlines()[-2]) for log in logs)
     assert (lint, test) == (max(5, os.nice(0)), os.nice(0))
