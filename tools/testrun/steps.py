@@ -511,7 +511,8 @@ _NIGHTLY = (
         "simulator",
         replace(
             _rust("long tests", "unit", "--test world --test engine -- --ignored", _SIMULATOR),
-            after=(),
+            # Otherwise it would build at its low priority, while the other lanes wait for cargo.
+            after=_PROGRAM,
         ),
     ),
     *_part(
