@@ -33,7 +33,8 @@ PERIOD_S = float(os.environ["RIG_PERIOD_S"])
 """Interval between two occurrences or new claims. It is the same in all replicas."""
 CHOSEN_LEASE_S = int(os.environ.get("SEAFOAM_LEADER_LEASE_MILLIS", "0")) / 1000 or None
 LEASE_S = CHOSEN_LEASE_S or PERIOD_S
-GRACE_S = CHOSEN_LEASE_S or 60.0
+GRACE_S = 5 * CHOSEN_LEASE_S if CHOSEN_LEASE_S else 60.0
+"""Like the default, it outlasts an election or a handover."""
 SAMPLE_S = 0.02
 REPORT_S = 0.25
 STALL_S = LEASE_S / 10
@@ -250,7 +251,7 @@ class Replica:
 
         async for number in periods(PERIOD_S):
             with self._calling(number, has_retries=False):
-                await asyncio.sleep(2 * GRACE_S if DEFECT == "is late" else 0)
+                await asyncio.sleep(GRACE_S + PERIOD_S if DEFECT == "is late" else 0)
                 function = partial(occurrence, number)
                 await self._cluster.run_task(
                     "tick", number * PERIOD_S, function, grace=GRACE_S, lease=CHOSEN_LEASE_S
