@@ -142,6 +142,11 @@ def _rig(name: str, options: str, after: tuple[str, ...] = _BINDINGS) -> Step:
     return Step(name, "network", command, plain, covers, after, needs=(ROOT,))
 
 
+def _map_rig(name: str, size: str) -> Step:
+    step = _rig(name, f"--map --lease 1 --deciders postgres pgbouncer voters {size}")
+    return replace(step, needs=(ROOT, go_since(23)))
+
+
 def _histories(name: str, seeds: str) -> Step:
     command, covers = (
         _make("testing/histories", f"SEEDS={seeds}"),
@@ -387,6 +392,8 @@ _QUICK = (
 )
 
 _PROGRAM = ("program seafoam",)
+_WITH_KUBERNETES = ("servers of kubernetes", *_BINDINGS)
+_ON_KUBERNETES = "--lease 1 --deciders kubernetes"
 _RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1")
 # The scenarios of the part `seeds`. The parts `simulator` and `map-histories` run the others.
 SCENARIOS = ("swarm", "programs", "leaders", "workers", "claims", "members")
@@ -432,7 +439,7 @@ def _with_stores(
     name: str,
     command: str,
     reads: Callable[[str], Counts | None] | None,
-    after: tuple[str, ...] = ("servers of kubernetes", *_BINDINGS, *_PROGRAM),
+    after: tuple[str, ...] = (*_WITH_KUBERNETES, *_PROGRAM),
 ) -> Step:
     covers = (*_COMMAND, "examples/deploy/*")
     return Step(name, "network", command, reads, covers, after)
@@ -586,15 +593,11 @@ _NIGHTLY = (
             "pytest -m slow cli/tests/test_kubernetes.py cli/tests/test_without_peers.py",
             pytest,
         ),
-        _rig(
-            "rig with kubernetes",
-            "--lease 1 --deciders kubernetes --rigs 3 --faults 500",
-            ("servers of kubernetes", *_BINDINGS),
-        ),
+        _rig("rig with kubernetes", f"{_ON_KUBERNETES} --rigs 2 --faults 70", _WITH_KUBERNETES),
     ),
     *_part(
         "rig",
-        _rig("rig with postgresql", "--lease 1 --rigs 5 --faults 750"),
+        _rig("rig with postgresql", "--lease 1 --rigs 3 --faults 156"),
         _rig("rig with voters", "--lease 1 --deciders voters --rigs 2 --faults 54"),
     ),
     *_part(
@@ -602,17 +605,8 @@ _NIGHTLY = (
         _rig("rig with default leases", "--rigs 3 --faults 60"),
         _rig("rig without peers", "--without-peers --rigs 4 --faults 80"),
     ),
-    *_part("map-histories", _histories("histories of 5,000 deployments", "0..840")),
-    *_part(
-        "map-rig",
-        replace(
-            _rig(
-                "rig with a map",
-                "--map --lease 1 --deciders postgres pgbouncer voters --rigs 5 --faults 750",
-            ),
-            needs=(ROOT, go_since(23)),
-        ),
-    ),
+    *_part("map-histories", _histories("histories of 840 deployments", "0..140")),
+    *_part("map-rig", _map_rig("rig with a map", "--rigs 3 --faults 120")),
     *_part(
         "migrations",
         Step(
@@ -716,6 +710,13 @@ _MODELS = (
 
 _FOR_RELEASES = (
     *(replace(step, if_changed_since=_RELEASES[-1]) for step in _MODELS),
+    *_part("long-rig", _rig("750 faults with postgresql", "--lease 1 --rigs 5 --faults 750")),
+    *_part(
+        "long-arbiter",
+        _rig("500 with kubernetes", f"{_ON_KUBERNETES} --rigs 3 --faults 500", _WITH_KUBERNETES),
+    ),
+    *_part("long-map-rig", _map_rig("750 faults with a map", "--rigs 5 --faults 750")),
+    *_part("long-map-histories", _histories("histories of 5,000 deployments", "0..840")),
     *_part(
         "ciphers",
         _ciphers("x86-64 without AES", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu core2duo"),
