@@ -511,8 +511,10 @@ _NIGHTLY = (
         lane="engine",
         part=ON_DEMAND,
     ),
-    *_part(
-        ON_DEMAND, _with_stores("servers of kubernetes", "tools/setup_kubernetes.sh", None, _SETUP)
+    replace(
+        _with_stores("servers of kubernetes", "tools/setup_kubernetes.sh", None, _SETUP),
+        lane="c",
+        part=ON_DEMAND,
     ),
     *_part(
         "simulator",
