@@ -49,6 +49,16 @@ function expose(native, outer) {
   return [run, () => hold.detach()]
 }
 
+/** Calls `work`, and keeps the process alive meanwhile, because it may wait for nothing but its signal. */
+async function callAlive(work, run) {
+  keepAlive()
+  try {
+    return await work(run)
+  } finally {
+    allowExit()
+  }
+}
+
 /** Calls `work` for each run. Returns null if there was none, and otherwise the last outcome. */
 async function drive(runner, work, signal, from) {
   const forget = signal && onAbort(signal, () => runner.cancel())
@@ -57,7 +67,7 @@ async function drive(runner, work, signal, from) {
     for (let native = await next(runner, from); native !== null; native = await next(runner, from)) {
       const [run, end] = expose(native, signal)
       try {
-        await work(run)
+        await callAlive(work, run)
         last = {}
       } catch (error) {
         last = { error }
@@ -121,15 +131,13 @@ async function lock(cluster, name, work, options) {
   }
   const [run, end] = expose(native, signal)
   let failure
-  keepAlive() // the work may wait for nothing but its signal
   try {
-    return await work(heldLock(runner, run))
+    return await callAlive(work, heldLock(runner, run))
   } catch (error) {
     failure = error
     throw error
   } finally {
     end()
-    allowExit()
     await unlock(runner, failure)
   }
 }

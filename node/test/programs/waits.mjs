@@ -29,6 +29,9 @@ if (what === 'event') {
     .group('work')
     .serve({}, { signal: stop.signal })
     .catch((error) => console.log(error.message))
+} else if (what === 'task') {
+  const work = () => new Promise(later)
+  console.log(await cluster.runTask('report', new Date(), work))
 } else {
   throw new Error(`what is ${what}?`)
 }
