@@ -11,7 +11,7 @@ const cleanUp = ({ date }) => console.log(`cleanup ${date.toISOString()}`)
 const stop = new AbortController()
 process.once('SIGTERM', () => stop.abort())
 
-const cluster = await shared({ clusterName: 'shop' })
+const cluster = await shared()
 await cluster.ready()
 console.log('ready')
 

@@ -16,7 +16,7 @@ const pathOf = (name) => join(process.argv[2], name)
 // snippet
 const cache = new LRUCache({ max: 1000, fetchMethod: (name) => readFile(pathOf(name)) })
 const files = new Invalidator('files', {
-  cluster: shared({ clusterName: 'shop' }),
+  cluster: shared(),
   evict: (name) => cache.delete(name),
   clear: () => cache.clear(),
 })

@@ -6,7 +6,7 @@
 import { shared } from 'seafoam'
 import { WebSocketServer } from 'ws'
 
-const cluster = await shared({ clusterName: 'shop' })
+const cluster = await shared()
 const server = new WebSocketServer({ host: '127.0.0.1', port: Number(process.env.PORT ?? 8080) })
 
 const group = cluster.group('online')

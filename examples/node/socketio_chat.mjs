@@ -30,7 +30,7 @@ const server = createServer((_, response) => response.writeHead(200, { 'content-
 
 // snippet
 const io = new Server(server)
-const cluster = await shared({ clusterName: 'chat' })
+const cluster = await shared()
 io.adapter(createAdapter(cluster)) // from 'seafoam/socket.io'
 io.on('connection', (socket) => {
   socket.on('join', (room) => socket.join(room))

@@ -13,10 +13,7 @@ import { cluster, seedOf, slow, until, within } from './helpers.mjs'
 
 /** Starts an example twice, and waits for the first line of each. */
 async function twice(t, file) {
-  const [folder, [seed]] = [
-    withPackages(t),
-    await cluster(t, 1, { heartbeatMillis: 500, clusterName: 'shop' }),
-  ]
+  const [folder, [seed]] = [withPackages(t), await cluster(t, 1, { heartbeatMillis: 500 })]
   const start = async (name) => {
     const started = example(t, file, name, ...seedOf(seed), folder, [folder])
     const printed = []

@@ -12,13 +12,12 @@ from support import own
 
 
 @pytest.fixture(scope="module")
-def seed(request: pytest.FixtureRequest) -> Iterator[blocking.Cluster]:
+def seed() -> Iterator[blocking.Cluster]:
     """Start a node, which the shared clusters of this process and of its children join."""
     with pytest.MonkeyPatch.context() as patch:
         for name in [name for name in os.environ if name.startswith("SEAFOAM_")]:
             patch.delenv(name)
-        config = own(name="seed", **getattr(request.module, "SEED_CONFIG", {}))
-        with blocking.Cluster(**config) as cluster:
+        with blocking.Cluster(**own(name="seed")) as cluster:
             patch.setenv("SEAFOAM_CLUSTER_NAME", cluster.get("cluster_name"))
             patch.setenv("SEAFOAM_INITIAL_HOSTS", cluster.local_node().address)
             patch.setenv("SEAFOAM_LISTEN_PORT", "0")

@@ -21,7 +21,6 @@ from harness import free_port
 
 pytestmark = pytest.mark.slow
 
-SEED_CONFIG = {"cluster_name": "shop"}
 RECIPES = TREE / "examples" / "python" / "recipes"
 UVICORN = "-m uvicorn --log-level warning --port {port}"
 GUNICORN = "-m gunicorn --log-level warning --no-control-socket -b 127.0.0.1:{port} -w 2"

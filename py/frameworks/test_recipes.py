@@ -20,7 +20,6 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("seed")]
 TREE = Path(__file__).resolve().parents[2]
 RECIPES = TREE / "examples" / "python" / "recipes"
 START_SECONDS = 3 * SECONDS
-SEED_CONFIG = {"cluster_name": "shop"}
 
 
 @contextmanager

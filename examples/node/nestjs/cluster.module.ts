@@ -6,7 +6,7 @@ import { Cluster, shared } from 'seafoam'
 // snippet
 @Global()
 @Module({
-  providers: [{ provide: Cluster, useFactory: () => shared({ clusterName: 'shop' }) }],
+  providers: [{ provide: Cluster, useFactory: () => shared() }],
   exports: [Cluster],
 })
 export class ClusterModule implements OnApplicationShutdown {

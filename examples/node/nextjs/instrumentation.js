@@ -9,7 +9,7 @@ async function sendMails({ signal }) {
 export async function register() {
   if (process.env.NEXT_RUNTIME === 'nodejs') {
     const { shared } = await import('seafoam')
-    const cluster = await shared({ clusterName: 'shop' })
+    const cluster = await shared()
     cluster.runAsLeader(sendMails, { job: 'mailer' }).catch(console.error)
   }
 }

@@ -25,7 +25,7 @@ PASSWORD = os.environ["PASSWORD"]
 """Stands for the user database of a real application."""
 MAX_ATTEMPTS = 5
 
-cluster = seafoam.shared(cluster_name="shop").asyncio
+cluster = seafoam.shared().asyncio
 links = cluster.map("links")
 attempts = cluster.map("attempts")
 

@@ -24,7 +24,7 @@ def changed(_entry: seafoam.PresenceEntry, _joined: bool) -> None:
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
     """Watch the users of all processes."""
-    cluster = seafoam.shared(cluster_name="shop").asyncio
+    cluster = seafoam.shared().asyncio
     async with cluster, cluster.group("online") as group:
         group.watch_presence("users")
         serving = group.serve(presence=changed)

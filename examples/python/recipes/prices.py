@@ -15,7 +15,7 @@ def load(article: str, _version: int) -> str:
     return f"{article} as of {time.time()}"
 
 
-prices = seafoam.caches.Invalidator("prices", clear=load.cache_clear, cluster_name="shop")
+prices = seafoam.caches.Invalidator("prices", clear=load.cache_clear)
 
 
 def price(article: str) -> str:

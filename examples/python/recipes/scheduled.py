@@ -8,7 +8,7 @@ import seafoam.apscheduler
 from apscheduler.schedulers.blocking import BlockingScheduler
 
 # snippet
-executor = seafoam.apscheduler.ThreadPoolExecutor(cluster_name="shop", lease=5)
+executor = seafoam.apscheduler.ThreadPoolExecutor(lease=5)
 scheduler = BlockingScheduler(executors={"default": executor})
 # end
 

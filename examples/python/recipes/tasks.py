@@ -28,7 +28,7 @@ class OnceScheduler(Scheduler):  # type: ignore[misc]
             self.logger.info("Sent %s for %d", entry.name, scheduled)
 
         try:
-            cluster = seafoam.shared(cluster_name="shop")
+            cluster = seafoam.shared()
             cluster.run_task(entry.name, scheduled, send, grace=due - scheduled + 60)
         except Exception:  # it would end beat
             self.logger.exception("Could not send %s", entry.name)

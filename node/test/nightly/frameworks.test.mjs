@@ -26,12 +26,9 @@ async function recipe(name, ...packages) {
 /** Starts a member that watches the replicas, and makes it the seed of all child processes. */
 async function observe(t) {
   delete process.env.SEAFOAM_INITIAL_HOSTS
-  const [observer] = await cluster(t, 1, {
-    clusterName: 'shop',
-    name: 'observer',
-    suspicionFloorMillis: 5000,
-  })
+  const [observer] = await cluster(t, 1, { name: 'observer', suspicionFloorMillis: 5000 })
   Object.assign(process.env, {
+    SEAFOAM_CLUSTER_NAME: observer.get('clusterName'),
     SEAFOAM_INITIAL_HOSTS: observer.localNode().address,
     SEAFOAM_LISTEN_PORT: '0',
     SEAFOAM_MULTICAST_ENABLED: 'false',
