@@ -407,8 +407,7 @@ _PLATFORMS = (
 _LANES = {
     **dict.fromkeys(("simulator", "seeds", "coverage", "rust", "gate", "map-histories"), COMPUTING),
     **dict.fromkeys(("models", "arbiter-model"), COMPUTING),
-    **dict.fromkeys(("arbiter", "rig", "default-rig", "map-rig", "map-recipes"), "faults"),
-    **dict.fromkeys(("deployment", "lab", "soak"), "faults"),
+    **dict.fromkeys(("default-rig", "map-recipes", "deployment", "lab", "soak"), "faults"),
 }
 
 
@@ -589,26 +588,11 @@ _NIGHTLY = (
         ),
     ),
     *_part(
-        "arbiter",
-        _with_stores(
-            "kubernetes",
-            "pytest -m slow cli/tests/test_kubernetes.py cli/tests/test_without_peers.py",
-            pytest,
-        ),
-        _rig("rig with kubernetes", f"{_ON_KUBERNETES} --rigs 2 --faults 70", _WITH_KUBERNETES),
-    ),
-    *_part(
-        "rig",
-        _rig("rig with postgresql", "--lease 1 --rigs 3 --faults 156"),
-        _rig("rig with voters", "--lease 1 --deciders voters --rigs 2 --faults 54"),
-    ),
-    *_part(
         "default-rig",
         _rig("rig with default leases", "--rigs 3 --faults 60"),
         _rig("rig without peers", "--without-peers --rigs 4 --faults 80"),
     ),
     *_part("map-histories", _histories("histories of 840 deployments", "0..140")),
-    *_part("map-rig", _map_rig("rig with a map", "--rigs 3 --faults 120")),
     *_part(
         "migrations",
         Step(
@@ -685,6 +669,22 @@ _NIGHTLY = (
     *_part("lab", _target("faults in the lab", "lab", _EXAMPLES, ROOT)),
     *_part("soak", _target("soak", "soak", _EXAMPLES, ROOT)),
     *_released(_RELEASES[-1]),
+    # These come last in the longest lane, because neighbours starve a store with short leases.
+    *_part(
+        "arbiter",
+        _with_stores(
+            "kubernetes",
+            "pytest -m slow cli/tests/test_kubernetes.py cli/tests/test_without_peers.py",
+            pytest,
+        ),
+        _rig("rig with kubernetes", f"{_ON_KUBERNETES} --rigs 2 --faults 70", _WITH_KUBERNETES),
+    ),
+    *_part(
+        "rig",
+        _rig("rig with postgresql", "--lease 1 --rigs 3 --faults 156"),
+        _rig("rig with voters", "--lease 1 --deciders voters --rigs 2 --faults 54"),
+    ),
+    *_part("map-rig", _map_rig("rig with a map", "--rigs 3 --faults 120")),
 )
 
 # The code that the models share with the engine.
