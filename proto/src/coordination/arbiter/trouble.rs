@@ -19,9 +19,9 @@ const OTHER_STORE: &str = "A node uses another store";
 const OTHER_STORE_FIX: &str = "give all replicas the same arbiter, and an environment on a copy of \
     the database its own cluster_name and key";
 
-const UNREACHABLE_FIX: &str = "allow UDP and TCP between the replicas on listen_port, and check \
-    advertise_address; or set peers_enabled = false on all replicas if they need only leaders, jobs, tasks, \
-    locks and claims";
+const UNREACHABLE_FIX: &str = "allow UDP and TCP between the replicas on listen_port, check \
+    advertise_address, and give each process its own name; or set peers_enabled = false on all replicas if they \
+    need only leaders, jobs, tasks, locks and claims";
 const OTHER_FAMILY_FIX: &str = "one of the two uses IPv4 and the other IPv6: give all replicas a listen_ip of \
     the same family, such as ::";
 
