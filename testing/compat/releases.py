@@ -575,6 +575,8 @@ RELEASES = (
                 "    yield\n",
                 '    seafoam.set_log_level("info")\n    yield\n',
             ),
+            # A slow process also warns that the record of the claims is nearly full.
+            "cli/tests/test_kubernetes.py": ('("0.3") == "ran"', '("0.3").startswith("ran")'),
             "cli/tests/test_tutorial.py": ('"make wheels"', '"pip wheel"'),
             # Replicas that started together lost messages without `lagged`. Today's rig checks that
             # each such report follows a loss.
