@@ -147,7 +147,7 @@ def main() -> int:
         netns.sweep()  # here, because the rigs would race for it
         summaries = _run_all(rigs, options)
         print(describe(summaries), f"logs and histories: {options.output}", sep="\n")
-        passed = sum(not summary.violations for summary in summaries)
+        passed = sum(bool(summary.idle_s) and not summary.violations for summary in summaries)
     print(f"{passed} passed, {len(rigs) - passed} failed, {len(seeds) - len(rigs)} skipped")
     return 0 if passed == len(rigs) else 1
 
