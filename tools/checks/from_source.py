@@ -5,7 +5,7 @@ Each one installs into an empty folder from a clone with the uncommitted changes
 runs nodes that meet. This has a command of its own, `make from-source`, because every installer
 copies the sources to a new place, so that nothing compiled can be used again: it takes minutes.
 
-usage: from_source.py [pip] [npm] [cargo]
+usage: from_source.py [pip] [npm] [clone] [cargo]
 
 The last line is `N passed, N failed`.
 """
@@ -13,9 +13,12 @@ The last line is `N passed, N failed`.
 from __future__ import annotations
 
 import os
+import re
+import shlex
 import subprocess
 import sys
 import tempfile
+import urllib.parse
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -53,6 +56,19 @@ def node(url: str, folder: Path) -> None:
     # What the manual has `npm config set` write, which npm before 11.10 would refuse to do.
     (folder / ".npmrc").write_text("allow-git=root\n")
     _run(folder, "npm", "install", "--no-audit", "--no-fund", f"git+{url}")
+    _try_node(folder)
+
+
+def node_from_clone(url: str, folder: Path) -> None:
+    """Install with the README's command, which later commands of npm must not undo."""
+    (folder / "package.json").write_text("{}")
+    command = re.search(r"(?m)^npm install .*", (TREE / "README.md").read_text(encoding="utf-8"))
+    path = shlex.quote(urllib.parse.unquote(url.removeprefix("file://")))
+    _run(folder, "sh", "-ec", f"CLONE={path}\n{command[0] if command else 'false'}\nnpm ci")
+    _try_node(folder)
+
+
+def _try_node(folder: Path) -> None:
     example = (EXAMPLES / "node" / "three_nodes.mjs").read_text(encoding="utf-8")
     (folder / "main.mjs").write_text(example)
     _run(folder, "node", "main.mjs")
@@ -83,12 +99,12 @@ def _git(*words: str) -> str:
 def main(chosen: Sequence[str]) -> int:
     """Try the installers with these names, or all, and count."""
     failed = []
-    installers = {"pip": python, "npm": node, "cargo": rust}
+    installers = {"pip": python, "npm": node, "clone": node_from_clone, "cargo": rust}
     installers = {name: installers[name] for name in chosen or installers}
     with tempfile.TemporaryDirectory(prefix="seafoam-from-source-") as top:
         url = clone(Path(top))
         for name, install in installers.items():
-            print(f"{name}: installing from a git URL", flush=True)
+            print(f"{name}: installing", flush=True)
             folder = Path(top) / name
             folder.mkdir()
             try:

@@ -10,6 +10,7 @@ in SEAFOAM_BUILD_PROFILE.
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -42,15 +43,26 @@ def libraries(names: tuple[str, ...]) -> Path:
         sys.exit(f"install: SEAFOAM_BUILD_PROFILE is {profile!r}, but takes release or dist")
     folder = Path(given or TREE / os.environ.get("CARGO_TARGET_DIR", "target") / profile)
     # Root often has no cargo, and installs what another user has built.
-    if not given and shutil.which("cargo"):
+    has_cargo = shutil.which("cargo") is not None
+    if not given and has_cargo:
         build = ["cargo", "build", "--locked", "--profile", profile, "-p", "seafoam-ffi"]
         if subprocess.run(build, cwd=TREE, check=False).returncode != 0:
             sys.exit(1)
+    cure = f"build it with `cargo build --profile {profile} -p seafoam-ffi`"
     for name in names:
         if not (folder / name).is_file():
-            cure = f"build it with `cargo build --profile {profile} -p seafoam-ffi`"
             sys.exit(f"install: {folder / name} does not exist; {cure}")
+        if not given and not has_cargo and _is_outdated(folder / name):
+            sys.exit(f"install: {folder / name} is older than its sources; {cure}")
     return folder
+
+
+def _is_outdated(library: Path) -> bool:
+    """Return whether a source that cargo lists beside the library has changed since its build."""
+    listed = library.with_suffix(".d")
+    rule = listed.read_text(encoding="utf-8") if listed.exists() else ""
+    sources = [Path(it.replace("\\ ", " ")) for it in re.findall(r"(?:\\ |\S)+", rule)[1:]]
+    return any(it.exists() and it.stat().st_mtime > library.stat().st_mtime for it in sources)
 
 
 def main(arguments: list[str]) -> int:

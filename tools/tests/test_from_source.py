@@ -56,3 +56,18 @@ def test_a_wrong_profile_is_named_before_anything_is_built(tmp_path: Path, insta
     assert done.returncode != 0
     assert "SEAFOAM_BUILD_PROFILE is 'fast', but takes release or dist" in done.stderr
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_user_without_cargo_installs_no_outdated_library(tmp_path: Path) -> None:
+    built, source = tmp_path / "release", tmp_path / "a b.rs"
+    built.mkdir()
+    for file in (source, built / "libseafoam.a", built / "libseafoam.so"):
+        file.touch()
+    (built / "libseafoam.d").write_text(f"libseafoam.a: {tmp_path}/a\\ b.rs\n")
+    command = [sys.executable, TREE / "tools" / "packaging" / "install.py"]
+    env = {"PATH": "", "CARGO_TARGET_DIR": str(tmp_path), "PREFIX": f"{tmp_path}/a b"}
+    subprocess.run(command, env=env, check=True)
+    assert "/a\\ b\n" in (tmp_path / "a b/lib/pkgconfig/seafoam.pc").read_text()
+    os.utime(built / "libseafoam.a", (0, 0))
+    done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
+    assert (done.returncode, "older than its sources" in done.stderr) == (1, True)

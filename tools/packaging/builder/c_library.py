@@ -117,9 +117,9 @@ def _values(system: System, musl: bool, places: Places) -> dict[str, str]:
         "STATIC_ARCHIVE": archive,
         "STATIC_LIBS": static,
         "STATIC_LIBS_LIST": ";".join(re.findall(r"-l(\S+)", static)),
-        "PREFIX": prefix,
-        "LIBDIR": _below(places.libdir, places.prefix),
-        "INCLUDEDIR": _below(places.includedir, places.prefix),
+        "PREFIX": prefix.replace(" ", "\\ "),  # as pkg-config needs it
+        "LIBDIR": _below(places.libdir, places.prefix).replace(" ", "\\ "),
+        "INCLUDEDIR": _below(places.includedir, places.prefix).replace(" ", "\\ "),
         "INCLUDEDIR_FROM_LIBDIR": os.path.relpath(places.includedir, places.libdir),
         "VERSION": version(),
         "MAJOR": version().partition(".")[0],
