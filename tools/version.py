@@ -30,6 +30,7 @@ PLACES = {
     "core/stores/Cargo.toml": r'^seafoam-.* path = .* version = "(.+?)"',
     "sim/Cargo.toml": r'^seafoam-.* path = .* version = "(.+?)"',
     "cli/Cargo.toml": r'^seafoam.* version = "(.+?)"',
+    "README.md": r"npm install \./seafoam-(.+)\.tgz$",
     "package.json": r'^  "version": "(.+)"',
     "node/package.json": r'^  "version": "(.+)"',
     "node/package-lock.json": r'^(?:  |      )"version": "(.+)"(?=,\n +"(?:lockfile|license))',

@@ -31,4 +31,4 @@ const target = values.to ?? join(directory, `seafoam.${platform()}.node`)
 const command =
   values['with-command'] && join(directory, process.platform === 'win32' ? 'seafoam.exe' : 'seafoam')
 build({ profile, bench: !values['without-bench'], target, command })
-console.error(`built ${target}`) // on standard output, `npm pack` prints only the name of its file
+console.log(`built ${target}`)

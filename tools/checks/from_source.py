@@ -62,9 +62,9 @@ def node(url: str, folder: Path) -> None:
 def node_from_clone(url: str, folder: Path) -> None:
     """Install with the README's command, which later commands of npm must not undo."""
     (folder / "package.json").write_text("{}")
-    command = re.search(r"(?m)^npm install .*", (TREE / "README.md").read_text(encoding="utf-8"))
+    (command,) = re.findall(r".*npm pack .*", (TREE / "README.md").read_text(encoding="utf-8"))
     path = shlex.quote(urllib.parse.unquote(url.removeprefix("file://")))
-    _run(folder, "sh", "-ec", f"CLONE={path}\n{command[0] if command else 'false'}\nnpm ci")
+    _run(folder, "sh", "-c", f"{command.replace('/path/to/clone', path)} && npm ci")
     _try_node(folder)
 
 
