@@ -577,7 +577,7 @@ RELEASES = (
             ),
             # A slow process also warns that the record of the claims is nearly full.
             "cli/tests/test_kubernetes.py": ('("0.3") == "ran"', '("0.3").startswith("ran")'),
-            "cli/tests/test_tutorial.py": ('"make wheels"', '"pip wheel"'),
+            "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"'),
             # Replicas that started together lost messages without `lagged`. Today's rig checks that
             # each such report follows a loss.
             "cli/tests/rig/production/message_checks.py": (

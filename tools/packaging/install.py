@@ -9,9 +9,9 @@ in SEAFOAM_BUILD_PROFILE.
 
 from __future__ import annotations
 
+import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -43,11 +43,18 @@ def libraries(names: tuple[str, ...]) -> Path:
         sys.exit(f"install: SEAFOAM_BUILD_PROFILE is {profile!r}, but takes release or dist")
     folder = Path(given or TREE / os.environ.get("CARGO_TARGET_DIR", "target") / profile)
     # Root often has no cargo, and installs what another user has built.
-    has_cargo = shutil.which("cargo") is not None
+    has_cargo = subprocess.call("cargo --version >/dev/null 2>&1", shell=True, cwd=TREE) == 0
     if not given and has_cargo:
         build = ["cargo", "build", "--locked", "--profile", profile, "-p", "seafoam-ffi"]
-        if subprocess.run(build, cwd=TREE, check=False).returncode != 0:
+        build.append("--message-format=json-render-diagnostics")
+        cargo = subprocess.run(build, cwd=TREE, stdout=subprocess.PIPE, check=False)
+        if cargo.returncode != 0:
             sys.exit(1)
+        # Cargo's configuration can choose another directory.
+        files = (
+            it for line in cargo.stdout.splitlines() for it in json.loads(line).get("filenames", ())
+        )
+        folder = next(Path(it).parent for it in files if it.endswith(names[0]))
     cure = f"build it with `cargo build --profile {profile} -p seafoam-ffi`"
     for name in names:
         if not (folder / name).is_file():
@@ -75,6 +82,7 @@ def main(arguments: list[str]) -> int:
     system: System = "macos" if sys.platform == "darwin" else "linux"
     names = ("libseafoam.a", "libseafoam.dylib" if system == "macos" else "libseafoam.so")
     files = c_library.entries(system, _musl(), libraries(names), where)
+    os.umask(0o022)  # all users must be able to enter new directories
     c_library.write(files, root)
     print(f"installed seafoam {version()} into {root}{where.prefix}")
     return 0
