@@ -3,7 +3,7 @@
 use crate::api::validity::Lease;
 use crate::limits;
 use crate::shared::pending::Delivery;
-use crate::system::thread_mark::{ThreadMark, Worker};
+use crate::system::thread_mark::{ThreadMark, ThreadOrTask};
 use seafoam_proto::SortedMap;
 use seafoam_proto::unstable::WorkState;
 
@@ -18,7 +18,7 @@ pub(crate) struct Holders {
     /// The running functions of `run_as_leader` by their ids. Each reports its own return.
     functions: SortedMap<u64, ThreadMark>,
     /// The async task that took the tenure, unless the application awaits its end and so stops by itself.
-    pub(crate) task: Option<Worker>,
+    pub(crate) task: Option<ThreadOrTask>,
 }
 
 impl Holders {
@@ -74,9 +74,9 @@ impl Holders {
         if is_running { WorkState::Running } else { WorkState::Returned }
     }
 
-    pub(super) fn runs_on(&mut self, worker: &Worker) -> bool {
+    pub(super) fn runs_on(&mut self, worker: &ThreadOrTask) -> bool {
         self.collect();
-        let Worker::Thread(thread) = worker else {
+        let ThreadOrTask::Thread(thread) = worker else {
             return !self.threads.is_empty() && self.task.as_ref() == Some(worker);
         };
         self.threads.iter().chain(self.functions.values()).any(|it| it == thread)

@@ -8,7 +8,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::validity::Lease;
 use crate::limits;
 use crate::shared::pending::{Delivery, Promise, Sleepers};
-use crate::system::thread_mark::{ThreadMark, Worker};
+use crate::system::thread_mark::{ThreadMark, ThreadOrTask};
 use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{Engine, Time};
 
@@ -258,7 +258,7 @@ impl HoldCalls {
     }
 
     /// Returns whether a thread or task takes part in a tenure, which a leave ends. Tasks and locks continue.
-    pub(super) fn has_tenure_on(&mut self, worker: &Worker) -> bool {
+    pub(super) fn has_tenure_on(&mut self, worker: &ThreadOrTask) -> bool {
         let tenures = self.users.iter_mut().filter(|(key, _)| !matches!(key, HoldKey::Run(_)));
         tenures
             .flat_map(|(_, users)| users.holders.values_mut())

@@ -6,7 +6,7 @@ use seafoam_proto::SortedMap;
 
 use crate::events::queue::{Batch, Queue};
 use crate::sync::Mutex;
-use crate::system::thread_mark::Worker;
+use crate::system::thread_mark::ThreadOrTask;
 use crate::{Error, GroupEvent};
 
 struct Inbox {
@@ -36,7 +36,7 @@ impl Inboxes {
     }
 
     /// Returns each thread or task that waits for an event of a group, with that group.
-    pub(super) fn waiting(&self) -> Vec<(Worker, u64)> {
+    pub(super) fn waiting(&self) -> Vec<(ThreadOrTask, u64)> {
         let mut all = Vec::new();
         for (group, inbox) in self.0.lock().iter() {
             all.extend(inbox.queue.inner.lock().waiting().map(|worker| (worker, *group)));

@@ -7,14 +7,14 @@ thread_local! {
     static ALIVE: Arc<()> = Arc::new(());
 }
 
-/// A thread or an async task of the application.
+/// A part of the application that can wait.
 #[derive(Clone, PartialEq)]
-pub(crate) enum Worker {
+pub(crate) enum ThreadOrTask {
     Thread(ThreadMark),
     Task(usize),
 }
 
-impl Worker {
+impl ThreadOrTask {
     /// Identifies a task by the address in its waker, because `will_wake` can deny that two clones are equal.
     pub(crate) fn task(waker: &Waker) -> Self {
         Self::Task(waker.data().addr())

@@ -19,7 +19,7 @@ use crate::cluster::Cluster;
 use crate::shared::Shared;
 use crate::shared::holders::Sign;
 use crate::shared::pending::Pending;
-use crate::system::thread_mark::Worker;
+use crate::system::thread_mark::ThreadOrTask;
 use crate::{Error, ErrorCode, Lease, Node, Result};
 
 pub(crate) use callbacks::LeadershipCallbacks;
@@ -221,7 +221,7 @@ impl Leadership {
     /// Those of [`Cluster::elected`] or [`Job::elected`].
     pub async fn next(&mut self) -> Result<Tenure> {
         let lease = self.elected().await?;
-        let task = poll_fn(|context| Poll::Ready(Worker::task(context.waker()))).await;
+        let task = poll_fn(|context| Poll::Ready(ThreadOrTask::task(context.waker()))).await;
         self.cluster.shared.set_task(&self.key, lease.term, Some(task));
         Ok(self.begin(lease))
     }

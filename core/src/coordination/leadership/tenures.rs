@@ -10,7 +10,7 @@ use crate::shared::calls::{Call, Reply};
 use crate::shared::holders::{Holders, Sign};
 use crate::shared::holds::Waiter;
 use crate::shared::pending::{Pending, pending};
-use crate::system::thread_mark::Worker;
+use crate::system::thread_mark::ThreadOrTask;
 
 /// Returns the key of a job, or that of the lead.
 pub(crate) fn key_of(job: Option<&str>) -> HoldKey {
@@ -68,7 +68,7 @@ impl Shared {
     }
 
     /// Sets the async task whose work in a tenure does not notice the end of that tenure.
-    pub(crate) fn set_task(&self, key: &HoldKey, term: u64, task: Option<Worker>) {
+    pub(crate) fn set_task(&self, key: &HoldKey, term: u64, task: Option<ThreadOrTask>) {
         if self.check().is_ok()
             && let Some(holders) = self.holds.lock().holders(key, term)
         {

@@ -14,7 +14,7 @@ use crate::events::wakeups::wake_soon;
 use crate::shared::cancellation::Canceller;
 use crate::sync::{Condvar, Mutex, MutexGuard};
 use crate::system::fork::Home;
-use crate::system::thread_mark::{ThreadMark, Worker};
+use crate::system::thread_mark::{ThreadMark, ThreadOrTask};
 use crate::{Error, Event, EventKind, EventKinds, GroupEvent, NodeStatus, Result, limits};
 pub(crate) use encoded::Batch;
 use encoded::Batches;
@@ -224,9 +224,9 @@ impl<E> Inner<E> {
     }
 
     /// Returns the threads and tasks that wait for an event.
-    pub(crate) fn waiting(&self) -> impl Iterator<Item = Worker> {
-        let threads = self.blocked.iter().cloned().map(Worker::Thread);
-        threads.chain(self.wakers.iter().map(Worker::task))
+    pub(crate) fn waiting(&self) -> impl Iterator<Item = ThreadOrTask> {
+        let threads = self.blocked.iter().cloned().map(ThreadOrTask::Thread);
+        threads.chain(self.wakers.iter().map(ThreadOrTask::task))
     }
 
     /// Wakes a task when the next event arrives. The queue must be empty.
