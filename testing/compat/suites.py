@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from harness import clean_environment
-from releases import TREE, WITH_ARBITER, Release
+from releases import TREE, WITH_ROWS, Release
 
 # Directories with tests, and the patterns of the files that are taken from the release. Everything
 # else there is today's.
@@ -162,7 +162,7 @@ def run_pytest(release: Release, tree: Path, *paths: str) -> str:
     left_out = release.skipped(paths[0].partition("/")[0] + "/")
     chosen = " and ".join(f"not {name}" for name in left_out) or "test"
     options = ["-q", "--tb=short", "-p", "no:cacheprovider", "-k", chosen]
-    if release in WITH_ARBITER and (tree / paths[0]).is_dir():  # as these releases ran them
+    if release in WITH_ROWS and (tree / paths[0]).is_dir():  # as these releases ran them
         options += ["-n", "4", "--dist", "loadgroup" if paths[0] == "cli/tests" else "loadfile"]
     return run(tree, "pytest", *options, *paths)
 
