@@ -64,7 +64,7 @@ def test_a_user_without_cargo_installs_no_outdated_library(tmp_path: Path) -> No
     for file in (source, built / "libseafoam.a", built / "libseafoam.so"):
         file.touch()
     (built / "libseafoam.d").write_text(f"libseafoam.a: {tmp_path}/a\\ b.rs\n")
-    command = [sys.executable, TREE / "tools" / "packaging" / "install.py"]
+    command = [sys.executable, f"{TREE}/tools/packaging/install.py"]
     env = {"PATH": "", "CARGO_TARGET_DIR": str(tmp_path), "PREFIX": f"{tmp_path}/a b"}
     subprocess.run(command, env=env, check=True)
     assert "/a\\ b\n" in (tmp_path / "a b/lib/pkgconfig/seafoam.pc").read_text()
