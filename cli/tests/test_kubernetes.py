@@ -7,6 +7,7 @@ from __future__ import annotations
 import base64
 import http.server
 import json
+import re
 import ssl
 import struct
 import threading
@@ -184,7 +185,7 @@ def test_new_processes_share_the_write_budget(kubernetes: Kubernetes) -> None:
 
     # A claim in such a record takes the budget of 43 s, and 60 s are saved up.
     for _ in range(3):
-        assert claim("0.3").startswith("ran")  # a warning about the full record can follow
+        assert re.fullmatch(r"ran(\n.*the claim table is .* full.*)?", claim("0.3"))
         replace_rows()
     with node(kubernetes.url(), "budget") as cluster:
         with pytest.raises(seafoam.SeafoamError, match="etcd") as caught:

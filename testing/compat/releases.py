@@ -576,7 +576,12 @@ RELEASES = (
                 '    seafoam.set_log_level("info")\n    yield\n',
             ),
             # A slow process also warns that the record of the claims is nearly full.
-            "cli/tests/test_kubernetes.py": ('("0.3") == "ran"', '("0.3").startswith("ran")'),
+            "cli/tests/test_kubernetes.py": (
+                "import ssl",
+                "import re, ssl",
+                'claim("0.3") == "ran"',
+                r're.fullmatch(r"ran(\n.*the claim table is .* full.*)?", claim("0.3"))',
+            ),
             "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"'),
             # Replicas that started together lost messages without `lagged`. Today's rig checks that
             # each such report follows a loss.
