@@ -19,7 +19,8 @@ import pytest
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "testing" / "lab"))
 
-from checks.projects import LANGUAGES, TREE  # the path above makes it importable
+from bindings import LINTING, TESTED  # the path above makes these importable
+from checks.projects import LANGUAGES, TREE
 
 from harness import Process, clean_environment, free_port
 
@@ -102,8 +103,9 @@ def _visit(url: str) -> str:
 
 def test_axum(start: Start) -> None:
     """A replica asks the other one for its count, and leaves at SIGTERM."""
-    build = "cargo build --quiet --locked -p seafoam-examples --features axum --bin axum_service"
-    subprocess.run(build.split(), cwd=TREE, check=True)
+    # With the features of the tests, which an example selects, cargo reuses their engine.
+    build = f"cargo build --quiet --locked {TESTED} -F axum --bin axum_service --example guides"
+    subprocess.run(build.split(), cwd=TREE, env=os.environ | LINTING, check=True)
     command = [str(TREE / os.environ.get("CARGO_TARGET_DIR", "target") / "debug" / "axum_service")]
     first = start("first", command, TREE)
     assert _visit(first.read_line()) == "here: 1\n"

@@ -34,17 +34,18 @@ def test_rust(release: Release, workspace: Path) -> None:
     shutil.rmtree(workspace / "sim")
     (workspace / "sim").symlink_to(TREE / "sim")
     packages = {"core": "seafoam", "proto": "seafoam-proto", "cli": "seafoam-cli"}
-    command, skipped = ["cargo", "test", "--quiet", "--no-fail-fast"], []
+    # Both calls of cargo name the same packages, so the engine is compiled once.
+    chosen, skipped = ["--quiet", f"--target-dir={TARGET}", "-p", "seafoam-examples"], []
     for folder, package in packages.items():
         skipped += [f"--skip={name}" for name in release.skipped(f"{folder}/")]
         tests = workspace / folder / "tests"
         names = {path.stem for path in tests.glob("*.rs")}
         names |= {path.parent.name for path in tests.glob("*/main.rs")}
         if names:
-            command += ["-p", package, *(f"--test={name}" for name in sorted(names))]
-    run(workspace, *command, "--", "--test-threads=8", *skipped, CARGO_TARGET_DIR=str(TARGET))
-    example = ["cargo", "run", "--quiet", "-p", "seafoam-examples", "--bin", "three_nodes"]
-    run(workspace, *example, CARGO_TARGET_DIR=str(TARGET))
+            chosen += ["-p", package, *(f"--test={name}" for name in sorted(names))]
+    run(workspace, "cargo", "test", "--no-fail-fast", *chosen, "--", "--test-threads=8", *skipped)
+    run(workspace, "cargo", "build", *chosen, "--bin", "three_nodes")
+    run(workspace, TARGET / "debug" / "three_nodes")
 
 
 def test_engine(release: Release, workspace: Path) -> None:

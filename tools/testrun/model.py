@@ -24,6 +24,8 @@ ON_DEMAND = "-"
 """A build that runs only if a chosen step uses it."""
 COMPUTING = "computing"
 """The lane of the parts that have no time limits. It uses the time for which the others wait."""
+QUIET = "quiet"
+"""The lane that starts when all others have ended, apart from `COMPUTING`."""
 
 
 class Outcome(enum.Enum):

@@ -15,7 +15,7 @@ from pathlib import Path
 from testrun import flaky, notes, process, report
 from testrun.counts import Counts, cargo
 from testrun.judge import judge
-from testrun.model import Outcome, Result, Step
+from testrun.model import COMPUTING, QUIET, Outcome, Result, Step
 
 LOG_FOLDER = Path("build", "test-logs")
 PROGRESS_INTERVAL_S = 30.0
@@ -85,7 +85,7 @@ class Run:
                 (self._logs / name).unlink(missing_ok=True)
         with ThreadPoolExecutor(len(lanes) or 1) as pool:
             try:
-                for lane in [pool.submit(self._lane, lane) for lane in lanes.values()]:
+                for lane in [pool.submit(self._lane, lane, steps) for lane in lanes.values()]:
                     while wait([lane], PROGRESS_INTERVAL_S).not_done:
                         self._show_builds(steps)
                     lane.result()
@@ -102,7 +102,9 @@ class Run:
                 with self._screen:
                     self._say(f"     ...  {step.label}: {last_line.strip()}")
 
-    def _lane(self, steps: Sequence[Step]) -> None:
+    def _lane(self, steps: Sequence[Step], all_steps: Sequence[Step]) -> None:
+        if steps[0].lane == QUIET:
+            wait([self._results[it.name] for it in all_steps if it.lane not in (QUIET, COMPUTING)])
         for step in steps:
             try:
                 result = self._demand_root(self._step(step))

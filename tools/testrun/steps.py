@@ -4,8 +4,8 @@ Four lanes run side by side, so that tests which wait overlap with the compilers
 disturb each other share a lane: those that lock cargo's folder for debug builds, and those that use
 the default ports.
 
-The steps of `make nightly` and `make release-check` are grouped into parts. These run in three
-lanes, and each should take at most 25 minutes alone on two cores.
+The steps of `make nightly` and `make release-check` are grouped into parts. These have
+lanes too, and each should take at most 25 minutes alone on two cores.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from testrun.model import (
     LINUX,
     MINUTE,
     ON_DEMAND,
+    QUIET,
     ROOT,
     Need,
     Step,
@@ -81,10 +82,6 @@ def _rust(name: str, room: str, words: str, covers: tuple[str, ...]) -> Step:
 
 def _lint(name: str, line: str, *covers: str, after: tuple[str, ...] = _SETUP) -> Step:
     return Step(name, "lint", line, None, covers, after)
-
-
-def _clippy(packages: str) -> str:
-    return f"cargo clippy --locked {packages} --all-targets -- -D warnings"
 
 
 def _check(name: str, script: str, *covers: str) -> Step:
@@ -392,6 +389,9 @@ _QUICK = (
 )
 
 _PROGRAM = ("program seafoam",)
+_BENCHMARKS = bindings.TESTED.replace(
+    "--exclude seafoam-bench", "--test allocations --test running"
+)
 _WITH_KUBERNETES = ("servers of kubernetes", *_BINDINGS)
 _ON_KUBERNETES = "--lease 1 --deciders kubernetes"
 _RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1")
@@ -408,6 +408,9 @@ _LANES = {
     **dict.fromkeys(("simulator", "seeds", "coverage", "rust", "gate", "map-histories"), COMPUTING),
     **dict.fromkeys(("models", "arbiter-model"), COMPUTING),
     **dict.fromkeys(("default-rig", "map-recipes", "deployment", "lab", "soak"), "faults"),
+    **dict.fromkeys((f"compat-{_RELEASES[-1]}", f"compat-{_RELEASES[-1]}-rust"), "faults"),
+    # Neighbours starve a store with short leases, and a program under valgrind.
+    **dict.fromkeys(("valgrind", "arbiter", "rig", "map-rig"), QUIET),
 }
 
 
@@ -546,14 +549,20 @@ _NIGHTLY = (
         *_OTHER_FEATURES,
         _lint(
             "clippy for the other packages",
-            _clippy("-p seafoam-examples -p seafoam-model"),
+            "cargo clippy --locked -p seafoam-examples -p seafoam-model "
+            "--all-targets -- -D warnings",
             *_RUST,
         ),
     ),
     *_part(
         "gate",
-        _lint("clippy for the benchmarks", _clippy("-p seafoam-bench"), *_RUST),
-        _long("allocations", "-p seafoam-bench", *_RUNTIME, "testing/bench/*"),
+        replace(
+            _long("allocations", _BENCHMARKS, *_RUNTIME, "testing/bench/*"), env=bindings.LINTING
+        ),
+        replace(
+            _check("clippy for the benchmarks", f"clippy.py 'cargo build {_BENCHMARKS}'", *_RUST),
+            env=bindings.LINTING,
+        ),
         _target("instruction counts", "gate", (*_RUNTIME, "testing/bench/*"), _VALGRIND),
     ),
     *_part(
@@ -669,7 +678,6 @@ _NIGHTLY = (
     *_part("lab", _target("faults in the lab", "lab", _EXAMPLES, ROOT)),
     *_part("soak", _target("soak", "soak", _EXAMPLES, ROOT)),
     *_released(_RELEASES[-1]),
-    # These come last in the longest lane, because neighbours starve a store with short leases.
     *_part(
         "arbiter",
         _with_stores(

@@ -111,12 +111,14 @@ def test_lanes_run_side_by_side_and_their_steps_in_turn(run: Run) -> None:
         )
 
     status, output = run(
+        step("last", GOOD, lane="quiet"),
         step("a", waits_for("two", "one"), lane="left"),
         step("b", waits_for("one", "two"), lane="right"),
         step("c", f"open('two-ended'); {GOOD}", lane="right"),
         step("d", f"open('one-ended'); {GOOD}", after=("a",)),
     )
-    assert (status, last(output)) == (0, "8 passed, 0 failed")
+    assert (status, last(output)) == (0, "10 passed, 0 failed")
+    assert "[  5/5]" in next(line for line in output.splitlines() if "unit/last" in line)
 
 
 def test_a_step_fails_without_running_if_its_build_has_failed(run: Run, tmp_path: Path) -> None:
@@ -312,8 +314,8 @@ def test_declared_steps_are_well_formed() -> None:
 
 def test_every_integration_test_has_a_step() -> None:
     files = [path for path in Tree(TOOLS.parent).files if path.suffix == ".rs"]
-    whole = ("testing/model/", "testing/bench/")  # their steps name no program
-    files = [path for path in files if not path.as_posix().startswith(whole)]
+    # The step of the models names no program.
+    files = [path for path in files if not path.is_relative_to("testing/model")]
     named = {path.stem for path in files if path.parent.name == "tests"}
     named |= {path.parent.name for path in files if path.match("tests/*/main.rs")}
     words = [pair for one in STEPS for pair in pairwise(one.command.split())]
