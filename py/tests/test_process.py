@@ -301,11 +301,13 @@ def test_the_module_checks_itself() -> None:
     assert lines[-1] == "self-check passed"
 
 
-def test_an_exit_handler_from_before_the_start_can_leave() -> None:
+def test_the_cluster_closes_between_exit_handlers_from_after_and_before_its_start() -> None:
     ended = python("""
         import atexit
         from seafoam.blocking import Cluster
-        atexit.register(lambda: print(cluster.broadcast("bye") and cluster.leave()))
+        atexit.register(lambda: list(events))
         cluster = Cluster.start()
+        events = cluster.events()
+        atexit.register(lambda: print(bool(cluster.broadcast("bye"))))
     """)
-    assert (ended.stdout, "Traceback" in ended.stderr) == ("None\n", False), ended.stderr
+    assert (ended.stdout, "Traceback" in ended.stderr) == ("True\n", False), ended.stderr

@@ -21,15 +21,21 @@ class Joinable(Protocol):
 
 
 _threads: weakref.WeakSet[Joinable] = weakref.WeakSet()
+_registered = False
 
 
 def prepare() -> None:
-    """Prepare the process for a start: forward the log.
+    """Prepare the process for a start: forward the log, and close all clusters at exit.
 
     Raises RuntimeError if the patches of gevent or eventlet are incomplete.
     """
+    global _registered
     _check_greenlets()
     _log.start()
+    if not _registered:
+        _registered = True
+        # Not at import: earlier handlers may wait for a thread that reads until the cluster closes.
+        atexit.register(_end)
 
 
 def has_greenlets() -> bool:
@@ -69,7 +75,3 @@ def _end() -> None:
     for thread in list(_threads):
         thread.join()
     _log.stop()
-
-
-# At import, because exit functions run in reverse order, and the application's need their cluster.
-atexit.register(_end)
