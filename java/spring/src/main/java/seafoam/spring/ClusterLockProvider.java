@@ -24,14 +24,6 @@ import seafoam.SeafoamException;
 public final class ClusterLockProvider implements ExtensibleLockProvider {
   private static final Duration SHORTEST = Duration.ofMillis(1);
 
-  /**
-   * The 30 s for which HikariCP lets ShedLock's JDBC provider wait, and time to reconnect and for
-   * the lease in which a restarted arbiter grants nothing.
-   */
-  private static final Duration TIMEOUT = Duration.ofSeconds(45);
-
-  private static final Duration TIMEOUT_OF_0_2 = Duration.ofSeconds(5);
-
   private final Cluster cluster;
   private final OpenLocks open;
   private final LockOptions options;
@@ -41,7 +33,7 @@ public final class ClusterLockProvider implements ExtensibleLockProvider {
    * the cluster has neither an arbiter nor voters.
    */
   public ClusterLockProvider(Cluster cluster) {
-    this(cluster, cluster.get("defaults").equals("0.2") ? TIMEOUT_OF_0_2 : TIMEOUT);
+    this(cluster, Policy.of(cluster.get("defaults")).lockTimeout());
   }
 
   /**

@@ -34,7 +34,8 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
     var bean = findBean(beans);
     var effective = bean.flatMap(Bean::hikari).orElse(declared);
     // Version 0.2.0 did not start without such a URL.
-    var followsBean = Settings.hasNewDefaults(binder) || !DataSourceUrl.isPlain(declared.url());
+    var followsBean =
+        Settings.policy(binder).followsBean() || !DataSourceUrl.isPlain(declared.url());
     var hasSameUrl = declared.url() != null && declared.url().equals(effective.url());
     if (declared.url() != null && !hasSameUrl) {
       LOG.warn(
@@ -108,7 +109,7 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
   }
 
   private static void rejectOrWarn(Binder binder, String problem) {
-    if (Settings.hasNewDefaults(binder)) {
+    if (Settings.policy(binder).rejectsUnsafeSetup()) {
       throw new IllegalStateException(problem);
     }
     LOG.warn(problem);

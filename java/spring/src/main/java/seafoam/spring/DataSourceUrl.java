@@ -58,7 +58,7 @@ final class DataSourceUrl {
   }
 
   /** Returns the URL for the engine's own client. */
-  static String withLogin(Pool declared, Pool effective, boolean hasNewDefaults) {
+  static String withLogin(Pool declared, Pool effective, boolean followsBean) {
     if (!isPlain(declared.url())) {
       throw new IllegalStateException(NO_POSTGRESQL);
     }
@@ -67,7 +67,7 @@ final class DataSourceUrl {
     append(url, "schema", declared.schema());
     append(url, "user", declared.user());
     var protections = protections(effective, declared.url());
-    if (hasNewDefaults) {
+    if (followsBean) {
       protections.forEach((name, value) -> append(url, name, value));
     } else if (!protections.isEmpty()) {
       LOG.warn(

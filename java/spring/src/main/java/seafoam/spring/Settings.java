@@ -79,8 +79,8 @@ final class Settings {
     return text(binder, "seafoam.arbiter").equals(Optional.of("datasource"));
   }
 
-  static boolean hasNewDefaults(Binder binder) {
-    return !text(binder, "seafoam.defaults").orElse("0.2").equals("0.2");
+  static Policy policy(Binder binder) {
+    return Policy.of(text(binder, "seafoam.defaults").orElse("0.2"));
   }
 
   static Optional<Duration> lockTimeout(Binder binder) {
