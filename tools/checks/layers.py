@@ -20,7 +20,7 @@ from checks.imports import MOST_FILES, Crate, Name, code_of, cycles, read  # by 
 
 SOURCE = Path(__file__).resolve().parents[2] / "proto" / "src"
 _FEATURES = ("membership", "messaging", "coordination", "maps", "engine")
-# Each directory, and those that it must not use.
+# Each directory, and those that it must not use. Any other module has the rule of `context`.
 LAYERS: dict[str, tuple[str, ...]] = {
     "support": (*_FEATURES, "context", "secure", "wire", "api"),
     "api": (*_FEATURES, "context"),
@@ -36,6 +36,7 @@ LAYERS: dict[str, tuple[str, ...]] = {
     "coordination/election": ("coordination/claims", "coordination/arbiter", "coordination/tasks"),
     "coordination/claims": ("coordination/election", "coordination/arbiter", "coordination/work"),
     "engine": (),
+    "unstable": (),
 }
 # What a directory or file may use nevertheless.
 EXCEPTIONS = {
@@ -44,6 +45,8 @@ EXCEPTIONS = {
     "coordination/layer": "messaging/groups",
     # Both need the same majority.
     "coordination/claims": "coordination/election/rules",
+    # The files that the driver stores.
+    "output": "coordination/election",
     # The drivers run this code, outside the engine.
     "coordination/machine/sockets/host": "engine",
 }
@@ -63,8 +66,8 @@ CONTROLS = {
     "api/rules": "use crate::{limits, membership::members::Member};\n",
     "context": "use crate::coordination::holds::HoldKey;\n",
     "membership/links": "use super::super::messaging::groups::Groups;\n",
-    "membership/probe": "use crate::engine::Engine;\n",
-    "membership/rtt": _method("Membership") * MOST_METHODS,
+    "timers": "use crate::engine::Engine;\n",
+    "maps/succession": _method("Membership"),
     "messaging/groups/peer": "use crate::coordination::work::Work;\n",
     "coordination/work/jobs": "use crate::messaging::transport::Channel;\n",
     "messaging/groups/group": _method("Group", "self.on_incoming();"),
@@ -114,7 +117,8 @@ def problems(modules: Mapping[Name, str], around: Name | None = None) -> Iterato
     """Describe each violation, or only those in the layers that contain the module `around`."""
     crate = {name: code_of(text) for name, text in modules.items()}
     imports = Crate(modules).imports()
-    for layer, others in LAYERS.items():
+    layers = {name[0]: LAYERS["context"] for name in modules if name} | LAYERS
+    for layer, others in layers.items():
         if around and not _is_in(around, layer):
             continue
         files = {name: code for name, code in crate.items() if _is_in(name, layer)}
@@ -131,15 +135,15 @@ def problems(modules: Mapping[Name, str], around: Name | None = None) -> Iterato
             if len(cycle) > (most := next(large, MOST_FILES)):
                 listed = " ".join("::".join(name) for name in cycle)
                 yield f"{len(cycle)} files call each other, and {most} is the most: {listed}"
-        counts = Counter(
-            owner if owner in LARGE_TYPES else "::".join((*name[:2], owner))
-            for name, code in files.items()
-            for owner, body in _blocks(code)
-            for _ in _METHOD.findall(body)
-        )
-        for owner, count in counts.items():
-            if count > (most := LARGE_TYPES.get(owner, MOST_METHODS)):
-                yield f"{owner} has {count} methods, and {most} is the most"
+    counts = Counter(
+        owner if owner in LARGE_TYPES else "::".join((*name[:2], owner))
+        for name, code in crate.items()
+        for owner, body in _blocks(code)
+        for _ in _METHOD.findall(body)
+    )
+    for owner, count in counts.items():
+        if count > (most := LARGE_TYPES.get(owner, MOST_METHODS)):
+            yield f"{owner} has {count} methods, and {most} is the most"
 
 
 def main() -> int:
