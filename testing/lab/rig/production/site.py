@@ -17,6 +17,7 @@ from harness import LONG_S, StuckError, until
 from rig import netns
 from rig.production.application import Application
 from rig.production.census import has_port, keep_counting
+from rig.production.checks import SLOW_OPERATION_S
 from rig.production.conditions import DATABASES, Conditions
 from rig.production.database import Database
 from rig.production.history import Breakdown, Excuse, History, Window
@@ -221,7 +222,9 @@ class Site:
 
     def linger(self) -> None:
         """Let a fault last: mostly for about the lease, sometimes for much longer."""
-        time.sleep(self.leases(0, self.random.choice([2, 2, 2, 6])))
+        seconds = self.leases(0, self.random.choice([2, 2, 2, 6]))
+        # A longer pause of the database would itself make the application's operations too slow.
+        time.sleep(min(seconds, SLOW_OPERATION_S - 5))
 
     def await_progress(self, within_s: float | None = None) -> None:
         """Wait until each kind of work is done again."""
