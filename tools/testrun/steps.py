@@ -397,6 +397,7 @@ _ON_KUBERNETES = "--lease 1 --deciders kubernetes"
 _RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1")
 # The scenarios of the part `seeds`. The parts `simulator` and `map-histories` run the others.
 SCENARIOS = ("swarm", "programs", "leaders", "workers", "claims", "members")
+SCENARIOS += ("deployments", "arbiter", "tasks", "jobs", "messages")
 _PLATFORMS = (
     *("linux-x64", "linux-arm64", "linux-x64-musl", "linux-arm64-musl"),
     *("macos-arm64", "macos-x64", "windows-x64"),
@@ -449,6 +450,12 @@ def _with_stores(
 
 def _long(name: str, words: str, *covers: str) -> Step:
     return Step(name, "unit", f"cargo test --locked --no-fail-fast {words}", cargo, covers)
+
+
+def _ignored(name: str, choice: str) -> Step:
+    step = _rust(name, "unit", f"--test world --test engine -- --ignored {choice}", _SIMULATOR)
+    # Otherwise it would build at its low priority, while the other lanes wait for cargo.
+    return replace(step, after=_PROGRAM)
 
 
 def _target(name: str, words: str, covers: tuple[str, ...], *needs: Need) -> Step:
@@ -518,14 +525,7 @@ _NIGHTLY = (
         lane="c",
         part=ON_DEMAND,
     ),
-    *_part(
-        "simulator",
-        replace(
-            _rust("long tests", "unit", "--test world --test engine -- --ignored", _SIMULATOR),
-            # Otherwise it would build at its low priority, while the other lanes wait for cargo.
-            after=_PROGRAM,
-        ),
-    ),
+    *_part("simulator", _ignored("long tests", "--skip deployments::")),
     *_part(
         "connections",
         replace(
@@ -720,6 +720,7 @@ _MODELS = (
 
 _FOR_RELEASES = (
     *(replace(step, if_changed_since=_RELEASES[-1]) for step in _MODELS),
+    *_part("long-simulator", _ignored("thousands of deployments", "deployments::")),
     *_part("long-rig", _rig("750 faults with postgresql", "--lease 1 --rigs 5 --faults 750")),
     *_part(
         "long-arbiter",

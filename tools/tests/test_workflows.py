@@ -42,8 +42,7 @@ def test_every_scenario_with_checkers_runs_each_night() -> None:
     source = (TREE / "sim" / "src" / "command" / "workloads.rs").read_text(encoding="utf-8")
     scenarios = {"matrix", *re.findall(r'^ +\("(\w+)", \d+, ', source, re.MULTILINE)}
     assert set(jobs("nightly.yml")["simulator"]["strategy"]["matrix"]["scenario"]) == scenarios
-    in_other_parts = {"deployments", "arbiter", "tasks", "jobs", "messages", "maps", "matrix"}
-    assert set(SCENARIOS) == scenarios - in_other_parts
+    assert set(SCENARIOS) == scenarios - {"maps", "matrix"}
 
 
 def test_each_push_checks_the_starter_and_the_build_without_runtime() -> None:
