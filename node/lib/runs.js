@@ -49,14 +49,15 @@ function expose(native, outer) {
   return [run, () => hold.detach()]
 }
 
-/** Calls `work`, and keeps the process alive meanwhile, because it may wait for nothing but its signal. */
-async function callAlive(work, run) {
+/**
+ * Calls `work`, and keeps the process alive until it or one of `ends` settles, because it may wait for
+ * nothing but its signal.
+ */
+function callAlive(work, run, ...ends) {
   keepAlive()
-  try {
-    return await work(run)
-  } finally {
-    allowExit()
-  }
+  const result = (async () => work(run))()
+  Promise.race([result, ...ends]).then(allowExit, allowExit)
+  return result
 }
 
 /** Calls `work` for each run. Returns null if there was none, and otherwise the last outcome. */
@@ -67,7 +68,7 @@ async function drive(runner, work, signal, from) {
     for (let native = await next(runner, from); native !== null; native = await next(runner, from)) {
       const [run, end] = expose(native, signal)
       try {
-        await callAlive(work, run)
+        await callAlive(work, run, new Promise((end) => onAbort(run.signal, end)))
         last = {}
       } catch (error) {
         last = { error }

@@ -32,6 +32,9 @@ if (what === 'event') {
 } else if (what === 'task') {
   const work = () => new Promise(later)
   console.log(await cluster.runTask('report', new Date(), work))
+} else if (what === 'closed task') {
+  const close = () => cluster.close().then(() => console.log('closed'))
+  cluster.runTask('report', new Date(), () => new Promise(() => later(close)))
 } else {
   throw new Error(`what is ${what}?`)
 }
