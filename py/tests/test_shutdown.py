@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from typing import Any
 
@@ -232,3 +232,12 @@ def test_work_can_send_and_lock_while_its_node_leaves(kind: str) -> None:
         events = receiver.events(SECONDS)
         message = next(each for each in events if isinstance(each, seafoam.MessageEvent))
         assert message.bytes == b"locked"
+
+
+@pytest.mark.parametrize("timeout", [None, 0.3])
+def test_leave_ends_the_events_of_a_job_only_if_it_has_no_timeout(timeout: float | None) -> None:
+    with joined_blocking(1, work_timeout_millis=600_000) as (node,), node.leadership(job="j"):
+        events = node.group("news").events(timeout)
+        threading.Thread(target=node.leave).start()
+        with pytest.raises(TimeoutError) if timeout else nullcontext():
+            list(events)

@@ -3,7 +3,7 @@
 //! A thread that blocks in `leave` cannot stop any work, so the node does not wait for the tenures that it
 //! holds, or for the groups that it reads. The same applies to threads that have exited.
 //!
-//! A leader or job whose thread or async task waits for the events of a group cannot stop before they end, so the
+//! A leader or job that waits for the events of a group without a timeout cannot stop before they end, so the
 //! node leaves that group first. The work can send to it until it has stopped.
 
 use std::sync::atomic::{AtomicBool, Ordering};

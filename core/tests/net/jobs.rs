@@ -231,7 +231,8 @@ fn a_leave_ends_the_events_that_a_job_reads_and_the_job_can_still_send() {
         scope.spawn(|| {
             let _held = tenure(&second.job("orders").unwrap());
             began.send(()).unwrap();
-            while let Ok(Some(_)) = here.events().next_timeout(LONG) {}
+            while let Ok(Some(_)) = here.events().next_timeout(limits::WAIT) {}
+            other.events().next_timeout(Duration::from_millis(50)).unwrap();
             assert_eq!(other.ready(1, LONG).wait(), Ok(()), "other groups outlast the work");
             assert!(here.publish(b"last").wait().unwrap().is_complete());
         });

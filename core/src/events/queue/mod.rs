@@ -179,7 +179,7 @@ pub(crate) struct Inner<E = Event> {
     pub(crate) is_probed: bool,
     /// The tasks that wait for an event.
     wakers: Vec<Waker>,
-    /// The threads that block until there is an event.
+    /// The threads that wait for an event without a timeout.
     pub(crate) blocked: Vec<ThreadMark>,
     pub(crate) wake: Option<Wake>,
     /// Whether readers were woken and have not emptied the queue since. They are woken once each
@@ -223,10 +223,11 @@ impl<E> Inner<E> {
         self.len() == 0 && self.missed == 0 && self.closed.is_none()
     }
 
-    /// Returns the threads and tasks that wait for an event.
+    /// Returns the threads and tasks that only an event can wake. A task that reads can have a timeout.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = ThreadOrTask> {
         let threads = self.blocked.iter().cloned().map(ThreadOrTask::Thread);
-        threads.chain(self.wakers.iter().map(ThreadOrTask::task))
+        let servers = self.wakers.iter().filter(|_| self.scheduler.is_some());
+        threads.chain(servers.map(ThreadOrTask::task))
     }
 
     /// Wakes a task when the next event arrives. The queue must be empty.
