@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import contextlib
 import shutil
-import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -18,7 +17,6 @@ from harness import StuckError, until
 from rig.production import faults
 from rig.production.conditions import CONNECTION_BUDGET, DATABASES, Conditions
 from rig.production.history import Operation
-from rig.production.map_checks import CHECKER
 from rig.production.replicas import MAP_USER
 from rig.production.site import STORE, Site, missing
 from rig.production.summary import describe, summarize
@@ -159,7 +157,6 @@ def test_a_crash_and_missing_progress_are_noticed(site: Site) -> None:
 def test_an_add_that_counts_twice_is_noticed(tmp_path: Path) -> None:
     if lack := missing("voters") if shutil.which("go") else "Go is not installed":
         pytest.skip(lack)
-    subprocess.run(["go", "mod", "download"], cwd=CHECKER, check=True)  # the site has no route out
     with Site(Conditions.of("voters", seed=2, lease_s=3), tmp_path, MAP_USER).opened() as site:
         site.start(site.size, RIG_DEFECT="adds twice")
         await_violation(site, "linearizable", "is not linearizable")
