@@ -171,10 +171,12 @@ _LOST_VOTER = {
     )
 }
 _SPLIT = "nodes whose seed is a load balancer stayed in separate clusters"
-_SEED_ONCE = {
+_PAUSED = "a member that was paused regularly detected no death"
+_OLD_RULES = {
+    "proto/tests/engine/rules.rs::a_node_declares_nobody_dead_right_after_a_process_pause": _PAUSED,
     "proto/tests/engine/rules.rs::a_seed_that_advertises_another_address_is_contacted_only_once": (
         _SPLIT
-    )
+    ),
 }
 _PAGE_SCRIPT = {
     "cli/tests/test_output.py::test_status_agrees_with_the_live_page": (
@@ -291,6 +293,7 @@ RELEASES = (
             "core/tests/engine/hostile.rs::broadcasts_are_delivered_once_and_their_queue_is_bounded": (  # noqa: E501
                 "the broadcasts of another member made those of this node fail with `busy`"
             ),
+            "core/tests/engine/rules.rs::a_node_that_was_held_up_judges_nobody_until_it_has_listened": _PAUSED,  # noqa: E501
             "core/tests/engine/rules.rs::a_name_is_given_up_to_a_rival_that_speaks_and_to_no_other": (  # noqa: E501
                 "a newcomer took the name of a running node"
             ),
@@ -375,7 +378,7 @@ RELEASES = (
         "0.1.0",
         "4a7dfba0e35f586b102c390d77de4e7a58501d10",
         corrected={
-            **_SEED_ONCE,
+            **_OLD_RULES,
             **_LOST_VOTER,
             "cli/tests/test_lead.py::test_without_voters_it_says_so": _NO_LEADER,
             "core/tests/net_admin.rs::the_documentation_lists_every_request": "the page has moved",
@@ -481,7 +484,7 @@ RELEASES = (
         "0.1.0",
         "e02a003b7a9f7f31662f1f1f978c8e3343e92903",
         corrected={
-            **_SEED_ONCE,
+            **_OLD_RULES,
             **_LOST_VOTER,
             **dict.fromkeys(
                 (
@@ -532,7 +535,7 @@ RELEASES = (
         "0.2.0",
         "ea68ba843da1f64628d3050db462efec1ce76685",
         corrected={
-            **_SEED_ONCE,
+            **_OLD_RULES,
             **_PAGE_SCRIPT,
             "proto/tests/engine/group_revision.rs::a_tight_loop_of_posts_is_written_when_it_pauses_or_reaches_a_limit": (  # noqa: E501
                 "posts to subjects were held for up to 30 ms"
@@ -568,7 +571,7 @@ RELEASES = (
     Release(
         "0.3.0",
         "e82fdf1eba7520139625a8eec86bbf8e63a1558c",
-        corrected=_SEED_ONCE,
+        corrected=_OLD_RULES,
         adapted={
             # Two tests need the default log level, which an earlier file has changed.
             "py/tests/test_log.py": (
