@@ -25,7 +25,7 @@ help: ## List the targets
 
 setup: system $(PYTHON_READY) $(NODE_READY) ## Install the tools that the project needs, inside its own folder where possible
 	@for site in $(VENV)/lib/python*/site-packages; do echo '$(CURDIR)/py/python' >"$$site/seafoam.pth"; done
-	@# Tests run this checker in networks without a route to the outside. They are skipped without Go.
+	@# Tests run this checker in isolated networks, if Go is installed.
 	@cd testing/histories && go mod download 2>/dev/null || true
 
 system:

@@ -6,9 +6,9 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from unittest.mock import patch
 
 import pytest
-import support
 from test_asyncio import (
     test_a_broadcast_event_has_the_returned_label,
     test_aclose_ends_a_reader_that_waits,
@@ -28,13 +28,7 @@ pytestmark = pytest.mark.skipif(
 
 
 @pytest.fixture(autouse=True)
-def plain_loops(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    made = []
-
-    def new_loop() -> PlainLoop:
-        made.append(True)
-        return PlainLoop()
-
-    monkeypatch.setattr(support, "new_loop", new_loop)
-    yield
-    assert made, "the test ran with another loop"
+def plain_loops() -> Iterator[None]:
+    with patch("support.new_loop", side_effect=PlainLoop) as new_loop:
+        yield
+    assert new_loop.called, "the test ran with another loop"

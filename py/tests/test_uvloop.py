@@ -6,9 +6,9 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from unittest.mock import patch
 
 import pytest
-import support
 import uvloop
 from test_asyncio import (
     test_a_broadcast_event_has_the_returned_label,
@@ -37,13 +37,7 @@ pytestmark = pytest.mark.skipif(
 
 
 @pytest.fixture(autouse=True)
-def loops_of_uvloop(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    made = []
-
-    def new_loop() -> uvloop.Loop:
-        made.append(uvloop.new_event_loop())
-        return made[-1]
-
-    monkeypatch.setattr(support, "new_loop", new_loop)
-    yield
-    assert made, "the test ran without uvloop"
+def loops_of_uvloop() -> Iterator[None]:
+    with patch("support.new_loop", side_effect=uvloop.new_event_loop) as new_loop:
+        yield
+    assert new_loop.called, "the test ran without uvloop"

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 
@@ -131,17 +131,22 @@ def problems(modules: Mapping[Name, str]) -> list[str]:
     ]
 
 
-def main() -> int:
+def report(verdicts: Sequence[list[str]]) -> int:
     """Print each problem, then the counts."""
-    modules = read(SOURCE)
-    module, line = CONTROL
-    is_noticed = problems({**modules, module: line + modules[module]})
-    verdicts = (problems(modules), [] if is_noticed else [f"the check misses `{line.strip()}`"])
     for problem in (problem for verdict in verdicts for problem in verdict):
         print(problem)
     failed = sum(1 for verdict in verdicts if verdict)
     print(f"{len(verdicts) - failed} passed, {failed} failed")
     return 1 if failed else 0
+
+
+def main() -> int:
+    """Check the sources and the control."""
+    modules = read(SOURCE)
+    module, line = CONTROL
+    is_noticed = problems({**modules, module: line + modules[module]})
+    verdicts = (problems(modules), [] if is_noticed else [f"the check misses `{line.strip()}`"])
+    return report(verdicts)
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from functools import cache
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from checks.imports import MOST_FILES, Crate, Name, code_of, cycles, read  # by the path above
+from checks.imports import MOST_FILES, Crate, Name, code_of, cycles, read, report
 
 SOURCE = Path(__file__).resolve().parents[2] / "proto" / "src"
 _FEATURES = ("membership", "messaging", "coordination", "maps", "engine")
@@ -147,18 +147,14 @@ def problems(modules: Mapping[Name, str], around: Name | None = None) -> Iterato
 
 
 def main() -> int:
-    """Print each problem, then the counts."""
+    """Check the sources and the controls."""
     modules = read(SOURCE)
     verdicts = [list(problems(modules))]
     for path, text in CONTROLS.items():
         module = tuple(path.split("/"))
         changed = problems({**modules, module: text + modules[module]}, module)
         verdicts.append([] if set(changed) - set(verdicts[0]) else [f"the check misses {text!r}"])
-    for problem in (problem for verdict in verdicts for problem in verdict):
-        print(problem)
-    failed = sum(1 for verdict in verdicts if verdict)
-    print(f"{len(verdicts) - failed} passed, {failed} failed")
-    return 1 if failed else 0
+    return report(verdicts)
 
 
 if __name__ == "__main__":

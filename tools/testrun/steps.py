@@ -4,8 +4,8 @@ Four lanes run side by side, so that tests which wait overlap with the compilers
 disturb each other share a lane: those that lock cargo's folder for debug builds, and those that use
 the default ports.
 
-The steps of `make nightly` and `make release-check` are grouped into parts. These have
-lanes too, and each should take at most 25 minutes alone on two cores.
+The steps of `make nightly` and `make release-check` are grouped into parts. These have lanes too,
+and each should take at most 25 minutes alone on two cores.
 """
 
 from __future__ import annotations
@@ -45,6 +45,7 @@ _GO = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "go/*", "examples/go/*", "testing/la
 _JAVA = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "java/*", "examples/java/*", "testing/lab/*.java")
 _EXAMPLES = (*_C, *_PYTHON, *_NODE, *_GO, *_JAVA, "examples/*", "testing/lab/*")
 _PACKAGES = (*_EXAMPLES, "tools/packaging/*", "distribution.ini", "deny.toml")
+_GATE = (*_RUNTIME, "testing/bench/*")
 _TOOLS = ("tools/*", "examples/*", ".github/*", "distribution.ini", "sim/src/command/*")
 _PAGES = ("README.md", "docs/*", "*.md")
 _PAGE = "core/src/admin/page"
@@ -61,8 +62,9 @@ _GO_NEEDS = (go_since(23), _GCC)  # cgo and the race detector need a C compiler
 _JAVA_NEEDS = (java(), tool("mvn"))  # Maven fetches JUnit and the formatter
 _INSTALL_NEEDS = (_GXX, tool("cmake"), tool("pkg-config"))
 
+_TEST = "cargo test --locked --no-fail-fast"
 # All steps name the same packages and features, so cargo compiles the engine once.
-_CARGO_TEST = f"cargo test --locked --no-fail-fast {bindings.TESTED}"
+_CARGO_TEST = f"{_TEST} {bindings.TESTED}"
 # The unit tests of proto/ contain the engine, and take longer to optimise than to run.
 _UNIT_TESTS = "--lib --exclude seafoam-proto"
 _PROTO_TESTS = "cargo test --locked --profile quick -p seafoam-proto --features ring --lib"
@@ -396,8 +398,10 @@ _WITH_KUBERNETES = ("servers of kubernetes", *_BINDINGS)
 _ON_KUBERNETES = "--lease 1 --deciders kubernetes"
 _RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1")
 # The scenarios of the part `seeds`. The parts `simulator` and `map-histories` run the others.
-SCENARIOS = ("swarm", "programs", "leaders", "workers", "claims", "members")
-SCENARIOS += ("deployments", "arbiter", "tasks", "jobs", "messages")
+SCENARIOS = (
+    *("swarm", "programs", "leaders", "workers", "claims", "members"),
+    *("deployments", "arbiter", "tasks", "jobs", "messages"),
+)
 _PLATFORMS = (
     *("linux-x64", "linux-arm64", "linux-x64-musl", "linux-arm64-musl"),
     *("macos-arm64", "macos-x64", "windows-x64"),
@@ -446,10 +450,6 @@ def _with_stores(
 ) -> Step:
     covers = (*_COMMAND, "examples/deploy/*")
     return Step(name, "network", command, reads, covers, after)
-
-
-def _long(name: str, words: str, *covers: str) -> Step:
-    return Step(name, "unit", f"cargo test --locked --no-fail-fast {words}", cargo, covers)
 
 
 def _ignored(name: str, choice: str) -> Step:
@@ -556,14 +556,12 @@ _NIGHTLY = (
     ),
     *_part(
         "gate",
-        replace(
-            _long("allocations", _BENCHMARKS, *_RUNTIME, "testing/bench/*"), env=bindings.LINTING
-        ),
+        Step("allocations", "unit", f"{_TEST} {_BENCHMARKS}", cargo, _GATE, env=bindings.LINTING),
         replace(
             _check("clippy for the benchmarks", f"clippy.py 'cargo build {_BENCHMARKS}'", *_RUST),
             env=bindings.LINTING,
         ),
-        _target("instruction counts", "gate", (*_RUNTIME, "testing/bench/*"), _VALGRIND),
+        _target("instruction counts", "gate", _GATE, _VALGRIND),
     ),
     *_part(
         "python",
@@ -709,7 +707,7 @@ _RULES = (
 _MODELS = (
     *_part(
         "models",
-        _long("models", "-p seafoam-model -- --include-ignored", *_RULES),
+        Step("models", "unit", f"{_TEST} -p seafoam-model -- --include-ignored", cargo, _RULES),
         _target("all states of the models", "model", _RULES),
     ),
     *_part(
