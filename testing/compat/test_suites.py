@@ -34,7 +34,7 @@ def test_rust(release: Release, workspace: Path) -> None:
     shutil.rmtree(workspace / "sim")
     (workspace / "sim").symlink_to(TREE / "sim")
     packages = {"core": "seafoam", "proto": "seafoam-proto", "cli": "seafoam-cli"}
-    # Both calls of cargo name the same packages, so the engine is compiled once.
+    # With the same packages, cargo compiles the engine once.
     chosen, skipped = ["--quiet", f"--target-dir={TARGET}", "-p", "seafoam-examples"], []
     for folder, package in packages.items():
         skipped += [f"--skip={name}" for name in release.skipped(f"{folder}/")]
@@ -53,8 +53,10 @@ def test_engine(release: Release, workspace: Path) -> None:
     packages = [word for name in ("sim", "fuzz", "model") for word in ("-p", f"seafoam-{name}")]
     skipped = [
         *release.skipped("sim/"),
-        # This takes a minute, and `make test` explores the same states.
+        # These take minutes, and the part `models` explores the same states.
         "nothing_goes_wrong_while_the_rules_hold",
+        "failovers_resets",
+        "two_writes",
     ]
     command = ["cargo", "test", "--quiet", "--no-fail-fast", *packages, "--"]
     environment = {

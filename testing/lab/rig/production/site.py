@@ -223,7 +223,7 @@ class Site:
     def linger(self) -> None:
         """Let a fault last: mostly for about the lease, sometimes for much longer."""
         seconds = self.leases(0, self.random.choice([2, 2, 2, 6]))
-        # A longer pause of the database would itself make the application's operations too slow.
+        # A longer pause of the database would itself harm the application.
         time.sleep(min(seconds, SLOW_OPERATION_S - 5))
 
     def await_progress(self, within_s: float | None = None) -> None:
