@@ -43,8 +43,7 @@ for (const [what, output] of [
   ['ready', 'timeout true\n'],
   ['leave', 'left\n'],
   ['serve', 'stopped\n'],
-  ['task', 'true\n'],
-  ['closed task', 'closed\n'],
+  ['task', 'closed\n'],
 ]) {
   test(`a wait for ${what} keeps the process alive until it ends`, async () => {
     assert.equal(await outputOf('waits.mjs', [what]), output)

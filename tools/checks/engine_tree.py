@@ -15,6 +15,9 @@ import subprocess
 import sys
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from checks.imports import report
+
 TREE = Path(__file__).resolve().parents[2]
 ENGINE = "seafoam-proto"
 PACKAGE = "seafoam"
@@ -84,11 +87,7 @@ def main() -> int:
         apart(of_engine, of_bindings),
         signal_driver(features(tree("seafoam-cli", "{p}|{f}"))),
     )
-    for problem in (problem for verdict in verdicts for problem in verdict):
-        print(problem)
-    failed = sum(1 for verdict in verdicts if verdict)
-    print(f"{len(verdicts) - failed} passed, {failed} failed")
-    return 1 if failed else 0
+    return report(verdicts)
 
 
 if __name__ == "__main__":

@@ -408,19 +408,18 @@ _PLATFORMS = (
 )
 
 
+_LAST = f"compat-{_RELEASES[-1]}"
 # The other parts share the lane "languages".
 _LANES = {
-    **dict.fromkeys(("simulator", "seeds", "coverage", "rust", "gate", "map-histories"), COMPUTING),
-    **dict.fromkeys(("models", "arbiter-model"), COMPUTING),
-    **dict.fromkeys(("default-rig", "map-recipes", "deployment", "lab", "soak"), "faults"),
-    **dict.fromkeys((f"compat-{_RELEASES[-1]}", f"compat-{_RELEASES[-1]}-rust"), "faults"),
+    COMPUTING: "simulator seeds coverage rust gate map-histories models arbiter-model",
+    "faults": f"default-rig map-recipes deployment lab soak {_LAST} {_LAST}-rust",
     # Neighbours starve a store with short leases, and a program under valgrind.
-    **dict.fromkeys(("valgrind", "arbiter", "rig", "map-rig"), QUIET),
+    QUIET: "valgrind arbiter rig map-rig",
 }
 
 
 def _part(name: str, *steps: Step) -> list[Step]:
-    lane = _LANES.get(name, "languages")
+    lane = next((lane for lane, parts in _LANES.items() if name in parts.split()), "languages")
     timeout_s = (180 if lane == COMPUTING else 60) * MINUTE
     return [replace(step, part=name, lane=lane, timeout_s=timeout_s) for step in steps]
 

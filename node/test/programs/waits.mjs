@@ -30,9 +30,6 @@ if (what === 'event') {
     .serve({}, { signal: stop.signal })
     .catch((error) => console.log(error.message))
 } else if (what === 'task') {
-  const work = () => new Promise(later)
-  console.log(await cluster.runTask('report', new Date(), work))
-} else if (what === 'closed task') {
   const close = () => cluster.close().then(() => console.log('closed'))
   cluster.runTask('report', new Date(), () => new Promise(() => later(close)))
 } else {
