@@ -29,3 +29,6 @@ endif
 # copy, because running programs can have the old file mapped.
 copy_library = mkdir -p $(2) && ln -sf $(LIBRARY) $(2)/$(SONAME) && \
   { cmp -s $(1)/$(LIBRARY) $(2)/$(LIBRARY) || { cp $(1)/$(LIBRARY) $(2)/new.$$$$ && mv $(2)/new.$$$$ $(2)/$(LIBRARY); }; }
+
+MEMCHECK := valgrind --quiet --fair-sched=try --leak-check=full --show-leak-kinds=definite,indirect \
+  --errors-for-leak-kinds=definite,indirect --error-exitcode=99 --child-silent-after-fork=yes

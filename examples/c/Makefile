@@ -33,9 +33,7 @@ loops: $(OUT)/async $(OUT)/epoll $(if $(UV),$(OUT)/libuv)
 $(OUT)/libuv: LINK += $(UV)
 
 valgrind: $(OUT)/three_nodes
-	@valgrind --quiet --leak-check=full --show-leak-kinds=definite,indirect \
-  --errors-for-leak-kinds=definite,indirect \
-	  --error-exitcode=99 $(OUT)/three_nodes
+	@$(MEMCHECK) $(OUT)/three_nodes
 
 library:
 	@$(build_library)

@@ -29,9 +29,6 @@ endif
 PARITY := $(OUT)/parity.cpp
 HEADERS := $(wildcard $(TOP)/include/*.h $(TOP)/include/*.hpp $(TOP)/include/seafoam/*.hpp *.hpp) \
   $(C_TESTS)/scenario.h
-MEMCHECK := valgrind --quiet --fair-sched=try --leak-check=full --show-leak-kinds=definite,indirect \
-  --errors-for-leak-kinds=definite,indirect \
-  --error-exitcode=99 --child-silent-after-fork=yes
 
 .PHONY: check valgrind sanitize library door clean
 

@@ -20,15 +20,12 @@ SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-fra
 HEADERS := $(wildcard *.h ../abi/*.h) $(TOP)/include/seafoam.h
 LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam -lpthread
 
-PROGRAMS := layout words misuse threads cluster starting events flat callbacks calls caches maps groups leadership log fork lifecycle scenarios
+PROGRAMS := layout words misuse threads cluster keys starting events flat callbacks calls caches maps groups leadership log fork lifecycle scenarios
 ifeq ($(SLOW_TESTS),1)
 PROGRAMS += streams torture
 else
 export SLOW := streams torture
 endif
-MEMCHECK := valgrind --quiet --fair-sched=try --leak-check=full --show-leak-kinds=definite,indirect \
-  --errors-for-leak-kinds=definite,indirect \
-  --error-exitcode=99 --child-silent-after-fork=yes
 
 .PHONY: check valgrind sanitize abi bench programs library door clean
 

@@ -38,6 +38,8 @@ fi
 reports=$(mktemp -d)
 trap 'rm -rf "$reports"' EXIT
 run() {
+  # Memcheck can take the tags of ring's AES-GCM for uninitialised, as in openssl/openssl#19719.
+  [[ $1 != keys ]] || export VALGRIND_OPTS=--undef-value-errors=no
   # Word splitting of RUNNER is wanted: it is a command with arguments.
   # shellcheck disable=SC2086
   timeout --kill-after=5 "${TEST_SECONDS:-120}" ${RUNNER:-} "$out/$1" >"$reports/${1##*/}"
