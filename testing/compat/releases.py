@@ -571,15 +571,7 @@ RELEASES = (
     Release(
         "0.3.0",
         "e82fdf1eba7520139625a8eec86bbf8e63a1558c",
-        corrected={
-            **_OLD_RULES,
-            "sim/tests/world/locks.rs::a_long_recovery_does_not_prolong_a_timeout": (
-                "`try_lock` failed after a restart of the store, unlike in 0.2.0"
-            ),
-            "sim/tests/world/locks.rs::waiters_fail_in_time_if_the_store_does_not_respond": (
-                "`lock` without a timeout failed in an outage, against its description"
-            ),
-        },
+        corrected=_OLD_RULES,
         adapted={
             # Two tests need the default log level, which an earlier file has changed.
             "py/tests/test_log.py": (
