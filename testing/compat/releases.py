@@ -171,9 +171,7 @@ _LOST_VOTER = {
     )
 }
 _SPLIT = "nodes whose seed is a load balancer stayed in separate clusters"
-_PAUSED = "a member that was paused regularly detected no death"
 _OLD_RULES = {
-    "proto/tests/engine/rules.rs::a_node_declares_nobody_dead_right_after_a_process_pause": _PAUSED,
     "proto/tests/engine/rules.rs::a_seed_that_advertises_another_address_is_contacted_only_once": (
         _SPLIT
     ),
@@ -293,7 +291,6 @@ RELEASES = (
             "core/tests/engine/hostile.rs::broadcasts_are_delivered_once_and_their_queue_is_bounded": (  # noqa: E501
                 "the broadcasts of another member made those of this node fail with `busy`"
             ),
-            "core/tests/engine/rules.rs::a_node_that_was_held_up_judges_nobody_until_it_has_listened": _PAUSED,  # noqa: E501
             "core/tests/engine/rules.rs::a_name_is_given_up_to_a_rival_that_speaks_and_to_no_other": (  # noqa: E501
                 "a newcomer took the name of a running node"
             ),
@@ -586,6 +583,8 @@ RELEASES = (
                 r're.fullmatch(r"ran(\n.*the claim table is .* full.*)?", claim("0.3"))',
             ),
             "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"'),
+            # `lock` failed after 30 s, although its docstring promised to wait through an outage.
+            "sim/tests/world/locks.rs": ("(None, 30), ", ""),
             # Replicas that started together lost messages without `lagged`. Today's rig checks that
             # each such report follows a loss.
             "cli/tests/rig/production/message_checks.py": (

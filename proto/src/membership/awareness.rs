@@ -16,6 +16,11 @@ impl Awareness {
         self.score = (self.score + 1).min(WORST);
     }
 
+    /// Raises the score to 1. If pauses added up, a process that is paused regularly would detect no death.
+    pub(super) fn note_pause(&mut self) {
+        self.score = self.score.max(1);
+    }
+
     /// Lowers the score after an answered probe.
     pub(super) fn better(&mut self) {
         self.score = self.score.saturating_sub(1);

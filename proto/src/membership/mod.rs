@@ -194,6 +194,7 @@ impl Membership {
         }
         self.join_wave.note_timers(now, self.ctx.timers.next());
         if let Some(pause) = self.ctx.detect_pause(now) {
+            self.awareness.note_pause();
             self.links.restart();
             self.extend_own_probes(layers, now, pause);
         }

@@ -15,7 +15,7 @@ fn a_node_declares_nobody_dead_right_after_a_process_pause() {
     let mut bench = Bench::with_peer();
     bench.jump(seconds(30)); // 30 s late: this process was stopped
     bench.drain();
-    assert_eq!(bench.stats().stalls, 1);
+    assert_eq!((bench.stats().stalls, bench.stats().health), (1, 1));
     assert_eq!(bench.nodes["peer"], NodeStatus::Alive);
 }
 

@@ -114,13 +114,12 @@ fn a_recovery_ends_while_no_node_runs() {
 }
 
 #[test]
-fn a_long_recovery_prolongs_only_the_default_timeout() {
+fn a_long_recovery_does_not_prolong_a_timeout() {
     let world = &mut running(store().leader_lease_millis(60_000), 1);
     world.store().restart();
     let began = world.now;
-    Call::lock(world, 0, NAME, leased().timeout(seconds(6))).acquire(world).unwrap_err();
-    assert_eq!(world.now.since(began).as_secs(), 6);
-    assert!(is_free(world, 0));
+    Call::lock(world, 0, NAME, leased()).acquire(world).unwrap_err();
+    assert_eq!(world.now.since(began).as_secs(), 5);
 }
 
 #[test]

@@ -99,7 +99,7 @@ impl Search {
             is_endless: wait >= Some(limits::WAIT),
             // Otherwise the first `try_lock` after each restart of the database would fail with the defaults.
             recovery_allowance: match wait {
-                None if timeout == limits::LOCK_TIMEOUT => limits::WAIT,
+                None if timeout == limits::LOCK_TIMEOUT => PATIENCE,
                 Some(_) | None => Duration::ZERO,
             },
             // A wait of zero means one attempt.
