@@ -43,6 +43,8 @@ EXCEPTIONS = {
     # Keys are divided among the members of a group.
     "coordination/work": "messaging/groups/shared_work",
     "coordination/layer": "messaging/groups",
+    # A group carries the packets of maps.
+    "maps/layer": "messaging",
     # Both need the same majority.
     "coordination/claims": "coordination/election/rules",
     # The files that the driver stores.

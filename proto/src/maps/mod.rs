@@ -1,6 +1,6 @@
 //! Shared maps. `docs/internals/maps.md` describes the protocol.
 //!
-//! Inputs only change state. [`Maps::advance_all`] then sends what follows from all of them together.
+//! Inputs only change state. [`Maps::advance`] then sends what follows from all of them together.
 
 mod arguments;
 mod backups;
@@ -9,6 +9,7 @@ mod change;
 mod executor;
 mod feed;
 mod io;
+mod layer;
 mod map;
 mod packet;
 mod peers;
@@ -27,7 +28,6 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::fill::{Fill, FilledTable};
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::context::Context;
-use crate::coordination::tasks::registers::Response;
 use crate::hash;
 use crate::ids::GroupId;
 use crate::limits::map::MAPS;
@@ -36,15 +36,15 @@ use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::timers::Timer;
 use io::{Io, Outputs};
-use map::OpenMap;
+use map::{MapDecider, OpenMap};
 use packet::Packet;
 
 pub(crate) use arguments::check_options;
 pub use arguments::{MapCall, is_valid_map_key};
 pub use change::MapOperation;
-pub(crate) use io::RegisterAccess;
 pub use io::{MapId, MapReply};
-pub(crate) use map::{LeaveStage, MapDecider, has_left};
+pub(crate) use layer::check_decider;
+pub(crate) use map::{LeaveStage, has_left};
 pub use reads::{ListedCopies, MapPage};
 
 /// The group that carries the packets of all maps.
@@ -192,7 +192,7 @@ impl Maps {
     }
 
     /// Call this after any change of a member, with the short ids of those in the group.
-    pub(crate) fn set_members(&mut self, ctx: &mut Context, now: Time, mut members: Vec<u32>) {
+    fn set_members(&mut self, ctx: &mut Context, now: Time, mut members: Vec<u32>) {
         members.compact_sort();
         let met: Vec<_> =
             members.iter().copied().filter(|id| self.members.binary_search(id).is_err()).collect();
@@ -200,7 +200,7 @@ impl Maps {
         self.with_each(ctx, now, |map, io| map.review_members(io, &met));
     }
 
-    pub(crate) fn receive_packet(&mut self, ctx: &mut Context, now: Time, from: u32, bytes: &[u8]) {
+    fn receive_packet(&mut self, ctx: &mut Context, now: Time, from: u32, bytes: &[u8]) {
         let handled = Packet::decode(bytes).and_then(|(id, packet)| {
             self.with_map(ctx, now, MapId(id), |map, io| map.route_packet(io, from, packet))
                 .unwrap_or(Ok(()))
@@ -208,28 +208,11 @@ impl Maps {
         ctx.stats.dropped_malformed += u64::from(handled.is_err());
     }
 
-    pub(crate) fn receive_response(
-        &mut self,
-        ctx: &mut Context,
-        now: Time,
-        id: MapId,
-        response: Response,
-    ) {
-        self.with_map(ctx, now, id, |map, io| map.on_register_response(io, response));
-    }
-
-    /// Takes the result of [`RegisterAccess::Explain`].
-    pub(crate) fn set_trouble(&mut self, id: MapId, trouble: String) {
-        if let Some(map) = self.open.get_mut(&id) {
-            map.register.trouble = Some(trouble);
-        }
-    }
-
     pub(crate) fn on_refused_probe(&mut self, ctx: &mut Context, now: Time, token: u64) {
         self.with_each(ctx, now, |map, _| map.succession.note_refusal(token));
     }
 
-    pub(crate) fn advance_all(&mut self, ctx: &mut Context, now: Time, decider: MapDecider) {
+    fn advance_all(&mut self, ctx: &mut Context, now: Time, decider: MapDecider) {
         if self.out.wake_at <= now {
             self.out.wake_at = Time::NEVER;
             self.with_each(ctx, now, |_, _| ());

@@ -1,16 +1,13 @@
-//! The calls of the engine that concern shared maps, and their connection to groups and registers.
+//! The calls of the engine that concern shared maps.
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::Result;
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
-use crate::coordination::lead::Decider;
 use crate::engine::Engine;
-use crate::ids::{GroupId, PeerRef};
+use crate::ids::GroupId;
 use crate::maps::{
-    GROUP, LeaveStage, ListedCopies, MapCall, MapDecider, MapId, MapPage, MapReply, Maps,
-    RegisterAccess, check_options, has_left,
+    GROUP, LeaveStage, ListedCopies, MapCall, MapId, MapPage, MapReply, Maps, check_decider,
+    check_options, has_left,
 };
-use crate::messaging::groups::map_frames;
-use crate::messaging::transport::Extension;
 use crate::time::Time;
 
 impl Engine {
@@ -23,14 +20,7 @@ impl Engine {
         machine: u64,
     ) -> Result<MapId> {
         check_options(name, &options)?;
-        let settings = &self.membership.ctx.settings;
-        let has_voters = !settings.lighthouses.is_empty() && !settings.fallback;
-        if !has_voters && self.coordination.arbiter.is_none() && !self.has_machine_lock() {
-            let why =
-                if settings.fallback { "fallback is set".into() } else { self.lacks_lighthouses() };
-            let text = format!("nobody can decide who has the map {name:?}: {why}");
-            return Err(Error::new(ErrorCode::NotValid, text));
-        }
+        check_decider(&self.membership.ctx, &self.coordination, name)?;
         if self.membership.has_left() {
             return Err(has_left());
         }
@@ -101,54 +91,9 @@ impl Engine {
 
     /// Lets the maps act. Call this after any inputs, and only then take the outputs.
     pub(crate) fn advance_maps(&mut self, now: Time) {
-        let Some(mut maps) = self.maps.take() else { return };
-        maps.local.follows_outage =
-            self.coordination.arbiter.as_ref().is_some_and(|it| it.follows_outage());
-        if std::mem::take(&mut map_frames::inbox(&mut self.messaging.groups).has_member_change) {
-            let members = self
-                .messaging
-                .other_members(maps.group)
-                .filter_map(|id| self.membership.ctx.members.get(id));
-            let members = members.map(|member| member.short_id).collect();
-            maps.set_members(&mut self.membership.ctx, now, members);
+        if let Self { membership, messaging, coordination, maps: Some(maps), .. } = self {
+            maps.advance(&mut membership.ctx, &mut messaging.groups, coordination, now);
         }
-        while let Some((from, frame)) =
-            map_frames::inbox(&mut self.messaging.groups).frames.pop_front()
-        {
-            if let Some(Extension::Map(packet)) = Extension::decode(&frame) {
-                maps.receive_packet(&mut self.membership.ctx, now, from, packet);
-            }
-        }
-        let decider = match &self.coordination.machine {
-            None => MapDecider::ArbiterOrVoters,
-            Some(machine) if machine.reported().is_none() => MapDecider::MembersWithoutLeader,
-            Some(machine) if machine.misses_process(&self.membership.ctx) => {
-                MapDecider::SomeMembers
-            }
-            Some(_) => MapDecider::Members,
-        };
-        loop {
-            while let Some((map, response)) = self.coordination.tasks.poll_map_response() {
-                maps.receive_response(&mut self.membership.ctx, now, MapId(map), response);
-            }
-            maps.advance_all(&mut self.membership.ctx, now, decider);
-            let Some((map, key, access)) = maps.out.accesses.pop_front() else { break };
-            self.with_tasks(now, |tasks, io| match access {
-                RegisterAccess::Submit { request, has_written } => {
-                    tasks.submit_for_map(io, map.0, key, request, has_written);
-                }
-                RegisterAccess::Explain => {
-                    maps.set_trouble(map, io.registers.explain(io.ctx, now, key));
-                }
-            });
-        }
-        while let Some((to, packet)) = maps.out.packets.pop_front() {
-            if let Some(member) = self.membership.ctx.members.by_short_id(to) {
-                let peer = PeerRef { group: maps.group, member };
-                self.with_groups(now, |groups, env| map_frames::send(groups, env, peer, &packet));
-            }
-        }
-        self.maps = Some(maps);
     }
 
     /// Returns whether a leave should still wait for the maps.

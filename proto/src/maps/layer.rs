@@ -1,0 +1,82 @@
+//! Attaches the maps to the layers below: a group carries their packets, and coordination has their registers.
+
+use super::io::RegisterAccess;
+use super::map::MapDecider;
+use super::{MapId, Maps};
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::context::Context;
+use crate::coordination::Coordination;
+use crate::coordination::lead::Decider;
+use crate::ids::PeerRef;
+use crate::messaging::groups::{Env, Group, Groups, map_frames};
+use crate::messaging::transport::Extension;
+use crate::time::Time;
+
+/// Fails unless voters, an arbiter or the lock of this machine can decide who has a map.
+pub(crate) fn check_decider(ctx: &Context, coordination: &Coordination, name: &str) -> Result<()> {
+    let has_voters = !ctx.settings.lighthouses.is_empty() && !ctx.settings.fallback;
+    if has_voters || coordination.arbiter.is_some() || coordination.has_machine_lock() {
+        return Ok(());
+    }
+    let why = match ctx.settings.fallback {
+        true => "fallback is set".into(),
+        false => coordination.lacks_lighthouses(ctx),
+    };
+    let text = format!("nobody can decide who has the map {name:?}: {why}");
+    Err(Error::new(ErrorCode::NotValid, text))
+}
+
+impl Maps {
+    /// Takes the inputs that the lower layers have collected, lets the maps act, and passes their outputs down.
+    pub(crate) fn advance(
+        &mut self,
+        ctx: &mut Context,
+        groups: &mut Groups,
+        coordination: &mut Coordination,
+        now: Time,
+    ) {
+        self.local.follows_outage =
+            coordination.arbiter.as_ref().is_some_and(|arbiter| arbiter.follows_outage());
+        if std::mem::take(&mut map_frames::inbox(groups).has_member_change) {
+            let ids = groups.get(self.group).into_iter().flat_map(Group::members);
+            let members = ids.filter_map(|id| Some(ctx.members.get(id)?.short_id)).collect();
+            self.set_members(ctx, now, members);
+        }
+        while let Some((from, frame)) = map_frames::inbox(groups).frames.pop_front() {
+            if let Some(Extension::Map(packet)) = Extension::decode(&frame) {
+                self.receive_packet(ctx, now, from, packet);
+            }
+        }
+        let decider = match &coordination.machine {
+            None => MapDecider::ArbiterOrVoters,
+            Some(machine) if machine.reported().is_none() => MapDecider::MembersWithoutLeader,
+            Some(machine) if machine.misses_process(ctx) => MapDecider::SomeMembers,
+            Some(_) => MapDecider::Members,
+        };
+        loop {
+            while let Some((id, response)) = coordination.tasks.poll_map_response() {
+                self.with_map(ctx, now, MapId(id), |map, io| {
+                    map.on_register_response(io, response)
+                });
+            }
+            self.advance_all(ctx, now, decider);
+            let Some((id, key, access)) = self.out.accesses.pop_front() else { break };
+            coordination.with_tasks(ctx, now, |tasks, io| match access {
+                RegisterAccess::Submit { request, has_written } => {
+                    tasks.submit_for_map(io, id.0, key, request, has_written);
+                }
+                RegisterAccess::Explain => {
+                    if let Some(map) = self.open.get_mut(&id) {
+                        map.register.trouble = Some(io.registers.explain(io.ctx, now, key));
+                    }
+                }
+            });
+        }
+        while let Some((to, packet)) = self.out.packets.pop_front() {
+            if let Some(member) = ctx.members.by_short_id(to) {
+                let env = Env { ctx, now, work: &mut coordination.work };
+                map_frames::send(groups, env, PeerRef { group: self.group, member }, &packet);
+            }
+        }
+    }
+}
