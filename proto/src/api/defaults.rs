@@ -74,15 +74,15 @@ impl Policy {
 }
 
 /// One difference from the defaults of version 0.2.
-struct Change {
+struct DefaultsChange {
     /// Whether it concerns a node with these settings.
     applies: fn(&AllSettings) -> bool,
-    effect: Effect,
+    effect: DefaultsEffect,
     text: &'static str,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Effect {
+enum DefaultsEffect {
     /// The key has another default.
     Default { key: &'static str, value: &'static str },
     /// The text is an error at the start, instead of a warning.
@@ -91,26 +91,26 @@ enum Effect {
     Behaviour,
 }
 
-const fn behaviour(applies: fn(&AllSettings) -> bool, text: &'static str) -> Change {
-    Change { applies, effect: Effect::Behaviour, text }
+const fn behaviour(applies: fn(&AllSettings) -> bool, text: &'static str) -> DefaultsChange {
+    DefaultsChange { applies, effect: DefaultsEffect::Behaviour, text }
 }
 
-const CHANGES: &[Change] = &[
-    Change {
+const CHANGES: &[DefaultsChange] = &[
+    DefaultsChange {
         applies: |settings| has_keys(settings),
-        effect: Effect::Default { key: "admin_requires_key", value: "true" },
+        effect: DefaultsEffect::Default { key: "admin_requires_key", value: "true" },
         text: "only users who can read a key control the node through an endpoint on loopback",
     },
-    Change {
+    DefaultsChange {
         // A sole voter whose entry does not work from inside, as behind NAT, would never vote.
         applies: |settings| settings.is_given("name") && !is_sole_voter(settings),
-        effect: Effect::Default { key: "wait_for_name", value: "true" },
+        effect: DefaultsEffect::Default { key: "wait_for_name", value: "true" },
         text: "a new process waits for its predecessor instead of closing with `conflict`",
     },
-    Change {
+    DefaultsChange {
         // Only seeds reunite the sides of a partition that have forgotten each other.
         applies: |settings| settings.arbiter.is_none() && has_seeds(settings),
-        effect: Effect::Default { key: "forget_dead_after_seconds", value: "86400" },
+        effect: DefaultsEffect::Default { key: "forget_dead_after_seconds", value: "86400" },
         text: "dead members are removed after a day",
     },
     behaviour(
@@ -125,19 +125,19 @@ const CHANGES: &[Change] = &[
         has_arbiter_or_seeds,
         "`send` and requests in groups fail with `timeout` after 10 s behind a broken link",
     ),
-    Change {
+    DefaultsChange {
         applies: AllSettings::has_empty_arbiter,
-        effect: Effect::Rejection,
+        effect: DefaultsEffect::Rejection,
         text: "arbiter (SEAFOAM_ARBITER) is set but empty, so this node has no arbiter, and each \
                replica may lead by itself: set it to the store, or to none if that is intended",
     },
-    Change {
+    DefaultsChange {
         applies: |settings| {
             let is_announced = settings.multicast_enabled && !settings.listen_ip.is_loopback();
             let is_open = settings.insecure && !has_keys(settings);
             is_announced && is_open && !settings.is_given("cluster_name")
         },
-        effect: Effect::Rejection,
+        effect: DefaultsEffect::Rejection,
         text: "cluster_name is not set and there is no key, so multicast merges unrelated \
                applications on this network: choose a name for a new cluster, or set \
                cluster_name = \"seafoam\" to stay in a running one",
@@ -249,34 +249,34 @@ fn is_sole_voter(settings: &AllSettings) -> bool {
     matches!(&*voters, [voter] if settings.name.as_deref() == Some(&*voter.name))
 }
 
-fn applicable(settings: &AllSettings) -> impl Iterator<Item = &'static Change> {
+fn applicable(settings: &AllSettings) -> impl Iterator<Item = &'static DefaultsChange> {
     CHANGES.iter().filter(|change| (change.applies)(settings))
 }
 
 /// Returns the new default of a key, if it has one with these settings.
 pub(super) fn default_of(settings: &AllSettings, name: &str) -> Option<&'static str> {
     CHANGES.iter().find_map(|change| match change.effect {
-        Effect::Default { key, value } => {
+        DefaultsEffect::Default { key, value } => {
             (key == name && (change.applies)(settings)).then_some(value)
         }
-        Effect::Rejection | Effect::Behaviour => None,
+        DefaultsEffect::Rejection | DefaultsEffect::Behaviour => None,
     })
 }
 
 /// Returns the reasons for which the new defaults reject these settings.
 pub fn objections(settings: &AllSettings) -> impl Iterator<Item = &'static str> {
     applicable(settings)
-        .filter(|change| change.effect == Effect::Rejection)
+        .filter(|change| change.effect == DefaultsEffect::Rejection)
         .map(|change| change.text)
 }
 
 /// Describes what the new defaults would change for a node that does not have them.
 pub fn pending_changes(settings: &AllSettings) -> impl Iterator<Item = String> {
     let pending = applicable(settings).filter(|_| !settings.has_defaults_0_3());
-    pending.filter_map(|Change { effect, text, .. }| match effect {
-        Effect::Default { key, .. } if settings.is_given(key) => None,
-        Effect::Default { key, value } => Some(format!("{key} = {value}: {text}")),
-        Effect::Rejection => Some(format!("the node does not start: {text}")),
-        Effect::Behaviour => Some((*text).to_owned()),
+    pending.filter_map(|DefaultsChange { effect, text, .. }| match effect {
+        DefaultsEffect::Default { key, .. } if settings.is_given(key) => None,
+        DefaultsEffect::Default { key, value } => Some(format!("{key} = {value}: {text}")),
+        DefaultsEffect::Rejection => Some(format!("the node does not start: {text}")),
+        DefaultsEffect::Behaviour => Some((*text).to_owned()),
     })
 }

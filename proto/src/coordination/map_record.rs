@@ -140,7 +140,7 @@ impl StoredMap {
 
 /// What a member wants from the register. Everything but a read also renews the lease if that member is the primary.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Intent {
+pub(crate) enum MapIntent {
     Read,
     Renew,
     /// Lists these copies instead, the first of which is the member itself. None releases the map.
@@ -156,7 +156,7 @@ pub(crate) struct MapRequest {
     pub(crate) name: Arc<str>,
     /// The record on which a change is conditional.
     pub(crate) known: MapRecord,
-    pub(crate) intent: Intent,
+    pub(crate) intent: MapIntent,
     pub(crate) lease: Duration,
     /// The last version in the member's log.
     pub(crate) last_version: u64,
@@ -195,23 +195,26 @@ impl MapRequest {
         let may_change = record.serial == self.known.serial
             && (found.recovery.is_zero() || self.ignores_recovery);
         match &self.intent {
-            Intent::Change(copies) if may_change => {
+            MapIntent::Change(copies) if may_change => {
                 let primary = record.primary();
                 (record.serial, record.copies) = (token, copies.clone());
                 if record.primary() != primary {
                     record.epoch = token;
                 }
             }
-            Intent::Restart { most_held }
+            MapIntent::Restart { most_held }
                 if may_change && held.is_none_or(|held| held <= *most_held) =>
             {
                 (record.serial, record.epoch) = (token, token);
                 record.generation = record.reserved_version.max(token);
                 record.copies = vec![ListedCopy::local(ctx)];
             }
-            Intent::Renew | Intent::Change(_) | Intent::Restart { .. }
+            MapIntent::Renew | MapIntent::Change(_) | MapIntent::Restart { .. }
                 if record.primary() == Some(ctx.short_id()) => {}
-            Intent::Read | Intent::Renew | Intent::Change(_) | Intent::Restart { .. } => {
+            MapIntent::Read
+            | MapIntent::Renew
+            | MapIntent::Change(_)
+            | MapIntent::Restart { .. } => {
                 return (None, MapReading { record, held, is_written: false });
             }
         }

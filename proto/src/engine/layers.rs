@@ -11,7 +11,7 @@ use crate::membership::layers::{
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::probe::ProbeKind;
 use crate::messaging::Messaging;
-use crate::messaging::unicast::{Header, Received};
+use crate::messaging::unicast::{DirectHeader, Reaction};
 use crate::secure::KeyList;
 use crate::time::Time;
 use crate::wire::{Message, PacketWriter, Record};
@@ -62,14 +62,14 @@ impl Layers for UpperLayers<'_> {
                     ctx,
                     now,
                     sender,
-                    Header { sequence, to },
+                    DirectHeader { sequence, to },
                     payload,
                 ) {
-                    Received::Acknowledge => {
+                    Reaction::Acknowledge => {
                         ctx.send(from, &Message::DirectAck { sequence, from: ctx.short_id() });
                     }
-                    Received::SendOwnRecord => membership.send_update(self, now, from, SELF),
-                    Received::Ignore => {}
+                    Reaction::SendOwnRecord => membership.send_update(self, now, from, SELF),
+                    Reaction::Ignore => {}
                 }
             }
             Message::DirectAck { sequence, .. } => {

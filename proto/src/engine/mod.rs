@@ -118,7 +118,7 @@ impl Engine {
         &mut self,
         now: Time,
         id: GroupId,
-        call: impl FnOnce(&mut Group, &mut groups::Io<'_>) -> R,
+        call: impl FnOnce(&mut Group, &mut groups::GroupIo<'_>) -> R,
     ) -> Option<R> {
         self.with_groups(now, |groups, env| groups.with(env, id, call))
     }
@@ -134,7 +134,7 @@ impl Engine {
     fn with_tasks<R>(
         &mut self,
         now: Time,
-        call: impl FnOnce(&mut Tasks, &mut tasks::Io<'_>) -> R,
+        call: impl FnOnce(&mut Tasks, &mut tasks::TaskIo<'_>) -> R,
     ) -> R {
         self.coordination.with_tasks(&mut self.membership.ctx, now, call)
     }

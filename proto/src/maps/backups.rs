@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::feed::{Feed, PATIENCE};
-use super::io::{Io, is_healthy, member};
-use super::peers::Peers;
+use super::io::{MapIo, is_healthy, member};
+use super::peers::MapPeers;
 use crate::coordination::map_record::ListedCopy;
 use crate::limits::map::BACKUPS;
 use crate::support::compact_sort::CompactSort;
@@ -20,7 +20,7 @@ pub(super) struct Backups {
     probation_until: PagedMap<u32, Time>,
 }
 
-pub(super) fn responds(io: &Io<'_>, id: u32, feed: &Feed) -> bool {
+pub(super) fn responds(io: &MapIo<'_>, id: u32, feed: &Feed) -> bool {
     io.now < feed.progress_at + PATIENCE && is_healthy(io.ctx, id)
 }
 
@@ -33,9 +33,9 @@ impl Backups {
     /// process. A deployment stops the one last, and a rollback or a scale-in the other.
     pub(super) fn choose_among(
         &mut self,
-        io: &Io<'_>,
+        io: &MapIo<'_>,
         feeds: &PagedMap<u32, Feed>,
-        peers: &Peers,
+        peers: &MapPeers,
         only_servers: bool,
     ) {
         self.probation_until.retain(|_, until| io.now < *until);

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::change::{CallHead, MapOperation, Outcome};
-use super::io::{Io, MapReply};
+use super::change::{CallHead, CallOutcome, MapOperation};
+use super::io::{MapIo, MapReply};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::map::MapCounter;
 use crate::limits::map::{CALLS, CALLS_BYTES, ENTRY_BYTES, WINDOW_BYTES};
@@ -29,34 +29,34 @@ impl OpenCall {
         self.operation.len() + ENTRY_BYTES
     }
 
-    fn reply(&self, outcome: Outcome, clock: Time, max_bytes: u64) -> Result<MapReply> {
+    fn reply(&self, outcome: CallOutcome, clock: Time, max_bytes: u64) -> Result<MapReply> {
         let rejected =
             |code, why: &str| Err(Error::new(code, format!("{why}; nothing was changed")));
         let operation = MapOperation::decode(&self.operation).map(|(_, operation)| operation);
         match (outcome, operation) {
             _ if self.awaits_copy => Ok(MapReply::Ready),
-            (Outcome::Written { version }, _) => Ok(MapReply::Version(Some(version))),
-            (Outcome::Nothing, Ok(MapOperation::Set { .. } | MapOperation::Touch { .. })) => {
+            (CallOutcome::Written { version }, _) => Ok(MapReply::Version(Some(version))),
+            (CallOutcome::Nothing, Ok(MapOperation::Set { .. } | MapOperation::Touch { .. })) => {
                 Ok(MapReply::Version(None))
             }
-            (Outcome::Nothing, _) => Ok(MapReply::Entry(None)),
-            (Outcome::Entry(row), Ok(MapOperation::Add { .. })) => {
+            (CallOutcome::Nothing, _) => Ok(MapReply::Entry(None)),
+            (CallOutcome::Entry(row), Ok(MapOperation::Add { .. })) => {
                 Ok(MapReply::Counter(MapCounter {
                     value: row.count().unwrap_or(0),
                     version: row.version(),
                     ttl: row.ttl(clock),
                 }))
             }
-            (Outcome::Entry(row), _) => Ok(MapReply::Entry(Some(row.to_entry(clock)))),
-            (Outcome::Full, _) => rejected(
+            (CallOutcome::Entry(row), _) => Ok(MapReply::Entry(Some(row.to_entry(clock)))),
+            (CallOutcome::Full, _) => rejected(
                 ErrorCode::Busy,
                 &format!("the map is full: max_bytes is {max_bytes}, and evict is not set"),
             ),
-            (Outcome::TooLarge, _) => rejected(
+            (CallOutcome::TooLarge, _) => rejected(
                 ErrorCode::PayloadTooLarge,
                 &format!("the entry is larger than the whole map: max_bytes is {max_bytes}"),
             ),
-            (Outcome::NotCounter, _) => rejected(
+            (CallOutcome::NotCounter, _) => rejected(
                 ErrorCode::Conflict,
                 "the value and the sum must be signed 64-bit integers in decimal digits",
             ),
@@ -119,7 +119,7 @@ impl OpenCalls {
     }
 
     /// Encodes the next calls, as far as the window allows.
-    pub(super) fn take_unsent(&mut self, io: &Io<'_>, clock: Time) -> Vec<u8> {
+    pub(super) fn take_unsent(&mut self, io: &MapIo<'_>, clock: Time) -> Vec<u8> {
         let mut out = Vec::new();
         let Some(&oldest_open) = self.open.keys().next() else { return out };
         for (&number, call) in self.open.range_mut(self.last_sent + 1..) {
@@ -151,9 +151,9 @@ impl OpenCalls {
 
     pub(super) fn on_outcome(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         number: u64,
-        outcome: Outcome,
+        outcome: CallOutcome,
         clock: Time,
         max_bytes: u64,
     ) {
@@ -162,7 +162,7 @@ impl OpenCalls {
         }
     }
 
-    pub(super) fn fail_overdue(&mut self, io: &mut Io<'_>, why: &str) {
+    pub(super) fn fail_overdue(&mut self, io: &mut MapIo<'_>, why: &str) {
         let now = io.now;
         self.fail_selected(io, ErrorCode::Timeout, why, |call| call.deadline <= now);
         let next = self.open.values().map(|call| call.deadline).min();
@@ -170,17 +170,17 @@ impl OpenCalls {
     }
 
     /// Their results were lost with the map, so a retry could apply them twice.
-    pub(super) fn fail_sent_writes(&mut self, io: &mut Io<'_>, why: &str) {
+    pub(super) fn fail_sent_writes(&mut self, io: &mut MapIo<'_>, why: &str) {
         self.fail_selected(io, ErrorCode::Timeout, why, |call| call.is_write && call.was_sent);
     }
 
-    pub(super) fn fail_all(&mut self, io: &mut Io<'_>, error: &Error) {
+    pub(super) fn fail_all(&mut self, io: &mut MapIo<'_>, error: &Error) {
         self.fail_selected(io, error.code(), error.message(), |_| true);
     }
 
     fn fail_selected(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         code: ErrorCode,
         why: &str,
         is_selected: impl Fn(&OpenCall) -> bool,

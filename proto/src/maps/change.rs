@@ -89,7 +89,7 @@ impl CallHead {
 
 /// The result of a call.
 #[derive(Clone, Debug)]
-pub(super) enum Outcome {
+pub(super) enum CallOutcome {
     /// There is no entry, or the condition is not met.
     Nothing,
     Entry(Row),
@@ -102,7 +102,7 @@ pub(super) enum Outcome {
     NotCounter,
 }
 
-impl Outcome {
+impl CallOutcome {
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         match self {
             Self::Nothing => out.push(0),
@@ -137,7 +137,7 @@ impl Outcome {
 #[derive(Clone, Debug)]
 pub(super) struct WriteResult {
     pub(super) call: CallHead,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: CallOutcome,
 }
 
 impl WriteResult {
@@ -147,30 +147,30 @@ impl WriteResult {
     }
 
     pub(super) fn decode(fields: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        Ok(Self { call: CallHead::decode(fields)?, outcome: Outcome::decode(fields)? })
+        Ok(Self { call: CallHead::decode(fields)?, outcome: CallOutcome::decode(fields)? })
     }
 }
 
 /// A change of one entry. The row of a removal has no value.
 #[derive(Clone, Debug)]
-pub(super) struct Effect {
+pub(super) struct EntryChange {
     pub(super) row: Row,
     pub(super) is_removal: bool,
 }
 
 /// An element of the log. Its position there is its version.
 #[derive(Clone, Debug)]
-pub(super) struct Change {
+pub(super) struct LoggedChange {
     pub(super) epoch: u64,
-    pub(super) effect: Option<Effect>,
+    pub(super) effect: Option<EntryChange>,
     pub(super) result: Option<WriteResult>,
 }
 
-impl Change {
+impl LoggedChange {
     /// Approximate memory in bytes.
     pub(super) fn cost(&self) -> usize {
         let returned = match &self.result {
-            Some(WriteResult { outcome: Outcome::Entry(row), .. }) => row.value().len(),
+            Some(WriteResult { outcome: CallOutcome::Entry(row), .. }) => row.value().len(),
             Some(_) | None => 0,
         };
         size_of::<Self>() + returned + self.effect.as_ref().map_or(0, |effect| effect.row.cost())
@@ -188,7 +188,7 @@ impl Change {
         let epoch = fields.u64()?;
         let effect = match fields.u8()? {
             0 => None,
-            kind => Some(Effect { row: Row::decode(fields)?, is_removal: kind == 2 }),
+            kind => Some(EntryChange { row: Row::decode(fields)?, is_removal: kind == 2 }),
         };
         let result = (fields.u8()? == 1).then(|| WriteResult::decode(fields)).transpose()?;
         Ok(Self { epoch, effect, result })

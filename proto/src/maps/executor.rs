@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use super::change::{CallHead, Change, Effect, MapOperation, Outcome, WriteResult};
+use super::change::{CallHead, CallOutcome, EntryChange, LoggedChange, MapOperation, WriteResult};
 use super::replica::Replica;
 use super::row::Row;
-use super::table::Order;
+use super::table::RemovalOrder;
 use crate::api::map::MapOptions;
 use crate::limits::map::{ENTRY_BYTES, SLICE, UNCOMMITTED_BYTES};
 use crate::support::paged::PagedMap;
@@ -15,10 +15,10 @@ use crate::time::Time;
 #[derive(Default)]
 pub(super) struct Uncommitted {
     /// The last effect on each key.
-    effects: PagedMap<Row, Effect>,
+    effects: PagedMap<Row, EntryChange>,
     /// The cost of all entries after these effects, if there are any.
     total_cost: Option<u64>,
-    /// For each [`Order`], a row before which all have an effect.
+    /// For each [`RemovalOrder`], a row before which all have an effect.
     next_victim: [Option<Row>; 3],
 }
 
@@ -54,7 +54,7 @@ impl Executor<'_> {
         call: CallHead,
         key: &[u8],
         operation: MapOperation<'_>,
-    ) -> Option<Outcome> {
+    ) -> Option<CallOutcome> {
         self.work += 1;
         let (results, id) = (&self.replica.results, (call.caller, call.number));
         if let Some((_, latest)) = results.range(id..=(call.caller, u64::MAX)).next_back() {
@@ -63,37 +63,40 @@ impl Executor<'_> {
             }
             // A relay can deliver a call after its retry has ended, and the result is forgotten.
             if call.number < latest.call.oldest_open {
-                return Some(Outcome::Nothing);
+                return Some(CallOutcome::Nothing);
             }
         }
         let (clock, stored) = (self.clock, self.stored(key).cloned());
         if self.is_cache && stored.is_some() {
             let version = self.replica.last_version();
             self.replica.table.note_use(key, version);
-            self.uncommitted.next_victim[Order::Use as usize].take_if(|row| row.key() == key);
+            self.uncommitted.next_victim[RemovalOrder::Use as usize]
+                .take_if(|row| row.key() == key);
         }
         let replaced = stored.as_ref().map_or(0, Row::cost);
         let present = stored.filter(|row| clock < row.expires());
         let version = present.as_ref().map_or(0, Row::version);
         let expiry = |ttl: Option<Duration>| ttl.map_or(Time::NEVER, |ttl| clock + ttl);
-        let written = |row: Row| Outcome::Written { version: row.version() };
+        let written = |row: Row| CallOutcome::Written { version: row.version() };
         let (effect, outcome) = match operation {
-            MapOperation::Get => return Some(present.map_or(Outcome::Nothing, Outcome::Entry)),
+            MapOperation::Get => {
+                return Some(present.map_or(CallOutcome::Nothing, CallOutcome::Entry));
+            }
             MapOperation::Set { if_version: Some(expected), .. }
             | MapOperation::Delete { if_version: Some(expected) }
                 if expected != version =>
             {
-                (None, Outcome::Nothing)
+                (None, CallOutcome::Nothing)
             }
-            MapOperation::Delete { .. } => present.map_or((None, Outcome::Nothing), |row| {
-                (Some(self.removal(key)), Outcome::Entry(row))
+            MapOperation::Delete { .. } => present.map_or((None, CallOutcome::Nothing), |row| {
+                (Some(self.removal(key)), CallOutcome::Entry(row))
             }),
             MapOperation::Set { value, ttl, .. } => {
                 self.write(key, value, expiry(ttl), replaced, written)?
             }
             MapOperation::Touch { ttl } => match present {
                 Some(row) => self.write(key, row.value(), expiry(ttl), replaced, written)?,
-                None => (None, Outcome::Nothing),
+                None => (None, CallOutcome::Nothing),
             },
             MapOperation::Add { amount, ttl } => {
                 let count = present.as_ref().map_or(Some(0), Row::count);
@@ -104,9 +107,9 @@ impl Executor<'_> {
                         sum.to_string().as_bytes(),
                         expires,
                         replaced,
-                        Outcome::Entry,
+                        CallOutcome::Entry,
                     )?,
-                    None => (None, Outcome::NotCounter),
+                    None => (None, CallOutcome::NotCounter),
                 }
             }
         };
@@ -144,11 +147,11 @@ impl Executor<'_> {
         value: &[u8],
         expires: Time,
         replaced: usize,
-        outcome: fn(Row) -> Outcome,
-    ) -> Option<(Option<Effect>, Outcome)> {
+        outcome: fn(Row) -> CallOutcome,
+    ) -> Option<(Option<EntryChange>, CallOutcome)> {
         let cost = key.len() + value.len() + ENTRY_BYTES;
         if cost as u64 > self.options.max_bytes {
-            return Some((None, Outcome::TooLarge));
+            return Some((None, CallOutcome::TooLarge));
         }
         while cost > replaced
             && self.total_cost() + (cost - replaced) as u64 > self.options.max_bytes
@@ -158,25 +161,25 @@ impl Executor<'_> {
                 .or_else(|| self.least_recent(key).filter(|_| self.options.evict))
             {
                 Some(row) if self.can_continue() => self.evict(&row),
-                None if !self.options.evict => return Some((None, Outcome::Full)),
+                None if !self.options.evict => return Some((None, CallOutcome::Full)),
                 Some(_) | None => return None,
             }
         }
         let row = Row::new(key, value, self.replica.last_version() + 1, expires);
-        Some((Some(Effect { row: row.clone(), is_removal: false }), outcome(row)))
+        Some((Some(EntryChange { row: row.clone(), is_removal: false }), outcome(row)))
     }
 
     fn expired(&mut self, spared: &[u8]) -> Option<Row> {
-        self.victim(Order::Expiry, spared).filter(|row| row.expires() <= self.clock)
+        self.victim(RemovalOrder::Expiry, spared).filter(|row| row.expires() <= self.clock)
     }
 
     fn least_recent(&mut self, spared: &[u8]) -> Option<Row> {
-        let firsts = [Order::Age, Order::Use].map(|order| self.victim(order, spared));
+        let firsts = [RemovalOrder::Age, RemovalOrder::Use].map(|order| self.victim(order, spared));
         firsts.into_iter().flatten().min_by_key(|row| self.replica.table.last_use(row))
     }
 
     /// Returns the first committed row in an order, other than that of `spared`.
-    fn victim(&mut self, order: Order, spared: &[u8]) -> Option<Row> {
+    fn victim(&mut self, order: RemovalOrder, spared: &[u8]) -> Option<Row> {
         let Uncommitted { effects, next_victim, .. } = &mut *self.uncommitted;
         let next_victim = &mut next_victim[order as usize];
         let rows = self.replica.table.in_order(order, next_victim.clone());
@@ -191,20 +194,25 @@ impl Executor<'_> {
         self.append(Some(self.removal(row.key())), row.cost(), None);
     }
 
-    fn removal(&self, key: &[u8]) -> Effect {
-        Effect {
+    fn removal(&self, key: &[u8]) -> EntryChange {
+        EntryChange {
             row: Row::new(key, &[], self.replica.last_version() + 1, Time::NEVER),
             is_removal: true,
         }
     }
 
-    fn append(&mut self, effect: Option<Effect>, replaced: usize, result: Option<WriteResult>) {
+    fn append(
+        &mut self,
+        effect: Option<EntryChange>,
+        replaced: usize,
+        result: Option<WriteResult>,
+    ) {
         if let Some(effect) = &effect {
             let added = if effect.is_removal { 0 } else { effect.row.cost() };
             self.uncommitted.total_cost = Some(self.total_cost() + added as u64 - replaced as u64);
             self.uncommitted.effects.insert(effect.row.clone(), effect.clone());
         }
-        self.replica.append_change(Change { epoch: self.epoch, effect, result });
+        self.replica.append_change(LoggedChange { epoch: self.epoch, effect, result });
     }
 }
 

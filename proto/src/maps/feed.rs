@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 use std::ops::Bound;
 use std::time::Duration;
 
-use super::change::Outcome;
-use super::io::Io;
-use super::packet::{FromPrimary, Packet, Standing, ToPrimary, item};
+use super::change::CallOutcome;
+use super::io::MapIo;
+use super::packet::{FromPrimary, MapPacket, PrimaryReport, ToPrimary, item};
 use super::replica::Replica;
 use crate::limits::map::WINDOW_BYTES;
 use crate::time::Time;
@@ -18,15 +18,15 @@ const PACKET_BYTES: usize = 64 << 10;
 pub(super) const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The outcome of a call, which is certain when this version is committed and this round confirmed.
-pub(super) struct Response {
+pub(super) struct PendingResponse {
     pub(super) version: u64,
     pub(super) round: u64,
     pub(super) number: u64,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: CallOutcome,
 }
 
 /// The last part of a snapshot that was sent.
-enum Snapshot {
+enum SnapshotPart {
     Row(Vec<u8>),
     Result((u32, u64)),
 }
@@ -47,17 +47,17 @@ pub(super) struct Feed {
     pub(super) report: ToPrimary,
     /// When it has last acknowledged something new.
     pub(super) progress_at: Time,
-    pub(super) responses: VecDeque<Response>,
+    pub(super) responses: VecDeque<PendingResponse>,
     pub(super) has_diverged: bool,
     sent_version: u64,
     sent_commit: u64,
     sent_bytes: u64,
-    sent_standing: Standing,
+    sent_standing: PrimaryReport,
     pub(super) has_sent_end: bool,
     /// The round and `sent_bytes` when the member was last asked for an acknowledgement.
     asked_round: u64,
     asked_bytes: u64,
-    snapshot: Option<Snapshot>,
+    snapshot: Option<SnapshotPart>,
     /// Whether the window has held something back.
     is_behind: bool,
 }
@@ -92,7 +92,7 @@ impl Feed {
     /// Sends what is due. `head` has the fields that are equal for all packets.
     pub(super) fn send_due(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         to: u32,
         replica: &Replica,
         head: FromPrimary,
@@ -101,7 +101,7 @@ impl Feed {
         let mut wants_ack = due.occasion == Occasion::Heartbeat
             || (due.is_required && self.asked_round < head.round);
         let mut must_send = wants_ack || head.standing != self.sent_standing;
-        let is_certain = |response: &Response| {
+        let is_certain = |response: &PendingResponse| {
             response.version <= replica.committed() && response.round <= due.confirmed_round
         };
         let is_awaited = self.responses.front().is_some_and(is_certain);
@@ -135,7 +135,7 @@ impl Feed {
                 (self.asked_round, self.asked_bytes) = (head.round, self.sent_bytes);
             }
             let head = FromPrimary { session: self.report.session, offset, wants_ack, ..head };
-            io.send_packet(to, &Packet::FromPrimary(head, &items));
+            io.send_packet(to, &MapPacket::FromPrimary(head, &items));
             (self.sent_standing, wants_ack, must_send) = (head.standing, false, false);
         }
     }
@@ -147,7 +147,7 @@ impl Feed {
         }
         if replica.has_gap_after(self.sent_version) {
             (self.snapshot, self.sent_version) =
-                (Some(Snapshot::Row(Vec::new())), replica.committed());
+                (Some(SnapshotPart::Row(Vec::new())), replica.committed());
             items.push(item::SNAPSHOT);
             items.put_varint(self.sent_version);
             items.put_varint(replica.epoch_at(self.sent_version));
@@ -176,7 +176,7 @@ impl Feed {
     }
 
     /// Responses have their own share of a packet, so that the writes of others cannot starve them.
-    fn put_responses(&mut self, items: &mut Vec<u8>, is_due: impl Fn(&Response) -> bool) {
+    fn put_responses(&mut self, items: &mut Vec<u8>, is_due: impl Fn(&PendingResponse) -> bool) {
         let end = items.len() + PACKET_BYTES;
         while let Some(response) =
             self.responses.front().filter(|response| items.len() < end && is_due(response))
@@ -195,7 +195,7 @@ impl Feed {
             return false;
         }
         let end = items.len() + PACKET_BYTES;
-        if let Some(Snapshot::Row(after)) = &mut self.snapshot {
+        if let Some(SnapshotPart::Row(after)) = &mut self.snapshot {
             for row in replica.table.scan(&[], after) {
                 items.push(item::SNAPSHOT_ROW);
                 row.encode(items);
@@ -204,9 +204,9 @@ impl Feed {
                     return false;
                 }
             }
-            self.snapshot = Some(Snapshot::Result((0, 0)));
+            self.snapshot = Some(SnapshotPart::Result((0, 0)));
         }
-        let Some(Snapshot::Result(after)) = &mut self.snapshot else { return false };
+        let Some(SnapshotPart::Result(after)) = &mut self.snapshot else { return false };
         for (call, result) in replica.results.range((Bound::Excluded(*after), Bound::Unbounded)) {
             items.push(item::SNAPSHOT_RESULT);
             result.encode(items);

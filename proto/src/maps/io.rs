@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::packet::Packet;
+use super::packet::MapPacket;
 use super::table::Table;
 use crate::api::error::Result;
 use crate::api::map::{MapChanges, MapCounter, MapEntry};
@@ -82,7 +82,7 @@ impl Outputs {
     }
 }
 
-pub(super) struct Io<'a> {
+pub(super) struct MapIo<'a> {
     pub(super) ctx: &'a mut Context,
     pub(super) now: Time,
     pub(super) map: MapId,
@@ -90,13 +90,13 @@ pub(super) struct Io<'a> {
     pub(super) local: &'a LocalFacts,
 }
 
-impl Io<'_> {
-    pub(super) fn send_packet(&mut self, to: u32, packet: &Packet<'_>) {
+impl MapIo<'_> {
+    pub(super) fn send_packet(&mut self, to: u32, packet: &MapPacket<'_>) {
         let bytes = packet.encode(self.map.0);
         if to == self.ctx.short_id() {
             self.out.local_packets.push_back(bytes);
         } else if let Some(&relay) = self.out.relays.get(&(self.map, to)) {
-            let relayed = Packet::Relayed { from: self.ctx.short_id(), to, packet: &bytes };
+            let relayed = MapPacket::Relayed { from: self.ctx.short_id(), to, packet: &bytes };
             self.out.packets.push_back((relay, relayed.encode(self.map.0)));
         } else {
             self.out.packets.push_back((to, bytes));

@@ -3,18 +3,18 @@
 use std::time::Duration;
 
 use super::arguments::{MapCall, check_key, check_operation, check_prefix};
-use super::io::{Io, MapReply, TICK, is_healthy};
-use super::packet::{Abilities, FromPrimary, Packet};
-use super::peers::Peers;
+use super::io::{MapIo, MapReply, TICK, is_healthy};
+use super::packet::{Abilities, FromPrimary, MapPacket};
+use super::peers::MapPeers;
 use super::primary::Primary;
 use super::register::MapRegister;
 use super::replica::Replica;
 use super::session::Session;
-use super::succession::{SILENCE, Succession};
+use super::succession::{MapSuccession, SILENCE};
 use super::watches::Watches;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::map::MapOptions;
-use crate::coordination::map_record::{Intent, MapRecord};
+use crate::coordination::map_record::{MapIntent, MapRecord};
 use crate::coordination::tasks::registers::Response;
 use crate::limits::map::WAITERS;
 use crate::support::paged::PagedMap;
@@ -66,10 +66,10 @@ pub(super) struct OpenMap {
     pub(super) decider: MapDecider,
     pub(super) register: MapRegister,
     pub(super) session: Session,
-    pub(super) succession: Succession,
+    pub(super) succession: MapSuccession,
     /// Set while this node is the primary. The session then has a replica.
     primary: Option<Primary>,
-    pub(super) peers: Peers,
+    pub(super) peers: MapPeers,
     watches: Watches,
     /// The deadlines of the calls of `ready`, by ticket.
     ready_calls: PagedMap<u64, Time>,
@@ -94,7 +94,7 @@ pub(super) struct OpenMap {
 impl OpenMap {
     pub(super) fn opened_at(now: Time, name: &str, options: MapOptions, machine: u64) -> Self {
         let (register, peers) =
-            (MapRegister::named(name, options.lease), Peers::on_machine(machine));
+            (MapRegister::named(name, options.lease), MapPeers::on_machine(machine));
         Self {
             options,
             register,
@@ -116,7 +116,7 @@ impl OpenMap {
 
     pub(super) fn begin_call(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         ticket: u64,
         call: MapCall<'_>,
     ) -> Result<()> {
@@ -152,7 +152,7 @@ impl OpenMap {
     }
 
     /// Fails during an outage, in which each request of the application would occupy a worker for the whole timeout.
-    fn check_available(&mut self, io: &Io<'_>, timeout: Duration) -> Result<()> {
+    fn check_available(&mut self, io: &MapIo<'_>, timeout: Duration) -> Result<()> {
         if io.now <= self.worked_at + timeout.max(OUTAGE) {
             return Ok(());
         }
@@ -167,7 +167,7 @@ impl OpenMap {
     }
 
     /// Handles a change of the members. Those in `met` may not know that this node has opened the map.
-    pub(super) fn review_members(&mut self, io: &mut Io<'_>, met: &[u32]) {
+    pub(super) fn review_members(&mut self, io: &mut MapIo<'_>, met: &[u32]) {
         met.iter().for_each(|id| self.peers.send_status(io, *id, &self.register.record, true));
         self.peers.forget_departed(io);
         self.primary.iter_mut().for_each(|primary| primary.needs_review = true);
@@ -175,14 +175,14 @@ impl OpenMap {
 
     pub(super) fn on_map_packet(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         from: u32,
-        packet: Packet<'_>,
+        packet: MapPacket<'_>,
     ) -> Result<(), DecodeError> {
         let (epoch, is_of_primary) =
             (self.register.record.epoch, self.register.record.primary() == Some(from));
         match packet {
-            Packet::Status { is_request, abilities, machine, record } => {
+            MapPacket::Status { is_request, abilities, machine, record } => {
                 let final_log = abilities.has_final_log.then_some(record.epoch);
                 self.peers.note_status(io.now, from, machine, final_log);
                 if abilities.can_relay && record.epoch == epoch {
@@ -196,7 +196,7 @@ impl OpenMap {
                     self.session.probe_primary();
                 }
             }
-            Packet::ToPrimary(report, calls) => match self
+            MapPacket::ToPrimary(report, calls) => match self
                 .primary
                 .as_mut()
                 .zip(self.session.replica.as_ref())
@@ -218,7 +218,7 @@ impl OpenMap {
                     self.peers.send_status(io, from, &self.register.record, report.epoch > epoch);
                 }
             },
-            Packet::FromPrimary(head, items) if is_of_primary => {
+            MapPacket::FromPrimary(head, items) if is_of_primary => {
                 if head.standing.has_diverged && self.session.is_first_packet(&head) {
                     let what = "has lost writes: the store had lost its record, and an outdated copy took over";
                     self.reset(io, what);
@@ -229,15 +229,17 @@ impl OpenMap {
                     self.worked_at = io.now;
                 }
             }
-            Packet::UnknownSession(session) if is_of_primary => {
+            MapPacket::UnknownSession(session) if is_of_primary => {
                 self.session.on_unknown_session(io, session);
             }
-            Packet::FromPrimary(..) | Packet::UnknownSession(_) | Packet::Relayed { .. } => {}
+            MapPacket::FromPrimary(..)
+            | MapPacket::UnknownSession(_)
+            | MapPacket::Relayed { .. } => {}
         }
         Ok(())
     }
 
-    pub(super) fn on_register_response(&mut self, io: &mut Io<'_>, response: Response) {
+    pub(super) fn on_register_response(&mut self, io: &mut MapIo<'_>, response: Response) {
         self.check_for_pause(io);
         let basis = response.basis;
         let Some((reading, began)) = self.register.take_reading(io.now, response) else { return };
@@ -256,7 +258,7 @@ impl OpenMap {
         self.doubtful_since.take_if(|since| *since <= began && has_witness);
     }
 
-    fn adopt(&mut self, io: &mut Io<'_>, record: MapRecord) {
+    fn adopt(&mut self, io: &mut MapIo<'_>, record: MapRecord) {
         if !record.is_newer_than(&self.register.record) {
             return;
         }
@@ -268,7 +270,7 @@ impl OpenMap {
             );
         }
         let MapRegister { record, name, .. } = &self.register;
-        self.succession = Succession::default();
+        self.succession = MapSuccession::default();
         self.peers.end_poll();
         let leads = record.primary() == Some(io.ctx.short_id());
         let entries = self.session.latest.entries;
@@ -307,7 +309,7 @@ impl OpenMap {
         self.review_members(io, &[]);
     }
 
-    fn check_capacity(&self, io: &mut Io<'_>, head: &FromPrimary) {
+    fn check_capacity(&self, io: &mut MapIo<'_>, head: &FromPrimary) {
         let (own, other, name) = (self.options.max_bytes, head.max_bytes, &self.register.name);
         if own != other && self.session.is_first_packet(head) && self.can_be_listed() {
             let text = format!(
@@ -317,7 +319,7 @@ impl OpenMap {
         }
     }
 
-    fn reset(&mut self, io: &mut Io<'_>, what: &str) {
+    fn reset(&mut self, io: &mut MapIo<'_>, what: &str) {
         let text = format!("the map {:?} {what}", self.register.name);
         self.session.calls.fail_sent_writes(io, &text);
         self.session.forget_generation(io);
@@ -326,7 +328,7 @@ impl OpenMap {
     }
 
     /// Does everything that is due.
-    pub(super) fn step(&mut self, io: &mut Io<'_>) {
+    pub(super) fn step(&mut self, io: &mut MapIo<'_>) {
         self.check_for_pause(io);
         while io.has_come(self.next_tick) {
             self.tick(io);
@@ -378,7 +380,7 @@ impl OpenMap {
         }
     }
 
-    fn resign(&mut self, io: &mut Io<'_>) {
+    fn resign(&mut self, io: &mut MapIo<'_>) {
         let handover =
             self.primary.as_mut().and_then(|primary| primary.resign_from(io, &self.register));
         if let Some(record) = handover {
@@ -390,7 +392,7 @@ impl OpenMap {
         }
     }
 
-    fn complete_ready_calls(&mut self, io: &mut Io<'_>) {
+    fn complete_ready_calls(&mut self, io: &mut MapIo<'_>) {
         let is_ready = self.works(io.now)
             && self.session.latest.standing.is_ready
             && !self.session.is_loading();
@@ -408,7 +410,7 @@ impl OpenMap {
         }
     }
 
-    fn check_for_pause(&mut self, io: &Io<'_>) {
+    fn check_for_pause(&mut self, io: &MapIo<'_>) {
         if io.now <= self.next_tick + TICK {
             return;
         }
@@ -423,7 +425,7 @@ impl OpenMap {
         self.peers.end_poll();
     }
 
-    fn tick(&mut self, io: &mut Io<'_>) {
+    fn tick(&mut self, io: &mut MapIo<'_>) {
         // All maps of a node tick together, which saves wake-ups and packets.
         self.next_tick = Time((io.now.0 + 1).next_multiple_of(TICK.as_micros() as u64));
         self.peers.forget_departed(io);
@@ -449,7 +451,7 @@ impl OpenMap {
         }
     }
 
-    fn intent(&mut self, io: &mut Io<'_>) -> Option<Intent> {
+    fn intent(&mut self, io: &mut MapIo<'_>) -> Option<MapIntent> {
         let (record, is_idle) = (&self.register.record, self.session.calls.len() == 0);
         let is_listed = record.lists(io.ctx.short_id());
         // Nobody can succeed the only listed copy.
@@ -493,7 +495,9 @@ impl OpenMap {
         let restart = may_restart.then(|| {
             self.succession.restart(io, record, self.decider != MapDecider::ArbiterOrVoters)
         });
-        restart.flatten().or_else(|| io.has_come(self.succession.next_read).then_some(Intent::Read))
+        restart
+            .flatten()
+            .or_else(|| io.has_come(self.succession.next_read).then_some(MapIntent::Read))
     }
 
     /// Returns whether a paused process of this machine may have both the map and its only record.
@@ -504,7 +508,7 @@ impl OpenMap {
     }
 
     /// Returns whether the leave must still wait for this map.
-    pub(super) fn advance_leave(&mut self, io: &Io<'_>, stage: LeaveStage) -> bool {
+    pub(super) fn advance_leave(&mut self, io: &MapIo<'_>, stage: LeaveStage) -> bool {
         if self.stage < stage {
             self.stage = stage;
             self.session.announce_leave();
@@ -516,7 +520,7 @@ impl OpenMap {
     }
 
     /// Fails all calls, because the node has left.
-    pub(super) fn end_map(mut self, io: &mut Io<'_>) {
+    pub(super) fn end_map(mut self, io: &mut MapIo<'_>) {
         if self.primary.is_some_and(|primary| {
             primary.expects_successor(io, &self.peers) && !primary.has_passed_log_on(io)
         }) {

@@ -35,9 +35,9 @@ use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::timers::Timer;
-use io::{Io, Outputs};
+use io::{MapIo, Outputs};
 use map::{MapDecider, OpenMap};
-use packet::Packet;
+use packet::MapPacket;
 
 pub(crate) use arguments::check_options;
 pub use arguments::{MapCall, is_valid_map_key};
@@ -81,22 +81,22 @@ impl Maps {
         ctx: &mut Context,
         now: Time,
         id: MapId,
-        input: impl FnOnce(&mut OpenMap, &mut Io<'_>) -> R,
+        input: impl FnOnce(&mut OpenMap, &mut MapIo<'_>) -> R,
     ) -> Option<R> {
         let map = self.open.get_mut(&id)?;
         map.is_due = true;
-        Some(input(map, &mut Io { ctx, now, map: id, out: &mut self.out, local: &self.local }))
+        Some(input(map, &mut MapIo { ctx, now, map: id, out: &mut self.out, local: &self.local }))
     }
 
     fn with_each(
         &mut self,
         ctx: &mut Context,
         now: Time,
-        mut input: impl FnMut(&mut OpenMap, &mut Io<'_>),
+        mut input: impl FnMut(&mut OpenMap, &mut MapIo<'_>),
     ) {
         for (id, map) in self.open.iter_mut() {
             map.is_due = true;
-            input(map, &mut Io { ctx, now, map: *id, out: &mut self.out, local: &self.local });
+            input(map, &mut MapIo { ctx, now, map: *id, out: &mut self.out, local: &self.local });
         }
     }
 
@@ -201,7 +201,7 @@ impl Maps {
     }
 
     fn receive_packet(&mut self, ctx: &mut Context, now: Time, from: u32, bytes: &[u8]) {
-        let handled = Packet::decode(bytes).and_then(|(id, packet)| {
+        let handled = MapPacket::decode(bytes).and_then(|(id, packet)| {
             self.with_map(ctx, now, MapId(id), |map, io| map.route_packet(io, from, packet))
                 .unwrap_or(Ok(()))
         });
@@ -230,7 +230,7 @@ impl Maps {
                 self.open.iter_mut().filter(|(_, map)| map.is_due || map.decider != decider)
             {
                 (map.is_due, map.decider) = (false, decider);
-                map.step(&mut Io { ctx, now, map: *id, out: &mut self.out, local: &self.local });
+                map.step(&mut MapIo { ctx, now, map: *id, out: &mut self.out, local: &self.local });
             }
             if self.out.local_packets.is_empty() {
                 break;
@@ -257,7 +257,7 @@ impl Maps {
 
     pub(crate) fn end_all(&mut self, ctx: &mut Context, now: Time) {
         for (id, map) in std::mem::take(&mut self.open) {
-            map.end_map(&mut Io { ctx, now, map: id, out: &mut self.out, local: &self.local });
+            map.end_map(&mut MapIo { ctx, now, map: id, out: &mut self.out, local: &self.local });
         }
     }
 }

@@ -71,7 +71,7 @@ pub(super) struct Abilities {
 
 /// What the primary reports about itself and the receiver.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Standing {
+pub(super) struct PrimaryReport {
     pub(super) is_serving: bool,
     /// Whether the receiver has its copy, and is listed if it is to be.
     pub(super) is_ready: bool,
@@ -96,10 +96,10 @@ pub(super) struct FromPrimary {
     /// By the map's clock.
     pub(super) lease_end: Time,
     pub(super) wants_ack: bool,
-    pub(super) standing: Standing,
+    pub(super) standing: PrimaryReport,
 }
 
-pub(super) enum Packet<'a> {
+pub(super) enum MapPacket<'a> {
     Status { is_request: bool, abilities: Abilities, machine: u64, record: MapRecord },
     ToPrimary(ToPrimary, &'a [u8]),
     FromPrimary(FromPrimary, &'a [u8]),
@@ -121,7 +121,7 @@ fn take_numbers<const N: usize>(fields: &mut Reader<'_>) -> Result<[u64; N], Dec
     Ok(numbers)
 }
 
-impl<'a> Packet<'a> {
+impl<'a> MapPacket<'a> {
     pub(super) fn encode(&self, map: u64) -> Vec<u8> {
         let mut out = Vec::with_capacity(256);
         out.put_u64(map);
@@ -160,8 +160,13 @@ impl<'a> Packet<'a> {
                 let FromPrimary {
                     session, offset, clock, round, entries, bytes, max_bytes, ..
                 } = *head;
-                let Standing { is_serving, is_ready, wants_successor, has_diverged, has_resigned } =
-                    head.standing;
+                let PrimaryReport {
+                    is_serving,
+                    is_ready,
+                    wants_successor,
+                    has_diverged,
+                    has_resigned,
+                } = head.standing;
                 let numbers =
                     [session, offset, clock.0, round, entries, bytes, max_bytes, head.lease_end.0];
                 put_fields(
@@ -231,7 +236,13 @@ impl<'a> Packet<'a> {
                     fields.flags()?;
                 let (clock, standing) = (
                     Time(clock),
-                    Standing { is_serving, is_ready, wants_successor, has_diverged, has_resigned },
+                    PrimaryReport {
+                        is_serving,
+                        is_ready,
+                        wants_successor,
+                        has_diverged,
+                        has_resigned,
+                    },
                 );
                 let head = FromPrimary {
                     session,

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::io::{Io, is_healthy, member};
-use super::packet::{Abilities, Packet};
+use super::io::{MapIo, is_healthy, member};
+use super::packet::{Abilities, MapPacket};
 use crate::coordination::map_record::MapRecord;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
@@ -15,7 +15,7 @@ const HEAD_START: Duration = Duration::from_secs(2);
 const DEAD_COUNTS: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
-struct Peer {
+struct MapPeer {
     machine: u64,
     /// When it was last found healthy.
     healthy_at: Time,
@@ -25,16 +25,16 @@ struct Peer {
 }
 
 #[derive(Default)]
-pub(super) struct Peers {
+pub(super) struct MapPeers {
     /// Equal for the processes of one kernel, or 0 if that is unknown.
     pub(super) own_machine: u64,
     own_abilities: Abilities,
-    peers: PagedMap<u32, Peer>,
+    peers: PagedMap<u32, MapPeer>,
     /// When this node began to ask who responds.
     polled_at: Option<Time>,
 }
 
-impl Peers {
+impl MapPeers {
     pub(super) fn on_machine(own_machine: u64) -> Self {
         Self { own_machine, ..Self::default() }
     }
@@ -48,17 +48,17 @@ impl Peers {
     }
 
     pub(super) fn note_status(&mut self, now: Time, id: u32, machine: u64, final_log: Option<u64>) {
-        self.peers.insert(id, Peer { machine, healthy_at: now, has_responded: true, final_log });
+        self.peers.insert(id, MapPeer { machine, healthy_at: now, has_responded: true, final_log });
     }
 
     /// Returns whether a healthy member can continue the map after this epoch, even if no listed copy remains.
-    pub(super) fn include_successor(&self, io: &Io<'_>, epoch: u64) -> bool {
+    pub(super) fn include_successor(&self, io: &MapIo<'_>, epoch: u64) -> bool {
         self.peers.iter().any(|(id, peer)| peer.final_log == Some(epoch) && is_healthy(io.ctx, *id))
     }
 
     pub(super) fn set_abilities(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         record: &MapRecord,
         abilities: Abilities,
     ) {
@@ -70,20 +70,25 @@ impl Peers {
 
     pub(super) fn send_status(
         &self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         to: u32,
         record: &MapRecord,
         is_request: bool,
     ) {
         let (abilities, machine, record) = (self.own_abilities, self.own_machine, record.clone());
-        io.send_packet(to, &Packet::Status { is_request, abilities, machine, record });
+        io.send_packet(to, &MapPacket::Status { is_request, abilities, machine, record });
     }
 
-    pub(super) fn send_status_to_all(&self, io: &mut Io<'_>, record: &MapRecord, is_request: bool) {
+    pub(super) fn send_status_to_all(
+        &self,
+        io: &mut MapIo<'_>,
+        record: &MapRecord,
+        is_request: bool,
+    ) {
         self.peer_ids().for_each(|id| self.send_status(io, id, record, is_request));
     }
 
-    pub(super) fn forget_departed(&mut self, io: &Io<'_>) {
+    pub(super) fn forget_departed(&mut self, io: &MapIo<'_>) {
         self.peers.retain(|id, peer| {
             if is_healthy(io.ctx, *id) {
                 peer.healthy_at = io.now;
@@ -95,7 +100,7 @@ impl Peers {
 
     /// Returns whether this node may remove a silent copy from the record now. Safety does not depend on it, but a
     /// node that is cut off from all others would otherwise take the map with it.
-    pub(super) fn permit_exclusion(&mut self, io: &mut Io<'_>, record: &MapRecord) -> bool {
+    pub(super) fn permit_exclusion(&mut self, io: &mut MapIo<'_>, record: &MapRecord) -> bool {
         if self.polled_at.is_none() {
             self.peers.values_mut().for_each(|peer| peer.has_responded = false);
             self.send_status_to_all(io, record, true);

@@ -4,16 +4,16 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::backups::{Backups, responds};
-use super::change::{CallHead, Change, MapOperation};
+use super::change::{CallHead, LoggedChange, MapOperation};
 use super::executor::{Executor, Uncommitted};
-use super::feed::{Due, Feed, Occasion, PATIENCE, Response};
-use super::io::{Io, member};
-use super::packet::{FromPrimary, Packet, Standing, ToPrimary};
-use super::peers::Peers;
+use super::feed::{Due, Feed, Occasion, PATIENCE, PendingResponse};
+use super::io::{MapIo, member};
+use super::packet::{FromPrimary, MapPacket, PrimaryReport, ToPrimary};
+use super::peers::MapPeers;
 use super::register::MapRegister;
 use super::replica::Replica;
 use crate::api::map::MapOptions;
-use crate::coordination::map_record::{Intent, ListedCopy, MapRecord};
+use crate::coordination::map_record::{ListedCopy, MapIntent, MapRecord};
 use crate::limits::map::{CALLS, SLICE};
 use crate::support::paged::PagedMap;
 use crate::time::Time;
@@ -75,7 +75,7 @@ impl Primary {
         options: MapOptions,
         replica: &mut Replica,
     ) -> Self {
-        replica.append_change(Change { epoch: record.epoch, effect: None, result: None });
+        replica.append_change(LoggedChange { epoch: record.epoch, effect: None, result: None });
         Self {
             options,
             epoch: record.epoch,
@@ -98,7 +98,7 @@ impl Primary {
     }
 
     /// The register holds the record for at least the lease from `basis` on.
-    pub(super) fn on_renewal(&mut self, io: &Io<'_>, basis: Time) {
+    pub(super) fn on_renewal(&mut self, io: &MapIo<'_>, basis: Time) {
         self.lease_until = basis + self.options.lease * 4 / 5;
         // A store that has lost the record must get it back within a lease of the leader.
         self.renew_at =
@@ -113,7 +113,11 @@ impl Primary {
 
     /// Stops executing calls. Returns the record that makes a backup the primary, which the caller must adopt before
     /// this one sends anything. Without such a record, all copies get the final log.
-    pub(super) fn resign_from(&mut self, io: &Io<'_>, register: &MapRegister) -> Option<MapRecord> {
+    pub(super) fn resign_from(
+        &mut self,
+        io: &MapIo<'_>,
+        register: &MapRegister,
+    ) -> Option<MapRecord> {
         if std::mem::replace(&mut self.has_resigned, true) || !register.keeps_running_copies(io.ctx)
         {
             return None;
@@ -157,7 +161,7 @@ impl Primary {
 
     pub(super) fn on_report(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         from: u32,
         report: ToPrimary,
         calls: &[u8],
@@ -191,7 +195,7 @@ impl Primary {
                 (self.barrier, self.needs_review) = (replica.last_version(), true);
             }
             Some(_) | None => {
-                io.send_packet(from, &Packet::UnknownSession(report.session));
+                io.send_packet(from, &MapPacket::UnknownSession(report.session));
                 return Ok(());
             }
         }
@@ -208,10 +212,10 @@ impl Primary {
     /// Executes, commits and sends as much as possible.
     pub(super) fn serve_calls(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         replica: &mut Replica,
         register: &MapRegister,
-        peers: &Peers,
+        peers: &MapPeers,
         is_leaving: bool,
     ) {
         self.needs_review |= std::mem::replace(&mut self.is_leaving, is_leaving) != is_leaving;
@@ -259,7 +263,7 @@ impl Primary {
             let is_placed = feed.has_copy()
                 && feed.report.is_lasting
                 && (register.record.lists(id) || !self.backups.includes(id));
-            let standing = Standing {
+            let standing = PrimaryReport {
                 has_diverged: feed.has_diverged,
                 has_resigned: self.has_resigned,
                 is_serving,
@@ -300,7 +304,7 @@ impl Primary {
     }
 
     /// Returns whether it has done anything that the backups must confirm.
-    fn execute_queue(&mut self, io: &mut Io<'_>, replica: &mut Replica) -> bool {
+    fn execute_queue(&mut self, io: &mut MapIo<'_>, replica: &mut Replica) -> bool {
         if !self.has_lease(io.now)
             || replica.committed() < self.barrier
             || self.round >= self.confirmed_round + OPEN_ROUNDS
@@ -327,7 +331,7 @@ impl Primary {
             {
                 let Some(outcome) = executor.execute(call.head, key, operation) else { break };
                 let (version, round) = (executor.replica.last_version(), self.round + 1);
-                feed.responses.push_back(Response {
+                feed.responses.push_back(PendingResponse {
                     version,
                     round,
                     number: call.head.number,
@@ -350,17 +354,17 @@ impl Primary {
     /// Returns the request to the register that is due. With `may_release`, this node has no more calls.
     pub(super) fn next_intent(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         record: &MapRecord,
-        peers: &mut Peers,
+        peers: &mut MapPeers,
         committed: u64,
         may_release: bool,
-    ) -> Option<Intent> {
+    ) -> Option<MapIntent> {
         if self.has_released
             || (may_release && record.copies.len() == 1 && !self.expects_successor(io, peers))
         {
             self.has_released = true;
-            return Some(Intent::Change(Vec::new()));
+            return Some(MapIntent::Change(Vec::new()));
         }
         let wanted = &self.backups.wanted;
         let is_listed = |copy: &ListedCopy| record.copies.contains(copy);
@@ -382,13 +386,13 @@ impl Primary {
             && (self.has_all_backups || peers.permit_exclusion(io, record))
             && wanted.iter().all(|copy| is_listed(copy) || is_complete(copy))
         {
-            return Some(Intent::Change([&[ListedCopy::local(io.ctx)], &wanted[..]].concat()));
+            return Some(MapIntent::Change([&[ListedCopy::local(io.ctx)], &wanted[..]].concat()));
         }
-        io.has_come(self.renew_at).then_some(Intent::Renew)
+        io.has_come(self.renew_at).then_some(MapIntent::Renew)
     }
 
     /// Returns whether a member that stays was sent the whole log after the resignation.
-    pub(super) fn has_passed_log_on(&self, io: &Io<'_>) -> bool {
+    pub(super) fn has_passed_log_on(&self, io: &MapIo<'_>) -> bool {
         let mut feeds = self.feeds.iter();
         feeds.any(|(id, feed)| {
             feed.has_sent_end && !feed.report.is_leaving && responds(io, *id, feed)
@@ -396,20 +400,20 @@ impl Primary {
     }
 
     /// Returns whether a member that stays has a copy, or may be about to load one.
-    pub(super) fn expects_successor(&self, io: &Io<'_>, peers: &Peers) -> bool {
+    pub(super) fn expects_successor(&self, io: &MapIo<'_>, peers: &MapPeers) -> bool {
         let has_session = |id| self.feeds.get(&id).is_some_and(Feed::has_session);
         self.feeds.keys().any(|id| self.may_keep_copy(io, *id))
             || (io.now < self.since + PATIENCE
                 && peers.peer_ids().any(|id| may_run(io, id) && !has_session(id)))
     }
 
-    fn may_keep_copy(&self, io: &Io<'_>, id: u32) -> bool {
+    fn may_keep_copy(&self, io: &MapIo<'_>, id: u32) -> bool {
         let stays = |feed: &Feed| feed.report.wants_copy && !feed.report.is_leaving;
         self.feeds.get(&id).is_some_and(stays) && may_run(io, id)
     }
 }
 
 /// A member that is DEAD without having exited may return before a leave times out.
-fn may_run(io: &Io<'_>, id: u32) -> bool {
+fn may_run(io: &MapIo<'_>, id: u32) -> bool {
     member(io.ctx, id).is_some_and(|member| !member.has_exited())
 }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use super::arguments::{check_key, check_prefix};
-use super::io::{Io, is_healthy, member};
+use super::io::{MapIo, is_healthy, member};
 use super::map::{MapDecider, OpenMap};
 use super::row::Row;
 use super::succession::SILENCE;
@@ -119,7 +119,7 @@ impl OpenMap {
     }
 
     /// Returns a sentence with the state of the map and its reason.
-    pub(super) fn describe(&self, io: &Io<'_>, state: &str) -> String {
+    pub(super) fn describe(&self, io: &MapIo<'_>, state: &str) -> String {
         format!("the map {:?} {state}: {}", self.register.name, self.obstacle(io.ctx, io.now))
     }
 

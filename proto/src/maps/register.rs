@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::io::{Io, RegisterAccess, TICK};
+use super::io::{MapIo, RegisterAccess, TICK};
 use super::succession::has_left;
 use crate::context::Context;
-use crate::coordination::map_record::{Intent, ListedCopy, MapReading, MapRecord, MapRequest};
+use crate::coordination::map_record::{ListedCopy, MapIntent, MapReading, MapRecord, MapRequest};
 use crate::coordination::tasks::operation::Verdict;
 use crate::coordination::tasks::registers::Response;
 use crate::hash;
@@ -50,7 +50,7 @@ impl MapRegister {
 
     /// Returns the copies of an undecided change.
     pub(super) fn proposed_copies(&self) -> Option<&[ListedCopy]> {
-        let Intent::Change(copies) = &self.open.as_ref()?.request.intent else { return None };
+        let MapIntent::Change(copies) = &self.open.as_ref()?.request.intent else { return None };
         Some(copies)
     }
 
@@ -59,9 +59,9 @@ impl MapRegister {
     pub(super) fn keeps_running_copies(&self, ctx: &Context) -> bool {
         let Some(OpenRequest { request, .. }) = &self.open else { return true };
         match &request.intent {
-            Intent::Read | Intent::Renew => true,
-            Intent::Restart { .. } => false,
-            Intent::Change(copies) => {
+            MapIntent::Read | MapIntent::Renew => true,
+            MapIntent::Restart { .. } => false,
+            MapIntent::Change(copies) => {
                 let mut listed = self.record.copies.iter();
                 copies.iter().all(|copy| request.known.lists(copy.id))
                     && listed.all(|copy| copies.contains(copy) || has_left(ctx, copy))
@@ -70,17 +70,19 @@ impl MapRegister {
     }
 
     pub(super) fn is_restarting(&self) -> bool {
-        self.open.as_ref().is_some_and(|open| matches!(open.request.intent, Intent::Restart { .. }))
+        self.open
+            .as_ref()
+            .is_some_and(|open| matches!(open.request.intent, MapIntent::Restart { .. }))
     }
 
-    pub(super) fn accepts_request(&self, io: &mut Io<'_>) -> bool {
+    pub(super) fn accepts_request(&self, io: &mut MapIo<'_>) -> bool {
         self.open.is_none() && io.has_come(self.not_before)
     }
 
     pub(super) fn propose(
         &mut self,
-        io: &mut Io<'_>,
-        intent: Intent,
+        io: &mut MapIo<'_>,
+        intent: MapIntent,
         last_version: u64,
         ignores_recovery: bool,
     ) {
@@ -94,7 +96,7 @@ impl MapRegister {
         self.open = Some(OpenRequest { request, since: io.now, needs_retry: false });
     }
 
-    pub(super) fn check_open_request(&mut self, io: &mut Io<'_>) {
+    pub(super) fn check_open_request(&mut self, io: &mut MapIo<'_>) {
         let Some(open) =
             self.open.as_mut().filter(|open| io.now >= self.not_before.max(open.since + TICK))
         else {
@@ -110,7 +112,7 @@ impl MapRegister {
         self.access(io, access);
     }
 
-    fn access(&self, io: &mut Io<'_>, access: RegisterAccess) {
+    fn access(&self, io: &mut MapIo<'_>, access: RegisterAccess) {
         io.out.accesses.push_back((io.map, hash::claim(&format!("map {}", self.name)), access));
     }
 
@@ -127,7 +129,8 @@ impl MapRegister {
             self.open = response.has_written.then_some(OpenRequest { needs_retry: true, ..open });
             return None;
         };
-        let is_change = matches!(open.request.intent, Intent::Change(_) | Intent::Restart { .. });
+        let is_change =
+            matches!(open.request.intent, MapIntent::Change(_) | MapIntent::Restart { .. });
         if is_change && reading.record.serial == open.request.known.serial {
             self.not_before = now + TICK;
             self.trouble =

@@ -3,9 +3,9 @@
 //! The member chooses the route, and the primary responds on the one that it used last. A change of the route can
 //! reorder packets, which a session detects as a gap.
 
-use super::io::{Io, TICK, is_healthy};
+use super::io::{MapIo, TICK, is_healthy};
 use super::map::OpenMap;
-use super::packet::Packet;
+use super::packet::MapPacket;
 use super::succession::SILENCE;
 use crate::wire::DecodeError;
 
@@ -13,22 +13,22 @@ impl OpenMap {
     /// Forwards a packet, or updates the route to its origin and handles it.
     pub(super) fn route_packet(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         sender: u32,
-        packet: Packet<'_>,
+        packet: MapPacket<'_>,
     ) -> Result<(), DecodeError> {
         let (from, packet) = match packet {
-            Packet::Relayed { to, .. } if to != io.ctx.short_id() => {
+            MapPacket::Relayed { to, .. } if to != io.ctx.short_id() => {
                 io.out.packets.push_back((to, packet.encode(io.map.0)));
                 return Ok(());
             }
-            Packet::Relayed { from, packet, .. } => (from, Packet::decode(packet)?.1),
-            Packet::Status { .. }
-            | Packet::ToPrimary(..)
-            | Packet::FromPrimary(..)
-            | Packet::UnknownSession(_) => (sender, packet),
+            MapPacket::Relayed { from, packet, .. } => (from, MapPacket::decode(packet)?.1),
+            MapPacket::Status { .. }
+            | MapPacket::ToPrimary(..)
+            | MapPacket::FromPrimary(..)
+            | MapPacket::UnknownSession(_) => (sender, packet),
         };
-        let is_report = matches!(packet, Packet::ToPrimary(..));
+        let is_report = matches!(packet, MapPacket::ToPrimary(..));
         if from == sender && (is_report || self.register.record.primary() == Some(from)) {
             io.out.relays.remove(&(io.map, from));
         } else if is_report && is_healthy(io.ctx, from) {
@@ -37,7 +37,7 @@ impl OpenMap {
         self.on_map_packet(io, from, packet)
     }
 
-    pub(super) fn can_relay(&self, io: &Io<'_>) -> bool {
+    pub(super) fn can_relay(&self, io: &MapIo<'_>) -> bool {
         let is_direct = |primary| !io.out.relays.contains_key(&(io.map, primary));
         !self.is_primary()
             && self.session.is_confirmed()
@@ -46,7 +46,7 @@ impl OpenMap {
     }
 
     /// Drops the routes that have failed, and asks the backups whether they reach a silent primary.
-    pub(super) fn review_routes(&mut self, io: &mut Io<'_>) {
+    pub(super) fn review_routes(&mut self, io: &mut MapIo<'_>) {
         io.out
             .relays
             .retain(|(_, to), relay| is_healthy(io.ctx, *to) && is_healthy(io.ctx, *relay));
@@ -61,7 +61,7 @@ impl OpenMap {
         }
     }
 
-    pub(super) fn on_relay_offer(&mut self, io: &mut Io<'_>, relay: u32) {
+    pub(super) fn on_relay_offer(&mut self, io: &mut MapIo<'_>, relay: u32) {
         if let Some(primary) = self.silent_primary(io) {
             self.next_route_search = io.now + SILENCE;
             io.out.relays.get_or_insert_with((io.map, primary), || relay);
@@ -69,7 +69,7 @@ impl OpenMap {
         }
     }
 
-    fn silent_primary(&self, io: &Io<'_>) -> Option<u32> {
+    fn silent_primary(&self, io: &MapIo<'_>) -> Option<u32> {
         let primary = self.register.record.primary().filter(|id| is_healthy(io.ctx, *id));
         primary.filter(|_| io.now >= self.session.silent_since + SILENCE)
     }

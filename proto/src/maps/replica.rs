@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::change::{Change, Effect, WriteResult};
+use super::change::{EntryChange, LoggedChange, WriteResult};
 use super::table::Table;
 use crate::limits::map::BACKLOG_BYTES;
 use crate::support::paged::PagedMap;
@@ -18,7 +18,7 @@ pub(super) struct Replica {
     /// By caller and number.
     pub(super) results: PagedMap<(u32, u64), WriteResult>,
     /// The backlog, and then the uncommitted changes.
-    log: VecDeque<Change>,
+    log: VecDeque<LoggedChange>,
     /// The version before the first change of the log.
     forgotten: u64,
     forgotten_epoch: u64,
@@ -49,7 +49,7 @@ impl Replica {
         version < self.forgotten
     }
 
-    pub(super) fn change_at(&self, version: u64) -> Option<&Change> {
+    pub(super) fn change_at(&self, version: u64) -> Option<&LoggedChange> {
         self.log.get(usize::try_from(version.checked_sub(self.forgotten + 1)?).ok()?)
     }
 
@@ -65,14 +65,14 @@ impl Replica {
             || (!self.has_gap_after(version) && self.epoch_at(version) != epoch)
     }
 
-    pub(super) fn append_change(&mut self, change: Change) {
+    pub(super) fn append_change(&mut self, change: LoggedChange) {
         self.uncommitted_bytes += change.cost();
         self.log.push_back(change);
     }
 
     /// Stores a change of the primary, whose log equals this one before that version. An equal change must not
     /// truncate the log, because an earlier primary may have committed those that follow.
-    pub(super) fn merge_change(&mut self, version: u64, change: Change) {
+    pub(super) fn merge_change(&mut self, version: u64, change: LoggedChange) {
         debug_assert!(self.committed < version && version <= self.last_version() + 1);
         if self.change_at(version).is_some_and(|known| known.epoch == change.epoch) {
             return;
@@ -93,8 +93,8 @@ impl Replica {
             self.uncommitted_bytes -= change.cost();
             self.backlog_bytes += change.cost();
             match change.effect {
-                Some(Effect { row, is_removal: true }) => self.table.remove(row.key()),
-                Some(Effect { row, is_removal: false }) => self.table.put_row(row),
+                Some(EntryChange { row, is_removal: true }) => self.table.remove(row.key()),
+                Some(EntryChange { row, is_removal: false }) => self.table.put_row(row),
                 None => {}
             }
             change.result.into_iter().for_each(|result| self.store_result(result));

@@ -1,9 +1,9 @@
 //! A member's side of its session with the primary: it sends calls and acknowledgements, and keeps the copy.
 
 use super::calls::OpenCalls;
-use super::change::{Change, Outcome, WriteResult};
-use super::io::Io;
-use super::packet::{FromPrimary, Packet, Standing, ToPrimary, item};
+use super::change::{CallOutcome, LoggedChange, WriteResult};
+use super::io::MapIo;
+use super::packet::{FromPrimary, MapPacket, PrimaryReport, ToPrimary, item};
 use super::replica::Replica;
 use super::row::Row;
 use crate::limits::map::BACKLOG_BYTES;
@@ -63,7 +63,7 @@ impl Session {
     }
 
     /// Discards everything of a history that has ended.
-    pub(super) fn forget_generation(&mut self, io: &mut Io<'_>) {
+    pub(super) fn forget_generation(&mut self, io: &mut MapIo<'_>) {
         discard(io, self.replica.take());
         (self.sample, self.latest, self.has_final_log) = (None, FromPrimary::default(), false);
     }
@@ -71,7 +71,7 @@ impl Session {
     /// Ends the session for good, and begins one with the primary of another epoch.
     pub(super) fn follow_primary(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         primary: Option<u32>,
         epoch: u64,
         wants_copy: bool,
@@ -82,7 +82,7 @@ impl Session {
         self.begin_anew(io);
     }
 
-    fn begin_anew(&mut self, io: &mut Io<'_>) {
+    fn begin_anew(&mut self, io: &mut MapIo<'_>) {
         discard(io, self.loading.take());
         let session = self.report.session + 1;
         self.report = ToPrimary { session, index: 0, received_bytes: 0, round: 0, ..self.report };
@@ -90,12 +90,12 @@ impl Session {
             self.replica.as_ref().filter(|_| self.report.wants_copy).map_or(0, Replica::committed);
         self.report.first_epoch =
             self.replica.as_ref().map_or(0, |replica| replica.epoch_at(self.position));
-        (self.owes_report, self.latest.standing) = (true, Standing::default());
+        (self.owes_report, self.latest.standing) = (true, PrimaryReport::default());
         self.postponed.clear();
         self.calls.send_all_again();
     }
 
-    pub(super) fn on_unknown_session(&mut self, io: &mut Io<'_>, session: u64) {
+    pub(super) fn on_unknown_session(&mut self, io: &mut MapIo<'_>, session: u64) {
         if session == self.report.session {
             self.begin_anew(io);
         }
@@ -127,7 +127,7 @@ impl Session {
         self.owes_report |= !std::mem::replace(&mut self.report.has_resigned, true);
     }
 
-    pub(super) fn send_report(&mut self, io: &mut Io<'_>) {
+    pub(super) fn send_report(&mut self, io: &mut MapIo<'_>) {
         let Some(primary) = self.primary else { return };
         let calls = self
             .map_clock(io.now)
@@ -135,14 +135,14 @@ impl Session {
             .unwrap_or_default();
         if std::mem::take(&mut self.owes_report) || !calls.is_empty() {
             self.report.matched = if self.is_loading() { 0 } else { self.position };
-            io.send_packet(primary, &Packet::ToPrimary(self.report, &calls));
+            io.send_packet(primary, &MapPacket::ToPrimary(self.report, &calls));
             (self.report.index, self.report.first_epoch) = (self.report.index + 1, 0);
         }
     }
 
     pub(super) fn on_items(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         head: FromPrimary,
         items: &[u8],
     ) -> Result<(), DecodeError> {
@@ -167,7 +167,7 @@ impl Session {
         Ok(())
     }
 
-    fn on_response(&mut self, io: &mut Io<'_>, number: u64, outcome: Outcome) {
+    fn on_response(&mut self, io: &mut MapIo<'_>, number: u64, outcome: CallOutcome) {
         if self.is_loading() && self.calls.awaits_copy(number) {
             self.postponed.retain(|earlier| self.calls.awaits_copy(*earlier));
             self.postponed.push(number);
@@ -178,16 +178,18 @@ impl Session {
 
     fn apply_item(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         kind: u8,
         fields: &mut Reader<'_>,
     ) -> Result<(), DecodeError> {
         let is_loading = self.is_loading();
         match (kind, self.loading.as_mut().or(self.replica.as_mut())) {
-            (item::RESPONSE, _) => self.on_response(io, fields.varint()?, Outcome::decode(fields)?),
+            (item::RESPONSE, _) => {
+                self.on_response(io, fields.varint()?, CallOutcome::decode(fields)?)
+            }
             _ if !self.report.wants_copy => return Err(DecodeError::UnknownKind(kind)),
             (item::CHANGE, Some(replica)) if replica.uncommitted_bytes() < 2 * BACKLOG_BYTES => {
-                replica.merge_change(self.position + 1, Change::decode(fields)?);
+                replica.merge_change(self.position + 1, LoggedChange::decode(fields)?);
                 self.position += 1;
             }
             (item::COMMIT, Some(replica)) => {
@@ -209,7 +211,7 @@ impl Session {
             (item::SNAPSHOT_END, _) if is_loading => {
                 discard(io, std::mem::replace(&mut self.replica, self.loading.take()));
                 for number in std::mem::take(&mut self.postponed) {
-                    self.on_response(io, number, Outcome::Nothing);
+                    self.on_response(io, number, CallOutcome::Nothing);
                 }
             }
             (item::LOG_END, Some(_)) if !is_loading => self.has_final_log = true,
@@ -219,7 +221,7 @@ impl Session {
     }
 }
 
-fn discard(io: &mut Io<'_>, replica: Option<Replica>) {
+fn discard(io: &mut MapIo<'_>, replica: Option<Replica>) {
     if let Some(replica) = replica {
         io.out.discarded.push(replica.table);
         io.out.continue_soon(io.now);

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::io::{Io, TICK, is_healthy, member};
-use super::peers::Peers;
+use super::io::{MapIo, TICK, is_healthy, member};
+use super::peers::MapPeers;
 use super::session::Session;
 use crate::context::Context;
-use crate::coordination::map_record::{Intent, ListedCopy, MapReading, MapRecord};
+use crate::coordination::map_record::{ListedCopy, MapIntent, MapReading, MapRecord};
 use crate::limits::map::BACKUPS;
 use crate::output::Transmit;
 use crate::support::paged::PagedMap;
@@ -22,7 +22,7 @@ const READ_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The evidence about one record.
 #[derive(Default)]
-pub(super) struct Succession {
+pub(super) struct MapSuccession {
     /// Since when a takeover has been due.
     due_since: Option<Time>,
     first_read: Option<Time>,
@@ -40,7 +40,7 @@ pub(super) struct Succession {
     refused: Vec<u32>,
 }
 
-impl Succession {
+impl MapSuccession {
     /// `silence` is the time since the last packet of the primary.
     pub(super) fn note_reading(&mut self, now: Time, reading: &MapReading, silence: Duration) {
         let held = reading.held.unwrap_or(reading.record.lease.saturating_sub(silence));
@@ -62,11 +62,11 @@ impl Succession {
     /// Returns the takeover if it is due. The listed backups go first.
     pub(super) fn takeover(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         record: &MapRecord,
         session: &Session,
-        peers: &mut Peers,
-    ) -> Option<Intent> {
+        peers: &mut MapPeers,
+    ) -> Option<MapIntent> {
         let (me, primary) = (io.ctx.short_id(), record.primary()?);
         let has_failed =
             !is_healthy(io.ctx, primary) || io.has_come(session.silent_since + SILENCE);
@@ -87,16 +87,16 @@ impl Succession {
             copy.id != me && is_healthy(io.ctx, copy.id) && !(has_failed && copy.id == primary)
         };
         let backups = record.copies.iter().filter(stays).take(BACKUPS).copied();
-        Some(Intent::Change(std::iter::once(ListedCopy::local(io.ctx)).chain(backups).collect()))
+        Some(MapIntent::Change(std::iter::once(ListedCopy::local(io.ctx)).chain(backups).collect()))
     }
 
     /// Returns the request that starts the map empty, if no other listed copy can serve any more.
     pub(super) fn restart(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         record: &MapRecord,
         is_one_machine: bool,
-    ) -> Option<Intent> {
+    ) -> Option<MapIntent> {
         self.probe_copies(io, record);
         let is_released = record.serial != 0 && record.copies.is_empty();
         let may_decide = (is_released || self.has_heard_peers(io))
@@ -106,14 +106,14 @@ impl Succession {
         }
         let most_held = self.tolerable_lease(io, record, is_one_machine)?;
         (most_held == Duration::MAX || self.held? <= most_held)
-            .then_some(Intent::Restart { most_held })
+            .then_some(MapIntent::Restart { most_held })
     }
 
     /// Returns how much of the record's lease may remain at a restart, or `None` if a listed copy may still serve.
     /// Restarting beside such a copy would give the map two primaries.
     fn tolerable_lease(
         &self,
-        io: &Io<'_>,
+        io: &MapIo<'_>,
         record: &MapRecord,
         is_one_machine: bool,
     ) -> Option<Duration> {
@@ -141,7 +141,7 @@ impl Succession {
 
     /// Other members may have a final log, or a record that the register has lost. They get time to say so after the
     /// register has responded, because a request that waits there cannot be withdrawn.
-    fn has_heard_peers(&self, io: &mut Io<'_>) -> bool {
+    fn has_heard_peers(&self, io: &mut MapIo<'_>) -> bool {
         let me = io.ctx.short_id();
         let is_alone =
             io.ctx.members.iter().all(|(_, member)| member.short_id == me || !member.is_healthy());
@@ -149,7 +149,7 @@ impl Succession {
     }
 
     /// Connects to the silent copies on this node's IP address, once for each read.
-    fn probe_copies(&mut self, io: &mut Io<'_>, record: &MapRecord) {
+    fn probe_copies(&mut self, io: &mut MapIo<'_>, record: &MapRecord) {
         let ip = ListedCopy::local(io.ctx).address.ip();
         for copy in &record.copies {
             let is_local =

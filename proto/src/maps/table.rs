@@ -11,7 +11,7 @@ use crate::time::Time;
 
 /// An order in which entries are removed.
 #[derive(Clone, Copy)]
-pub(super) enum Order {
+pub(super) enum RemovalOrder {
     /// It leaves out those that never expire.
     Expiry = 0,
     /// It leaves out those of the next order.
@@ -96,13 +96,13 @@ impl Table {
     /// Returns the rows in an order, from this one on.
     pub(super) fn in_order(
         &self,
-        order: Order,
+        order: RemovalOrder,
         from: Option<Row>,
     ) -> Box<dyn Iterator<Item = &Row> + '_> {
         match order {
-            Order::Expiry => Box::new(rows_from(&self.by_expiry, from)),
-            Order::Age => Box::new(rows_from(&self.by_age, from)),
-            Order::Use => {
+            RemovalOrder::Expiry => Box::new(rows_from(&self.by_expiry, from)),
+            RemovalOrder::Age => Box::new(rows_from(&self.by_age, from)),
+            RemovalOrder::Use => {
                 let start = from.map_or((0, 0), |row| self.last_use(&row));
                 Box::new(self.by_use.range(start..).map(|(_, row)| row))
             }

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::io::{Io, MapReply};
+use super::io::{MapIo, MapReply};
 use super::replica::Replica;
 use super::row::Row;
 use crate::api::error::{Result, invalid};
@@ -72,7 +72,7 @@ impl Batch {
     }
 }
 
-struct Watch {
+struct OpenWatch {
     prefix: Vec<u8>,
     /// The cursor that the application has.
     reported: Vec<u8>,
@@ -81,7 +81,7 @@ struct Watch {
     cursor: Cursor,
 }
 
-impl Watch {
+impl OpenWatch {
     const fn can_continue(&self, replica: &Replica, generation: u64) -> bool {
         self.cursor.generation == generation && !replica.has_gap_after(self.cursor.version)
     }
@@ -142,9 +142,9 @@ impl Watch {
 #[derive(Default)]
 pub(super) struct Watches {
     /// The calls that wait for events, by ticket.
-    waiting: PagedMap<u64, Watch>,
+    waiting: PagedMap<u64, OpenWatch>,
     /// The watches that read ahead, each with the end of its last call. The oldest is first.
-    idle: VecDeque<(Time, Watch)>,
+    idle: VecDeque<(Time, OpenWatch)>,
     /// The generation and the committed version that all of them have reached.
     reached: Option<(u64, u64)>,
 }
@@ -166,7 +166,7 @@ impl Watches {
             .position(|(_, idle)| idle.prefix == prefix && idle.reported == reported);
         let watch = match place.and_then(|place| self.idle.remove(place)) {
             Some((_, watch)) => watch,
-            None => Watch { prefix, reported, batch: Batch::default(), cursor },
+            None => OpenWatch { prefix, reported, batch: Batch::default(), cursor },
         };
         self.waiting.insert(ticket, watch);
         self.reached = None;
@@ -186,7 +186,7 @@ impl Watches {
 
     pub(super) fn report_changes(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut MapIo<'_>,
         replica: &Replica,
         generation: u64,
         clock: Time,

@@ -32,7 +32,7 @@ const UNNOTICED: Duration = Duration::from_secs(5);
 const SAME_CUT: Duration = Duration::from_secs(30);
 
 /// A table exchange with another node.
-struct Exchange {
+struct TableExchange {
     at: Time,
     /// The start of that node, before which it has seen no departure. `None` for versions before 0.3.0.
     started: Option<Time>,
@@ -50,7 +50,7 @@ struct Cut {
 #[derive(Default)]
 pub(super) struct Departures {
     /// The recent exchanges, by short id.
-    exchanges: SortedMap<u32, Exchange>,
+    exchanges: SortedMap<u32, TableExchange>,
     cut: Option<Cut>,
     /// The last departure that another node has stated.
     stated: Time,
@@ -63,7 +63,9 @@ pub(super) struct Departures {
 impl Departures {
     pub(super) fn note_exchange(&mut self, now: Time, speaker: u32) {
         self.exchanges.retain(|_, exchange| now.since(exchange.at) < EXCHANGE_KEPT);
-        self.exchanges.get_or_insert_with(speaker, || Exchange { at: now, started: None }).at = now;
+        self.exchanges
+            .get_or_insert_with(speaker, || TableExchange { at: now, started: None })
+            .at = now;
     }
 
     pub(super) fn has_recent_exchange(&self, now: Time, member: u32) -> bool {
@@ -97,7 +99,7 @@ impl Membership {
             return; // a seed has led to this node
         }
         if peer == speaker {
-            departures.exchanges.insert(speaker, Exchange { at: now, started: Some(time) });
+            departures.exchanges.insert(speaker, TableExchange { at: now, started: Some(time) });
             departures.first_start = Some(departures.first_start.unwrap_or(time).min(time));
         } else if self.ctx.members.by_short_id(peer).is_none_or(|id| self.has_never_spoken(id)) {
             self.departures.stated = self.departures.stated.max(time);

@@ -29,7 +29,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(60);
 const SMALL_TABLE: usize = 64;
 
 /// What is known of one instance.
-enum State {
+enum DescriptionState {
     Asked { tries: u8, at: Time },
     Known(Arc<[u8]>),
 }
@@ -40,7 +40,7 @@ pub(crate) struct Descriptions {
     /// `None` in simulators.
     own: Option<Arc<[u8]>>,
     /// The short id and the state of members. It has at most one entry for each.
-    others: SortedMap<MemberId, (u32, State)>,
+    others: SortedMap<MemberId, (u32, DescriptionState)>,
     /// Whether the program has asked for descriptions.
     is_wanted: bool,
     /// The short ids of the members of version 0.2.
@@ -56,13 +56,13 @@ impl Descriptions {
     pub(crate) fn get(&self, ctx: &Context, id: MemberId) -> Option<About> {
         let bytes = match self.state(id, ctx.members.get(id)?.short_id) {
             _ if id == SELF => self.own.as_ref()?,
-            Some(State::Known(bytes)) => bytes,
-            Some(State::Asked { .. }) | None => return None,
+            Some(DescriptionState::Known(bytes)) => bytes,
+            Some(DescriptionState::Asked { .. }) | None => return None,
         };
         about::decode(bytes).ok()
     }
 
-    fn state(&self, id: MemberId, short_id: u32) -> Option<&State> {
+    fn state(&self, id: MemberId, short_id: u32) -> Option<&DescriptionState> {
         self.others.get(&id).filter(|(of, _)| *of == short_id).map(|(_, state)| state)
     }
 
@@ -70,7 +70,7 @@ impl Descriptions {
     pub(crate) fn collect(&mut self, ctx: &mut Context, now: Time) {
         self.is_wanted = true;
         for (_, state) in self.others.values_mut() {
-            if let State::Asked { tries, at } = state
+            if let DescriptionState::Asked { tries, at } = state
                 && now.since(*at) >= RETRY_AFTER
             {
                 *tries = TRIES - 1;
@@ -115,17 +115,19 @@ impl Descriptions {
         for (id, member) in ctx.members.healthy_others() {
             let tries = match self.state(id, member.short_id) {
                 None => 0,
-                Some(State::Known(_)) => continue,
-                Some(State::Asked { at, .. }) if now.since(*at) < ANSWER_TIME => {
+                Some(DescriptionState::Known(_)) => continue,
+                Some(DescriptionState::Asked { at, .. }) if now.since(*at) < ANSWER_TIME => {
                     waits = true;
                     continue;
                 }
-                Some(State::Asked { tries, .. }) => *tries,
+                Some(DescriptionState::Asked { tries, .. }) => *tries,
             };
             if tries < TRIES && due.len() < REQUESTS_PER_ROUND {
                 due.push(member.address());
-                self.others
-                    .insert(id, (member.short_id, State::Asked { tries: tries + 1, at: now }));
+                self.others.insert(
+                    id,
+                    (member.short_id, DescriptionState::Asked { tries: tries + 1, at: now }),
+                );
             }
         }
         if waits || !due.is_empty() {
@@ -153,7 +155,7 @@ impl Descriptions {
             return;
         };
         if let (Some(entry), Some(member)) = (self.others.get_mut(&id), ctx.members.get(id)) {
-            *entry = (member.short_id, State::Known(bytes));
+            *entry = (member.short_id, DescriptionState::Known(bytes));
             if about.version.starts_with("0.2.") {
                 self.legacy.insert(id, member.short_id);
             }

@@ -15,7 +15,7 @@ use crate::membership::members::{Member, MemberId, SELF};
 use crate::output::Change;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
-use crate::support::token_bucket::Bucket;
+use crate::support::token_bucket::TokenBucket;
 use crate::time::Time;
 
 /// Minimum interval between two table exchanges with an unknown sender.
@@ -57,12 +57,12 @@ pub(super) struct Named {
 pub(super) struct Discovery {
     pub(super) named: SortedMap<Arc<str>, Named>,
     pub(super) changes: VecDeque<Change>,
-    pub(super) admissions: Bucket,
+    pub(super) admissions: TokenBucket,
     pub(super) asked: SortedMap<SocketAddr, Time>,
     /// Short ids of the nodes that last answered at addresses that no healthy member advertises.
     aliases: SortedMap<SocketAddr, u32>,
-    pub(super) answers: Bucket,
-    pub(super) local_answers: Bucket,
+    pub(super) answers: TokenBucket,
+    pub(super) local_answers: TokenBucket,
     /// Interval until the next announcement of a node that knows no other member.
     pub(super) announce_pause: Duration,
     /// Whether an announcement is due although other members are known.
@@ -77,11 +77,19 @@ impl Discovery {
         Self {
             named: SortedMap::new(),
             changes: VecDeque::new(),
-            admissions: Bucket::new(now, limits::NEW_MEMBERS_PER_SECOND, limits::NEW_MEMBERS_BURST),
+            admissions: TokenBucket::new(
+                now,
+                limits::NEW_MEMBERS_PER_SECOND,
+                limits::NEW_MEMBERS_BURST,
+            ),
             asked: SortedMap::new(),
             aliases: SortedMap::new(),
-            answers: Bucket::new(now, ANSWERS_PER_SECOND, ANSWERS_PER_SECOND),
-            local_answers: Bucket::new(now, LOCAL_ANSWERS_PER_SECOND, LOCAL_ANSWERS_PER_SECOND),
+            answers: TokenBucket::new(now, ANSWERS_PER_SECOND, ANSWERS_PER_SECOND),
+            local_answers: TokenBucket::new(
+                now,
+                LOCAL_ANSWERS_PER_SECOND,
+                LOCAL_ANSWERS_PER_SECOND,
+            ),
             announce_pause: FIRST_ANNOUNCE_PAUSE,
             announce_due: true,
             seed_search: SeedSearch::Open,

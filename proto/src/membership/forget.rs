@@ -27,7 +27,7 @@ const TOLD_PER_DATACENTER: usize = 3;
 /// Age up to which a new tombstone is gossiped even if it removes nothing here.
 const NEWS_AGE: Duration = Duration::from_secs(60);
 
-struct Entry {
+struct ForgetEntry {
     /// The tombstone with its age at `received`.
     tombstone: Tombstone,
     received: Time,
@@ -35,7 +35,7 @@ struct Entry {
     left: u16,
 }
 
-impl Entry {
+impl ForgetEntry {
     fn age(&self, now: Time) -> Duration {
         Duration::from_millis(self.tombstone.age_millis.into()) + now.since(self.received)
     }
@@ -49,7 +49,7 @@ impl Entry {
 /// The tombstones of forgotten members, at most [`limits::TOMBSTONES`].
 #[derive(Default)]
 pub(super) struct Forgotten {
-    entries: SortedMap<Arc<str>, Entry>,
+    entries: SortedMap<Arc<str>, ForgetEntry>,
     /// Names of the entries that have transmissions left, in the order of their turns.
     queue: VecDeque<Arc<str>>,
 }
@@ -74,7 +74,7 @@ impl Forgotten {
         let name = Arc::clone(&tombstone.identity.name);
         self.remove(&name);
         self.queue.extend((left > 0).then(|| Arc::clone(&name)));
-        self.entries.insert(name, Entry { tombstone, received: now, left });
+        self.entries.insert(name, ForgetEntry { tombstone, received: now, left });
         if self.entries.len() > limits::TOMBSTONES {
             let oldest = self.entries.iter().max_by_key(|(_, entry)| entry.age(now));
             if let Some(name) = oldest.map(|(name, _)| Arc::clone(name)) {

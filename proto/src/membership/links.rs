@@ -88,7 +88,7 @@ impl From<LinkRecord> for Record {
 /// Rounds that only relays answered form a series. A round with a direct answer, a process pause
 /// and a result each end the series.
 #[derive(Clone, Copy, Debug, Default)]
-struct Link {
+struct MonitoredLink {
     /// Short id of the member's instance. A new instance ends the monitoring.
     short_id: u32,
     /// Start of the current series.
@@ -107,7 +107,7 @@ struct Link {
     is_cut: bool,
 }
 
-impl Link {
+impl MonitoredLink {
     const fn is_broken(&self) -> bool {
         self.reported.is_some() || self.is_cut
     }
@@ -116,7 +116,7 @@ impl Link {
 /// The links that may work in one direction only, at most [`limits::LINKS`].
 #[derive(Default)]
 pub(crate) struct LinkMonitor {
-    links: SortedMap<MemberId, Link>,
+    links: SortedMap<MemberId, MonitoredLink>,
     /// The record in the packet that is being handled.
     received: Option<LinkRecord>,
 }
@@ -138,7 +138,7 @@ impl LinkMonitor {
     }
 
     pub(crate) fn is_broken(&self, id: MemberId) -> bool {
-        self.links.get(&id).is_some_and(Link::is_broken)
+        self.links.get(&id).is_some_and(MonitoredLink::is_broken)
     }
 
     /// Whether the link is broken, or only relays have responded in the last rounds.
@@ -205,7 +205,8 @@ impl LinkMonitor {
             ctx.stats.links_unwatched += 1;
             return;
         }
-        self.links.insert(id, Link { short_id, series_start: now, ..Link::default() });
+        self.links
+            .insert(id, MonitoredLink { short_id, series_start: now, ..MonitoredLink::default() });
         ctx.timers.arm(now, MembershipTimer::Link(id));
     }
 

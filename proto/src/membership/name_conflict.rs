@@ -53,7 +53,7 @@ pub(super) const KEEPS_NAME: u8 = 1;
 #[derive(Default)]
 pub(super) struct OwnName {
     /// The process that was last asked whether it is running.
-    rival: Option<Rival>,
+    rival: Option<NameRival>,
     /// Whether the answer to a table exchange is being applied.
     pub(super) reads_answer: bool,
     /// Short id of the last running process whose generation this node exceeded to keep its name.
@@ -68,7 +68,7 @@ pub(super) struct OwnName {
     doubt: Option<Arc<str>>,
     /// The setting `wait_for_name`.
     pub(super) waits: bool,
-    waiting: Option<Waiting>,
+    waiting: Option<NameWait>,
     /// Instance id of the last process with this name that was seen at another address.
     predecessor: Option<u64>,
     /// Short id of the last process with this name that sent its own record.
@@ -79,19 +79,19 @@ pub(super) struct OwnName {
 
 impl OwnName {
     /// Returns the rival whose response is still expected.
-    fn asked_rival(&self) -> Option<&Rival> {
+    fn asked_rival(&self) -> Option<&NameRival> {
         self.rival.as_ref().filter(|rival| rival.is_open)
     }
 }
 
 /// State of a node that waits for its name.
-struct Waiting {
+struct NameWait {
     reason: Arc<str>,
     /// Addresses of some members of the cluster.
     members: Vec<SocketAddr>,
 }
 
-struct Rival {
+struct NameRival {
     identity: Identity,
     address: SocketAddr,
     asked: Time,
@@ -210,7 +210,7 @@ impl Membership {
 
     /// Returns whether this node waits for its name, and therefore ignores this record of another member.
     pub(super) fn defers_member(&mut self, record: &MemberRecord) -> bool {
-        let Some(Waiting { members, .. }) = &mut self.own_name.waiting else { return false };
+        let Some(NameWait { members, .. }) = &mut self.own_name.waiting else { return false };
         if record.status == Status::Alive && !members.contains(&record.address) {
             members.insert(0, record.address);
             members.truncate(WAITING_SEEDS);
@@ -224,7 +224,7 @@ impl Membership {
             let reason =
                 format!("this node waits until the process at {other} frees the name {name}");
             self.ctx.info(reason.clone());
-            self.own_name.waiting = Some(Waiting { reason: reason.into(), members: Vec::new() });
+            self.own_name.waiting = Some(NameWait { reason: reason.into(), members: Vec::new() });
             layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
         }
         self.ctx.timers.arm(now + WAIT_INTERVAL, MembershipTimer::Name);
@@ -312,7 +312,7 @@ impl Membership {
         }
         let (identity, address) = (record.identity.clone(), record.address);
         let answers = self.own_name.reads_answer && source.speaker == identity.short_id();
-        self.own_name.rival = Some(Rival { identity, address, asked: now, is_open: true });
+        self.own_name.rival = Some(NameRival { identity, address, asked: now, is_open: true });
         if !answers {
             self.sync_with(layers.admission(), now, address);
         }

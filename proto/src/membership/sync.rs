@@ -40,7 +40,7 @@ fn pause_of(members: usize) -> Duration {
 
 /// What a node sends in an exchange.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Offer {
+enum SyncOffer {
     Table,
     OwnRecord,
     /// Only its credential. It joins if it admits the other node.
@@ -100,7 +100,7 @@ impl Membership {
         to: SocketAddr,
         most: usize,
     ) {
-        self.begin_sync(admission, now, to, most, Offer::Table);
+        self.begin_sync(admission, now, to, most, SyncOffer::Table);
     }
 
     /// Starts an exchange in which this node sends only its own record, because the other node is likely
@@ -111,7 +111,7 @@ impl Membership {
         now: Time,
         to: SocketAddr,
     ) {
-        let offer = if self.hides_name(now) { Offer::Table } else { Offer::OwnRecord };
+        let offer = if self.hides_name(now) { SyncOffer::Table } else { SyncOffer::OwnRecord };
         self.begin_sync(admission, now, to, limits::SYNCS, offer);
     }
 
@@ -123,7 +123,7 @@ impl Membership {
         to: SocketAddr,
     ) {
         if !self.knows_at(to) && self.ctx.members.by_address(to) != Some(SELF) {
-            self.begin_sync(admission, now, to, limits::CONNECTING, Offer::Credential);
+            self.begin_sync(admission, now, to, limits::CONNECTING, SyncOffer::Credential);
         }
     }
 
@@ -133,7 +133,7 @@ impl Membership {
         now: Time,
         to: SocketAddr,
         most: usize,
-        offer: Offer,
+        offer: SyncOffer,
     ) {
         if admission.is_undecided() {
             return admission.contact_later(to);
@@ -145,7 +145,7 @@ impl Membership {
         }
         let token = self.ctx.next_token();
         syncs.under_way.insert(token, to);
-        syncs.queries.extend((offer == Offer::Credential).then_some(token));
+        syncs.queries.extend((offer == SyncOffer::Credential).then_some(token));
         syncs.not_before = now + syncs.pause;
         syncs.alike = now;
         self.ctx.stats.syncs_started += 1;
@@ -166,16 +166,16 @@ impl Membership {
         admission: &dyn Admission,
         now: Time,
         message: &Message,
-        offer: Offer,
+        offer: SyncOffer,
     ) -> Vec<u8> {
         write_stream(self.ctx.cluster_tag, message, 0, |frames| {
             if let Some(record) = admission.credential(now) {
                 frames.push(&record);
             }
             match offer {
-                Offer::Table => self.write_table(now, message, frames),
-                Offer::OwnRecord => _ = frames.push_member(&self.ctx.me()),
-                Offer::Credential => return,
+                SyncOffer::Table => self.write_table(now, message, frames),
+                SyncOffer::OwnRecord => _ = frames.push_member(&self.ctx.me()),
+                SyncOffer::Credential => return,
             }
             self.write_departures(now, frames);
         })
@@ -216,13 +216,18 @@ impl Membership {
             return None;
         }
         if layers.admission().admits(&mut self.ctx, now, from, request) == Some(false) {
-            return Some(self.encode_offer(layers.admission(), now, &message, Offer::Credential));
+            return Some(self.encode_offer(
+                layers.admission(),
+                now,
+                &message,
+                SyncOffer::Credential,
+            ));
         }
         if asker.is_some_and(|short_id| self.ctx.members.by_short_id(short_id).is_none()) {
             self.join_wave.note_newcomer(now);
         }
         let was_hidden = self.hides_name(now);
-        let mut answer = self.encode_offer(layers.admission(), now, &message, Offer::Table);
+        let mut answer = self.encode_offer(layers.admission(), now, &message, SyncOffer::Table);
         let taken = self.take_frames(layers, now, request, true, None);
         let (speaker, said) = taken.map_err(|error| self.refuse_plain(now, from, error)).ok()?;
         self.ctx.stats.syncs_served += 1;
@@ -232,14 +237,14 @@ impl Membership {
         if no_room != 0 {
             let flags = flags | no_room;
             let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
-            answer = self.encode_offer(layers.admission(), now, &message, Offer::Table);
+            answer = self.encode_offer(layers.admission(), now, &message, SyncOffer::Table);
         }
         if asker != Some(self.ctx.short_id()) {
             self.establish(layers, now, None);
         }
         if was_hidden && !self.hides_name(now) {
             // It knew nobody else.
-            answer = self.encode_offer(layers.admission(), now, &message, Offer::OwnRecord);
+            answer = self.encode_offer(layers.admission(), now, &message, SyncOffer::OwnRecord);
         }
         Some(answer)
     }

@@ -29,7 +29,7 @@ const TRUST: Duration = Duration::from_secs(1);
 const UDP_SILENCE: Duration = Duration::from_secs(2);
 
 /// An address that UDP may not reach.
-struct Doubt {
+struct DoubtedAddress {
     since: Time,
     next_check: Time,
     /// Sequence numbers of the PINGs. They stay the same, so that late ACKs count.
@@ -43,7 +43,7 @@ struct Doubt {
     is_used: bool,
 }
 
-impl Doubt {
+impl DoubtedAddress {
     const fn is_blocked(&self) -> bool {
         self.passed >= BLOCKED_AFTER
     }
@@ -56,7 +56,7 @@ pub(crate) struct Tunnels {
     pub(crate) is_enabled: bool,
     /// The setting `udp = false`.
     pub(crate) is_udp_off: bool,
-    doubts: SortedMap<SocketAddr, Doubt>,
+    doubts: SortedMap<SocketAddr, DoubtedAddress>,
     /// Addresses that UDP has just reached, with the end of [`TRUST`].
     trusted: SortedMap<SocketAddr, Time>,
     /// When UDP last arrived from another host.
@@ -124,7 +124,7 @@ impl Tunnels {
             return false;
         }
         self.sequence = self.sequence.wrapping_sub(2);
-        let doubt = Doubt {
+        let doubt = DoubtedAddress {
             since: now,
             next_check: now,
             udp_sequence: self.sequence,
@@ -178,8 +178,9 @@ impl Tunnels {
 
     /// Handles an ACK that belongs to no probe.
     pub(crate) fn on_ack(&mut self, ctx: &mut Context, now: Time, sequence: u32) {
-        let is_own =
-            |doubt: &Doubt| [doubt.udp_sequence, doubt.tunnel_sequence].contains(&sequence);
+        let is_own = |doubt: &DoubtedAddress| {
+            [doubt.udp_sequence, doubt.tunnel_sequence].contains(&sequence)
+        };
         let Some((&address, doubt)) = self.doubts.iter_mut().find(|(_, doubt)| is_own(doubt))
         else {
             return;

@@ -32,7 +32,7 @@ const PING_MARGIN: Duration = Duration::from_millis(10);
 
 /// An instance of a member at one address.
 #[derive(Clone, Copy, Debug)]
-struct Peer {
+struct WatchedInstance {
     id: MemberId,
     short_id: u32,
     address: SocketAddr,
@@ -41,7 +41,7 @@ struct Peer {
 /// The member to which this node connects.
 #[derive(Clone, Copy, Debug)]
 struct Outgoing {
-    peer: Peer,
+    peer: WatchedInstance,
     /// Id of the connection, if there is one.
     token: Option<u64>,
     /// Start of the last connection, or the time at which the member became the next one.
@@ -57,7 +57,7 @@ pub(super) struct WatchConnections {
     is_enabled: bool,
     outgoing: Option<Outgoing>,
     /// The member that has connected to this node, and the id of its connection.
-    incoming: Option<(Peer, u64)>,
+    incoming: Option<(WatchedInstance, u64)>,
     actions: VecDeque<WatchAction>,
     /// Whether the packet that is being handled has a WATCH record.
     pub(super) has_record: bool,
@@ -133,7 +133,7 @@ impl Membership {
     }
 
     /// Starts an ordinary probe whose TCP probe comes early. If one is in progress, it gets that.
-    fn probe_after_loss(&mut self, layers: &mut impl Layers, now: Time, peer: Peer) {
+    fn probe_after_loss(&mut self, layers: &mut impl Layers, now: Time, peer: WatchedInstance) {
         self.exit_marks.recheck(peer.id);
         self.exit_marks.watched = Some(peer.id);
         self.probe(layers, now, peer.id, ProbeKind::Periodic);
@@ -176,7 +176,7 @@ impl Membership {
             self.watch_connections.close_incoming();
         }
         let next = self.probing.successor.and_then(|(_, id)| self.peer(id?));
-        let is_nearest = |peer: &Peer| {
+        let is_nearest = |peer: &WatchedInstance| {
             next.is_none_or(|next| self.distance(SELF, next.id) >= self.distance(SELF, peer.id))
         };
         if !outgoing.is_some_and(|it| self.is_current(&it.peer) && is_nearest(&it.peer)) {
@@ -214,9 +214,9 @@ impl Membership {
         self.watch_connections.actions.push_back(action);
     }
 
-    fn acceptable_watcher(&self, id: MemberId) -> Option<Peer> {
+    fn acceptable_watcher(&self, id: MemberId) -> Option<WatchedInstance> {
         let peer = self.peer(id).filter(|_| self.watch_connections.is_enabled)?;
-        let is_nearer = |held: &Peer| {
+        let is_nearer = |held: &WatchedInstance| {
             self.distance(held.id, SELF) < self.distance(id, SELF) && self.is_current(held)
         };
         let is_taken = self.watch_connections.incoming.is_some_and(|(held, _)| is_nearer(&held));
@@ -224,10 +224,10 @@ impl Membership {
     }
 
     /// Returns `None` unless the member is ALIVE and in this datacenter.
-    fn peer(&self, id: MemberId) -> Option<Peer> {
+    fn peer(&self, id: MemberId) -> Option<WatchedInstance> {
         let fits = |it: &&Member| id != SELF && it.status == Status::Alive && self.is_near(it);
         let member = self.ctx.members.get(id).filter(fits)?;
-        Some(Peer { id, short_id: member.short_id, address: member.address() })
+        Some(WatchedInstance { id, short_id: member.short_id, address: member.address() })
     }
 
     /// Returns the distance from one member to another in the direction of the ring.
@@ -237,7 +237,7 @@ impl Membership {
     }
 
     /// Returns whether the table still lists the peer as a healthy member of this datacenter.
-    fn is_current(&self, peer: &Peer) -> bool {
+    fn is_current(&self, peer: &WatchedInstance) -> bool {
         let member = self.ctx.members.instance(peer.id, peer.short_id);
         member.is_some_and(|it| it.is_at(peer.address) && it.is_healthy() && self.is_near(it))
     }

@@ -35,7 +35,7 @@ use crate::api::stats::Stats;
 use crate::limits;
 use crate::support::buffer_pool::Spare;
 use crate::support::sorted::SortedMap;
-use crate::support::token_bucket::Bucket;
+use crate::support::token_bucket::TokenBucket;
 use crate::time::Time;
 use crate::wire::fields::Sink;
 use crate::wire::{HEADER_BYTES, VERSION, kind};
@@ -77,7 +77,7 @@ pub(crate) struct SecureChannel {
     other_keys: OtherKeys,
     /// When each address got its last challenge.
     challenged: SortedMap<SocketAddr, Time>,
-    challenge_limit: Bucket,
+    challenge_limit: TokenBucket,
     /// Datagrams of the channel itself.
     out: VecDeque<(SocketAddr, Vec<u8>)>,
     /// Memory for decrypted packets.
@@ -115,7 +115,7 @@ impl SecureChannel {
             handshakes: Handshakes::default(),
             other_keys: OtherKeys::default(),
             challenged: SortedMap::new(),
-            challenge_limit: Bucket::new(
+            challenge_limit: TokenBucket::new(
                 now,
                 limits::CHALLENGES_PER_SECOND,
                 limits::CHALLENGES_BURST,

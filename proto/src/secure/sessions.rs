@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::packet::COOKIE_BYTES;
 use super::replay::SessionWindow;
 use crate::limits;
-use crate::support::token_bucket::Bucket;
+use crate::support::token_bucket::TokenBucket;
 use crate::time::Time;
 
 /// Time without a packet after which a full table may drop a session. Far longer than the life of a
@@ -24,7 +24,7 @@ const NEW: Duration = Duration::from_secs(10);
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The session of another process.
-pub(super) struct Peer {
+pub(super) struct PeerSession {
     /// The counters of the received packets.
     pub(super) window: SessionWindow,
     /// Whether the process knows the session of this node. It can then decrypt short packets.
@@ -35,13 +35,13 @@ pub(super) struct Peer {
     /// The cookie of the last challenge, and when it was received.
     pub(super) cookie: Option<(Time, [u8; COOKIE_BYTES])>,
     /// Limits the packets that this node accepts from the session.
-    pub(super) packet_limit: Bucket,
+    pub(super) packet_limit: TokenBucket,
     addresses: Vec<SocketAddr>,
 }
 
 /// The session that an address leads to.
 #[derive(Clone, Copy)]
-struct Route {
+struct SessionRoute {
     session: u64,
     /// When the cookie was created that proved the session.
     proved_at: Time,
@@ -52,8 +52,8 @@ struct Route {
 /// The known sessions, by session id and by address.
 #[derive(Default)]
 pub(super) struct Sessions {
-    peers: BTreeMap<u64, Peer>,
-    routes: BTreeMap<SocketAddr, Route>,
+    peers: BTreeMap<u64, PeerSession>,
+    routes: BTreeMap<SocketAddr, SessionRoute>,
     last_search: Time,
 }
 
@@ -62,7 +62,7 @@ impl Sessions {
         self.peers.len()
     }
 
-    pub(super) fn get_mut(&mut self, session: u64) -> Option<&mut Peer> {
+    pub(super) fn get_mut(&mut self, session: u64) -> Option<&mut PeerSession> {
         self.peers.get_mut(&session)
     }
 
@@ -72,7 +72,7 @@ impl Sessions {
     }
 
     /// Returns the session at an address, with its id.
-    pub(super) fn at_mut(&mut self, address: SocketAddr) -> Option<(u64, &mut Peer)> {
+    pub(super) fn at_mut(&mut self, address: SocketAddr) -> Option<(u64, &mut PeerSession)> {
         let session = self.id_at(address)?;
         Some((session, self.peers.get_mut(&session)?))
     }
@@ -105,13 +105,13 @@ impl Sessions {
             if self.peers.len() >= limits::SESSIONS && !self.remove_idle(now) {
                 return false;
             }
-            let peer = Peer {
+            let peer = PeerSession {
                 window: SessionWindow::starting_at(counter),
                 knows_this_session: false,
                 last_received: now,
                 unanswered_since: None,
                 cookie: None,
-                packet_limit: Bucket::new(
+                packet_limit: TokenBucket::new(
                     now,
                     limits::SESSION_PACKETS_PER_SECOND,
                     limits::SESSION_PACKETS_BURST,
@@ -136,7 +136,7 @@ impl Sessions {
         let before = self.routes.get(&address).copied();
         let same = before.filter(|route| route.session == session);
         let since = same.map_or(now, |route| route.since);
-        self.routes.insert(address, Route { session, proved_at, since });
+        self.routes.insert(address, SessionRoute { session, proved_at, since });
         if same.is_some() {
             return;
         }
@@ -169,7 +169,7 @@ impl Sessions {
     /// Removes the route from an address where a new process runs, unless its session was proved
     /// recently: then it is the session of the new process.
     pub(super) fn remove_at(&mut self, now: Time, address: SocketAddr) {
-        let is_new = |route: &Route| now.since(route.proved_at) < NEW;
+        let is_new = |route: &SessionRoute| now.since(route.proved_at) < NEW;
         if self.routes.get(&address).is_some_and(is_new) {
             return;
         }

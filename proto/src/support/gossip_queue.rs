@@ -15,13 +15,13 @@ pub(crate) fn retransmit_limit(members: usize) -> u16 {
 #[derive(Debug, Default)]
 pub(crate) struct GossipQueue {
     order: BTreeMap<(u16, u64), usize>,
-    entries: BTreeMap<usize, Entry>,
+    entries: BTreeMap<usize, GossipEntry>,
     begun: u64,
     oldest_first: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Entry {
+struct GossipEntry {
     sent: u16,
     left: u16,
     /// Position among the entries with the same number of transmissions.
@@ -46,7 +46,7 @@ impl GossipQueue {
         self.begun += 1;
         let rank = if self.oldest_first { self.begun } else { u64::MAX - self.begun };
         self.order.insert((0, rank), key);
-        let entry = Entry { sent: 0, left: times, rank };
+        let entry = GossipEntry { sent: 0, left: times, rank };
         self.entries.insert(key, entry);
     }
 

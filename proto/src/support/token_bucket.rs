@@ -24,14 +24,14 @@ impl WarningLimit {
 }
 
 /// A token bucket: `per_second` tokens are added each second, up to `burst`.
-pub(crate) struct Bucket {
+pub(crate) struct TokenBucket {
     tokens: u64,
     most: u64,
     per_second: u64,
     filled: Time,
 }
 
-impl Bucket {
+impl TokenBucket {
     pub(crate) const fn new(now: Time, per_second: u32, burst: u32) -> Self {
         let most = burst as u64 * 1_000_000;
         Self { tokens: most, most, per_second: per_second as u64, filled: now }
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn reserved_tokens_stay_in_the_bucket() {
-        let mut bucket = Bucket::new(Time::ZERO, 2, 10);
+        let mut bucket = TokenBucket::new(Time::ZERO, 2, 10);
         assert_eq!((0..20).filter(|_| bucket.take_above(Time::ZERO, 4)).count(), 6);
         assert_eq!((0..20).filter(|_| bucket.take(Time::ZERO)).count(), 4);
         let later = Time::ZERO + Duration::from_secs(1);

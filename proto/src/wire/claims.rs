@@ -227,7 +227,7 @@ impl ClaimMessage {
             Self::Page { nonce, rows, next, blank, founder } => {
                 out.put_u64(nonce);
                 out.put(&[rows]);
-                Page { next, blank, founder, ..Page::default() }.put_head(out);
+                KeeperPage { next, blank, founder, ..KeeperPage::default() }.put_head(out);
                 kind::CLAIM_PAGE
             }
         }
@@ -262,7 +262,7 @@ impl ClaimMessage {
             },
             kind::CLAIM_PAGE => {
                 let (nonce, rows) = (fields.u64()?, fields.u8()?);
-                let Page { next, blank, founder, .. } = Page::take_head(fields)?;
+                let KeeperPage { next, blank, founder, .. } = KeeperPage::take_head(fields)?;
                 Self::Page { nonce, rows, next, blank, founder }
             }
             unknown => return Err(DecodeError::UnknownKind(unknown)),
@@ -294,7 +294,7 @@ impl ClaimRow {
 
 /// A part of a keeper's rows, and its state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Page {
+pub(crate) struct KeeperPage {
     pub(crate) rows: Vec<ClaimRow>,
     /// Start of the next page, or `None` if this is the last one.
     pub(crate) next: Option<RowId>,
@@ -305,7 +305,7 @@ pub(crate) struct Page {
     pub(crate) has_registers: bool,
 }
 
-impl Page {
+impl KeeperPage {
     /// Encodes the response to a [`RowsRequest::Pull`].
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -471,7 +471,7 @@ mod tests {
     fn payloads_of_streams_are_decoded_and_truncated_ones_are_rejected() {
         let id = RowId { key: [3; 16], caller: 9 };
         let rows = vec![ClaimRow { id, attempt: 2, remaining: Duration::from_secs(7) }; 3];
-        let page = Page {
+        let page = KeeperPage {
             rows: rows.clone(),
             next: Some(id),
             blank: true,
@@ -479,8 +479,8 @@ mod tests {
             has_registers: true,
         };
         let bytes = page.encode();
-        assert_eq!(Page::decode(&bytes), Ok(page));
-        assert!((0..bytes.len()).all(|end| Page::decode(&bytes[..end]).is_err()));
+        assert_eq!(KeeperPage::decode(&bytes), Ok(page));
+        assert!((0..bytes.len()).all(|end| KeeperPage::decode(&bytes[..end]).is_err()));
         for request in [
             RowsRequest::Pull { voters: 5, round: 6, start: id },
             RowsRequest::Push(rows, vec![RegisterRow { key: id.key, state: Default::default() }]),

@@ -58,20 +58,20 @@ impl<'a> PacketWriter<'a> {
     /// Appends a record. Returns `false` and writes nothing if the record does not fit or cannot be
     /// encoded (see [`record_len`]).
     pub fn push(&mut self, record: &Record) -> bool {
-        self.push_body(Body::record(record))
+        self.push_body(CheckedRecord::record(record))
     }
 
     /// Appends a member record, as [`push`](Self::push) does.
     pub fn push_member(&mut self, member: &MemberRecord) -> bool {
-        self.push_body(Body::member(member))
+        self.push_body(CheckedRecord::member(member))
     }
 
     /// Appends a broadcast, as [`push`](Self::push) does.
     pub fn push_broadcast(&mut self, broadcast: &BroadcastRecord) -> bool {
-        self.push_body(Body::broadcast(broadcast))
+        self.push_body(CheckedRecord::broadcast(broadcast))
     }
 
-    fn push_body(&mut self, body: Option<Body<'_>>) -> bool {
+    fn push_body(&mut self, body: Option<CheckedRecord<'_>>) -> bool {
         let room = self.remaining();
         body.filter(|body| body.record_len() <= room)
             .inspect(|body| body.put_record(self.out))
@@ -83,19 +83,19 @@ impl<'a> PacketWriter<'a> {
 /// refuse the record, because its name is invalid or its tags or payload exceed their limit.
 #[must_use]
 pub fn record_len(record: &Record) -> Option<usize> {
-    Body::record(record).map(|body| body.record_len())
+    CheckedRecord::record(record).map(|body| body.record_len())
 }
 
 /// Length of a member record; see [`record_len`].
 #[must_use]
 pub fn member_record_len(member: &MemberRecord) -> Option<usize> {
-    Body::member(member).map(|body| body.record_len())
+    CheckedRecord::member(member).map(|body| body.record_len())
 }
 
 /// Length of a broadcast record; see [`record_len`].
 #[must_use]
 pub fn broadcast_record_len(broadcast: &BroadcastRecord) -> Option<usize> {
-    Body::broadcast(broadcast).map(|body| body.record_len())
+    CheckedRecord::broadcast(broadcast).map(|body| body.record_len())
 }
 
 /// Writes the header and the message of a packet.
@@ -260,8 +260,8 @@ fn put_u32s(out: &mut impl Sink, numbers: &[u32]) {
 
 /// A valid record with the results that the encoder needs more than once.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Body<'a> {
-    content: Content<'a>,
+pub(super) struct CheckedRecord<'a> {
+    content: RecordContent<'a>,
     identity_flags: u8,
     kind: u8,
     /// Length of the body, without kind and length.
@@ -270,21 +270,21 @@ pub(super) struct Body<'a> {
 
 /// A record, or the content of one that the caller has not wrapped.
 #[derive(Clone, Copy, Debug)]
-enum Content<'a> {
+enum RecordContent<'a> {
     Record(&'a Record),
     Member(&'a MemberRecord),
     Broadcast(&'a BroadcastRecord),
 }
 
 /// The constructors return `None` for a record that every receiver would reject.
-impl<'a> Body<'a> {
+impl<'a> CheckedRecord<'a> {
     pub fn record(record: &'a Record) -> Option<Self> {
         let is_valid = match record {
             Record::Member(member) => return Self::member(member),
             Record::Broadcast(broadcast) => return Self::broadcast(broadcast),
-            Record::Newcomer(member) => return Self::about(member, Content::Record(record)),
+            Record::Newcomer(member) => return Self::about(member, RecordContent::Record(record)),
             Record::Tombstone(it) => {
-                return Self::identified(Content::Record(record), &it.address, &it.identity);
+                return Self::identified(RecordContent::Record(record), &it.address, &it.identity);
             }
             Record::TimedBeacon { interval, .. } => BEACON_INTERVALS.contains(interval),
             Record::TimedAnnouncement { lease, .. } => ANNOUNCED_LEASES.contains(lease),
@@ -304,29 +304,33 @@ impl<'a> Body<'a> {
             | Record::Aes
             | Record::Tally(_) => true,
         };
-        is_valid.then(|| Self::measured(Content::Record(record), 0))
+        is_valid.then(|| Self::measured(RecordContent::Record(record), 0))
     }
 
     pub fn member(member: &'a MemberRecord) -> Option<Self> {
-        Self::about(member, Content::Member(member))
+        Self::about(member, RecordContent::Member(member))
     }
 
     pub fn broadcast(broadcast: &'a BroadcastRecord) -> Option<Self> {
-        Self::identified(Content::Broadcast(broadcast), &broadcast.address, &broadcast.origin)
+        Self::identified(RecordContent::Broadcast(broadcast), &broadcast.address, &broadcast.origin)
             .filter(|_| broadcast.bytes.len() <= MAX_BROADCAST_BYTES)
     }
 
-    fn about(member: &MemberRecord, content: Content<'a>) -> Option<Self> {
+    fn about(member: &MemberRecord, content: RecordContent<'a>) -> Option<Self> {
         Self::identified(content, &member.address, &member.identity)
             .filter(|_| member.tags.as_ref().is_none_or(|tags| tags.len() <= MAX_TAGS_BYTES))
     }
 
-    fn identified(content: Content<'a>, address: &SocketAddr, identity: &Identity) -> Option<Self> {
+    fn identified(
+        content: RecordContent<'a>,
+        address: &SocketAddr,
+        identity: &Identity,
+    ) -> Option<Self> {
         is_valid_name(&identity.name)
             .then(|| Self::measured(content, identity_flags(address, identity)))
     }
 
-    fn measured(content: Content<'a>, identity_flags: u8) -> Self {
+    fn measured(content: RecordContent<'a>, identity_flags: u8) -> Self {
         let mut length = 0;
         let kind = put_content(&mut length, identity_flags, content);
         Self { content, identity_flags, kind, length }
@@ -348,10 +352,10 @@ impl<'a> Body<'a> {
 
 /// Writes the body of a record and returns its kind.
 #[expect(clippy::too_many_lines, reason = "one arm for each kind of record")]
-fn put_content(out: &mut impl Sink, identity_flags: u8, content: Content<'_>) -> u8 {
+fn put_content(out: &mut impl Sink, identity_flags: u8, content: RecordContent<'_>) -> u8 {
     let is_long = |identity: &Identity| identity.name.len() > SHORT_NAME_BYTES;
     let record = match content {
-        Content::Member(member) => {
+        RecordContent::Member(member) => {
             put_member(out, identity_flags, member);
             return if is_long(&member.identity) {
                 record_kind::LONG_MEMBER
@@ -359,7 +363,7 @@ fn put_content(out: &mut impl Sink, identity_flags: u8, content: Content<'_>) ->
                 record_kind::MEMBER
             };
         }
-        Content::Broadcast(broadcast) => {
+        RecordContent::Broadcast(broadcast) => {
             put_broadcast(out, identity_flags, broadcast);
             return if is_long(&broadcast.origin) {
                 record_kind::LONG_BROADCAST
@@ -367,11 +371,11 @@ fn put_content(out: &mut impl Sink, identity_flags: u8, content: Content<'_>) ->
                 record_kind::BROADCAST
             };
         }
-        Content::Record(record) => record,
+        RecordContent::Record(record) => record,
     };
     match record {
-        Record::Member(member) => put_content(out, identity_flags, Content::Member(member)),
-        Record::Broadcast(it) => put_content(out, identity_flags, Content::Broadcast(it)),
+        Record::Member(member) => put_content(out, identity_flags, RecordContent::Member(member)),
+        Record::Broadcast(it) => put_content(out, identity_flags, RecordContent::Broadcast(it)),
         Record::Newcomer(member) => {
             put_member(out, identity_flags, member);
             if is_long(&member.identity) {

@@ -1,6 +1,6 @@
 //! Framing of TCP streams: each packet follows its length as u32, and length 0 ends a sequence.
 
-use super::encode::{Body, put_start};
+use super::encode::{CheckedRecord, put_start};
 use super::{DecodeError, MAX_FRAME_BYTES, MemberRecord, Message, Record};
 
 /// Size of a frame that holds any record.
@@ -39,12 +39,12 @@ impl<'a> FrameWriter<'a> {
     /// Appends a record, in a new frame if the current one is full. Returns `false` and writes
     /// nothing if the record cannot be encoded (see [`record_len`](crate::wire::record_len)).
     pub fn push(&mut self, record: &Record) -> bool {
-        self.push_body(Body::record(record))
+        self.push_body(CheckedRecord::record(record))
     }
 
     /// Appends a member record, as [`push`](Self::push) does.
     pub fn push_member(&mut self, member: &MemberRecord) -> bool {
-        self.push_body(Body::member(member))
+        self.push_body(CheckedRecord::member(member))
     }
 
     /// Ends the sequence. Without this call, the output is incomplete.
@@ -53,7 +53,7 @@ impl<'a> FrameWriter<'a> {
         self.out.extend_from_slice(&[0; PREFIX_BYTES]);
     }
 
-    fn push_body(&mut self, body: Option<Body<'_>>) -> bool {
+    fn push_body(&mut self, body: Option<CheckedRecord<'_>>) -> bool {
         let Some(body) = body else { return false };
         if self.frame_len() + body.record_len() > self.max_frame_bytes {
             self.close_frame();

@@ -18,14 +18,14 @@ pub(super) const ROW_BYTES: usize = 32;
 
 /// One claim.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Row {
+pub(super) struct BucketRow {
     /// End of the claim by the store's clock, in milliseconds since the epoch.
     pub(super) expires: u64,
     /// The call that has written the row, until it has confirmed that it won.
     pub(super) caller: Option<u64>,
 }
 
-impl Row {
+impl BucketRow {
     pub(super) fn encode(self) -> [u8; 16] {
         (u128::from(self.caller.unwrap_or(0)) << 64 | u128::from(self.expires)).to_le_bytes()
     }
@@ -42,7 +42,7 @@ pub(super) struct Bucket {
     /// Number of writes. It makes each value differ from the previous one.
     pub(super) writes: u64,
     pub(super) account: Account,
-    pub(super) rows: PagedMap<ClaimKey, Row>,
+    pub(super) rows: PagedMap<ClaimKey, BucketRow>,
 }
 
 pub(super) const fn index_of(key: &ClaimKey) -> u8 {
@@ -75,7 +75,7 @@ impl Bucket {
         let count: usize = field(text, "count")?.parse().ok().filter(|count| *count <= ROWS)?;
         let rows = bytes.chunks(ROW_BYTES).map(|row| {
             let (key, row) = row.split_first_chunk()?;
-            Some((*key, Row::decode(row)?))
+            Some((*key, BucketRow::decode(row)?))
         });
         let (writes, rows) = (field(text, "writes")?.parse().ok()?, rows.collect::<Option<_>>()?);
         Some(Self { writes, account: Account::decode(text), rows })
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn format_1_has_the_documented_text_and_a_part_of_it_is_rejected() {
-        let rows = PagedMap::from_iter([([1; 16], Row { expires: 2, caller: Some(3) })]);
+        let rows = PagedMap::from_iter([([1; 16], BucketRow { expires: 2, caller: Some(3) })]);
         let bucket = Bucket { writes: 9, rows, ..Bucket::default() };
         let text = "format=1 writes=9 count=1 rows=AQEBAQEBAQEBAQEBAQEBAQIAAAAAAAAAAwAAAAAAAAA";
         assert_eq!((&*bucket.encode(), Bucket::decode(text)), (text, Some(bucket)));
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn a_full_record_is_within_the_size_that_stores_must_accept() {
-        let row = Row { expires: u64::MAX, caller: None };
+        let row = BucketRow { expires: u64::MAX, caller: None };
         let rows = (0..ROWS as u128).map(|number| (number.to_le_bytes(), row)).collect();
         assert!(Bucket { writes: u64::MAX, rows, ..Bucket::default() }.encode().len() <= 100_000);
     }

@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::bucket::{self, BUCKETS, Bucket, ROW_BYTES, ROWS, Row};
+use super::bucket::{self, BUCKETS, Bucket, BucketRow, ROW_BYTES, ROWS};
 use super::budget::{self, Budget, Delay, Demand, first_due};
 use super::registers::WIDTH;
 use super::rows::claims::Excerpt;
@@ -42,7 +42,7 @@ const SETTLEMENT_TIME: Duration = Duration::from_secs(600);
 /// The index of the one queue that all moved records share.
 const ALL_ROWS: u8 = BUCKETS;
 
-struct Call {
+struct StoreClaimCall {
     ticket: Ticket,
     name: Arc<str>,
     key: ClaimKey,
@@ -56,18 +56,18 @@ struct Call {
     delay: Option<Delay>,
 }
 
-impl Call {
+impl StoreClaimCall {
     /// Returns whether a row is its own, and recent enough to count. The other half of `remember` is a
     /// margin.
-    fn has_won(&self, now: Time, caller: u64, row: Option<&Row>) -> bool {
+    fn has_won(&self, now: Time, caller: u64, row: Option<&BucketRow>) -> bool {
         self.written.is_some_and(|(expires, began)| {
-            row == Some(&Row { expires, caller: Some(caller) })
+            row == Some(&BucketRow { expires, caller: Some(caller) })
                 && now.since(began) < self.remember / 2
         })
     }
 
     /// Returns the age of a rival's row if that call had the same `remember`. A row stores only its expiry.
-    fn age_of(&self, row: Row, clock: Duration) -> Duration {
+    fn age_of(&self, row: BucketRow, clock: Duration) -> Duration {
         (clock + self.remember).saturating_sub(Duration::from_millis(row.expires))
     }
 }
@@ -85,20 +85,20 @@ struct Lookup {
     key: ClaimKey,
     releases: bool,
     /// The row that it releases, and the time that this had left. A later winner keeps its own.
-    found: Option<(Row, Duration)>,
+    found: Option<(BucketRow, Duration)>,
 }
 
 /// Everything that concerns one record, or all rows.
 #[derive(Default)]
-struct Queue {
-    calls: PagedMap<u64, Call>,
+struct ClaimQueue {
+    calls: PagedMap<u64, StoreClaimCall>,
     settlements: Vec<Settlement>,
     lookups: Vec<Lookup>,
     not_before: Time,
     pause: Duration,
 }
 
-impl Queue {
+impl ClaimQueue {
     /// Returns whether it has work other than calls.
     fn needs_store(&self) -> bool {
         !self.settlements.is_empty() || !self.lookups.is_empty()
@@ -123,37 +123,39 @@ impl Queue {
 }
 
 /// Where a bucket was read, with what its write must expect.
-enum Source {
+enum BucketSource {
     Record(Option<String>),
     Rows(Excerpt),
 }
 
 /// A bucket that was read, and is being changed.
-struct Draft {
+struct BucketDraft {
     bucket: Bucket,
-    source: Source,
+    source: BucketSource,
 }
 
-impl Draft {
+impl BucketDraft {
     /// Returns `None` if the record is damaged.
     fn of_record(record: Option<Record>) -> Option<Self> {
         let decode = |record: &Record| Bucket::decode(&record.value);
         let bucket = record.as_ref().map_or(Some(Bucket::default()), decode)?;
-        Some(Self { bucket, source: Source::Record(record.map(|record| record.version)) })
+        Some(Self { bucket, source: BucketSource::Record(record.map(|record| record.version)) })
     }
 
     fn of_rows(excerpt: Excerpt) -> Self {
-        Self { bucket: excerpt.bucket(), source: Source::Rows(excerpt) }
+        Self { bucket: excerpt.bucket(), source: BucketSource::Rows(excerpt) }
     }
 
     /// Returns the keys for which the write has failed, or `None` if it has written nothing for certain.
     fn on_written(&mut self, response: StoreResponse) -> Option<PagedSet<ClaimKey>> {
         match (&mut self.source, response) {
-            (Source::Record(version), StoreResponse::Written(new)) => {
+            (BucketSource::Record(version), StoreResponse::Written(new)) => {
                 *version = Some(new);
                 Some(PagedSet::new())
             }
-            (Source::Rows(excerpt), StoreResponse::Rows(response)) => excerpt.on_written(response),
+            (BucketSource::Rows(excerpt), StoreResponse::Rows(response)) => {
+                excerpt.on_written(response)
+            }
             _ => None,
         }
     }
@@ -163,16 +165,16 @@ impl Draft {
 struct Read {
     index: u8,
     /// `None` if it is damaged.
-    draft: Option<Draft>,
+    draft: Option<BucketDraft>,
     began: Time,
     time: ReadTime,
 }
 
 /// The part of the request in flight that concerns one queue.
-struct Operation {
+struct QueueOperation {
     index: u8,
     /// For a write: the new content, and the number of settlements that it includes.
-    write: Option<(Draft, usize)>,
+    write: Option<(BucketDraft, usize)>,
 }
 
 #[derive(Default)]
@@ -180,8 +182,8 @@ pub(crate) struct StoreClaims {
     pub(super) policy: StorePolicy,
     pub(super) lane: Lane,
     /// Only records with calls or settlements have a queue.
-    queues: PagedMap<u8, Queue>,
-    operations: Vec<Operation>,
+    queues: PagedMap<u8, ClaimQueue>,
+    operations: Vec<QueueOperation>,
     /// Number of records that were due at the last turn, but had to wait.
     backlog: usize,
     moved: Moved,
@@ -205,9 +207,10 @@ impl StoreClaims {
     }
 
     /// A new queue takes its turn after those that have been due before `now`.
-    fn queue_for(&mut self, now: Time, key: ClaimKey) -> &mut Queue {
+    fn queue_for(&mut self, now: Time, key: ClaimKey) -> &mut ClaimQueue {
         let index = self.queue_of(bucket::index_of(&key));
-        self.queues.get_or_insert_with(index, || Queue { not_before: now, ..Queue::default() })
+        self.queues
+            .get_or_insert_with(index, || ClaimQueue { not_before: now, ..ClaimQueue::default() })
     }
 
     pub(crate) fn poll_result(&mut self) -> Option<(Ticket, Result<bool>)> {
@@ -229,7 +232,7 @@ impl StoreClaims {
         let index = bucket::index_of(&key);
         // Other callers find this node by the lower half.
         let caller = ctx.next_token() << 32 | u64::from(ctx.short_id());
-        let call = Call {
+        let call = StoreClaimCall {
             ticket,
             name: name.into(),
             key,
@@ -262,15 +265,16 @@ impl StoreClaims {
     }
 
     /// Completes the lookups of a record, or removes the rows that they release.
-    fn look_up(&mut self, index: u8, draft: &mut Draft, clock: Duration) {
-        let Draft { bucket, source } = draft;
+    fn look_up(&mut self, index: u8, draft: &mut BucketDraft, clock: Duration) {
+        let BucketDraft { bucket, source } = draft;
         let Some(queue) = self.queues.get_mut(&index) else { return };
         queue.lookups.retain_mut(|it| {
-            if matches!(source, Source::Rows(excerpt) if !excerpt.covers(&it.key)) {
+            if matches!(source, BucketSource::Rows(excerpt) if !excerpt.covers(&it.key)) {
                 return true;
             }
             let row = bucket.rows.get(&it.key).copied();
-            let left = |row: Row| (row, Duration::from_millis(row.expires).saturating_sub(clock));
+            let left =
+                |row: BucketRow| (row, Duration::from_millis(row.expires).saturating_sub(clock));
             it.found = it.found.or(row.map(left));
             let is_same =
                 row.zip(it.found).is_some_and(|(row, (found, _))| row.expires == found.expires);
@@ -374,7 +378,7 @@ impl StoreClaims {
             return Time::NEVER;
         }
         let for_calls = if may_decide { self.budget.next_read() } else { Time::NEVER };
-        let turn = |(index, queue): (&u8, &Queue)| {
+        let turn = |(index, queue): (&u8, &ClaimQueue)| {
             (queue.due(for_calls).max(now), queue.not_before, *index)
         };
         let mut turns = Vec::from_iter(self.queues.iter().map(turn));
@@ -395,30 +399,31 @@ impl StoreClaims {
         }
         self.backlog = turns.len() + 1 - indices.len();
         let access = if first == ALL_ROWS {
-            let keys = self.queues.get(&first).into_iter().flat_map(Queue::keys);
+            let keys = self.queues.get(&first).into_iter().flat_map(ClaimQueue::keys);
             Access::Rows(Excerpt::request(self.last_index, keys.collect()))
         } else {
             self.last_index = first;
             Access::ReadEach(indices.iter().copied().map(bucket::name_of).collect())
         };
         self.lane.start(ctx, now, access);
-        self.operations.extend(indices.into_iter().map(|index| Operation { index, write: None }));
+        self.operations
+            .extend(indices.into_iter().map(|index| QueueOperation { index, write: None }));
         Time::NEVER
     }
 
     /// Sends the writes that the last response has led to. They concern either records or rows.
     fn send_writes(&mut self, ctx: &mut Context, now: Time) {
         let (mut records, mut rows) = (Vec::new(), None);
-        for Operation { index, write } in &mut self.operations {
-            let Some((Draft { bucket, source }, _)) = write else { continue };
+        for QueueOperation { index, write } in &mut self.operations {
+            let Some((BucketDraft { bucket, source }, _)) = write else { continue };
             bucket.writes += 1;
             match source {
-                Source::Record(version) => {
+                BucketSource::Record(version) => {
                     let (expected, value) = (version.take(), bucket.encode());
                     let write = RecordWrite { expected, value, holder: None };
                     records.push((bucket::name_of(*index), write));
                 }
-                Source::Rows(excerpt) => {
+                BucketSource::Rows(excerpt) => {
                     let queue = self.queues.get_or_default(*index);
                     let names = queue.calls.values().map(|call| (call.key, Arc::clone(&call.name)));
                     let (names, holder) = (names.collect(), ctx.name());
@@ -446,19 +451,19 @@ impl StoreClaims {
             return self.regroup(now);
         }
         let mut parts = parts.into_iter();
-        for Operation { index, write } in operations {
+        for QueueOperation { index, write } in operations {
             match (parts.next(), write) {
                 (Some(response), Some((draft, settled))) => {
                     self.on_written(ctx, now, index, draft, settled, response);
                 }
                 (Some(StoreResponse::Read(snapshot)), None) => {
                     let time = ReadTime::of(ctx, self.policy, began, now, &snapshot);
-                    let draft = Draft::of_record(snapshot.record);
+                    let draft = BucketDraft::of_record(snapshot.record);
                     self.on_read(ctx, now, Read { index, draft, began, time }, may_decide);
                 }
                 (Some(StoreResponse::Rows(found)), None) => {
                     let time = ReadTime::exact(found.clock);
-                    let draft = Excerpt::decode(found).map(Draft::of_rows);
+                    let draft = Excerpt::decode(found).map(BucketDraft::of_rows);
                     self.on_read(ctx, now, Read { index, draft, began, time }, may_decide);
                 }
                 (Some(_) | None, _) => self.back_off(ctx, now, index),
@@ -468,7 +473,7 @@ impl StoreClaims {
     }
 
     /// Returns whether a response shows that a record has moved to rows, or back.
-    fn note_moves(&mut self, operations: &[Operation], parts: &[StoreResponse]) -> bool {
+    fn note_moves(&mut self, operations: &[QueueOperation], parts: &[StoreResponse]) -> bool {
         let mut has_moved = false;
         for (operation, part) in operations.iter().zip(parts) {
             if let StoreResponse::Read(Snapshot { record: Some(record), .. }) = part
@@ -507,7 +512,7 @@ impl StoreClaims {
         ctx: &mut Context,
         now: Time,
         index: u8,
-        mut draft: Draft,
+        mut draft: BucketDraft,
         settled: usize,
         response: StoreResponse,
     ) {
@@ -519,7 +524,7 @@ impl StoreClaims {
         queue.settlements.extract_if(sent, |done| !failed.contains(&done.key)).for_each(drop);
         (queue.not_before, queue.pause) = (now, Duration::ZERO);
         draft.bucket.rows.retain(|key, _| !failed.contains(key));
-        let row = |call: &Call| draft.bucket.rows.get(&call.key);
+        let row = |call: &StoreClaimCall| draft.bucket.rows.get(&call.key);
         let won =
             queue.calls.iter().filter(|(caller, call)| call.has_won(now, **caller, row(call)));
         let won = Vec::from_iter(won.map(|(caller, _)| *caller));
@@ -531,7 +536,7 @@ impl StoreClaims {
         }
         let settled = self.settle(index, &mut draft.bucket);
         if settled > 0 && !has_next_turn {
-            self.operations.push(Operation { index, write: Some((draft, settled)) });
+            self.operations.push(QueueOperation { index, write: Some((draft, settled)) });
         }
     }
 
@@ -570,10 +575,10 @@ impl StoreClaims {
         // Even without a change, a write keeps a late one of a failed call from succeeding.
         let must_fence = settled > 0
             && match &draft.source {
-                Source::Record(version) => {
+                BucketSource::Record(version) => {
                     self.lane.may_still_write(&bucket::name_of(index), version.as_deref())
                 }
-                Source::Rows(_) => true,
+                BucketSource::Rows(_) => true,
             };
         if draft.bucket.rows == found && !must_fence && now < self.lane.probe_at() {
             if let Some(queue) = self.queues.get_mut(&index) {
@@ -581,7 +586,7 @@ impl StoreClaims {
             }
             return self.back_off(ctx, now, index);
         }
-        self.operations.push(Operation { index, write: Some((draft, settled)) });
+        self.operations.push(QueueOperation { index, write: Some((draft, settled)) });
     }
 
     /// Finishes the calls that a record decides, and adds the rows of those whose names are free.
@@ -629,7 +634,7 @@ impl StoreClaims {
                         call.delay = Some(delay);
                     } else {
                         let expires = time.end_millis(call.remember);
-                        bucket.rows.insert(call.key, Row { expires, caller: Some(*caller) });
+                        bucket.rows.insert(call.key, BucketRow { expires, caller: Some(*caller) });
                         call.written = Some((expires, began));
                     }
                     None
@@ -662,7 +667,7 @@ impl StoreClaims {
 }
 
 /// Returns whether the unconfirmed row of `rival` counts as a win, because nobody will remove it.
-fn is_abandoned(ctx: &Context, now: Time, call: &mut Call, rival: u64) -> bool {
+fn is_abandoned(ctx: &Context, now: Time, call: &mut StoreClaimCall, rival: u64) -> bool {
     let member = ctx.members.with_short_id(rival as u32);
     let earlier = call.rival.filter(|(earlier, _)| *earlier == rival);
     let is_healthy = member.is_some_and(|member| member.is_healthy());

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::record::{ADDRESSES, LeaderRecord};
 use super::rules::{Stage, Tenure};
 use super::store::RecordWrite;
-use super::{Arbiter, LEADS, LocalState, announcement_of};
+use super::{Arbiter, ArbiterConditions, LEADS, announcement_of};
 use crate::api::error::Result;
 use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
@@ -23,7 +23,7 @@ use crate::time::Time;
 use crate::wire::LeaderAnnouncement;
 
 #[derive(Default)]
-pub(crate) struct Holder {
+pub(crate) struct RecordHolder {
     pub(crate) leases: LeaseChanges,
     /// The tenure as the rest of the engine knows it.
     tenure: Option<Tenure>,
@@ -40,7 +40,7 @@ pub(crate) struct Holder {
     end: Option<(LogLevel, String)>,
 }
 
-impl Holder {
+impl RecordHolder {
     /// Begins an attempt to hold the record.
     pub(super) fn begin(&mut self, now: Time, note: Option<Vec<u8>>, is_transfer: bool) {
         (self.note, self.written, self.chosen) = (note, None, None);
@@ -111,7 +111,7 @@ impl Arbiter {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        local: LocalState,
+        local: ArbiterConditions,
         unreached_seeds: Option<&str>,
     ) -> Option<u64> {
         self.watch.update(ctx, now, unreached_seeds);
@@ -240,7 +240,7 @@ impl Arbiter {
     }
 
     /// Takes, renews or releases the record if that is due. Returns the time of the next request.
-    pub(super) fn hold(&mut self, ctx: &mut Context, now: Time, local: LocalState) -> Time {
+    pub(super) fn hold(&mut self, ctx: &mut Context, now: Time, local: ArbiterConditions) -> Time {
         let is_urgent = self.contender.must_read()
             || self.contender.is_releasing()
             || self.identity.has_new_outsider()
@@ -276,7 +276,7 @@ impl Arbiter {
     }
 
     /// Returns the fields of the next write on which the lead does not depend, and the handover note.
-    fn details(&self, ctx: &Context, now: Time, local: LocalState) -> LeaderRecord {
+    fn details(&self, ctx: &Context, now: Time, local: ArbiterConditions) -> LeaderRecord {
         let own = ctx.members.get(SELF).filter(|_| !self.policy.lacks_peers && !local.is_leaving);
         let others = ctx.members.healthy_others().map(|(_, member)| member);
         let addresses: Vec<SocketAddr> =

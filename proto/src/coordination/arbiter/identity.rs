@@ -50,7 +50,7 @@ struct Outsider {
 }
 
 /// A tenure that members announce, and that this node's store has not confirmed.
-struct Unconfirmed {
+struct UnconfirmedTenure {
     announcement: LeaderAnnouncement,
     first_seen: Time,
     last_renewed: Time,
@@ -63,7 +63,7 @@ pub(crate) struct StoreIdentity {
     own: Option<(u64, Time)>,
     /// By their short ids.
     outsiders: SortedMap<u32, Outsider>,
-    unconfirmed: Option<Unconfirmed>,
+    unconfirmed: Option<UnconfirmedTenure>,
 }
 
 impl StoreIdentity {
@@ -150,8 +150,12 @@ impl StoreIdentity {
                 }
             }
             slot => {
-                *slot =
-                    Some(Unconfirmed { announcement, first_seen: now, last_renewed: now, read_at });
+                *slot = Some(UnconfirmedTenure {
+                    announcement,
+                    first_seen: now,
+                    last_renewed: now,
+                    read_at,
+                });
             }
         }
     }

@@ -48,17 +48,17 @@ use crate::timers::CoordinationTimer;
 use crate::wire::{ClaimKey, LeaderAnnouncement, NO_DATACENTER};
 use candidates::ReceivedWills;
 use claims::StoreClaims;
-use holder::Holder;
+use holder::RecordHolder;
 use identity::StoreIdentity;
 use jobs::{JobPolicy, JobView};
 use record::{LeaderRecord, has_later_format};
-use recovery::Doubt;
+use recovery::HoldDoubt;
 use registers::StoreRegisters;
 use rivals::Rivals;
 use rules::{Contender, Found, Timing, Write};
 use standby::HolderPrecedence;
 use store::{Access, Lane, ReadTime, RecordWrite, Snapshot, StoreRequest, StoreResponse};
-use trouble::Watch;
+use trouble::TroubleWatch;
 use visitors::Visitors;
 
 /// Name of the record whose holder leads.
@@ -73,7 +73,7 @@ const SUCCEEDS: u8 = NO_DATACENTER - 2;
 
 /// The state of the rest of the engine on which the use of the arbiter depends.
 #[derive(Clone, Copy)]
-pub(crate) struct LocalState {
+pub(crate) struct ArbiterConditions {
     pub(crate) is_leaving: bool,
     /// Another running process uses the name of this node, or may use it.
     pub(crate) name_taken: bool,
@@ -81,7 +81,7 @@ pub(crate) struct LocalState {
 
 /// What the engine must do after [`Arbiter::advance`].
 #[must_use]
-pub(crate) struct Effects {
+pub(crate) struct ArbiterEffects {
     /// Whether workers must ask another node, or may get another response.
     pub(crate) assigner_changed: bool,
     /// Addresses of members that this node may not know.
@@ -119,12 +119,12 @@ pub(crate) struct Arbiter {
     heard_at: Option<Time>,
     /// The member that workers ask, and its term.
     assigner: Option<(u32, u64)>,
-    pub(crate) holder: Holder,
+    pub(crate) holder: RecordHolder,
     wills: ReceivedWills,
     /// [`advance`](Self::advance) must follow each new call.
     pub(crate) claims: StoreClaims,
     registers: StoreRegisters,
-    watch: Watch,
+    watch: TroubleWatch,
     pub(crate) identity: StoreIdentity,
     rivals: Rivals,
     visitors: Visitors,
@@ -169,11 +169,11 @@ impl Arbiter {
             announcements: LeaderAnnouncements::new(lease),
             heard_at: None,
             assigner: None,
-            holder: Holder::default(),
+            holder: RecordHolder::default(),
             wills: ReceivedWills::default(),
             claims: StoreClaims::default(),
             registers: StoreRegisters::default(),
-            watch: Watch::default(),
+            watch: TroubleWatch::default(),
             identity: StoreIdentity::new(lease),
             rivals: Rivals::default(),
             visitors: Visitors::default(),
@@ -335,7 +335,7 @@ impl Arbiter {
         if record.as_ref().is_some_and(|it| has_later_format(&it.value)) {
             return self.lane.fail("a later version of seafoam has written its record", false);
         }
-        let doubt = Doubt::of(record.as_ref(), self.knew_leader, self.timing.lease, time);
+        let doubt = HoldDoubt::of(record.as_ref(), self.knew_leader, self.timing.lease, time);
         if now + doubt.left > self.recovers_at {
             self.recovers_at = now + doubt.left;
             self.recovery_millis = doubt.ends_millis;
@@ -507,7 +507,12 @@ impl Arbiter {
     }
 
     /// Reports the leader, sends the requests that are due, and arms the timer.
-    pub(crate) fn advance(&mut self, ctx: &mut Context, now: Time, local: LocalState) -> Effects {
+    pub(crate) fn advance(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        local: ArbiterConditions,
+    ) -> ArbiterEffects {
         let assigner_changed = self.report_leader(ctx, now);
         let next = match self.contender.is_holding() {
             true => self.hold(ctx, now, local),
@@ -524,7 +529,7 @@ impl Arbiter {
         ctx.timers.arm(next.min(now + self.timing.lease / 5), CoordinationTimer::Arbiter);
         let mut queries = self.identity.update(now, |short_id| ctx.is_healthy(short_id));
         queries.append(&mut self.queries);
-        Effects { assigner_changed, contacts: std::mem::take(&mut self.contacts), queries }
+        ArbiterEffects { assigner_changed, contacts: std::mem::take(&mut self.contacts), queries }
     }
 
     /// Tells the application who leads. Returns whether that or the assigner has changed.

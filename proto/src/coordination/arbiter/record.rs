@@ -38,7 +38,7 @@ pub(super) struct LeaderRecord {
     /// In a released record, the handover note, or nothing.
     pub(super) note: Vec<u8>,
     pub(super) earlier: Option<EarlierCluster>,
-    pub(super) rival: Option<Rival>,
+    pub(super) rival: Option<RecordRival>,
     /// Until when holds that the store has lost can still be valid, by its clock, or 0.
     pub(super) recovery_millis: u64,
     pub(super) jobs: Option<JobTerms>,
@@ -99,7 +99,7 @@ pub(super) struct EarlierCluster {
 
 /// A node with other keys that waits for the record.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Rival {
+pub(super) struct RecordRival {
     pub(super) name: Arc<str>,
     /// Whether it belongs to the earlier cluster.
     pub(super) reclaims: bool,
@@ -140,7 +140,7 @@ impl LeaderRecord {
         if let Some(EarlierCluster { keys, hosts }) = &self.earlier {
             text += &format!(" earlier_keys={} earlier_hosts={hosts}", join(keys));
         }
-        if let Some(Rival { name, reclaims }) = &self.rival {
+        if let Some(RecordRival { name, reclaims }) = &self.rival {
             text += &format!(" rival={name} reclaims={reclaims}");
         }
         if self.recovery_millis != 0 {
@@ -193,7 +193,7 @@ impl LeaderRecord {
         };
         let rival = || {
             let name = get("rival").filter(|name| is_valid_name(name))?.into();
-            Some(Rival { name, reclaims: get("reclaims")?.parse().ok()? })
+            Some(RecordRival { name, reclaims: get("reclaims")?.parse().ok()? })
         };
         Some(Self {
             entry,

@@ -11,13 +11,13 @@ use super::record::{LeaderRecord, field};
 use super::store::{ReadTime, Record};
 
 /// For how long a hold that the store has lost can still be valid, judging by the record `leader`.
-pub(super) struct Doubt {
+pub(super) struct HoldDoubt {
     pub(super) left: Duration,
     /// The end by the store's clock. The record has this form, because nobody may write it again for hours.
     pub(super) ends_millis: u64,
 }
 
-impl Doubt {
+impl HoldDoubt {
     /// `has_existed` says whether this node knew of the record before the read.
     pub(super) fn of(
         leader: Option<&Record>,
@@ -52,12 +52,12 @@ pub(super) fn token_above_lost(stored: u64, needed: Duration, wall_micros: u64) 
 
 /// The recovery of one record, in milliseconds by the store's clock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct Recovery {
+pub(super) struct RecordRecovery {
     began: u64,
     ends: u64,
 }
 
-impl Recovery {
+impl RecordRecovery {
     /// Reads the field of a record. Version 0.2.0 omits it.
     pub(super) fn decode(record: &str) -> Option<Self> {
         let (began, ends) = field(record, "recovery").unwrap_or("0,0").split_once(',')?;

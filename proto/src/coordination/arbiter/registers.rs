@@ -12,7 +12,7 @@ use super::listing::Listing;
 use super::rows::registers::RowRegisters;
 use super::rows::table::RowRequest;
 use super::rows::{MARKER, Moved};
-use super::shelf::{Outcome, SHELVES, Shelf, index_of, name_of};
+use super::shelf::{SHELVES, Shelf, ShelfOutcome, index_of, name_of};
 use super::store::{Access, Lane, ReadTime, RecordWrite, Snapshot, StoreResponse};
 use super::{LEADER, recovery};
 use crate::api::error::{Error, ErrorCode, Result};
@@ -72,7 +72,7 @@ impl Queue {
 
 /// What a node remembers about a record, to notice lost writes and to keep the tokens rising.
 #[derive(Clone, Copy, Default)]
-struct Seen {
+struct SeenRecord {
     writes: u64,
     token: u64,
 }
@@ -96,11 +96,11 @@ struct ShelfWrite {
     results: PagedMap<u64, Result<Verdict>>,
     /// The start of its read.
     basis: Time,
-    seen: Seen,
+    seen: SeenRecord,
 }
 
 /// The request to the store that is in flight.
-enum InFlight {
+enum RecordInFlight {
     Read(PagedSet<u8>),
     /// The read of the record `leader`, which shows whether a missing or stale record needs a [`recovery`].
     Doubt {
@@ -118,13 +118,13 @@ pub(super) struct StoreRegisters {
     pub(super) lane: Lane,
     /// Only records with requests have a queue.
     queues: PagedMap<u8, Queue>,
-    in_flight: Option<InFlight>,
+    in_flight: Option<RecordInFlight>,
     /// The record of the last request that has not succeeded.
     last_index: u8,
     /// Number of turns in a row that urgent requests have had.
     urgent_turns: u32,
     pub(super) budget: Budget,
-    seen: PagedMap<u8, Seen>,
+    seen: PagedMap<u8, SeenRecord>,
     contention: PagedMap<u8, Contention>,
     /// Number of records that were due at the last turn, but had to wait.
     backlog: usize,
@@ -164,7 +164,7 @@ impl StoreRegisters {
         if self.rows.cancel(key, caller) {
             return true;
         }
-        if let Some(InFlight::Write(writes)) = &mut self.in_flight {
+        if let Some(RecordInFlight::Write(writes)) = &mut self.in_flight {
             for write in writes {
                 write.results.remove(&caller);
             }
@@ -278,7 +278,7 @@ impl StoreRegisters {
     fn read(&mut self, ctx: &mut Context, now: Time, indices: PagedSet<u8>) {
         if indices.contains(&SHELVES) {
             let page = self.listing.next_page();
-            return self.send(ctx, now, Access::Rows(RowRequest::List(page)), InFlight::List);
+            return self.send(ctx, now, Access::Rows(RowRequest::List(page)), RecordInFlight::List);
         }
         self.urgent_turns = self.urgent_turns.saturating_add(1);
         for index in indices.iter() {
@@ -288,10 +288,10 @@ impl StoreRegisters {
             }
         }
         let names = indices.iter().copied().map(name_of).collect();
-        self.send(ctx, now, Access::ReadEach(names), InFlight::Read(indices));
+        self.send(ctx, now, Access::ReadEach(names), RecordInFlight::Read(indices));
     }
 
-    fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: InFlight) {
+    fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: RecordInFlight) {
         self.lane.start(ctx, now, access);
         self.in_flight = Some(request);
     }
@@ -306,7 +306,7 @@ impl StoreRegisters {
     ) {
         let mut parts = response.into_parts().into_iter();
         match self.in_flight.take().invariant("a response has a request") {
-            Some(InFlight::Read(indices)) => {
+            Some(RecordInFlight::Read(indices)) => {
                 let mut reads = Vec::new();
                 for index in indices {
                     if let Some(StoreResponse::Read(snapshot)) = parts.next() {
@@ -318,21 +318,21 @@ impl StoreRegisters {
                 if reads.iter().all(|read| read.recovery.is_some()) {
                     return self.write(ctx, now, reads);
                 }
-                let doubt = InFlight::Doubt { reads, knew_leader: self.store.knows_leader };
+                let doubt = RecordInFlight::Doubt { reads, knew_leader: self.store.knows_leader };
                 self.send(ctx, now, Access::Record { name: LEADER.into(), write: None }, doubt);
             }
-            Some(InFlight::Doubt { mut reads, knew_leader }) => {
+            Some(RecordInFlight::Doubt { mut reads, knew_leader }) => {
                 let Some(StoreResponse::Read(leader)) = parts.next() else {
                     return reads.iter().for_each(|read| self.back_off(ctx, now, read.index));
                 };
                 let (leader, lease) = (leader.record.as_ref(), ctx.settings.leader_lease());
                 for read in &mut reads {
-                    let doubt = recovery::Doubt::of(leader, knew_leader, lease, read.time);
+                    let doubt = recovery::HoldDoubt::of(leader, knew_leader, lease, read.time);
                     read.recovery.get_or_insert(doubt.left);
                 }
                 self.write(ctx, now, reads);
             }
-            Some(InFlight::Write(writes)) => {
+            Some(RecordInFlight::Write(writes)) => {
                 for ShelfWrite { index, results, basis, seen } in writes {
                     if let Some(StoreResponse::Written(_)) = parts.next() {
                         self.seen.insert(index, seen);
@@ -343,7 +343,7 @@ impl StoreRegisters {
                     }
                 }
             }
-            Some(InFlight::List) => {
+            Some(RecordInFlight::List) => {
                 let Some(StoreResponse::Rows(listed)) = parts.next() else {
                     return self.back_off(ctx, now, self.last_index);
                 };
@@ -425,7 +425,7 @@ impl StoreRegisters {
         let seen = self.seen.get_or_default(index);
         shelf.token = shelf.token.max(seen.token);
         if is_reliable {
-            *seen = Seen { writes: shelf.writes, token: shelf.token };
+            *seen = SeenRecord { writes: shelf.writes, token: shelf.token };
         }
         let has_lost_writes = shelf.writes < seen.writes;
         if !self.queues.contains_key(&index) && now < self.lane.probe_at() {
@@ -458,7 +458,7 @@ impl StoreRegisters {
             }
         }
         if !writes.is_empty() {
-            self.send(ctx, now, Access::WriteEach(records), InFlight::Write(writes));
+            self.send(ctx, now, Access::WriteEach(records), RecordInFlight::Write(writes));
         }
     }
 
@@ -495,12 +495,14 @@ impl StoreRegisters {
             let outcome =
                 shelf.apply(ctx, &self.store, (*key, &request.operation), began, time, admit);
             match outcome {
-                Outcome::Changed(verdict) => {
+                ShelfOutcome::Changed(verdict) => {
                     (request.has_written, writes) = (true, true);
                     results.insert(request.operation.caller, Ok(verdict));
                 }
-                Outcome::Unchanged(result) => _ = results.insert(request.operation.caller, result),
-                Outcome::Delayed(new) => *delay = Some(new),
+                ShelfOutcome::Unchanged(result) => {
+                    _ = results.insert(request.operation.caller, result)
+                }
+                ShelfOutcome::Delayed(new) => *delay = Some(new),
             }
         }
         if results
@@ -517,7 +519,7 @@ impl StoreRegisters {
         }
         shelf.writes += 1;
         let record = RecordWrite { expected, value: shelf.encode(), holder: None };
-        let seen = Seen { writes: shelf.writes, token: shelf.token };
+        let seen = SeenRecord { writes: shelf.writes, token: shelf.token };
         Some((record, ShelfWrite { index, results, basis: began, seen }))
     }
 

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::record::{EarlierCluster, LeaderRecord, Rival};
+use super::record::{EarlierCluster, LeaderRecord, RecordRival};
 use crate::limits;
 use crate::time::Time;
 
@@ -39,7 +39,7 @@ pub(super) struct Rivals {
     took_over: Option<Time>,
     foreign: Option<ForeignWrite>,
     /// The last mark of another cluster in this cluster's record, and when it was read.
-    mark: Option<(Rival, Time)>,
+    mark: Option<(RecordRival, Time)>,
     /// Earliest time at which this node marks another cluster's record again.
     next_mark: Time,
 }
@@ -142,7 +142,7 @@ impl Rivals {
     }
 
     /// A holder repeats a mark for one lease. Its standbys thereby see it, and further rivals add none.
-    fn repeated_mark(&self, now: Time, lease: Duration) -> Option<&Rival> {
+    fn repeated_mark(&self, now: Time, lease: Duration) -> Option<&RecordRival> {
         self.mark.as_ref().filter(|(_, at)| now < *at + lease).map(|(mark, _)| mark)
     }
 
@@ -153,14 +153,14 @@ impl Rivals {
         lease: Duration,
         record: &LeaderRecord,
         name: Arc<str>,
-    ) -> Option<Rival> {
+    ) -> Option<RecordRival> {
         let reclaims = self.precedes(record);
         let is_news = record.rival.as_ref().is_none_or(|mark| reclaims && !mark.reclaims);
         let is_running = self.foreign.as_ref().is_none_or(|foreign| foreign.is_running);
         let is_foreign = record.entry.owner.is_some() && !self.shares_key(&record.keys);
         (is_foreign && is_running && is_news && now >= self.next_mark).then(|| {
             self.next_mark = now + lease / 5;
-            Rival { name, reclaims }
+            RecordRival { name, reclaims }
         })
     }
 

@@ -8,7 +8,7 @@ use base64ct::{Base64Unpadded, Encoding};
 
 use super::budget::{self, Account, Delay, Demand};
 use super::record::field;
-use super::recovery::{Recovery, token_above_lost};
+use super::recovery::{RecordRecovery, token_above_lost};
 use super::store::{LONGEST_TIMEOUT, ReadTime};
 use crate::api::error::Result;
 use crate::context::Context;
@@ -38,7 +38,7 @@ pub(super) const LONGEST_OUTAGE: Duration = Duration::from_secs(3600);
 
 /// A register. Its times are milliseconds since the epoch, by the store's clock.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Row {
+pub(super) struct ShelfRow {
     pub(super) held_until: u64,
     pub(super) kept_until: u64,
     pub(super) value: Arc<[u8]>,
@@ -51,13 +51,13 @@ pub(super) struct Shelf {
     pub(super) writes: u64,
     /// The highest token that was granted. It outlasts the registers, but not a write of version 0.2.0.
     pub(super) token: u64,
-    pub(super) recovery: Recovery,
+    pub(super) recovery: RecordRecovery,
     pub(super) account: Account,
-    pub(super) rows: PagedMap<ClaimKey, Row>,
+    pub(super) rows: PagedMap<ClaimKey, ShelfRow>,
 }
 
 /// What an operation has done to a record.
-pub(super) enum Outcome {
+pub(super) enum ShelfOutcome {
     Changed(Verdict),
     Unchanged(Result<Verdict>),
     Delayed(Delay),
@@ -71,7 +71,7 @@ pub(super) fn name_of(index: u8) -> Arc<str> {
     format!("tasks-{index:02}").into()
 }
 
-impl Row {
+impl ShelfRow {
     pub(super) fn content(&self, clock: Duration) -> Content {
         let left = |until: u64| Duration::from_millis(until).saturating_sub(clock);
         let value = Arc::clone(&self.value);
@@ -126,7 +126,7 @@ impl Shelf {
         basis: Time,
         time: ReadTime,
         admit: impl FnOnce(&mut Context, &mut Account, &Demand) -> Option<Delay>,
-    ) -> Outcome {
+    ) -> ShelfOutcome {
         let row = self.rows.get(&key);
         let content = &row.map(|row| row.content(time.earliest)).unwrap_or_default();
         let held_until = row.map_or(Duration::MAX, |row| Duration::from_millis(row.held_until));
@@ -143,7 +143,7 @@ impl Shelf {
         };
         let (new, verdict) = match operation.apply(ctx, found) {
             Ok((Some(new), verdict)) => (new, verdict),
-            unchanged => return Outcome::Unchanged(unchanged.map(|(_, verdict)| verdict)),
+            unchanged => return ShelfOutcome::Unchanged(unchanged.map(|(_, verdict)| verdict)),
         };
         let (others, size) = (self.usage_without(key), ROW_BYTES + new.value.len());
         let row_bytes = others.total() + size;
@@ -158,7 +158,7 @@ impl Shelf {
                 && !starts_job
                 && !others.fits(&new.value, size, FULL_BYTES, TASK_RESERVE_BYTES))
         {
-            return Outcome::Unchanged(Err(full()));
+            return ShelfOutcome::Unchanged(Err(full()));
         }
         let is_holder = matches!(verdict, Verdict::Held { .. });
         // A caller that the register names has paid, even if the response was lost.
@@ -169,7 +169,7 @@ impl Shelf {
             let holders = if is_holder { self.holders_with(operation.caller, time) } else { 0 };
             let demand = Demand { allowance, clock: time.reported, row_bytes, holders };
             if let Some(delay) = admit(ctx, &mut self.account, &demand) {
-                return Outcome::Delayed(delay);
+                return ShelfOutcome::Delayed(delay);
             }
         }
         // A time that only counts on must not gain the uncertainty of the clock again.
@@ -181,8 +181,8 @@ impl Shelf {
         let held_until = until(new.held, if is_holder { Duration::ZERO } else { content.held });
         let kept_until = until(new.kept, content.kept).max(held_until);
         self.token = self.token.max(token_of(&new.value).unwrap_or(0));
-        self.rows.insert(key, Row { held_until, kept_until, value: new.value });
-        Outcome::Changed(verdict)
+        self.rows.insert(key, ShelfRow { held_until, kept_until, value: new.value });
+        ShelfOutcome::Changed(verdict)
     }
 
     pub(super) fn fits(&self) -> bool {
@@ -233,12 +233,12 @@ impl Shelf {
             let length = usize::from(row.u16().ok()?);
             let value = row.bytes(length).ok().filter(|_| length <= VALUE_BYTES)?;
             rest = row.rest();
-            rows.insert(*key, Row { held_until, kept_until, value: value.into() });
+            rows.insert(*key, ShelfRow { held_until, kept_until, value: value.into() });
         }
         let is_whole = rest.is_empty() && field(text, "count")?.parse() == Ok(rows.len());
         let writes = field(text, "writes")?.parse().ok()?;
         let token = field(text, "token").unwrap_or("0").parse().ok()?;
-        let recovery = Recovery::decode(text)?;
+        let recovery = RecordRecovery::decode(text)?;
         is_whole.then(|| Self { writes, token, recovery, account: Account::decode(text), rows })
     }
 }
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn format_1_has_the_documented_text_and_a_part_of_it_is_rejected() {
-        let row = Row { held_until: 2, kept_until: 3, value: [4, 5].into() };
+        let row = ShelfRow { held_until: 2, kept_until: 3, value: [4, 5].into() };
         let shelf =
             Shelf { writes: 9, rows: PagedMap::from_iter([([1; 16], row)]), ..Shelf::default() };
         let text =

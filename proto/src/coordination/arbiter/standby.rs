@@ -9,7 +9,7 @@ use super::candidates::{STANDBYS, StoreCandidates};
 use super::jobs::Interest;
 use super::record::LeaderRecord;
 use super::rules::Contender;
-use super::{Arbiter, LocalState, SUCCEEDS};
+use super::{Arbiter, ArbiterConditions, SUCCEEDS};
 use crate::context::Context;
 use crate::coordination::lead::clock_term;
 use crate::coordination::work::assignment::TERM_STEP;
@@ -58,7 +58,12 @@ impl Arbiter {
     }
 
     /// Reads or takes the record if that is due. Returns the time of the next request.
-    pub(super) fn stand_by(&mut self, ctx: &mut Context, now: Time, local: LocalState) -> Time {
+    pub(super) fn stand_by(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        local: ArbiterConditions,
+    ) -> Time {
         if local.is_leaving {
             self.is_standby = false;
             return Time::NEVER;

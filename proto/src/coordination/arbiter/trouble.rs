@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::record::LeaderRecord;
-use super::{Arbiter, LocalState};
+use super::{Arbiter, ArbiterConditions};
 use crate::context::Context;
 use crate::coordination::times::hold_of;
 use crate::time::Time;
@@ -46,7 +46,7 @@ struct Stranger {
 }
 
 #[derive(Default)]
-pub(super) struct Watch {
+pub(super) struct TroubleWatch {
     /// Why others may decide without the arbiter.
     barrier: Option<String>,
     /// The last member that was a voter, and when it was last seen as one.
@@ -58,7 +58,7 @@ pub(super) struct Watch {
     warned: Option<(&'static str, Time)>,
 }
 
-impl Watch {
+impl TroubleWatch {
     /// Returns why this node neither leads nor decides claims.
     pub(super) fn barrier(&self) -> Option<&str> {
         self.barrier.as_deref()
@@ -118,7 +118,7 @@ impl Watch {
     }
 
     /// Returns why this node may not hold the record.
-    pub(super) fn obstacle(&self, ctx: &Context, local: LocalState) -> Option<&str> {
+    pub(super) fn obstacle(&self, ctx: &Context, local: ArbiterConditions) -> Option<&str> {
         if local.is_leaving {
             Some("it leaves the cluster")
         } else if local.name_taken {

@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::io::{ClaimAttempt, Io, VOTE_RESEND, VOTE_VALID};
+use super::io::{ClaimAttempt, ClaimIo, VOTE_RESEND, VOTE_VALID};
 use super::reports::{AttemptEnd, Reports};
 use super::table::ClaimTable;
 use crate::api::error::{Error, ErrorCode, Result};
@@ -122,7 +122,7 @@ impl VoteTally {
 impl ClaimCalls {
     pub(super) fn enqueue(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         name: &str,
         ticket: Ticket,
         remember: Duration,
@@ -165,7 +165,7 @@ impl ClaimCalls {
 
     /// Fails all calls and returns their votes, because this node leaves. An application that is about to
     /// end must not win.
-    pub(super) fn abandon_all(&mut self, io: &mut Io<'_>) {
+    pub(super) fn abandon_all(&mut self, io: &mut ClaimIo<'_>) {
         self.queued.clear();
         for (caller, call) in std::mem::take(&mut self.calls) {
             let error = not_decided_before_leave(&call.name);
@@ -174,7 +174,7 @@ impl ClaimCalls {
     }
 
     /// Does the same for the call with this ticket. Returns whether it was open.
-    pub(super) fn abandon(&mut self, io: &mut Io<'_>, ticket: Ticket) -> bool {
+    pub(super) fn abandon(&mut self, io: &mut ClaimIo<'_>, ticket: Ticket) -> bool {
         let caller =
             self.calls.iter().find_map(|(caller, call)| (call.ticket == ticket).then_some(*caller));
         let Some((caller, call)) = caller.and_then(|caller| self.calls.remove_entry(&caller))
@@ -186,7 +186,7 @@ impl ClaimCalls {
     }
 
     /// Starts the next queued call if there is capacity. Returns whether there was one.
-    pub(super) fn start_queued(&mut self, io: &mut Io<'_>, table: &ClaimTable) -> bool {
+    pub(super) fn start_queued(&mut self, io: &mut ClaimIo<'_>, table: &ClaimTable) -> bool {
         debug_assert_eq!(self.active + self.queued.len(), self.calls.len());
         let next = (self.active < ACTIVE).then(|| self.queued.pop_front()).flatten();
         let next =
@@ -201,7 +201,7 @@ impl ClaimCalls {
     }
 
     /// Continues a call, or ends it at its deadline.
-    pub(super) fn on_timer(&mut self, io: &mut Io<'_>, table: &ClaimTable, caller: u64) {
+    pub(super) fn on_timer(&mut self, io: &mut ClaimIo<'_>, table: &ClaimTable, caller: u64) {
         let Some(call) = self.calls.remove(&caller).invariant("a timer ends with its call") else {
             return;
         };
@@ -213,7 +213,13 @@ impl ClaimCalls {
     }
 
     /// Asks the keepers whose votes are missing, or yields to another caller.
-    fn advance(&mut self, io: &mut Io<'_>, table: &ClaimTable, caller: u64, mut call: ClaimCall) {
+    fn advance(
+        &mut self,
+        io: &mut ClaimIo<'_>,
+        table: &ClaimTable,
+        caller: u64,
+        mut call: ClaimCall,
+    ) {
         debug_assert!(call.is_active, "a queued call sends nothing");
         if let Some(remaining) = table.taken(io.now, call.key) {
             return self.lose(io, caller, &call, remaining);
@@ -240,7 +246,7 @@ impl ClaimCalls {
 
     pub(super) fn on_vote(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         sender: MemberId,
         bid: Bid,
         sent: Time,
@@ -270,7 +276,7 @@ impl ClaimCalls {
         self.calls.insert(bid.caller, call);
     }
 
-    fn lose(&mut self, io: &mut Io<'_>, caller: u64, call: &ClaimCall, remaining: Duration) {
+    fn lose(&mut self, io: &mut ClaimIo<'_>, caller: u64, call: &ClaimCall, remaining: Duration) {
         let taken = if remaining >= WORTH_REPEATING { remaining } else { Duration::ZERO };
         self.finish(io, caller, call, Ok(false), taken);
     }
@@ -278,7 +284,7 @@ impl ClaimCalls {
     /// Ends a call. The keepers record the claim as taken for the time `taken`.
     fn finish(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         caller: u64,
         call: &ClaimCall,
         result: Result<bool>,
@@ -300,7 +306,13 @@ impl ClaimCalls {
     }
 
     /// Reports the end of an attempt to the keepers, if any were asked.
-    fn end_attempt(&mut self, io: &mut Io<'_>, caller: u64, call: &ClaimCall, outcome: AttemptEnd) {
+    fn end_attempt(
+        &mut self,
+        io: &mut ClaimIo<'_>,
+        caller: u64,
+        call: &ClaimCall,
+        outcome: AttemptEnd,
+    ) {
         if !call.answers.is_empty() {
             let attempt =
                 ClaimAttempt { key: call.key, bid: Bid { caller, attempt: call.attempt } };
@@ -313,7 +325,7 @@ impl ClaimCalls {
 impl ClaimCall {
     /// Returns whether a caller with a lower number has a vote, and this attempt has failed or takes
     /// long.
-    fn must_yield(&self, io: &Io<'_>, caller: u64) -> bool {
+    fn must_yield(&self, io: &ClaimIo<'_>, caller: u64) -> bool {
         let Some(began) = self.began else { return false };
         let tally = self.tally(io);
         tally.rivals().any(|rival| rival.caller < caller)
@@ -321,19 +333,19 @@ impl ClaimCall {
     }
 
     /// Returns whether this attempt is recent, and only callers with higher numbers are in its way.
-    fn has_priority(&self, io: &Io<'_>, caller: u64) -> bool {
+    fn has_priority(&self, io: &ClaimIo<'_>, caller: u64) -> bool {
         self.began.is_some_and(|began| io.now.since(began) < VOTE_VALID)
             && self.tally(io).rivals().map(|rival| rival.caller).min() > Some(caller)
     }
 
     /// Returns whether the votes of the present attempt still count. The keepers store them for
     /// `remember`, of which half is a margin.
-    fn is_open(&self, io: &Io<'_>) -> bool {
+    fn is_open(&self, io: &ClaimIo<'_>) -> bool {
         self.voters == io.voters.digest
             && self.began.is_some_and(|began| io.now.since(began) < self.remember / 2)
     }
 
-    fn ask(&mut self, io: &mut Io<'_>, caller: u64) {
+    fn ask(&mut self, io: &mut ClaimIo<'_>, caller: u64) {
         if !self.is_open(io) {
             self.attempt += 1;
             self.began = Some(io.now);
@@ -359,7 +371,7 @@ impl ClaimCall {
         }
     }
 
-    fn tally(&self, io: &Io<'_>) -> VoteTally {
+    fn tally(&self, io: &ClaimIo<'_>) -> VoteTally {
         let answer = |id: MemberId| {
             let answer = *self.answers.get(&io.ctx.members.get(id)?.short_id)?;
             answer.filter(|last| io.now.since(last.sent) < VOTE_VALID)
@@ -375,7 +387,7 @@ impl ClaimCall {
     }
 
     /// Returns the result of a call if the responses determine it.
-    fn decide(&mut self, io: &Io<'_>) -> Option<Result<bool>> {
+    fn decide(&mut self, io: &ClaimIo<'_>) -> Option<Result<bool>> {
         if io.obstacle().is_some() {
             return None;
         }
@@ -401,7 +413,7 @@ impl ClaimCall {
     }
 
     /// Returns the error of a call that has reached its deadline, with the response of each keeper.
-    fn timed_out(&self, io: &Io<'_>) -> Error {
+    fn timed_out(&self, io: &ClaimIo<'_>) -> Error {
         let tally = self.tally(io);
 
         let asked = tally.keepers.iter().filter_map(|(id, answer)| {
@@ -419,7 +431,7 @@ impl ClaimCall {
     }
 }
 
-fn describe(io: &Io<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> String {
+fn describe(io: &ClaimIo<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> String {
     let text = match answer {
         Some(ClaimAnswer::Granted) => "voted for this call",
         Some(ClaimAnswer::Held(bid)) => match running_caller(io.ctx, bid) {

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::copying::{ABANDON, CompleteCopy, Pulls};
-use super::io::{Io, VOTE_VALID};
+use super::io::{ClaimIo, VOTE_VALID};
 use super::kept_rows::KeptRows;
 use super::table::Memory;
 use crate::api::level::LogLevel;
@@ -72,14 +72,14 @@ impl CatchUp {
     }
 
     /// Makes this voter copy the rows of the others if it must, because claims exist.
-    pub(super) fn require(&mut self, io: &mut Io<'_>, kept: &mut KeptRows, pulls: &mut Pulls) {
+    pub(super) fn require(&mut self, io: &mut ClaimIo<'_>, kept: &mut KeptRows, pulls: &mut Pulls) {
         if !std::mem::replace(&mut self.is_needed, true) {
             self.advance(io, kept, pulls);
         }
     }
 
     /// Checks whether this voter may vote, and otherwise starts the copies that it needs.
-    pub(super) fn advance(&mut self, io: &mut Io<'_>, kept: &mut KeptRows, pulls: &mut Pulls) {
+    pub(super) fn advance(&mut self, io: &mut ClaimIo<'_>, kept: &mut KeptRows, pulls: &mut Pulls) {
         let is_wary = io.ctx.policy.await_absent_voters || io.voters.conflict.is_some();
         if is_wary && kept.table.memory() == Memory::New && !self.expects_earlier_claims {
             self.expects_earlier_claims = true;
@@ -116,7 +116,7 @@ impl CatchUp {
     }
 
     /// Returns the other voters in the member table that lack a current copy.
-    fn uncopied_voters<'a>(&self, io: &'a Io<'_>) -> Vec<&'a Member> {
+    fn uncopied_voters<'a>(&self, io: &'a ClaimIo<'_>) -> Vec<&'a Member> {
         let others = io
             .voters
             .members(io.ctx)
@@ -126,7 +126,7 @@ impl CatchUp {
         others.filter(|voter| !is_copied(voter)).collect()
     }
 
-    fn is_current(&self, io: &Io<'_>, copy: &CompleteCopy) -> bool {
+    fn is_current(&self, io: &ClaimIo<'_>, copy: &CompleteCopy) -> bool {
         if copy.voters == io.voters.digest {
             return !copy.blank || io.now.since(copy.asked) < VOTE_VALID;
         }
@@ -138,7 +138,7 @@ impl CatchUp {
 
     pub(super) fn on_copied(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         kept: &mut KeptRows,
         pulls: &Pulls,
         copy: CompleteCopy,
@@ -155,7 +155,7 @@ impl CatchUp {
     }
 
     /// Lets this voter vote if it has copied from enough others. Returns whether it has.
-    fn check_copied(&mut self, io: &mut Io<'_>, kept: &mut KeptRows, pulls: &Pulls) -> bool {
+    fn check_copied(&mut self, io: &mut ClaimIo<'_>, kept: &mut KeptRows, pulls: &Pulls) -> bool {
         let is_expected = |voter: &&Member| {
             voter.is_healthy() && !pulls.is_stalled(io.now, voter.short_id, PATIENCE)
         };

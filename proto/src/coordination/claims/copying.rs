@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::io::{Io, RESEND, request};
+use super::io::{ClaimIo, RESEND, request};
 use super::kept_rows::KeptRows;
 use super::registers::next_page;
 use crate::limits;
@@ -14,7 +14,7 @@ use crate::membership::members::{Member, MemberId};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::wire::claims::{Page, RowsRequest};
+use crate::wire::claims::{KeeperPage, RowsRequest};
 use crate::wire::registers::RegisterRow;
 use crate::wire::{ClaimKey, ClaimMessage, RowId, Status};
 
@@ -40,7 +40,7 @@ struct Pull {
     stream: Option<u64>,
     avoids_streams: bool,
     /// The last page without its rows, while the registers are fetched.
-    last_page: Option<Page>,
+    last_page: Option<KeeperPage>,
 }
 
 /// A complete copy.
@@ -106,7 +106,7 @@ impl Pulls {
     /// only checks that a source is still blank.
     pub(super) fn start_pull(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         source: u32,
         voters: u64,
         round: u32,
@@ -134,7 +134,7 @@ impl Pulls {
     }
 
     /// Retransmits late requests, and gives up copies that make no progress.
-    pub(super) fn retry_late(&mut self, io: &mut Io<'_>) {
+    pub(super) fn retry_late(&mut self, io: &mut ClaimIo<'_>) {
         // Copies from members that are gone must not keep others from starting.
         let is_crowded = self.0.len() >= limits::CLAIM_COPIES;
         self.0.retain(|source, pull| {
@@ -146,7 +146,7 @@ impl Pulls {
         }
     }
 
-    fn request_datagram(&self, io: &mut Io<'_>, source: u32) {
+    fn request_datagram(&self, io: &mut ClaimIo<'_>, source: u32) {
         let Some(&Pull { voters, round, nonce, start, .. }) = self.0.get(&source) else {
             return;
         };
@@ -157,11 +157,11 @@ impl Pulls {
 
     pub(super) fn on_datagram_page(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         kept: &mut KeptRows,
         sender: MemberId,
         nonce: u64,
-        page: &Page,
+        page: &KeeperPage,
         serves_streams: bool,
     ) -> Option<CopyEnd> {
         let source = io.ctx.members.get(sender)?.short_id;
@@ -173,7 +173,7 @@ impl Pulls {
     /// Handles the result of a request over a stream. `payload` is `None` if it has failed.
     pub(super) fn on_stream_page(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         kept: &mut KeptRows,
         source: u32,
         payload: Option<&[u8]>,
@@ -186,7 +186,7 @@ impl Pulls {
             let rows = rows.filter(|rows| kept.merge_registers(io.now, rows))?;
             return self.pull_registers(io, source, last_page, next_page(&rows));
         }
-        if let Some(page) = payload.and_then(|payload| Page::decode(payload).ok()) {
+        if let Some(page) = payload.and_then(|payload| KeeperPage::decode(payload).ok()) {
             return self.on_page(io, kept, source, &page);
         }
         pull.avoids_streams = true;
@@ -197,10 +197,10 @@ impl Pulls {
 
     fn on_page(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         kept: &mut KeptRows,
         source: u32,
-        page: &Page,
+        page: &KeeperPage,
     ) -> Option<CopyEnd> {
         let pull = self.0.get_mut(&source).invariant("a page has a copy")?;
         if page.next.is_some_and(|next| next <= pull.start) {
@@ -216,7 +216,12 @@ impl Pulls {
         }
         let Some(start) = page.next else {
             let start = page.has_registers.then(ClaimKey::default);
-            return self.pull_registers(io, source, Page { rows: Vec::new(), ..*page }, start);
+            return self.pull_registers(
+                io,
+                source,
+                KeeperPage { rows: Vec::new(), ..*page },
+                start,
+            );
         };
         pull.start = start;
         pull.nonce = io.ctx.below(u64::MAX);
@@ -234,15 +239,15 @@ impl Pulls {
     /// Requests the registers from `start` on, or completes the copy if there are no more.
     fn pull_registers(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         source: u32,
-        last_page: Page,
+        last_page: KeeperPage,
         start: Option<ClaimKey>,
     ) -> Option<CopyEnd> {
         let pull = self.0.get_mut(&source).invariant("a page has a copy")?;
         let Some(start) = start else {
             let Pull { voters, began, progress: asked, .. } = *pull;
-            let Page { blank, founder, .. } = last_page;
+            let KeeperPage { blank, founder, .. } = last_page;
             self.0.remove(&source);
             let copy = CompleteCopy { short_id: source, voters, blank, founder, began, asked };
             return Some(CopyEnd::Complete(copy));

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::copying::Pulls;
-use super::io::Io;
+use super::io::ClaimIo;
 use super::keepers::{SEARCH_INTERVALS, candidates};
 use crate::membership::members::Member;
 use crate::support::paged::PagedSet;
@@ -32,21 +32,21 @@ pub(super) enum FirstCopy {
 impl FirstCopy {
     /// Starts or continues the first copy. Returns whether this node has the rows of all members that
     /// it knows.
-    pub(super) fn copy_from_members(&mut self, io: &mut Io<'_>, pulls: &mut Pulls) -> bool {
+    pub(super) fn copy_from_members(&mut self, io: &mut ClaimIo<'_>, pulls: &mut Pulls) -> bool {
         if matches!(self, Self::NotNeeded) {
             self.restart(io, pulls);
         }
         self.advance(io, pulls)
     }
 
-    fn restart(&mut self, io: &Io<'_>, pulls: &mut Pulls) {
+    fn restart(&mut self, io: &ClaimIo<'_>, pulls: &mut Pulls) {
         let interval = Duration::from_millis(io.ctx.settings.heartbeat_millis.into());
         let cutoff = io.now.max(io.voters.started + interval * SEARCH_INTERVALS);
         *self = Self::Running { cutoff, copied: PagedSet::new(), awaited: Vec::new() };
         *pulls = Pulls::default(); // their earlier pages may lack rows
     }
 
-    pub(super) fn on_copied(&mut self, io: &mut Io<'_>, pulls: &mut Pulls, source: u32) {
+    pub(super) fn on_copied(&mut self, io: &mut ClaimIo<'_>, pulls: &mut Pulls, source: u32) {
         if let Self::Running { copied, awaited, .. } = self
             && let Some(place) = awaited.iter().position(|other| *other == source)
         {
@@ -57,7 +57,7 @@ impl FirstCopy {
     }
 
     /// Starts the copies that are missing. Returns false while there are any.
-    pub(super) fn advance(&mut self, io: &mut Io<'_>, pulls: &mut Pulls) -> bool {
+    pub(super) fn advance(&mut self, io: &mut ClaimIo<'_>, pulls: &mut Pulls) -> bool {
         let member = |short_id: u32| io.ctx.members.with_short_id(short_id);
         // A member that has left may have handed its rows to one that was already copied.
         if let Self::Running { awaited, .. } = self

@@ -12,7 +12,7 @@
 
 use std::time::Duration;
 
-use super::io::{Io, STREAM_ROWS, request};
+use super::io::{ClaimIo, STREAM_ROWS, request};
 use super::keepers::{best, candidates_without};
 use super::table::ClaimTable;
 use crate::context::Context;
@@ -38,7 +38,7 @@ struct Push {
     token: Option<u64>,
 }
 
-pub(super) struct Handover {
+pub(super) struct ClaimHandover {
     /// Short ids of this node and of the members that have not accepted rows.
     excluded: Vec<u32>,
     /// The members among which the last round has divided the rows.
@@ -49,8 +49,8 @@ pub(super) struct Handover {
     progress: Time,
 }
 
-impl Handover {
-    pub(super) fn new(io: &Io<'_>) -> Self {
+impl ClaimHandover {
+    pub(super) fn new(io: &ClaimIo<'_>) -> Self {
         Self {
             excluded: vec![io.ctx.short_id()],
             ranked: Vec::new(),
@@ -83,7 +83,7 @@ impl Handover {
     }
 
     /// Sends the next rows to the members that wait for some.
-    pub(super) fn push_rows(&mut self, io: &mut Io<'_>, table: &ClaimTable) {
+    pub(super) fn push_rows(&mut self, io: &mut ClaimIo<'_>, table: &ClaimTable) {
         let ranked = if !io.voters.exist() {
             candidates_without(io.ctx, &self.excluded)
         } else if table.has_disk() {

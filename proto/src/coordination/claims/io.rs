@@ -53,20 +53,20 @@ impl KeeperNetwork {
         Self { voters: Voters { started, ..Voters::default() }, own_messages: VecDeque::new() }
     }
 
-    pub(super) const fn io<'a>(&'a mut self, ctx: &'a mut Context, now: Time) -> Io<'a> {
-        Io { ctx, now, voters: &self.voters, own_messages: &mut self.own_messages }
+    pub(super) const fn io<'a>(&'a mut self, ctx: &'a mut Context, now: Time) -> ClaimIo<'a> {
+        ClaimIo { ctx, now, voters: &self.voters, own_messages: &mut self.own_messages }
     }
 }
 
 /// The surroundings and the outputs of one input.
-pub(super) struct Io<'a> {
+pub(super) struct ClaimIo<'a> {
     pub(super) ctx: &'a mut Context,
     pub(super) now: Time,
     pub(super) voters: &'a Voters,
     own_messages: &'a mut VecDeque<KeeperMessage>,
 }
 
-impl Io<'_> {
+impl ClaimIo<'_> {
     /// Returns the reason why this node cannot know which members decide.
     pub(super) fn obstacle(&self) -> Option<&str> {
         self.voters.obstacle(self.ctx, self.now)

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::catch_up::CatchUp;
 use super::copying::{CopyEnd, Pulls};
 use super::first_copy::FirstCopy;
-use super::io::{ClaimAttempt, Io, KeeperMessage};
+use super::io::{ClaimAttempt, ClaimIo, KeeperMessage};
 use super::keepers::{Voters, best, candidates};
 use super::kept_rows::KeptRows;
 use super::offers::{Offers, PageRequest, PageSize, read_page, send_page};
@@ -13,7 +13,7 @@ use super::table::AfterWrite;
 use crate::coordination::register::Ballot;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
-use crate::wire::claims::{Page, RowsRequest};
+use crate::wire::claims::{KeeperPage, RowsRequest};
 use crate::wire::registers::{Proposal, RegisterRow, Vote};
 use crate::wire::{ClaimAnswer, ClaimKey, ClaimMessage, ClaimRow, RowId};
 
@@ -49,7 +49,7 @@ impl Keeper {
         self.catch_up = CatchUp::new(version > 0 || !self.kept.is_blank());
     }
 
-    pub(super) fn tick(&mut self, io: &mut Io<'_>) {
+    pub(super) fn tick(&mut self, io: &mut ClaimIo<'_>) {
         self.kept.table.sweep(io.now);
         let may_warn = !self.has_warned_of_successors && !self.kept.table.is_empty();
         if may_warn && self.kept.relies_on_successors(io) {
@@ -63,7 +63,7 @@ impl Keeper {
     /// Returns the response to a caller whose voters have the digest `voters`.
     pub(super) fn vote(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         sender: MemberId,
         voters: u64,
         ClaimAttempt { key, bid }: ClaimAttempt,
@@ -86,7 +86,7 @@ impl Keeper {
     /// Returns the response to a proposer whose voters have the digest `voters`.
     pub(super) fn vote_on_register(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         sender: MemberId,
         voters: u64,
         key: ClaimKey,
@@ -113,7 +113,7 @@ impl Keeper {
     }
 
     /// Returns whether this node has copied what it needs to vote. Otherwise it starts the copies.
-    fn is_ready(&mut self, io: &mut Io<'_>, sender: MemberId, key: &ClaimKey) -> bool {
+    fn is_ready(&mut self, io: &mut ClaimIo<'_>, sender: MemberId, key: &ClaimKey) -> bool {
         if !io.voters.exist() {
             return self.may_vote_as_member(io, sender, key);
         }
@@ -125,7 +125,12 @@ impl Keeper {
     }
 
     /// Returns whether this node can vote on a claim in a cluster without voters.
-    fn may_vote_as_member(&mut self, io: &mut Io<'_>, sender: MemberId, key: &ClaimKey) -> bool {
+    fn may_vote_as_member(
+        &mut self,
+        io: &mut ClaimIo<'_>,
+        sender: MemberId,
+        key: &ClaimKey,
+    ) -> bool {
         if self.kept.is_leaving {
             return false; // the members that stay would not get this vote
         }
@@ -151,7 +156,7 @@ impl Keeper {
     /// Records the outcome of an attempt, and removes the vote for it.
     pub(super) fn on_end(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         sender: MemberId,
         ClaimAttempt { key, bid }: ClaimAttempt,
         taken: Duration,
@@ -177,7 +182,7 @@ impl Keeper {
     /// A vote that a crash could undo would let a second caller win.
     pub(super) fn reply(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         to: MemberId,
         revision: u64,
         message: KeeperMessage,
@@ -192,7 +197,7 @@ impl Keeper {
     }
 
     /// Handles the result of a write, and sends the responses that have waited for it.
-    pub(super) fn end_write(&mut self, io: &mut Io<'_>, written: bool) {
+    pub(super) fn end_write(&mut self, io: &mut ClaimIo<'_>, written: bool) {
         self.kept.table.end_write(written);
         for PendingVote { revision, to, message } in std::mem::take(&mut self.pending_votes) {
             if let Some(to) = io.ctx.members.by_short_id(to) {
@@ -201,7 +206,13 @@ impl Keeper {
         }
     }
 
-    pub(super) fn on_offer(&mut self, io: &mut Io<'_>, sender: MemberId, voters: u64, round: u32) {
+    pub(super) fn on_offer(
+        &mut self,
+        io: &mut ClaimIo<'_>,
+        sender: MemberId,
+        voters: u64,
+        round: u32,
+    ) {
         let Some(source) = io.ctx.members.get(sender).map(|member| member.short_id) else { return };
         if (io.voters.exist() && !io.voters.includes_self) || self.kept.is_leaving {
             return;
@@ -218,7 +229,7 @@ impl Keeper {
     }
 
     /// Retries requests, and continues the copies that this node needs before it votes.
-    pub(super) fn continue_copies(&mut self, io: &mut Io<'_>) {
+    pub(super) fn continue_copies(&mut self, io: &mut ClaimIo<'_>) {
         self.pulls.retry_late(io);
         self.catch_up.advance(io, &mut self.kept, &mut self.pulls);
         self.first_copy.advance(io, &mut self.pulls);
@@ -229,10 +240,10 @@ impl Keeper {
 
     pub(super) fn on_datagram_page(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         sender: MemberId,
         nonce: u64,
-        page: &Page,
+        page: &KeeperPage,
         serves_streams: bool,
     ) {
         let end =
@@ -241,12 +252,17 @@ impl Keeper {
     }
 
     /// Handles the result of a request over a stream. `payload` is `None` if it has failed.
-    pub(super) fn on_stream_page(&mut self, io: &mut Io<'_>, source: u32, payload: Option<&[u8]>) {
+    pub(super) fn on_stream_page(
+        &mut self,
+        io: &mut ClaimIo<'_>,
+        source: u32,
+        payload: Option<&[u8]>,
+    ) {
         let end = self.pulls.on_stream_page(io, &mut self.kept, source, payload);
         self.after_page(io, end);
     }
 
-    fn after_page(&mut self, io: &mut Io<'_>, end: Option<CopyEnd>) {
+    fn after_page(&mut self, io: &mut ClaimIo<'_>, end: Option<CopyEnd>) {
         match end {
             Some(CopyEnd::Complete(copy)) => {
                 let source = copy.short_id;
@@ -261,7 +277,7 @@ impl Keeper {
     /// Responds to a request for a page in a datagram.
     pub(super) fn on_pull(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         sender: MemberId,
         PageRequest { voters, round, nonce, start }: PageRequest,
     ) {
@@ -278,21 +294,21 @@ impl Keeper {
 
     fn page(
         &mut self,
-        io: &Io<'_>,
+        io: &ClaimIo<'_>,
         receiver: u32,
         round: u32,
         start: RowId,
         size: PageSize,
-    ) -> Option<Page> {
+    ) -> Option<KeeperPage> {
         let page = read_page(io, &self.kept, receiver, start, size)?;
         self.offers.note_page(receiver, round, &page);
-        Some(Page { founder: self.catch_up.founded_with(receiver), ..page })
+        Some(KeeperPage { founder: self.catch_up.founded_with(receiver), ..page })
     }
 
     /// Returns the response to a request on a stream from the member with the short id `from`.
     pub(super) fn respond(
         &mut self,
-        io: &Io<'_>,
+        io: &ClaimIo<'_>,
         from: u32,
         request: RowsRequest,
     ) -> Option<Vec<u8>> {

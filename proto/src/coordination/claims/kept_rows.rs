@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::io::{Io, STREAM_ROWS, VOTE_VALID};
+use super::io::{ClaimIo, STREAM_ROWS, VOTE_VALID};
 use super::keepers::{Voters, best, candidates};
 use super::table::{ClaimTable, Memory};
 use crate::context::Context;
@@ -68,7 +68,7 @@ impl KeptRows {
     }
 
     /// Returns whether this node is a sole voter whose rows outlast it only in the voters of another list.
-    pub(super) fn relies_on_successors(&self, io: &Io<'_>) -> bool {
+    pub(super) fn relies_on_successors(&self, io: &ClaimIo<'_>) -> bool {
         !self.table.has_disk() && !io.voters.successors(io.ctx).is_empty()
     }
 
@@ -81,7 +81,7 @@ impl KeptRows {
     }
 
     /// Adds rows from another keeper. Returns false if the table is full.
-    pub(super) fn merge_copied(&mut self, io: &Io<'_>, rows: &[ClaimRow]) -> bool {
+    pub(super) fn merge_copied(&mut self, io: &ClaimIo<'_>, rows: &[ClaimRow]) -> bool {
         // A voter that has all of its own votes needs no others. Copying them would turn the single
         // vote of a failed call into a majority.
         let needs_votes = !self.votes(io.voters);
@@ -106,7 +106,7 @@ impl KeptRows {
     /// Stores the rows of a member that leaves. Returns false if this node will not keep them.
     pub(super) fn accept_handover(
         &mut self,
-        io: &Io<'_>,
+        io: &ClaimIo<'_>,
         sender: u32,
         rows: &[ClaimRow],
         registers: &[RegisterRow],
@@ -122,7 +122,11 @@ impl KeptRows {
     }
 
     /// Returns a test for whether a copy for `keeper` includes a key.
-    pub(super) fn copies_to(&self, io: &Io<'_>, keeper: u32) -> impl Fn(&ClaimKey) -> bool + use<> {
+    pub(super) fn copies_to(
+        &self,
+        io: &ClaimIo<'_>,
+        keeper: u32,
+    ) -> impl Fn(&ClaimKey) -> bool + use<> {
         // A node that leaves cannot know which of the higher ranked members stay.
         let members = (!io.voters.exist() && !self.is_leaving).then(|| candidates(io.ctx));
         move |key| members.as_ref().is_none_or(|all| best(key, all).contains(&keeper))
@@ -131,7 +135,7 @@ impl KeptRows {
     /// Returns up to [`STREAM_ROWS`] registers from `start` on: those that `keeper` stores, or all.
     pub(super) fn register_page(
         &self,
-        io: &Io<'_>,
+        io: &ClaimIo<'_>,
         start: ClaimKey,
         keeper: Option<u32>,
     ) -> Vec<RegisterRow> {

@@ -41,12 +41,12 @@ use crate::ids::Ticket;
 use crate::membership::members::{MemberId, SELF};
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
-use crate::wire::claims::{HAS_REGISTERS, Page, RowsRequest, SERVES_STREAMS};
+use crate::wire::claims::{HAS_REGISTERS, KeeperPage, RowsRequest, SERVES_STREAMS};
 use crate::wire::registers::{Body, RegisterMessage};
 use crate::wire::report::{from_stream, to_stream};
 use crate::wire::{ClaimKey, ClaimMessage, ClaimRow, Message};
 use caller::ClaimCalls;
-use handover::Handover;
+use handover::ClaimHandover;
 use io::{ClaimAttempt, KeeperMessage, KeeperNetwork};
 use keeper::Keeper;
 use keepers::Voters;
@@ -64,7 +64,7 @@ pub(crate) struct Claims {
     network: KeeperNetwork,
     keeper: Keeper,
     /// `None` until this node leaves.
-    handover: Option<Handover>,
+    handover: Option<ClaimHandover>,
     calls: ClaimCalls,
     proposer: Proposer,
     surveys: Surveys,
@@ -197,7 +197,7 @@ impl Claims {
                     Ok(rows) => {
                         let flags = piece.get(rows.len() * ClaimRow::BYTES).copied().unwrap_or(0);
                         let has_registers = flags & HAS_REGISTERS != 0;
-                        let page = &Page { rows, next, blank, founder, has_registers };
+                        let page = &KeeperPage { rows, next, blank, founder, has_registers };
                         let serves_streams = flags & SERVES_STREAMS != 0;
                         self.keeper.on_datagram_page(io, sender, nonce, page, serves_streams);
                     }
@@ -315,7 +315,7 @@ impl Claims {
             self.settle(ctx, now);
         }
         let io = &mut self.network.io(ctx, now);
-        let handover = self.handover.get_or_insert_with(|| Handover::new(io));
+        let handover = self.handover.get_or_insert_with(|| ClaimHandover::new(io));
         handover.push_rows(io, &self.keeper.kept.table);
         handover.makes_progress(now)
             && (handover.has_pushes() || self.calls.reports.has_essential(io))

@@ -3,14 +3,14 @@
 
 use std::net::SocketAddr;
 
-use super::io::{Io, STREAM_ROWS};
+use super::io::{ClaimIo, STREAM_ROWS};
 use super::keepers::{best, candidates, healthy};
 use super::kept_rows::KeptRows;
 use crate::context::Context;
 use crate::membership::members::SELF;
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
-use crate::wire::claims::{HAS_REGISTERS, Page, SERVES_STREAMS};
+use crate::wire::claims::{HAS_REGISTERS, KeeperPage, SERVES_STREAMS};
 use crate::wire::{ClaimMessage, ClaimRow, MAX_PIECE_BYTES, Message, RowId};
 
 /// Number of offers to a member that requests nothing. It may be of a version without claims.
@@ -40,7 +40,7 @@ pub(super) struct Offers {
 
 impl Offers {
     /// Offers the rows to keepers that are new, and retries earlier offers.
-    pub(super) fn send_offers(&mut self, io: &mut Io<'_>, kept: &KeptRows) {
+    pub(super) fn send_offers(&mut self, io: &mut ClaimIo<'_>, kept: &KeptRows) {
         if kept.table.is_empty() && kept.is_blank() {
             self.known.clear();
             return;
@@ -63,7 +63,7 @@ impl Offers {
     }
 
     /// Returns the members that have become keepers of a row since the last call.
-    fn new_keepers(&mut self, io: &Io<'_>, kept: &KeptRows) -> PagedSet<u32> {
+    fn new_keepers(&mut self, io: &ClaimIo<'_>, kept: &KeptRows) -> PagedSet<u32> {
         let current = if io.voters.exist() {
             healthy(io.ctx, |member| io.voters.names.contains(&member.identity.name))
         } else {
@@ -87,7 +87,7 @@ impl Offers {
     }
 
     /// Notes a page that is sent to a member. The last page of a round ends the offer of that round.
-    pub(super) fn note_page(&mut self, receiver: u32, round: u32, page: &Page) {
+    pub(super) fn note_page(&mut self, receiver: u32, round: u32, page: &KeeperPage) {
         if let Some(offer) = self.open.get_mut(&receiver) {
             offer.tries_left = OFFERS;
             if page.next.is_none() && offer.round == round {
@@ -126,19 +126,19 @@ impl PageSize {
 
 /// Returns the rows from `start` on that a member keeps, or `None` if this node may not send any yet.
 pub(super) fn read_page(
-    io: &Io<'_>,
+    io: &ClaimIo<'_>,
     kept: &KeptRows,
     receiver: u32,
     start: RowId,
     size: PageSize,
-) -> Option<Page> {
+) -> Option<KeeperPage> {
     // After a restart with its previous list, this node could give votes that the copy lacks.
     if !io.voters.is_stored || io.now < kept.may_copy_at(io.voters) {
         return None;
     }
     let keeps = kept.copies_to(io, receiver);
     let has_registers = kept.table.registers.len() > 0;
-    let mut page = Page { blank: kept.is_blank(), has_registers, ..Page::default() };
+    let mut page = KeeperPage { blank: kept.is_blank(), has_registers, ..KeeperPage::default() };
     for (examined, row) in kept.table.rows_from(io.now, start).enumerate() {
         if examined == size.most_examined || page.rows.len() == size.most_rows {
             page.next = Some(row.id);
@@ -150,8 +150,8 @@ pub(super) fn read_page(
 }
 
 /// Sends a page in a datagram.
-pub(super) fn send_page(ctx: &mut Context, to: SocketAddr, nonce: u64, page: Page) {
-    let Page { rows, next, blank, founder, has_registers } = page;
+pub(super) fn send_page(ctx: &mut Context, to: SocketAddr, nonce: u64, page: KeeperPage) {
+    let KeeperPage { rows, next, blank, founder, has_registers } = page;
     let mut piece = Vec::new();
     rows.iter().for_each(|row| row.put(&mut piece));
     piece.push(SERVES_STREAMS | if has_registers { HAS_REGISTERS } else { 0 });

@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::io::{Io, KeeperMessage, RESEND, VOTE_RESEND, VOTE_VALID};
+use super::io::{ClaimIo, KeeperMessage, RESEND, VOTE_RESEND, VOTE_VALID};
 use super::keepers::{RegisterKeepers, Voters};
 use super::releases::{Releases, RoundId};
 use crate::api::error::{Error, ErrorCode, Result};
@@ -122,7 +122,7 @@ impl Proposer {
         }
     }
 
-    pub(super) fn enqueue(&mut self, io: &mut Io<'_>, key: ClaimKey, request: Request) {
+    pub(super) fn enqueue(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey, request: Request) {
         let queue = self.queues.get_or_default(key);
         if request.operation.is_urgent() {
             queue.requests.push_front(request); // the interrupted request begins anew later
@@ -178,7 +178,7 @@ impl Proposer {
     }
 
     /// Gives the next waiting register its turn if there is capacity. Returns whether there was one.
-    pub(super) fn start_waiting(&mut self, io: &mut Io<'_>) -> bool {
+    pub(super) fn start_waiting(&mut self, io: &mut ClaimIo<'_>) -> bool {
         debug_assert!(self.active <= self.queues.len());
         let has_capacity = self.active < ACTIVE;
         let Some(key) = has_capacity.then(|| self.waiting.pop_front()).flatten() else {
@@ -191,7 +191,7 @@ impl Proposer {
     }
 
     /// Starts the first request for a register.
-    fn begin_turn(&mut self, io: &mut Io<'_>, key: ClaimKey) {
+    fn begin_turn(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey) {
         let Some(queue) = self.queues.get_mut(&key).invariant("a turn has a queue") else {
             return;
         };
@@ -207,7 +207,7 @@ impl Proposer {
 
     /// Applies the first request to what this node has written last. Returns false if that is not possible, or
     /// changes nothing.
-    fn accept_without_prepare(&mut self, io: &mut Io<'_>, key: ClaimKey) -> bool {
+    fn accept_without_prepare(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey) -> bool {
         let (Some(LastWrite { register, processes }), Some(request)) =
             (self.written.get(&key), self.first(key))
         else {
@@ -242,7 +242,7 @@ impl Proposer {
         self.queues.get(&key)?.requests.front()
     }
 
-    fn prepare(&mut self, io: &mut Io<'_>, key: ClaimKey) {
+    fn prepare(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey) {
         let Some(queue) = self.queues.get(&key).invariant("a turn has a queue") else {
             return;
         };
@@ -255,7 +255,7 @@ impl Proposer {
 
     fn begin_round(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         key: ClaimKey,
         NewRound { ballot, proposal, verdict, is_renewal }: NewRound,
     ) {
@@ -288,7 +288,7 @@ impl Proposer {
     }
 
     /// Sends the request of a round to the keepers whose votes are missing or about to expire.
-    fn transmit(&mut self, io: &mut Io<'_>, key: ClaimKey) {
+    fn transmit(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey) {
         let is_blocked = io.obstacle().is_some();
         let keepers =
             if is_blocked { Vec::new() } else { io.voters.register_keepers(io.ctx, &key).keepers };
@@ -332,7 +332,7 @@ impl Proposer {
     }
 
     /// Retransmits the request of a round, or begins the next round.
-    pub(super) fn on_timer(&mut self, io: &mut Io<'_>, key: ClaimKey) {
+    pub(super) fn on_timer(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey) {
         let Some(queue) = self.queues.get(&key).invariant("a timer ends with its turn") else {
             return;
         };
@@ -349,7 +349,7 @@ impl Proposer {
 
     pub(super) fn on_vote(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         sender: MemberId,
         round: RoundId,
         sent: Time,
@@ -367,7 +367,7 @@ impl Proposer {
 
     fn add_vote(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         sender: MemberId,
         RoundId { key, number }: RoundId,
         sent: Time,
@@ -390,7 +390,7 @@ impl Proposer {
 
     /// Ends the round if its votes allow that, and returns whether it has. With `is_late`, it no longer
     /// waits for keepers that could avoid a conflict.
-    fn count_votes(&mut self, io: &mut Io<'_>, key: ClaimKey, is_late: bool) -> bool {
+    fn count_votes(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey, is_late: bool) -> bool {
         let round = self.queues.get(&key).and_then(|queue| queue.round.as_ref());
         let Some(round) = round.filter(|_| io.obstacle().is_none()) else { return false };
         let RegisterKeepers { keepers, quorum } = io.voters.register_keepers(io.ctx, &key);
@@ -439,7 +439,7 @@ impl Proposer {
     /// Applies the first request to what a quorum has. Returns false to wait for further keepers.
     fn on_reading(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         key: ClaimKey,
         ballot: Ballot,
         reading: Reading,
@@ -510,7 +510,7 @@ impl Proposer {
     }
 
     /// Ends a round that another proposer has disturbed, and waits for a random time.
-    fn retry_later(&mut self, io: &mut Io<'_>, key: ClaimKey, must_force: bool) {
+    fn retry_later(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey, must_force: bool) {
         let Some(queue) = self.queues.get_mut(&key).invariant("a turn has a queue") else {
             return;
         };

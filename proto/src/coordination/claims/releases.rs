@@ -4,7 +4,7 @@
 //! hold back. Once *all* voters have accepted the release, its proposer sends it again with a shorter time. For
 //! version 0.2.0, that is a retransmission without effect. Without voters, any former keeper may still have the hold.
 
-use super::io::{Io, KeeperMessage};
+use super::io::{ClaimIo, KeeperMessage};
 use crate::coordination::register::{Ballot, Content, LINGER};
 use crate::coordination::tasks::encoding::is_vacant;
 use crate::coordination::tasks::entry::LockEntry;
@@ -46,7 +46,7 @@ impl Releases {
     /// Begins to count the votes for a proposal, if it keeps a lock much longer than its hold needs.
     pub(super) fn watch_release(
         &mut self,
-        io: &Io<'_>,
+        io: &ClaimIo<'_>,
         round: RoundId,
         ballot: Ballot,
         proposal: &Proposal,
@@ -74,7 +74,7 @@ impl Releases {
     /// Returns the release if all voters have it now, and were sent the shorter time.
     pub(super) fn count_release(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         sender: MemberId,
         RoundId { key, number }: RoundId,
     ) -> Option<LockRelease> {

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::io::{ClaimAttempt, Io, RESEND};
+use super::io::{ClaimAttempt, ClaimIo, RESEND};
 use super::keepers::{candidates, healthy, highest};
 use crate::limits;
 use crate::membership::members::Member;
@@ -57,7 +57,7 @@ impl Reports {
     /// Reports the end of an attempt. It replaces the report of an earlier attempt of the call.
     pub(super) fn begin(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         ClaimAttempt { key, bid }: ClaimAttempt,
         asked: Vec<u32>,
         outcome: AttemptEnd,
@@ -82,7 +82,7 @@ impl Reports {
     }
 
     /// Sends a report to the keepers that have not acknowledged it.
-    pub(super) fn transmit(&mut self, io: &mut Io<'_>, caller: u64) {
+    pub(super) fn transmit(&mut self, io: &mut ClaimIo<'_>, caller: u64) {
         let Some(mut report) = self.0.remove(&caller) else { return };
         let won = matches!(report.outcome, AttemptEnd::Won(_));
         let taken = match report.outcome {
@@ -115,7 +115,7 @@ impl Reports {
         }
     }
 
-    pub(super) fn on_acknowledged(&mut self, io: &mut Io<'_>, short_id: u32, bid: Bid) {
+    pub(super) fn on_acknowledged(&mut self, io: &mut ClaimIo<'_>, short_id: u32, bid: Bid) {
         let report = self.0.get_mut(&bid.caller);
         let Some(report) = report.filter(|report| report.attempt == bid.attempt) else { return };
         report
@@ -129,7 +129,7 @@ impl Reports {
     }
 
     /// Returns whether a responsive keeper still lacks an essential report.
-    pub(super) fn has_essential(&self, io: &Io<'_>) -> bool {
+    pub(super) fn has_essential(&self, io: &ClaimIo<'_>) -> bool {
         self.0.values().any(|report| {
             report.is_essential(io)
                 && report.unacknowledged(io).iter().any(|keeper| keeper.status == Status::Alive)
@@ -140,7 +140,7 @@ impl Reports {
 impl OutcomeReport {
     /// Returns the members that may have a vote of the attempt: those that were asked, and the present
     /// keepers, which may have restarted or copied it.
-    fn unacknowledged<'a>(&self, io: &'a Io<'_>) -> Vec<&'a Member> {
+    fn unacknowledged<'a>(&self, io: &'a ClaimIo<'_>) -> Vec<&'a Member> {
         let mut all = io.voters.keepers(io.ctx, &self.key);
         let asked = self.asked.iter().filter_map(|short_id| io.ctx.members.by_short_id(*short_id));
         all.extend(
@@ -158,21 +158,21 @@ impl OutcomeReport {
 
     /// Returns the members that can get a vote from its keepers before this node learns of that: the
     /// voters of a list that is being rolled out, or the successors of keepers that are leaving.
-    fn heirs(&self, io: &Io<'_>) -> Vec<u32> {
+    fn heirs(&self, io: &ClaimIo<'_>) -> Vec<u32> {
         if io.voters.exist() {
             return healthy(io.ctx, |member| member.is_lighthouse);
         }
         highest(&self.key, &candidates(io.ctx), SUCCESSORS)
     }
 
-    fn is_complete(&self, io: &Io<'_>) -> bool {
+    fn is_complete(&self, io: &ClaimIo<'_>) -> bool {
         // A voter that is not in the table can return with the vote on its disk.
         let lacks_voter = io.voters.members(io.ctx).count() < io.voters.names.len();
         !(lacks_voter && self.outcome == AttemptEnd::Failed) && self.unacknowledged(io).is_empty()
     }
 
     /// Returns whether the result of other calls still depends on a report.
-    fn is_essential(&self, io: &Io<'_>) -> bool {
+    fn is_essential(&self, io: &ClaimIo<'_>) -> bool {
         match self.outcome {
             AttemptEnd::Won(_) => {
                 let keepers = io.voters.keepers(io.ctx, &self.key);

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::io::{Io, request};
+use super::io::{ClaimIo, request};
 use super::keeper::Keeper;
 use super::keepers::healthy;
 use super::registers::next_page;
@@ -61,7 +61,7 @@ impl Surveys {
 
     pub(super) fn begin_survey(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         keeper: &mut Keeper,
         ticket: Ticket,
         inspection: Inspection,
@@ -98,7 +98,7 @@ impl Surveys {
     /// Handles the end of an exchange. `payload` is `None` if it has failed.
     pub(super) fn on_survey_response(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         keeper: &mut Keeper,
         ticket: Ticket,
         token: u64,
@@ -115,7 +115,7 @@ impl Surveys {
 
     fn continue_survey(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ClaimIo<'_>,
         keeper: &mut Keeper,
         ticket: Ticket,
         mut survey: KeeperSurvey,

@@ -17,7 +17,7 @@
 //!   such questions only when its own list is on disk. Otherwise a restart could return it to the
 //!   previous list, and a term could be used twice.
 
-use super::io::Io;
+use super::io::ElectionIo;
 use super::list_file::parse;
 use super::participant::Participant;
 use super::voter::Voter;
@@ -33,7 +33,7 @@ impl Participant {
     /// present one if it is earlier.
     pub(super) fn on_list_update(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         sender: MemberId,
         version: u32,
         list: &str,
@@ -48,7 +48,7 @@ impl Participant {
 
     /// Changes to a list that is in force. No lease or promise of the old list counts any more, and
     /// a voter does not answer until these have expired and it knows the highest term.
-    pub(super) fn adopt_list(&mut self, io: &mut Io<'_>, version: u32, list: &str) {
+    pub(super) fn adopt_list(&mut self, io: &mut ElectionIo<'_>, version: u32, list: &str) {
         let Some(entries) = parse(list) else {
             io.ctx.stats.dropped_malformed += 1;
             return;
@@ -76,7 +76,7 @@ impl Participant {
     }
 
     /// Updates the voter state of this node after a change of the list.
-    fn update_voter(&mut self, io: &mut Io<'_>) {
+    fn update_voter(&mut self, io: &mut ElectionIo<'_>) {
         let before = self.voter.take();
         let Some(index) = io.voters.index_of(&io.ctx.name()) else { return };
         if !self.list_store.has_disk {

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use super::io::{Elected, Io, RESEND};
+use super::io::{Elected, ElectionIo, RESEND};
 use super::leadership::Leadership;
 use super::owners::own_owner;
 use super::peers::Peers;
 use super::rules::{Accepted, CANDIDATES_PER_LEASE, Candidate, Flaws, Next, Promise, Timing};
 use super::succession::Succession;
-use super::transfer::Resignation;
+use super::transfer::LeaseReturn;
 use super::voter_list::bit;
 use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
@@ -78,7 +78,7 @@ impl Campaign {
     }
 
     /// Changes to another voter list. Rounds and leases of the old list end.
-    pub(super) fn change_list(&mut self, io: &mut Io<'_>) {
+    pub(super) fn change_list(&mut self, io: &mut ElectionIo<'_>) {
         if let Some(candidate) = &mut self.candidate {
             candidate.change_list(u8::try_from(io.voters.len()).unwrap_or(u8::MAX));
         }
@@ -94,11 +94,11 @@ impl Campaign {
 
     /// Ends the tenure because the list changes. The lease is not released: a voter that still has the old
     /// list could grant it to another node.
-    pub(super) fn abandon_lease(&mut self, io: &mut Io<'_>) {
+    pub(super) fn abandon_lease(&mut self, io: &mut ElectionIo<'_>) {
         if let Some(candidate) = &mut self.candidate {
             candidate.step_down();
         }
-        self.end_leadership(io, Resignation::default());
+        self.end_leadership(io, LeaseReturn::default());
         self.leadership.transfer.end_release(io.ctx, true);
     }
 
@@ -126,7 +126,7 @@ impl Campaign {
     }
 
     /// Schedules the next round for this node's turn, if it may campaign.
-    pub(super) fn reschedule(&mut self, io: &mut Io<'_>) {
+    pub(super) fn reschedule(&mut self, io: &mut ElectionIo<'_>) {
         let at = io.campaign_time(io.now);
         if io.may_lead()
             && !self.leadership.is_leading()
@@ -136,7 +136,7 @@ impl Campaign {
         }
     }
 
-    pub(super) fn tick(&mut self, io: &mut Io<'_>, peers: &Peers) {
+    pub(super) fn tick(&mut self, io: &mut ElectionIo<'_>, peers: &Peers) {
         self.check_leadership(io);
         self.leadership.transfer.tick(io);
         let ended = self.end_overdue_round(io.now, io.voters.timing.lease);
@@ -161,10 +161,10 @@ impl Campaign {
         }
     }
 
-    fn renew_or_transfer(&mut self, io: &mut Io<'_>, peers: &Peers) {
+    fn renew_or_transfer(&mut self, io: &mut ElectionIo<'_>, peers: &Peers) {
         match self.leadership.transfer.choose_waiting(io, peers) {
             None => self.begin_round(io, false),
-            successor => self.end_leadership(io, Resignation { successor, ticket: None }),
+            successor => self.end_leadership(io, LeaseReturn { successor, ticket: None }),
         }
     }
 
@@ -180,7 +180,7 @@ impl Campaign {
     }
 
     /// Starts a pre-vote, or a round if a pre-vote has succeeded.
-    fn begin_campaign(&mut self, io: &mut Io<'_>) {
+    fn begin_campaign(&mut self, io: &mut ElectionIo<'_>) {
         let pre_voted = std::mem::take(&mut self.pre_voted);
         if !pre_voted
             && self.leadership.has_leader(io.ctx, io.now)
@@ -196,7 +196,7 @@ impl Campaign {
     }
 
     /// Ends the leadership of this node if its lease has expired, or if it may not lead any more.
-    pub(super) fn check_leadership(&mut self, io: &mut Io<'_>) {
+    pub(super) fn check_leadership(&mut self, io: &mut ElectionIo<'_>) {
         let Some(term) = self.leadership.own_term() else { return };
         let has_lease = self.leased_term(io.now, &io.voters.timing).is_some();
         if has_lease && io.may_lead() {
@@ -211,17 +211,17 @@ impl Campaign {
             false => (LogLevel::Warn, "its lease was not renewed in time"),
         };
         log_end(io.ctx, level, term, why);
-        self.end_leadership(io, Resignation::default());
+        self.end_leadership(io, LeaseReturn::default());
     }
 
     /// Ends the leadership of this node, if it leads.
-    pub(super) fn end_leadership(&mut self, io: &mut Io<'_>, resignation: Resignation) {
+    pub(super) fn end_leadership(&mut self, io: &mut ElectionIo<'_>, resignation: LeaseReturn) {
         if let Some(term) = self.leadership.own_term() {
             self.give_back(io, term, resignation);
         }
     }
 
-    fn give_back(&mut self, io: &mut Io<'_>, term: u64, resignation: Resignation) {
+    fn give_back(&mut self, io: &mut ElectionIo<'_>, term: u64, resignation: LeaseReturn) {
         self.renew_at = Time::NEVER;
         self.leadership.end_tenure(io, term);
         if let Some(ballot) = self.candidate.as_mut().and_then(Candidate::step_down) {
@@ -231,7 +231,7 @@ impl Campaign {
         self.next_round = io.campaign_time(io.now + io.voters.timing.lease);
     }
 
-    fn begin_round(&mut self, io: &mut Io<'_>, pre_vote: bool) {
+    fn begin_round(&mut self, io: &mut ElectionIo<'_>, pre_vote: bool) {
         let me = own_owner(io.ctx);
         let voters = u8::try_from(io.voters.len()).unwrap_or(u8::MAX);
         // Promises and leases name a process, so they do not pass to another generation.
@@ -257,7 +257,7 @@ impl Campaign {
     }
 
     /// Sends the present message of the open round to every voter that has not answered it.
-    fn send_round(&mut self, io: &mut Io<'_>) {
+    fn send_round(&mut self, io: &mut ElectionIo<'_>) {
         let Some(candidate) = self.candidate.as_ref().invariant("a round has a candidate") else {
             return;
         };
@@ -270,7 +270,7 @@ impl Campaign {
 
     pub(super) fn on_promise(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         index: u8,
         promise: &Promise,
         attached: &[u8],
@@ -299,7 +299,7 @@ impl Campaign {
 
     pub(super) fn on_accepted(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         index: u8,
         accepted: &Accepted,
         durable: bool,
@@ -317,7 +317,7 @@ impl Campaign {
     }
 
     /// Does what the rules returned for a response or for the end of a round.
-    fn advance(&mut self, io: &mut Io<'_>, next: Next) {
+    fn advance(&mut self, io: &mut ElectionIo<'_>, next: Next) {
         let may_lead = io.may_lead();
         match next {
             Next::Wait => return,
@@ -337,7 +337,7 @@ impl Campaign {
     /// Sends the Accept of the open round. A new term that is ahead of the wall clock first waits for as
     /// long as one step of the terms takes on that clock. Otherwise terms would overtake it in a series of
     /// short tenures, and fall when the voters lose their memory.
-    fn propose_term(&mut self, io: &mut Io<'_>, term: u64) {
+    fn propose_term(&mut self, io: &mut ElectionIo<'_>, term: u64) {
         let ahead =
             term.saturating_sub(clock_term(io.ctx, io.now)).min(TERM_STEP) / TERMS_PER_MILLI;
         if ahead == 0 || self.leadership.own_term() == Some(term) {
@@ -351,7 +351,7 @@ impl Campaign {
     ///
     /// If the voters were silent at first, as after a start of the whole cluster, all
     /// candidates get their responses at the same moment. So each of them waits for its turn again.
-    fn campaign_in_turn(&mut self, io: &mut Io<'_>) {
+    fn campaign_in_turn(&mut self, io: &mut ElectionIo<'_>) {
         let waited = io.now.since(self.round_began) >= RESEND;
         if io.candidates.own_rank(io.ctx) == 0 || !waited {
             self.begin_round(io, false);
@@ -363,7 +363,7 @@ impl Campaign {
 
     /// Chooses the time of the next round after a failed one. `held` is the remaining time of
     /// another node's lease, if that was the reason.
-    fn back_off(&mut self, io: &mut Io<'_>, held: Option<Duration>) {
+    fn back_off(&mut self, io: &mut ElectionIo<'_>, held: Option<Duration>) {
         if self.leadership.is_leading() {
             self.renew_at = io.now + RESEND; // the lease has not expired yet
             return;
@@ -386,7 +386,7 @@ impl Campaign {
     }
 
     /// Leads, or continues to lead, after a majority granted the lease in this term.
-    fn lead(&mut self, io: &mut Io<'_>, term: u64) {
+    fn lead(&mut self, io: &mut ElectionIo<'_>, term: u64) {
         let quorum = io.voters.quorum();
         if self.leadership.own_term() != Some(term) {
             let inherited = self.succession.inherit(io.now, term, quorum);
@@ -398,7 +398,7 @@ impl Campaign {
         if !io.may_lead() {
             // The right to lead has ended during the round. The application does not know of this lease.
             let last_term = self.leadership.own_term().unwrap_or(term);
-            return self.give_back(io, last_term, Resignation::default());
+            return self.give_back(io, last_term, LeaseReturn::default());
         }
         let lease = self
             .candidate
@@ -413,7 +413,7 @@ impl Campaign {
     }
 
     /// Handles the report of a voter that the leader gave up its lease.
-    pub(super) fn on_lease_free(&mut self, io: &mut Io<'_>) {
+    pub(super) fn on_lease_free(&mut self, io: &mut ElectionIo<'_>) {
         let at = io.campaign_time(io.now);
         if self.leadership.is_leading() {
             return;
@@ -424,7 +424,7 @@ impl Campaign {
     }
 
     /// Handles the message of a leader that gave up its lease in favour of this node.
-    pub(super) fn on_handoff(&mut self, io: &mut Io<'_>) {
+    pub(super) fn on_handoff(&mut self, io: &mut ElectionIo<'_>) {
         self.leadership.transfer.on_handoff(io.now);
         let round = self.candidate.as_ref().and_then(|candidate| candidate.round(io.now));
         let is_open = round.is_some_and(|(prepare, _)| !prepare.pre_vote);

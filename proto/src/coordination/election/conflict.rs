@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::io::Io;
+use super::io::ElectionIo;
 use super::overlap::{self, Runs};
 use super::peers::{ListSource, PeerList, Peers};
 use super::rules::majority;
@@ -75,7 +75,7 @@ impl Conflicts {
     }
 
     /// Begins or ends the conflict, according to the lists that healthy members have published.
-    pub(super) fn check_lists(&mut self, io: &mut Io<'_>, peers: &mut Peers) {
+    pub(super) fn check_lists(&mut self, io: &mut ElectionIo<'_>, peers: &mut Peers) {
         self.unknown_list = find_unknown_list(io.ctx, peers);
         self.is_unlisted_by_voter = is_unlisted_by_voter(io.ctx, peers);
         self.is_list_rejected = is_list_rejected(io.ctx, peers);

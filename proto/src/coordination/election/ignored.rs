@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use super::io::Io;
+use super::io::ElectionIo;
 use super::overlap::differ_by_one;
 use super::peers::Peers;
 use crate::api::level::LogLevel;
@@ -21,7 +21,12 @@ impl IgnoredMessages {
     ///
     /// The sender's host has several addresses, or a device on the way rewrites them. Without the
     /// warning nobody would find out why the node never leads, or why its votes do not count.
-    pub(crate) fn on_other_address(&mut self, io: &mut Io<'_>, sender: MemberId, from: SocketAddr) {
+    pub(crate) fn on_other_address(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        sender: MemberId,
+        from: SocketAddr,
+    ) {
         io.ctx.stats.election_ignored += 1;
         if !self.address_warnings.take(io.now) {
             return;
@@ -39,7 +44,7 @@ impl IgnoredMessages {
     /// is a correct change of the list. The sender's list shows that, so this node asks for it first.
     pub(super) fn on_other_configuration(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         peers: &mut Peers,
         sender: MemberId,
         configuration: u64,

@@ -1,12 +1,12 @@
 //! The inputs of the election other than its messages: the timer, the disk, and the calls of the application.
 
-use super::io::Io;
+use super::io::ElectionIo;
 use super::list_file::ListFile;
 use super::list_proposer::{ListView, refused};
 use super::owners::member_of;
 use super::participant::Participant;
 use super::term_file::TermFile;
-use super::transfer::Resignation;
+use super::transfer::LeaseReturn;
 use crate::api::error::Result;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::coordination::lead::{not_leader, report_resigned};
@@ -16,7 +16,7 @@ use crate::wire::LeaderAnnouncement;
 
 impl Participant {
     /// Does everything that is due.
-    pub(crate) fn on_timer(&mut self, io: &mut Io<'_>) {
+    pub(crate) fn on_timer(&mut self, io: &mut ElectionIo<'_>) {
         self.detect_voter_pause(io);
         io.candidates.forget_old_exits(io.now);
         if io.now >= self.peers.next {
@@ -33,7 +33,7 @@ impl Participant {
     }
 
     /// Sends the requests that are due, and checks the lists for a conflict.
-    fn ask_peers(&mut self, io: &mut Io<'_>) {
+    fn ask_peers(&mut self, io: &mut ElectionIo<'_>) {
         let leads = self.campaign.leadership.is_leading();
         let due = self.peers.begin_requests(io.ctx, io.now, self.voter.is_some(), leads);
         self.conflicts.check_lists(io, &mut self.peers);
@@ -42,7 +42,7 @@ impl Participant {
         }
     }
 
-    fn list_tick(&mut self, io: &mut Io<'_>) {
+    fn list_tick(&mut self, io: &mut ElectionIo<'_>) {
         self.list_store.tick(io);
         if let Some(term) = self.campaign.leadership.own_term() {
             self.campaign.leadership.list_proposer.tick(io, term);
@@ -51,14 +51,14 @@ impl Participant {
     }
 
     /// Ends an input that has changed a deadline. Messages to this node can change more of them.
-    fn finish_input(&mut self, io: &mut Io<'_>) {
+    fn finish_input(&mut self, io: &mut ElectionIo<'_>) {
         self.handle_own_messages(io);
         io.rearm();
     }
 
     /// Handles a change of this node's validity, settings or candidacy: its leadership may end, or
     /// it may campaign from now on.
-    pub(crate) fn on_candidacy_changed(&mut self, io: &mut Io<'_>) {
+    pub(crate) fn on_candidacy_changed(&mut self, io: &mut ElectionIo<'_>) {
         self.campaign.check_leadership(io);
         self.campaign.reschedule(io);
         if self.campaign.leadership.is_leading() {
@@ -68,7 +68,11 @@ impl Participant {
     }
 
     /// Handles an announcement that another node sent.
-    pub(crate) fn on_announcement(&mut self, io: &mut Io<'_>, announcement: LeaderAnnouncement) {
+    pub(crate) fn on_announcement(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        announcement: LeaderAnnouncement,
+    ) {
         let announcements = &mut self.campaign.leadership.announcements;
         if announcement.scope != io.voters.scope
             || !announcements.accepts(io.ctx, io.now, announcement)
@@ -83,7 +87,7 @@ impl Participant {
     }
 
     /// Handles the will of a process that has exited.
-    pub(crate) fn on_will(&mut self, io: &mut Io<'_>, will: &Will) {
+    pub(crate) fn on_will(&mut self, io: &mut ElectionIo<'_>, will: &Will) {
         self.detect_voter_pause(io);
         io.candidates.note_exit(will.short_id, io.now + io.voters.timing.lease * 2);
         if let Some(voter) = &mut self.voter {
@@ -97,7 +101,12 @@ impl Participant {
     }
 
     /// Handles the result of a write of the term.
-    pub(crate) fn on_term_persisted(&mut self, io: &mut Io<'_>, file: &TermFile, written: bool) {
+    pub(crate) fn on_term_persisted(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        file: &TermFile,
+        written: bool,
+    ) {
         self.detect_voter_pause(io);
         if self.voter.as_mut().is_some_and(|voter| voter.on_persisted(io, file, written)) {
             self.finish_input(io);
@@ -105,7 +114,12 @@ impl Participant {
     }
 
     /// Handles the result of a write of the list.
-    pub(crate) fn on_list_persisted(&mut self, io: &mut Io<'_>, file: &ListFile, written: bool) {
+    pub(crate) fn on_list_persisted(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        file: &ListFile,
+        written: bool,
+    ) {
         self.detect_voter_pause(io);
         if written && self.list_store.on_written(io, self.voter.as_ref(), file) {
             self.finish_input(io);
@@ -113,7 +127,11 @@ impl Participant {
     }
 
     /// Adds one voter to the list, or removes one. Only the leader can do this.
-    pub(crate) fn change_voters(&mut self, io: &mut Io<'_>, new: &[LighthouseEntry]) -> Result<()> {
+    pub(crate) fn change_voters(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        new: &[LighthouseEntry],
+    ) -> Result<()> {
         if !io.voters.is_for_cluster() {
             return Err(refused("with leader_scope = datacenter the list is fixed at the start"));
         }
@@ -132,7 +150,7 @@ impl Participant {
     /// Gives the lease up, in favour of `node` if that is given. `Notice::Resigned` with this ticket follows.
     pub(crate) fn resign(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         node: Option<&str>,
         ticket: Ticket,
     ) -> Result<()> {
@@ -145,12 +163,12 @@ impl Participant {
                 return Ok(());
             }
         }
-        self.give_up(io, Resignation { successor, ticket: Some(ticket) })
+        self.give_up(io, LeaseReturn { successor, ticket: Some(ticket) })
     }
 
     /// Gives the lease up, so that the next tenure has a new term.
-    pub(crate) fn renew_term(&mut self, io: &mut Io<'_>) {
-        if self.give_up(io, Resignation::default()).is_ok() {
+    pub(crate) fn renew_term(&mut self, io: &mut ElectionIo<'_>) {
+        if self.give_up(io, LeaseReturn::default()).is_ok() {
             io.ctx.info(format!(
                 "{}: resigns, because exclusive work needs a new term",
                 io.ctx.name()
@@ -158,7 +176,7 @@ impl Participant {
         }
     }
 
-    fn give_up(&mut self, io: &mut Io<'_>, resignation: Resignation) -> Result<()> {
+    fn give_up(&mut self, io: &mut ElectionIo<'_>, resignation: LeaseReturn) -> Result<()> {
         if !self.campaign.leadership.is_leading() {
             return Err(not_leader());
         }
@@ -168,7 +186,7 @@ impl Participant {
     }
 
     /// Sends the release of a tenure that has just ended, with its handover note.
-    pub(crate) fn release_lease(&mut self, io: &mut Io<'_>, note: Option<Vec<u8>>) {
+    pub(crate) fn release_lease(&mut self, io: &mut ElectionIo<'_>, note: Option<Vec<u8>>) {
         self.campaign.leadership.transfer.send_release(io, note.unwrap_or_default());
         self.finish_input(io);
     }

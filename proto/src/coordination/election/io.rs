@@ -21,7 +21,7 @@ pub(super) const RESEND: Duration = Duration::from_millis(100);
 
 /// The state of the rest of the engine that decides whether this node takes part in the election.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct LocalState {
+pub(crate) struct ElectionConditions {
     /// This side has a quorum of the voters.
     pub(crate) is_valid: bool,
     /// This node is leaving the cluster.
@@ -34,7 +34,7 @@ pub(crate) struct LocalState {
     pub(crate) has_claims: bool,
 }
 
-impl LocalState {
+impl ElectionConditions {
     /// Returns whether this node may campaign, or keep its lease.
     const fn may_lead(self, settings: &Settings) -> bool {
         settings.leader_eligible && self.is_valid && self.may_vote()
@@ -49,7 +49,7 @@ impl LocalState {
 /// What the engine must do after an input of the election.
 #[derive(Debug, Default, PartialEq, Eq)]
 #[must_use]
-pub(crate) struct Effects {
+pub(crate) struct ElectionEffects {
     pub(crate) leases: LeaseChanges,
     /// The new voter list, if it has changed.
     pub(crate) voters: Option<Vec<LighthouseEntry>>,
@@ -77,18 +77,18 @@ pub(super) struct OwnMessage {
 }
 
 /// The surroundings and the outputs of one input.
-pub(crate) struct Io<'a> {
+pub(crate) struct ElectionIo<'a> {
     pub(super) ctx: &'a mut Context,
     pub(super) now: Time,
-    pub(super) local: LocalState,
+    pub(super) local: ElectionConditions,
     pub(super) voters: &'a mut VoterList,
     pub(super) candidates: &'a mut Candidates,
     pub(super) own_messages: VecDeque<OwnMessage>,
-    pub(super) effects: Effects,
+    pub(super) effects: ElectionEffects,
     pub(super) must_rearm: bool,
 }
 
-impl Io<'_> {
+impl ElectionIo<'_> {
     /// Notes that a deadline has changed. The timer is armed when the role has returned.
     pub(super) const fn rearm(&mut self) {
         self.must_rearm = true;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::io::Io;
+use super::io::ElectionIo;
 use super::list_proposer::ListProposer;
 use super::transfer::LeadershipTransfer;
 use crate::api::error::{Error, ErrorCode, Result};
@@ -52,7 +52,7 @@ impl Leadership {
     /// Reports a new or renewed lease to the application and to the members.
     pub(super) fn extend_tenure(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         term: u64,
         until: Time,
         quality: TermQuality,
@@ -73,7 +73,7 @@ impl Leadership {
 
     /// Reports the end of a tenure. The application must learn of it before the voters do, because they
     /// then elect a successor.
-    pub(super) fn end_tenure(&mut self, io: &mut Io<'_>, term: u64) {
+    pub(super) fn end_tenure(&mut self, io: &mut ElectionIo<'_>, term: u64) {
         self.term = None;
         self.list_proposer.end_term();
         io.effects.leases.report(io.ctx, None);
@@ -82,7 +82,7 @@ impl Leadership {
     }
 
     /// Announces the short id of this node, or 0 if it does not lead any more.
-    fn announce(&mut self, io: &mut Io<'_>, term: u64, leader: u32) {
+    fn announce(&mut self, io: &mut ElectionIo<'_>, term: u64, leader: u32) {
         let latest = self.announcements.latest().map(|(latest, _)| latest);
         let sequence =
             latest.filter(|latest| latest.term == term).map_or(0, |latest| latest.sequence);
@@ -91,7 +91,11 @@ impl Leadership {
         self.store_announcement(io, announcement);
     }
 
-    pub(super) fn store_announcement(&mut self, io: &mut Io<'_>, announcement: LeaderAnnouncement) {
+    pub(super) fn store_announcement(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        announcement: LeaderAnnouncement,
+    ) {
         self.announcements.store(io.now, announcement);
         self.report_leader(io);
         if self.announcements.needs_gossip() {
@@ -100,7 +104,7 @@ impl Leadership {
     }
 
     /// Reports the leader to the application if it has changed.
-    pub(super) fn report_leader(&mut self, io: &mut Io<'_>) {
+    pub(super) fn report_leader(&mut self, io: &mut ElectionIo<'_>) {
         let leader = self.announcements.announced(io.ctx, io.now, self.is_leading());
         let Some((leader, term)) = self.announcements.report(io.ctx, leader) else { return };
         if let Some(node) = &leader {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::io::{Io, LocalState, RESEND};
+use super::io::{ElectionConditions, ElectionIo, RESEND};
 use super::list_change::{ListChange, compare};
 use super::list_file::{AcceptedList, render};
 use super::owners::own_owner;
@@ -32,7 +32,7 @@ pub(super) struct ListReply<'a> {
 #[derive(Clone, Copy)]
 pub(super) struct ListView<'a> {
     pub(super) ctx: &'a Context,
-    pub(super) local: LocalState,
+    pub(super) local: ElectionConditions,
     pub(super) voters: &'a VoterList,
     pub(super) peers: &'a Peers,
 }
@@ -187,7 +187,7 @@ impl ListProposer {
 
     /// Sends the messages of a leader: it asks which list the voters accepted, completes an
     /// earlier change, or proposes a new list.
-    pub(super) fn tick(&mut self, io: &mut Io<'_>, term: u64) {
+    pub(super) fn tick(&mut self, io: &mut ElectionIo<'_>, term: u64) {
         if !self.resend.fire(io.now) {
             return;
         }
@@ -218,7 +218,7 @@ impl ListProposer {
     /// majority has it on disk.
     pub(super) fn on_list_reply(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         own_term: u64,
         index: u8,
         ListReply { ballot, durable, written, term, list }: ListReply<'_>,

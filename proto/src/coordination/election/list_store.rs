@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::io::Io;
+use super::io::ElectionIo;
 use super::list_change::compare;
 use super::list_file::{AcceptedList, ListFile, parse};
 use super::owners::member_of;
@@ -50,14 +50,14 @@ impl ListStore {
         self.rewrite_at
     }
 
-    pub(super) fn tick(&mut self, io: &mut Io<'_>) {
+    pub(super) fn tick(&mut self, io: &mut ElectionIo<'_>) {
         if io.now >= self.rewrite_at {
             self.persist_list(io);
         }
     }
 
     /// Stores a new list in force. What this voter has accepted could follow only the old one.
-    pub(super) fn change_list(&mut self, io: &mut Io<'_>) {
+    pub(super) fn change_list(&mut self, io: &mut ElectionIo<'_>) {
         self.accepted = None;
         self.persist_list(io);
     }
@@ -72,7 +72,7 @@ impl ListStore {
     }
 
     /// Writes the list in force and the accepted one to disk, if there is a disk.
-    fn persist_list(&mut self, io: &mut Io<'_>) {
+    fn persist_list(&mut self, io: &mut ElectionIo<'_>) {
         self.is_written = !self.has_disk;
         self.rewrite_at = if self.has_disk { io.now + REWRITE_INTERVAL } else { Time::NEVER };
         if self.has_disk {
@@ -83,7 +83,7 @@ impl ListStore {
     /// Handles a file that is on disk. Returns false if the lists have changed during the write.
     pub(super) fn on_written(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         voter: Option<&Voter>,
         file: &ListFile,
     ) -> bool {
@@ -110,7 +110,7 @@ impl ListStore {
     /// gets one.
     pub(super) fn on_list_query(
         &self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         voter: &Voter,
         sender: MemberId,
         ballot: Ballot,
@@ -126,7 +126,7 @@ impl ListStore {
     /// Accepts the list that the leader proposes, if it may follow the present one.
     pub(super) fn on_list_proposal(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         voter: &Voter,
         sender: MemberId,
         ListProposal { ballot, term, list }: ListProposal<'_>,
@@ -157,7 +157,7 @@ impl ListStore {
     ///
     /// For a query, a list counts as soon as it is in memory. For the leader that proposed it, it
     /// counts once it is on disk.
-    fn reply_list(&self, io: &mut Io<'_>, voter: &Voter, to: MemberId, ballot: Ballot) {
+    fn reply_list(&self, io: &mut ElectionIo<'_>, voter: &Voter, to: MemberId, ballot: Ballot) {
         let (term, list) = match &self.accepted {
             Some(accepted) => (accepted.term, Arc::clone(&accepted.list)),
             None => (0, Arc::default()),

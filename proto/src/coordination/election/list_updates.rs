@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::io::{Io, send_datagram};
+use super::io::{ElectionIo, send_datagram};
 use super::owners::own_owner;
 use super::rules::Ballot;
 use super::voter_list::VoterList;
 use crate::context::Context;
 use crate::membership::members::{MemberId, SELF};
-use crate::support::token_bucket::Bucket;
+use crate::support::token_bucket::TokenBucket;
 use crate::time::Time;
 use crate::wire::ElectionMessage;
 
@@ -31,7 +31,7 @@ pub(super) struct ListUpdates {
     pub(super) next: Time,
     /// Whether each round goes to all voters as well. The leader and the voters do that.
     to_voters: bool,
-    budget: Bucket,
+    budget: TokenBucket,
 }
 
 impl ListUpdates {
@@ -40,12 +40,12 @@ impl ListUpdates {
             rounds_left: 0,
             next: Time::NEVER,
             to_voters: false,
-            budget: Bucket::new(now, UPDATES_PER_SECOND, UPDATES_PER_SECOND),
+            budget: TokenBucket::new(now, UPDATES_PER_SECOND, UPDATES_PER_SECOND),
         }
     }
 
     /// Begins the frequent rounds that follow a change.
-    pub(super) fn begin_rounds(&mut self, io: &Io<'_>, to_voters: bool) {
+    pub(super) fn begin_rounds(&mut self, io: &ElectionIo<'_>, to_voters: bool) {
         self.rounds_left = UPDATE_ROUNDS + io.ctx.members.healthy().max(1).ilog2();
         self.next = io.now;
         self.to_voters = to_voters;
@@ -57,7 +57,7 @@ impl ListUpdates {
     }
 
     /// Sends the list to a member with another configuration, if the list was changed at run time.
-    pub(super) fn send_changed_list(&mut self, io: &mut Io<'_>, to: MemberId) {
+    pub(super) fn send_changed_list(&mut self, io: &mut ElectionIo<'_>, to: MemberId) {
         if io.voters.version > 0 {
             self.send_version(io.ctx, io.now, io.voters, to);
         }
@@ -83,7 +83,7 @@ impl ListUpdates {
     }
 
     /// Sends the list to some members: often after a change, and rarely later.
-    pub(super) fn tick(&mut self, io: &mut Io<'_>) {
+    pub(super) fn tick(&mut self, io: &mut ElectionIo<'_>) {
         if io.now < self.next {
             return;
         }

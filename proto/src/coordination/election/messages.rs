@@ -1,6 +1,6 @@
 //! Passes each election message to the role that it is for, if its sender may send it.
 
-use super::io::Io;
+use super::io::ElectionIo;
 use super::list_proposer::ListReply;
 use super::list_store::ListProposal;
 use super::owners::owner_of;
@@ -23,7 +23,7 @@ impl Participant {
     /// Handles a message that `sender` sent from its own address.
     pub(crate) fn on_message(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         sender: MemberId,
         Incoming { configuration, message, attached }: Incoming<'_>,
     ) {
@@ -48,7 +48,13 @@ impl Participant {
         }
     }
 
-    fn on_published(&mut self, io: &mut Io<'_>, sender: MemberId, head: ListHead, list: &str) {
+    fn on_published(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        sender: MemberId,
+        head: ListHead,
+        list: &str,
+    ) {
         let Some(publication) = self.peers.on_published(io, sender, head, list) else { return };
         if publication.is_from_voter {
             self.conflicts.check_lists(io, &mut self.peers);
@@ -64,7 +70,12 @@ impl Participant {
     }
 
     /// Lets a voter that has restarted with a shorter lease learn of the longer one before its silence ends.
-    fn compare_leases(&mut self, io: &mut Io<'_>, sender: MemberId, publication: &Publication) {
+    fn compare_leases(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        sender: MemberId,
+        publication: &Publication,
+    ) {
         let announcements = &self.campaign.leadership.announcements;
         // A worker with a wrong setting must not delay the others.
         let may_be_granted = publication.is_from_voter
@@ -85,7 +96,7 @@ impl Participant {
     }
 
     /// Handles the messages that this node has sent to itself, and arms the timer if a role has asked for it.
-    pub(super) fn handle_own_messages(&mut self, io: &mut Io<'_>) {
+    pub(super) fn handle_own_messages(&mut self, io: &mut ElectionIo<'_>) {
         // This ends, because each message leads to a later step of a round.
         loop {
             if std::mem::take(&mut io.must_rearm) {
@@ -98,7 +109,7 @@ impl Participant {
 
     fn dispatch(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         sender: MemberId,
         message: &ElectionMessage,
         attached: &[u8],
@@ -160,7 +171,7 @@ impl Participant {
 }
 
 /// Returns whether this node or `other` leads, and the application of the second one waits for the lead.
-fn is_transfer_due(io: &Io<'_>, other: MemberId) -> bool {
+fn is_transfer_due(io: &ElectionIo<'_>, other: MemberId) -> bool {
     let both = || io.candidates.iter(io.ctx).filter(|(id, _)| [SELF, other].contains(id));
     both().any(|(_, member)| member.is_leader)
         && both().any(|(_, member)| !member.is_leader && member.candidacy.seeks)
@@ -169,7 +180,7 @@ fn is_transfer_due(io: &Io<'_>, other: MemberId) -> bool {
 /// Returns whether a member may send a message. A request must come from the process that its ballot names,
 /// so that no process uses the lease of another. A response must come from the voter at its index, so that
 /// no voter counts twice.
-fn may_send(io: &Io<'_>, sender: MemberId, message: &ElectionMessage) -> bool {
+fn may_send(io: &ElectionIo<'_>, sender: MemberId, message: &ElectionMessage) -> bool {
     let is_owner = owner_of(io.ctx, sender) == Some(message.ballot().owner);
     let index = io.voters.index_of_member(io.ctx, sender);
     let has_exited = |member: &Member| io.candidates.has_exited(member.short_id);

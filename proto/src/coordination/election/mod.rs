@@ -57,7 +57,7 @@ use voter::Voter;
 use voter_list::VoterList;
 
 pub(crate) use candidates::candidate_key;
-pub(crate) use io::{Effects, Elected, Io, LocalState};
+pub(crate) use io::{Elected, ElectionConditions, ElectionEffects, ElectionIo};
 
 pub use list_file::{AcceptedList, ListFile};
 pub(crate) use list_proposer::refused;
@@ -119,17 +119,17 @@ impl Election {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        local: LocalState,
-        input: impl FnOnce(&mut Participant, &mut Io<'_>) -> R,
-    ) -> (R, Effects) {
-        let mut io = Io {
+        local: ElectionConditions,
+        input: impl FnOnce(&mut Participant, &mut ElectionIo<'_>) -> R,
+    ) -> (R, ElectionEffects) {
+        let mut io = ElectionIo {
             ctx,
             now,
             local,
             voters: &mut self.voters,
             candidates: &mut self.candidates,
             own_messages: Default::default(),
-            effects: Effects::default(),
+            effects: ElectionEffects::default(),
             must_rearm: false,
         };
         let result = input(&mut self.node, &mut io);
@@ -210,7 +210,11 @@ impl Election {
 
     /// Returns an error unless this node leads, and all healthy voters have completed the last
     /// change.
-    pub(crate) fn check_list_settled(&self, ctx: &Context, local: LocalState) -> Result<()> {
+    pub(crate) fn check_list_settled(
+        &self,
+        ctx: &Context,
+        local: ElectionConditions,
+    ) -> Result<()> {
         let leadership = self.leadership();
         leadership.check_may_change_list(ctx)?;
         let view = ListView { ctx, local, voters: &self.voters, peers: self.peers() };

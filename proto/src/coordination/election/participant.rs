@@ -3,11 +3,11 @@
 use super::campaign::Campaign;
 use super::conflict::Conflicts;
 use super::ignored::IgnoredMessages;
-use super::io::{Io, LocalState};
+use super::io::{ElectionConditions, ElectionIo};
 use super::list_store::ListStore;
 use super::list_updates::ListUpdates;
 use super::peers::Peers;
-use super::recovery::Recovery;
+use super::recovery::TermRecovery;
 use super::rules::Timing;
 use super::vote_state::VoteState;
 use super::voter::Voter;
@@ -52,16 +52,16 @@ impl Participant {
     }
 
     /// Call this first in each input that can make the voter respond. Any input can be the first after a pause.
-    pub(super) fn detect_voter_pause(&mut self, io: &mut Io<'_>) {
+    pub(super) fn detect_voter_pause(&mut self, io: &mut ElectionIo<'_>) {
         if let Some(voter) = &mut self.voter {
             voter.detect_pause(io.ctx, io.now);
         }
     }
 
     /// Returns the state of this node, if it is in its own list.
-    pub(super) fn own_state(&self, now: Time, local: LocalState) -> VoteState {
+    pub(super) fn own_state(&self, now: Time, local: ElectionConditions) -> VoteState {
         let Some(voter) = &self.voter else { return VoteState::NoStateDir };
-        match voter.recovery.as_ref().map(Recovery::state) {
+        match voter.recovery.as_ref().map(TermRecovery::state) {
             _ if local.is_leaving => VoteState::Leaving,
             _ if self.conflicts.description().is_some() => VoteState::ListConflict,
             _ if local.name_taken => VoteState::NameInDoubt,

@@ -20,7 +20,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::io::Io;
+use super::io::ElectionIo;
 use super::list_file::{parse, render};
 use super::overlap::is_unsafe;
 use super::owners::own_owner;
@@ -98,7 +98,7 @@ impl PeerList {
 }
 
 /// What a member has published.
-pub(super) struct Published {
+pub(super) struct PublishedList {
     pub(super) list: Arc<PeerList>,
     pub(super) state: VoteState,
     pub(super) has_claims: bool,
@@ -108,7 +108,7 @@ pub(super) struct Published {
 /// One process that was asked, or has published something of interest.
 pub(super) struct ListSource {
     short_id: u32,
-    pub(super) published: Option<Published>,
+    pub(super) published: Option<PublishedList>,
     /// Whether a response is wanted.
     is_open: bool,
     /// Number of requests since the last response.
@@ -189,7 +189,7 @@ impl Peers {
     pub(super) fn published<'a>(
         &'a self,
         ctx: &'a Context,
-    ) -> impl Iterator<Item = (&'a Member, &'a Published)> + Clone {
+    ) -> impl Iterator<Item = (&'a Member, &'a PublishedList)> + Clone {
         let all = self.known.iter();
         all.filter_map(|(id, peer)| Some((healthy(ctx, *id, peer)?, peer.published.as_ref()?)))
     }
@@ -279,7 +279,7 @@ impl Peers {
         leads: bool,
     ) -> Vec<MemberId> {
         self.known.retain(|id, peer| healthy(ctx, *id, peer).is_some());
-        let differs = |published: &Published| published.list.names != self.own.names;
+        let differs = |published: &PublishedList| published.list.names != self.own.names;
         let is_mixed = self.published(ctx).any(|(_, published)| differs(published))
             || ctx.members.healthy_others().any(|(_, member)| self.is_outsider(member));
         let watches = leads || self.is_watched || ctx.settings.admin_address.is_some();
@@ -317,7 +317,7 @@ impl Peers {
     /// Sends the list and the state of this node to a member.
     pub(super) fn publish(
         &self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         to: MemberId,
         state: VoteState,
         is_request: bool,
@@ -340,7 +340,7 @@ impl Peers {
     /// Stores what a member has published in a LIST_NEWS message. Returns `None` if that is nothing valid.
     pub(super) fn on_published(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         sender: MemberId,
         ListHead { counter, version, configuration }: ListHead,
         list: &str,
@@ -364,8 +364,12 @@ impl Peers {
         // Any member can send a request. Its list is rarely worth the memory.
         if is_voter || list.names != self.own.names || self.known.contains_key(&sender) {
             let peer = self.entry(io.now, sender, member);
-            peer.published =
-                Some(Published { list, state, has_claims, shares_port: flags & SHARES_PORT != 0 });
+            peer.published = Some(PublishedList {
+                list,
+                state,
+                has_claims,
+                shares_port: flags & SHARES_PORT != 0,
+            });
             peer.is_open = false;
             peer.tries = 0;
             peer.at = io.now;

@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use super::io::{Io, RESEND};
+use super::io::{ElectionIo, RESEND};
 use super::owners::own_owner;
 use super::rules::{Ballot, Flaws, HighestTerm, majority};
 use super::vote_state::VoteState;
@@ -35,7 +35,7 @@ const QUERIES_UNTIL_LOST: u32 = 4;
 pub(super) const LIST_HAS_DOUBLED: u8 = 1;
 
 /// A query for the highest term, and its responses.
-pub(super) struct Recovery {
+pub(super) struct TermRecovery {
     /// Number of voters in the list.
     voters: usize,
     /// Whether the list was changed at run time. If so, this is not the first start of the cluster.
@@ -55,7 +55,7 @@ pub(super) struct Recovery {
     result: Option<HighestTerm>,
 }
 
-impl Recovery {
+impl TermRecovery {
     /// Returns the recovery of a voter whose file is missing.
     pub(super) const fn new(voters: usize) -> Self {
         Self {
@@ -138,7 +138,7 @@ impl Recovery {
     /// Asks the voters other than the one at `own_index`, or returns the term to write to disk.
     pub(super) fn tick(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         own_index: u8,
         is_list_stored: bool,
     ) -> Option<HighestTerm> {
@@ -155,7 +155,7 @@ impl Recovery {
         write
     }
 
-    fn send_query(&mut self, io: &mut Io<'_>, own_index: u8) {
+    fn send_query(&mut self, io: &mut ElectionIo<'_>, own_index: u8) {
         if self.query > 0 && self.resends_left > 0 {
             self.resends_left -= 1;
         } else {
@@ -179,7 +179,7 @@ impl Recovery {
     /// Stores the response of the voter at `index`. Returns the term to write to disk.
     pub(super) fn on_response(
         &mut self,
-        io: &Io<'_>,
+        io: &ElectionIo<'_>,
         index: u8,
         ballot: Ballot,
         highest: Option<HighestTerm>,
@@ -221,7 +221,7 @@ mod tests {
     /// Returns the highest term after these answers. An answer is the index of a voter and its
     /// term, or `None` if it has no file.
     fn recovered(voters: usize, answers: &[(usize, Option<u64>)]) -> Option<HighestTerm> {
-        let mut recovery = Recovery::new(voters);
+        let mut recovery = TermRecovery::new(voters);
         for (index, answer) in answers {
             recovery.answers[*index] = Some(answer.map(|term| HighestTerm { term, owner: None }));
         }
@@ -236,7 +236,7 @@ mod tests {
     fn the_owner_counts_if_all_reports_of_the_highest_term_name_it() {
         let owner = |name| Some(Owner { name, ..Owner::default() });
         let answers = |reports: [(u64, Option<Owner>); 2]| {
-            let mut recovery = Recovery::new(3);
+            let mut recovery = TermRecovery::new(3);
             for (index, (term, owner)) in reports.into_iter().enumerate() {
                 recovery.answers[index] = Some(Some(HighestTerm { term, owner }));
             }
@@ -265,7 +265,7 @@ mod tests {
     #[test]
     fn after_a_change_the_own_term_counts_and_a_new_lighthouse_needs_more_answers() {
         let recovered = |voters, own, answers: &[(usize, u64)]| {
-            let mut recovery = Recovery::after_change(voters, own);
+            let mut recovery = TermRecovery::after_change(voters, own);
             for (index, term) in answers {
                 recovery.answers[*index] = Some(highest(*term));
             }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::conflict::is_stopped_by;
-use super::io::LocalState;
+use super::io::ElectionConditions;
 use super::peers::ListSource;
 use super::vote_state::VoteState;
 use super::voter_list::healthy_member;
@@ -69,7 +69,13 @@ pub struct Obstacle {
 }
 
 impl Election {
-    fn state_of(&self, ctx: &Context, now: Time, local: LocalState, name: &str) -> VoteState {
+    fn state_of(
+        &self,
+        ctx: &Context,
+        now: Time,
+        local: ElectionConditions,
+        name: &str,
+    ) -> VoteState {
         let Some((id, member)) = healthy_member(ctx, name) else { return VoteState::Unreachable };
         let own = &self.node.peers.own;
         let peer = self.node.peers.get(ctx, id);
@@ -88,7 +94,12 @@ impl Election {
     }
 
     /// Returns the voters as this node sees them.
-    pub(crate) fn report(&self, ctx: &Context, now: Time, local: LocalState) -> VoterReport {
+    pub(crate) fn report(
+        &self,
+        ctx: &Context,
+        now: Time,
+        local: ElectionConditions,
+    ) -> VoterReport {
         let status = |name: &Arc<str>| VoterStatus {
             name: Arc::clone(name),
             state: self.state_of(ctx, now, local, name),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Effects, Election, Io, LocalState, Participant, StoredTerm};
+use super::{Election, ElectionConditions, ElectionEffects, ElectionIo, Participant, StoredTerm};
 use crate::api::config::{Config, Settings};
 use crate::api::error::ErrorCode;
 use crate::context::{Context, LocalNode};
@@ -13,7 +13,7 @@ use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::{Identity, MemberRecord, Status};
 
-const VALID: LocalState = LocalState {
+const VALID: ElectionConditions = ElectionConditions {
     is_valid: true,
     is_leaving: false,
     name_taken: false,
@@ -44,7 +44,7 @@ impl Node {
 
     /// Runs the timer of the election. Returns whether the node gossiped, and whether it leads
     /// afterwards.
-    fn run(&mut self, span: Duration, local: LocalState) -> (bool, bool) {
+    fn run(&mut self, span: Duration, local: ElectionConditions) -> (bool, bool) {
         let (end, mut has_gossiped) = (self.now + span, false);
         while let Some(timer) = self.ctx.timers.pop_due(end) {
             if timer == MembershipTimer::Gossip.into() {
@@ -61,18 +61,18 @@ impl Node {
 
     fn handle<R>(
         &mut self,
-        local: LocalState,
-        input: impl FnOnce(&mut Participant, &mut Io<'_>) -> R,
-    ) -> (R, Effects) {
+        local: ElectionConditions,
+        input: impl FnOnce(&mut Participant, &mut ElectionIo<'_>) -> R,
+    ) -> (R, ElectionEffects) {
         self.election.handle(&mut self.ctx, self.now, local, input)
     }
 
     /// Does what the engine does with the effects of a call.
-    fn apply(&mut self, effects: &Effects, local: LocalState) {
+    fn apply(&mut self, effects: &ElectionEffects, local: ElectionConditions) {
         assert_eq!(effects.voters, None);
         if effects.ended {
             let ((), effects) = self.handle(local, |node, io| node.release_lease(io, None));
-            assert_eq!(effects, Effects::default());
+            assert_eq!(effects, ElectionEffects::default());
         }
     }
 
@@ -113,10 +113,10 @@ fn a_node_leads_after_the_silence_of_the_lighthouses() {
 
 #[test]
 fn a_node_that_may_not_lead_neither_campaigns_nor_keeps_its_lease() {
-    let no_quorum = LocalState { is_valid: false, ..VALID };
-    let leaving = LocalState { is_leaving: true, ..VALID };
-    let same_name = LocalState { name_taken: true, ..VALID };
-    let other_list = LocalState { is_stopped: true, ..VALID };
+    let no_quorum = ElectionConditions { is_valid: false, ..VALID };
+    let leaving = ElectionConditions { is_leaving: true, ..VALID };
+    let same_name = ElectionConditions { name_taken: true, ..VALID };
+    let other_list = ElectionConditions { is_stopped: true, ..VALID };
     for local in [no_quorum, leaving, same_name, other_list] {
         let mut node = Node::new();
         assert!(!node.run(Duration::from_secs(20), local).1, "{local:?}");
@@ -134,7 +134,7 @@ fn only_the_leader_can_resign() {
     let mut node = Node::new();
     let (result, effects) = node.handle(VALID, |node, io| node.resign(io, None, Ticket(1)));
     assert_eq!(result.map_err(|error| error.code()), Err(ErrorCode::NotLeader));
-    assert_eq!(effects, Effects::default());
+    assert_eq!(effects, ElectionEffects::default());
     let _ = node.run(Duration::from_secs(20), VALID);
     let (result, effects) = node.handle(VALID, |node, io| node.resign(io, None, Ticket(2)));
     node.apply(&effects, VALID);

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use super::io::{Io, RESEND};
+use super::io::{ElectionIo, RESEND};
 use super::owners::own_owner;
 use super::peers::Peers;
 use super::rules::{Ballot, majority};
@@ -20,7 +20,7 @@ use crate::wire::ElectionMessage;
 
 /// What a leader asks for when it gives its lease back.
 #[derive(Default)]
-pub(super) struct Resignation {
+pub(super) struct LeaseReturn {
     pub(super) successor: Option<Arc<str>>,
     /// The call of the application that waits for the result.
     pub(super) ticket: Option<Ticket>,
@@ -36,14 +36,14 @@ struct LeaseRelease {
     until: Time,
     /// `None` until the handover note is known.
     resend: Option<Retransmit>,
-    resignation: Resignation,
+    resignation: LeaseReturn,
     note: Vec<u8>,
     /// Time from which the release no longer carries the handover note.
     note_expires: Time,
 }
 
 impl LeaseRelease {
-    fn new(voters: &VoterList, ballot: Ballot, until: Time, resignation: Resignation) -> Self {
+    fn new(voters: &VoterList, ballot: Ballot, until: Time, resignation: LeaseReturn) -> Self {
         Self {
             ballot,
             unacknowledged: voters.all(),
@@ -105,7 +105,11 @@ impl LeadershipTransfer {
     }
 
     /// Chooses a node whose application waits for leadership, if the application of this leader does not.
-    pub(super) fn choose_waiting(&mut self, io: &mut Io<'_>, peers: &Peers) -> Option<Arc<str>> {
+    pub(super) fn choose_waiting(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        peers: &Peers,
+    ) -> Option<Arc<str>> {
         if io.now < self.not_before || io.ctx.me().candidacy.seeks {
             return None;
         }
@@ -122,9 +126,9 @@ impl LeadershipTransfer {
     /// Prepares the release of a ballot, which [`send_release`](Self::send_release) sends.
     pub(super) fn prepare_release(
         &mut self,
-        io: &Io<'_>,
+        io: &ElectionIo<'_>,
         ballot: Ballot,
-        resignation: Resignation,
+        resignation: LeaseReturn,
     ) {
         let mut until = io.now + io.voters.timing.record;
         if resignation.successor.is_some() {
@@ -134,13 +138,13 @@ impl LeadershipTransfer {
     }
 
     /// Sends the release of a tenure that has just ended, with its handover note.
-    pub(super) fn send_release(&mut self, io: &mut Io<'_>, note: Vec<u8>) {
+    pub(super) fn send_release(&mut self, io: &mut ElectionIo<'_>, note: Vec<u8>) {
         // A voter that restarts after a later election is silent for longer than this.
         let fresh_until = io.now + io.voters.timing.lease / 2;
         // After a change of the list there is no lease to release. The lowest ballot carries the note.
         let ballot = Ballot { counter: 0, owner: own_owner(io.ctx) };
         let only_note =
-            || LeaseRelease::new(io.voters, ballot, fresh_until, Resignation::default());
+            || LeaseRelease::new(io.voters, ballot, fresh_until, LeaseReturn::default());
         let release = self.release.get_or_insert_with(only_note);
         release.note = note;
         release.note_expires = fresh_until;
@@ -150,7 +154,7 @@ impl LeadershipTransfer {
 
     /// Retransmits the release to the voters that have not acknowledged it, and asks the successor
     /// to campaign once a majority has.
-    pub(super) fn tick(&mut self, io: &mut Io<'_>) {
+    pub(super) fn tick(&mut self, io: &mut ElectionIo<'_>) {
         let Some(release) = &mut self.release else { return };
         if io.now < release.next() {
             return;
@@ -185,7 +189,7 @@ impl LeadershipTransfer {
     }
 
     /// Handles the acknowledgement of a voter.
-    pub(super) fn on_released(&mut self, io: &mut Io<'_>, index: u8, ballot: Ballot) {
+    pub(super) fn on_released(&mut self, io: &mut ElectionIo<'_>, index: u8, ballot: Ballot) {
         let release = self.release.as_mut().filter(|release| release.ballot == ballot);
         let Some(release) = release else { return };
         let was_free = release.is_free();
@@ -197,7 +201,7 @@ impl LeadershipTransfer {
     }
 
     /// Ends a transfer, because a node leads: the successor or another one.
-    pub(super) fn on_new_leader(&mut self, io: &mut Io<'_>, leader: &str) {
+    pub(super) fn on_new_leader(&mut self, io: &mut ElectionIo<'_>, leader: &str) {
         let release = self.release.as_ref();
         let Some(successor) = release.and_then(|release| release.resignation.successor.as_deref())
         else {

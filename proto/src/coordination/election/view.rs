@@ -2,7 +2,7 @@
 
 use super::owners::own_owner;
 use super::rules::{Owner, Record};
-use super::{Election, LocalState};
+use super::{Election, ElectionConditions};
 use crate::context::Context;
 use crate::time::Time;
 
@@ -34,7 +34,7 @@ pub struct VoterView {
 
 impl Election {
     /// Returns the state of the election on this node.
-    pub(crate) fn view(&self, ctx: &Context, now: Time, local: LocalState) -> ElectionView {
+    pub(crate) fn view(&self, ctx: &Context, now: Time, local: ElectionConditions) -> ElectionView {
         let voter = self.node.voter.as_ref().map(|voter| VoterView {
             silent_until: voter.acceptor.silent_until(),
             record: voter.acceptor.live_record(now),

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::io::{Io, LocalState};
+use super::io::{ElectionConditions, ElectionIo};
 use super::owners::member_of;
-use super::recovery::{LIST_HAS_DOUBLED, Recovery};
+use super::recovery::{LIST_HAS_DOUBLED, TermRecovery};
 use super::rules::{Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, Prepare, Timing};
 use super::succession::Legacy;
 use super::term_file::{StoredTerm, TermFile};
@@ -15,7 +15,7 @@ use crate::coordination::times::hold_of;
 use crate::coordination::will::Will;
 use crate::membership::members::MemberId;
 use crate::output::Transmit;
-use crate::support::token_bucket::Bucket;
+use crate::support::token_bucket::TokenBucket;
 use crate::time::Time;
 use crate::wire::ElectionMessage;
 use crate::wire::job_leases::JobLeaseRow;
@@ -42,7 +42,7 @@ pub(crate) struct Voter {
     pub(super) acceptor: Acceptor,
     pub(super) jobs: JobRecords,
     /// Limits the Prepare messages that it answers.
-    prepares: Bucket,
+    prepares: TokenBucket,
     /// The last time at which this process was seen running.
     last_active: Time,
     pub(super) has_disk: bool,
@@ -52,7 +52,7 @@ pub(crate) struct Voter {
     pub(super) write_failed: bool,
     reserved: Option<Reservation>,
     /// Set while this voter does not know the highest term. It does not vote then.
-    pub(super) recovery: Option<Recovery>,
+    pub(super) recovery: Option<TermRecovery>,
     /// Whether the stored term is from a list whose voters are no majority of the present one.
     has_list_doubled: bool,
     legacy: Legacy,
@@ -68,7 +68,7 @@ impl Voter {
             index,
             acceptor: Acceptor::new(now, timing, None),
             jobs: JobRecords::default(),
-            prepares: Bucket::new(now, PREPARES_PER_SECOND, PREPARES_PER_SECOND),
+            prepares: TokenBucket::new(now, PREPARES_PER_SECOND, PREPARES_PER_SECOND),
             last_active: now,
             timing: *timing,
             has_disk: false,
@@ -89,7 +89,7 @@ impl Voter {
             has_disk: true,
             blank_since: None,
             acceptor: Acceptor::new(now, &voters.timing, Some(HighestTerm::default())),
-            recovery: Some(Recovery::after_change(voters.len(), None)),
+            recovery: Some(TermRecovery::after_change(voters.len(), None)),
             ..Self::new(now, index, &voters.timing)
         }
     }
@@ -107,11 +107,11 @@ impl Voter {
         let highest = match stored {
             StoredTerm::NoDisk => None,
             StoredTerm::Missing if list_changed => {
-                self.recovery = Some(Recovery::after_change(voters.len(), None));
+                self.recovery = Some(TermRecovery::after_change(voters.len(), None));
                 Some(HighestTerm::default())
             }
             StoredTerm::Missing => {
-                self.recovery = Some(Recovery::new(voters.len()));
+                self.recovery = Some(TermRecovery::new(voters.len()));
                 Some(HighestTerm::default())
             }
             StoredTerm::Found(file) => {
@@ -120,7 +120,7 @@ impl Voter {
                 // change of the list.
                 if list_changed && !voters.is_of_present_list(ctx, &file) {
                     let own = voters.is_previous(file.configuration).then_some(file.floor);
-                    self.recovery = Some(Recovery::after_change(voters.len(), own));
+                    self.recovery = Some(TermRecovery::after_change(voters.len(), own));
                 }
                 self.has_list_doubled = voters.is_of_minority(ctx, &file);
                 // A lease of the other configuration may not have expired yet.
@@ -182,7 +182,7 @@ impl Voter {
         };
         self.restart_silence(now);
         self.index = index;
-        self.recovery = Some(Recovery::after_change(voters.len(), own));
+        self.recovery = Some(TermRecovery::after_change(voters.len(), own));
         self.writing = None;
         self.reserved = None;
     }
@@ -191,7 +191,7 @@ impl Voter {
     pub(super) fn next(&self, now: Time) -> Time {
         // An idle process must not look like a paused one.
         let check = self.last_active + self.timing.lease / 4;
-        let query = self.recovery.as_ref().map_or(Time::NEVER, Recovery::next);
+        let query = self.recovery.as_ref().map_or(Time::NEVER, TermRecovery::next);
         check.min(query.max(self.acceptor.silent_until())).max(now)
     }
 
@@ -228,11 +228,16 @@ impl Voter {
     }
 
     /// Returns whether this voter may respond. Without the highest term, it could grant a term twice.
-    pub(super) const fn is_active(&self, local: LocalState) -> bool {
+    pub(super) const fn is_active(&self, local: ElectionConditions) -> bool {
         local.may_vote() && self.recovery.is_none()
     }
 
-    pub(super) fn on_prepare(&mut self, io: &mut Io<'_>, sender: MemberId, prepare: &Prepare) {
+    pub(super) fn on_prepare(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        sender: MemberId,
+        prepare: &Prepare,
+    ) {
         let short_id = io.ctx.members.get(sender).map_or(0, |member| member.short_id);
         if !self.is_active(io.local) || self.is_reserved_for_other(io.now, short_id) {
             return;
@@ -252,7 +257,7 @@ impl Voter {
         }
     }
 
-    pub(super) fn on_accept(&mut self, io: &mut Io<'_>, sender: MemberId, accept: &Accept) {
+    pub(super) fn on_accept(&mut self, io: &mut ElectionIo<'_>, sender: MemberId, accept: &Accept) {
         if !self.is_active(io.local) {
             return;
         }
@@ -273,7 +278,7 @@ impl Voter {
     }
 
     /// Writes the highest term to disk.
-    fn persist_term(&self, io: &mut Io<'_>, highest: HighestTerm) {
+    fn persist_term(&self, io: &mut ElectionIo<'_>, highest: HighestTerm) {
         // After another restart, this voter must still know of the permits of a longer lease.
         let expects_permits = io.now < self.legacy.longer_permits;
         let silence = if expects_permits { self.longer_silence } else { self.timing.silence };
@@ -283,7 +288,12 @@ impl Voter {
     }
 
     /// Handles the result of a [`Transmit::Persist`]. Returns whether a grant has waited for it.
-    pub(super) fn on_persisted(&mut self, io: &mut Io<'_>, file: &TermFile, written: bool) -> bool {
+    pub(super) fn on_persisted(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        file: &TermFile,
+        written: bool,
+    ) -> bool {
         self.write_failed = !written;
         if self.writing == Some(file.floor) {
             self.writing = None; // if the write failed, the next Accept repeats it
@@ -312,7 +322,7 @@ impl Voter {
     ///
     /// A voter without a disk does not take one while it is silent: the note would vouch for a time
     /// that it has forgotten.
-    pub(super) fn keep_note(&mut self, now: Time, local: LocalState, note: &[u8]) {
+    pub(super) fn keep_note(&mut self, now: Time, local: ElectionConditions, note: &[u8]) {
         if local.may_vote() && (self.has_disk || !self.acceptor.is_silent(now)) {
             self.legacy.keep(note);
         }
@@ -322,7 +332,7 @@ impl Voter {
     /// should lead next, or 0.
     pub(super) fn on_release(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         sender: MemberId,
         ballot: Ballot,
         successor: u32,
@@ -346,7 +356,7 @@ impl Voter {
     }
 
     /// Clears the records of a process that has exited, as its releases would.
-    pub(super) fn on_will(&mut self, io: &mut Io<'_>, will: &Will) {
+    pub(super) fn on_will(&mut self, io: &mut ElectionIo<'_>, will: &Will) {
         self.jobs.on_holder_ended(will.owner.instance);
         self.keep_note(io.now, io.local, &will.note);
         if !self.is_active(io.local) {
@@ -364,7 +374,7 @@ impl Voter {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        local: LocalState,
+        local: ElectionConditions,
         holder: u64,
         mut rows: Vec<JobLeaseRow>,
     ) -> Vec<JobLeaseRow> {
@@ -378,7 +388,7 @@ impl Voter {
 
     /// Asks the other voters for the highest term, if this one does not know it and its
     /// silence is over.
-    pub(super) fn continue_recovery(&mut self, io: &mut Io<'_>, is_list_stored: bool) {
+    pub(super) fn continue_recovery(&mut self, io: &mut ElectionIo<'_>, is_list_stored: bool) {
         if !self.acceptor.is_silent(io.now)
             && let Some(recovery) = &mut self.recovery
             && let Some(highest) = recovery.tick(io, self.index, is_list_stored)
@@ -390,7 +400,7 @@ impl Voter {
     /// Responds to a voter that recovers the highest term.
     pub(super) fn on_term_query(
         &self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         sender: MemberId,
         ballot: Ballot,
         is_list_stored: bool,
@@ -420,7 +430,7 @@ impl Voter {
 
     pub(super) fn on_term_reply(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut ElectionIo<'_>,
         index: u8,
         ballot: Ballot,
         highest: Option<HighestTerm>,

@@ -57,7 +57,7 @@ struct Stopping {
 }
 
 #[derive(Default)]
-pub(super) struct Hold {
+pub(super) struct LocalHold {
     /// Whether the application waits for a token.
     pub(super) is_wanted: bool,
     /// Whether the node asks the decider for the hold.
@@ -74,7 +74,7 @@ pub(super) struct Hold {
     pub(super) released: Vec<u64>,
 }
 
-impl Hold {
+impl LocalHold {
     pub(super) fn lease(&self, now: Time) -> Option<GrantedLease> {
         self.lease.filter(|lease| now < lease.until)
     }

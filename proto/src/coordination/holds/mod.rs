@@ -3,7 +3,7 @@
 //! A decider acquires, renews and releases. This component decides when: a voluntary end first takes the
 //! token from the application, and releases the hold only after the work has returned.
 //!
-//! Inputs only mark a hold as due. [`Holds::advance`] then returns the [`Order`]s for the deciders, so
+//! Inputs only mark a hold as due. [`Holds::advance`] then returns the [`HoldAction`]s for the deciders, so
 //! no decider is called from within another.
 
 mod hold;
@@ -13,7 +13,7 @@ mod tests;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hold::Hold;
+use hold::LocalHold;
 pub use hold::{HoldKey, WorkState};
 
 use crate::context::Context;
@@ -38,7 +38,7 @@ pub(crate) struct Resignation {
 }
 
 /// What the engine must do for a hold.
-pub(crate) enum Order {
+pub(crate) enum HoldAction {
     /// Stop asking for it.
     Withdraw(HoldKey),
     ReleaseJob {
@@ -52,7 +52,7 @@ pub(crate) enum Order {
 
 #[derive(Default)]
 pub(crate) struct Holds {
-    holds: PagedMap<HoldKey, Hold>,
+    holds: PagedMap<HoldKey, LocalHold>,
     due: PagedSet<HoldKey>,
     /// The lease of the lead as the decider has reported it, even if it has ended for the application.
     lead: Option<GrantedLease>,
@@ -79,7 +79,7 @@ impl Holds {
             if reserves { stopping_part_of(ctx.settings.leader_lease()) } else { Duration::ZERO };
     }
     /// Returns a hold for a change, and marks it as due.
-    fn edit(&mut self, key: &HoldKey) -> &mut Hold {
+    fn edit(&mut self, key: &HoldKey) -> &mut LocalHold {
         self.due.insert(key.clone());
         self.holds.get_or_default(key.clone())
     }
@@ -115,7 +115,7 @@ impl Holds {
     /// Returns whether a shutdown waits only for locks that were acquired after it began.
     pub(crate) fn awaits_only_later_work(&self) -> bool {
         let mut earlier = self.before_shutdown.iter().filter_map(|key| self.holds.get(key));
-        self.delays_leave() && !earlier.any(Hold::is_working)
+        self.delays_leave() && !earlier.any(LocalHold::is_working)
     }
 
     /// Returns whether the engine must ask the decider before the application can wait for a hold.
@@ -210,20 +210,20 @@ impl Holds {
         &mut self,
         ctx: &mut Context,
         now: Time,
-    ) -> Option<(HoldKey, Vec<Order>)> {
+    ) -> Option<(HoldKey, Vec<HoldAction>)> {
         let key = self.due.pop_first()?;
         let mut orders = self.advance_hold(ctx, now, &key);
         if self.delays_leave()
             && self.due.is_empty()
             && !self.awaits_releases
-            && !self.holds.values().any(Hold::is_stopping)
+            && !self.holds.values().any(LocalHold::is_stopping)
         {
-            orders.extend(self.leave_timeout.take().map(Order::Leave));
+            orders.extend(self.leave_timeout.take().map(HoldAction::Leave));
         }
         Some((key, orders))
     }
 
-    fn advance_hold(&mut self, ctx: &mut Context, now: Time, key: &HoldKey) -> Vec<Order> {
+    fn advance_hold(&mut self, ctx: &mut Context, now: Time, key: &HoldKey) -> Vec<HoldAction> {
         let mut orders = Vec::new();
         let is_ending = self.is_ending(key);
         let Some(hold) = self.holds.get_mut(key) else { return orders };
@@ -234,13 +234,13 @@ impl Holds {
         let is_leaving = self.shutdown_deadline.is_some();
         let stop_time = PermitTimes::of(ctx, self.has_arbiter).stop_time();
         if hold.advance(ctx, now, key, stop_time, is_leaving) {
-            orders.push(Order::Withdraw(key.clone()));
+            orders.push(HoldAction::Withdraw(key.clone()));
         }
         let released = std::mem::take(&mut hold.released).into_iter();
         match key {
             HoldKey::Job(name) => {
                 orders.extend(
-                    released.map(|token| Order::ReleaseJob { name: Arc::clone(name), token }),
+                    released.map(|token| HoldAction::ReleaseJob { name: Arc::clone(name), token }),
                 );
             }
             HoldKey::Lead if !hold.is_stopping() => {
@@ -249,7 +249,7 @@ impl Holds {
                     |lease: GrantedLease| now < lease.until && hold.has_ended(lease.token);
                 let unasked =
                     (!is_leaving && self.lead.is_some_and(is_useless)).then(Resignation::default);
-                orders.extend(self.resignation.take().or(unasked).map(Order::Resign));
+                orders.extend(self.resignation.take().or(unasked).map(HoldAction::Resign));
             }
             HoldKey::Lead | HoldKey::Run(_) => {}
         }

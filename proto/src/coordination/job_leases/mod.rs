@@ -28,7 +28,7 @@ const RELEASES: u8 = 3;
 
 /// What a process tells the leader about its lease for a job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum LeaseStanding {
     /// It takes no leases.
     #[default]
     Unleased,

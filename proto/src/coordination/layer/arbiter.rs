@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::Coordination;
 use crate::api::event::Event;
 use crate::context::Context;
-use crate::coordination::arbiter::{Arbiter, LocalState};
-use crate::coordination::tasks::Io;
+use crate::coordination::arbiter::{Arbiter, ArbiterConditions};
+use crate::coordination::tasks::TaskIo;
 use crate::membership::Membership;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
@@ -27,7 +27,7 @@ impl Coordination {
         let Some(arbiter) = &mut self.arbiter else { return };
         arbiter.job_view.is_failing = arbiter.is_failing();
         let view = arbiter.job_view.clone();
-        let io = &mut Io { ctx, now, registers: &mut **arbiter };
+        let io = &mut TaskIo { ctx, now, registers: &mut **arbiter };
         let interest =
             self.work.jobs.update_locks(&mut self.tasks, io, &mut self.work.outputs, &view);
         self.tasks.take_responses(io);
@@ -39,7 +39,7 @@ impl Coordination {
     /// Does everything that is due, and applies the effects.
     pub(crate) fn update_arbiter(&mut self, membership: &mut Membership, now: Time) {
         let name_taken = membership.may_lack_name();
-        let local = LocalState { is_leaving: membership.has_left(), name_taken };
+        let local = ArbiterConditions { is_leaving: membership.has_left(), name_taken };
         let Some(arbiter) = &mut self.arbiter else { return };
         arbiter.set_keys(membership.ring().ids().iter().map(|id| id.0).collect());
         let seeds = membership.unreached_seeds().cloned();

@@ -6,7 +6,7 @@ use super::Coordination;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::coordination::claims::Claims;
-use crate::coordination::tasks::Io;
+use crate::coordination::tasks::TaskIo;
 use crate::ids::Ticket;
 use crate::membership::Membership;
 use crate::membership::members::MemberId;
@@ -30,7 +30,7 @@ impl Coordination {
     ) -> R {
         self.follow_voters(ctx);
         let result = call(&mut self.claims, ctx);
-        self.tasks.take_responses(&mut Io { ctx, now, registers: &mut *self.claims });
+        self.tasks.take_responses(&mut TaskIo { ctx, now, registers: &mut *self.claims });
         result
     }
 

@@ -11,7 +11,8 @@ use crate::api::lighthouses::LighthouseEntry;
 use crate::context::Context;
 use crate::coordination::announcements::LeaderAnnouncements;
 use crate::coordination::election::{
-    Effects, Elected, Election, Incoming, Io, LocalState, Participant, refused,
+    Elected, Election, ElectionConditions, ElectionEffects, ElectionIo, Incoming, Participant,
+    refused,
 };
 use crate::coordination::lead::{Decider, not_leader};
 use crate::ids::Ticket;
@@ -27,7 +28,7 @@ impl Coordination {
         &mut self,
         membership: &mut Membership,
         now: Time,
-        call: impl FnOnce(&mut Participant, &mut Io<'_>) -> R,
+        call: impl FnOnce(&mut Participant, &mut ElectionIo<'_>) -> R,
     ) -> Option<R> {
         let local = self.local_state(membership);
         let leader = self.work_leader(&membership.ctx);
@@ -41,7 +42,12 @@ impl Coordination {
         Some(result)
     }
 
-    fn apply_election_effects(&mut self, membership: &mut Membership, now: Time, effects: Effects) {
+    fn apply_election_effects(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        effects: ElectionEffects,
+    ) {
         self.work.outputs.report_lead(effects.leases);
         if let Some(Elected { term, inherited }) = effects.began {
             self.begin_work_tenure(
@@ -107,8 +113,8 @@ impl Coordination {
         }
     }
 
-    pub(crate) fn local_state(&self, membership: &Membership) -> LocalState {
-        LocalState {
+    pub(crate) fn local_state(&self, membership: &Membership) -> ElectionConditions {
+        ElectionConditions {
             is_valid: self.quorum.is_valid(),
             is_leaving: membership.has_left(),
             name_taken: membership.may_lack_name(),

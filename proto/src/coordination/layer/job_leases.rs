@@ -2,7 +2,7 @@
 
 use super::Coordination;
 use crate::context::Context;
-use crate::coordination::job_leases::Standing;
+use crate::coordination::job_leases::LeaseStanding;
 use crate::coordination::work::job_of;
 use crate::membership::Membership;
 use crate::membership::members::{MemberId, SELF};
@@ -12,22 +12,22 @@ use crate::wire::job_leases::{JOB_LEASE_ROWS, JobLeaseMessage};
 
 impl Coordination {
     /// Returns what to tell the leader about this node's lease for a group or job.
-    pub(super) fn job_standing(&self, ctx: &Context, now: Time, name: &str) -> Standing {
+    pub(super) fn job_standing(&self, ctx: &Context, now: Time, name: &str) -> LeaseStanding {
         if let Some(arbiter) = &self.arbiter {
             let is_holder = job_of(name).is_some_and(|job| self.work.job_term(now, job).is_some());
             if is_holder || arbiter.can_lock(ctx, now) {
-                Standing::Ready
+                LeaseStanding::Ready
             } else {
-                Standing::Unreachable
+                LeaseStanding::Unreachable
             }
         } else if !self.work.jobs.takes_leases {
-            Standing::Unleased
+            LeaseStanding::Unleased
         } else if self.work.jobs.holds_lease(now, name) {
-            Standing::Holder
+            LeaseStanding::Holder
         } else if self.job_lease_requests.reaches_voters(now) {
-            Standing::Ready
+            LeaseStanding::Ready
         } else {
-            Standing::Unreachable
+            LeaseStanding::Unreachable
         }
     }
 

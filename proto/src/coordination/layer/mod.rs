@@ -30,7 +30,7 @@ use super::store_policy::StorePolicy;
 use super::tasks::Tasks;
 use super::will::Wills;
 use super::work::wire::work_details;
-use super::work::{KeyWork, Work};
+use super::work::{GroupKeys, Work};
 use super::work_report::WorkReports;
 use crate::api::config::{AllSettings, Settings};
 use crate::context::{Context, LocalNode};
@@ -257,10 +257,10 @@ impl Coordination {
                 self.with_claims(ctx, now, |it, ctx| it.on_timer(ctx, now, timer));
             }
             CoordinationTimer::GroupWork(id) => {
-                self.key_work_timer(ctx, now, id, groups, KeyWork::division_timer);
+                self.key_work_timer(ctx, now, id, groups, GroupKeys::division_timer);
             }
             CoordinationTimer::GroupPause(id) => {
-                self.key_work_timer(ctx, now, id, groups, KeyWork::pause_timer);
+                self.key_work_timer(ctx, now, id, groups, GroupKeys::pause_timer);
             }
             CoordinationTimer::GroupLease(id) => self.group_lease_timer(membership, now, id),
             CoordinationTimer::Election => {

@@ -6,7 +6,7 @@ use super::Coordination;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::coordination::tasks::registers::{Inspection, Registers};
-use crate::coordination::tasks::{Grant, Io, RunId, Tasks};
+use crate::coordination::tasks::{Grant, RunId, TaskIo, Tasks};
 use crate::ids::Ticket;
 use crate::membership::Membership;
 use crate::membership::members::SELF;
@@ -19,14 +19,14 @@ impl Coordination {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        call: impl FnOnce(&mut Tasks, &mut Io<'_>) -> R,
+        call: impl FnOnce(&mut Tasks, &mut TaskIo<'_>) -> R,
     ) -> R {
         self.follow_voters(ctx);
         let registers: &mut dyn Registers = match &mut self.arbiter {
             Some(arbiter) => &mut **arbiter,
             None => &mut *self.claims,
         };
-        let io = &mut Io { ctx, now, registers };
+        let io = &mut TaskIo { ctx, now, registers };
         let result = call(&mut self.tasks, io);
         self.tasks.take_responses(io);
         result

@@ -24,9 +24,9 @@ use crate::wire::{DecodeError, Message};
 
 /// The requests whose outcome has not been taken, by token, at most [`limits::SURVEYS`].
 #[derive(Default)]
-pub(super) struct VoterRequests(SortedMap<u64, Request>);
+pub(super) struct VoterRequests(SortedMap<u64, ChangeRequest>);
 
-struct Request {
+struct ChangeRequest {
     began: Time,
     leader: Arc<str>,
     /// `None` until the leader has responded.
@@ -73,7 +73,7 @@ impl Coordination {
             }
             Some(_) | None => Some(Ok(no_leader())),
         };
-        self.voter_requests.0.insert(token, Request { began: now, leader, outcome });
+        self.voter_requests.0.insert(token, ChangeRequest { began: now, leader, outcome });
         Ok(token)
     }
 

@@ -7,10 +7,10 @@ use std::time::Duration;
 use super::Coordination;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
-use crate::coordination::job_leases::Standing;
+use crate::coordination::job_leases::LeaseStanding;
 use crate::coordination::work::assignment::{Assignment, KeySet};
 use crate::coordination::work::wire::{WorkRequest, WorkResponse};
-use crate::coordination::work::{KeyWork, job_of, wire as work_wire};
+use crate::coordination::work::{GroupKeys, job_of, wire as work_wire};
 use crate::ids::GroupId;
 use crate::membership::Membership;
 use crate::membership::members::{MemberId, SELF};
@@ -30,7 +30,7 @@ impl Coordination {
         now: Time,
         id: GroupId,
         groups: &Groups,
-        handle: fn(&mut KeyWork, &mut Context, Time, &[GroupMember]),
+        handle: fn(&mut GroupKeys, &mut Context, Time, &[GroupMember]),
     ) {
         let found = groups.get(id).zip(self.work.group_mut(id));
         if let Some((group, work)) = found.invariant("a group's timers end with it") {
@@ -182,7 +182,7 @@ impl Coordination {
         let mut needs_term = false;
         if let Some(arbiter) = &mut self.arbiter {
             // This also applies before the tenure, whose first write could otherwise rule out plain permits.
-            if request.standing == Standing::Unleased {
+            if request.standing == LeaseStanding::Unleased {
                 let wants_job = job_of(name).is_some() && request.ask.offer.weight > 0;
                 needs_term = arbiter.job_policy.on_legacy_worker(short_id, wants_job);
             }

@@ -7,7 +7,9 @@ use std::time::Duration;
 use super::Coordination;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
-use crate::coordination::work_report::{Coverage, Peer, Subject, Survey, WorkGauges, WorkQuery};
+use crate::coordination::work_report::{
+    Coverage, Survey, SurveyedMember, WorkGauges, WorkQuery, WorkSubject,
+};
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::Membership;
@@ -66,8 +68,8 @@ impl Coordination {
         for (subject, coverage) in coverages.unwrap_or_default() {
             let idle_keys = self.work_reports.watch.idle_count(&subject);
             match subject {
-                Subject::Job(name) => gauges.jobs_idle.push((name, coverage.idle_slots)),
-                Subject::Group(name) => {
+                WorkSubject::Job(name) => gauges.jobs_idle.push((name, coverage.idle_slots)),
+                WorkSubject::Group(name) => {
                     gauges.slots_idle.push((Arc::clone(&name), coverage.idle_slots));
                     gauges.keys_idle.push((name, idle_keys));
                 }
@@ -81,18 +83,18 @@ impl Coordination {
     }
 
     /// Returns what the leader's table shows, and the jobs that it has lost with their last workers.
-    fn coverages(&self, ctx: &Context, now: Time) -> PagedMap<Subject, Coverage> {
+    fn coverages(&self, ctx: &Context, now: Time) -> PagedMap<WorkSubject, Coverage> {
         let mut coverages = PagedMap::from_iter(self.work.coverages(ctx, now));
         for job in self.work_reports.orphans.names() {
             let idle = Coverage { idle_slots: 1, may_be_idle: true };
-            coverages.get_or_insert_with(Subject::Job(Arc::clone(job)), || idle);
+            coverages.get_or_insert_with(WorkSubject::Job(Arc::clone(job)), || idle);
         }
         coverages
     }
 
-    pub(crate) fn survey_peer(&self, ctx: &Context, id: MemberId) -> Option<Peer> {
+    pub(crate) fn survey_peer(&self, ctx: &Context, id: MemberId) -> Option<SurveyedMember> {
         let name = Arc::clone(&ctx.members.get(id)?.identity.name);
-        Some(Peer { name, roles: ctx.roles_of(id) })
+        Some(SurveyedMember { name, roles: ctx.roles_of(id) })
     }
 
     fn begin_work_survey(

@@ -8,7 +8,7 @@ use crate::time::Time;
 use crate::wire::Status;
 
 #[derive(Default)]
-pub(super) struct Admission {
+pub(super) struct MachineAdmission {
     /// Whether the application has asked for leadership, exclusive work or a job.
     pub(super) is_wanted: bool,
     /// Why it is not known yet whether all seeds are on this machine.
@@ -21,7 +21,7 @@ pub(super) struct Admission {
     voters_dead_since: Option<Time>,
 }
 
-impl Admission {
+impl MachineAdmission {
     /// Returns whether this node may lead, or ask for work.
     pub(super) fn admits(&mut self) -> bool {
         self.has_begun |= self.is_wanted && self.doubt.is_none();

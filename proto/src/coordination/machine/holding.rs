@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::lingering::Wait;
-use super::status::Status;
+use super::lingering::SuccessorWait;
+use super::status::LockStatus;
 use super::{MachineLock, WorkTenure};
 use crate::api::error::Result;
 use crate::api::level::LogLevel;
@@ -46,7 +46,7 @@ pub(super) struct Holding {
     /// When every earlier holder could see this one.
     since: Time,
     /// The occupied slots, each with the last status from there.
-    slots: SortedMap<u16, Option<Status>>,
+    slots: SortedMap<u16, Option<LockStatus>>,
     assigns: bool,
     /// Earliest time of a transfer to a node whose program waits for leadership.
     keeps_until: Time,
@@ -106,7 +106,7 @@ impl Holding {
         self.slots.values().all(Option::is_some)
     }
 
-    pub(super) fn occupants(&self) -> impl Iterator<Item = &Status> {
+    pub(super) fn occupants(&self) -> impl Iterator<Item = &LockStatus> {
         self.slots.values().flatten()
     }
 
@@ -141,7 +141,7 @@ impl Decider for MachineLock {
 impl MachineLock {
     /// Returns whether the node in a slot has not responded to the holder, or is no member.
     pub(crate) fn misses_process(&self, ctx: &Context) -> bool {
-        let is_member = |status: &Status| ctx.members.by_short_id(status.short_id).is_some();
+        let is_member = |status: &LockStatus| ctx.members.by_short_id(status.short_id).is_some();
         match &self.holding {
             Some(holding) => !(holding.is_complete() && holding.occupants().all(is_member)),
             None => self.waiting.holder().is_some_and(|holder| holder.misses_process),
@@ -187,7 +187,7 @@ impl MachineLock {
     }
 
     /// Stores the status of the node in a slot, or that the slot is vacant.
-    pub(super) fn on_slot(&mut self, slot: u16, status: Option<Status>) {
+    pub(super) fn on_slot(&mut self, slot: u16, status: Option<LockStatus>) {
         let Some(holding) = &mut self.holding else { return };
         let instance = status.as_ref().map(|it| it.instance);
         let before = match status {
@@ -195,11 +195,11 @@ impl MachineLock {
             None => holding.slots.remove(&slot),
         };
         // Another node can take a slot before this one has seen it vacant.
-        let is_gone = |before: &Status| instance != Some(before.instance) && !before.lacks_will;
+        let is_gone = |before: &LockStatus| instance != Some(before.instance) && !before.lacks_will;
         self.effects.ended.extend(before.flatten().filter(is_gone).map(|it| it.short_id));
     }
 
-    pub(super) fn on_published(&mut self, ctx: &mut Context, now: Time, status: &Status) {
+    pub(super) fn on_published(&mut self, ctx: &mut Context, now: Time, status: &LockStatus) {
         let Some(holding) = &mut self.holding else { return };
         let term = status.term;
         if status.has_term && holding.phase == (Phase::Publishing { term }) {
@@ -231,9 +231,9 @@ impl MachineLock {
         let holding = self.holding.as_ref()?;
         match self.lingering.lead(now) {
             _ if holding.is_deputy => Some(Time::NEVER),
-            (Wait::Lease, until) => Some(until),
-            (Wait::Children, until) if !holding.is_complete() => Some(until),
-            (Wait::Children | Wait::Nothing, _) => {
+            (SuccessorWait::Lease, until) => Some(until),
+            (SuccessorWait::Children, until) if !holding.is_complete() => Some(until),
+            (SuccessorWait::Children | SuccessorWait::Nothing, _) => {
                 self.lingering.end_wait();
                 None
             }
@@ -336,7 +336,7 @@ impl MachineLock {
         let deadline = holding.since + authority_of(ctx.settings.leader_lease());
         // Children that exit soon spare the wait for all permits, which outlast this delay.
         let deadline = match self.lingering.lead(now) {
-            (Wait::Children, until) if !holding.is_deputy => deadline.max(until),
+            (SuccessorWait::Children, until) if !holding.is_deputy => deadline.max(until),
             _ => deadline,
         };
         if !is_complete && now < deadline {
@@ -398,7 +398,8 @@ impl MachineLock {
     fn successor(&self, ctx: &Context, node: &str) -> Result<u32> {
         let holding = self.holding.as_ref().ok_or_else(not_leader)?;
         let (id, member) = find_successor(ctx, node)?;
-        let is_candidate = |it: &Status| it.short_id == member.short_id && it.candidacy.eligible;
+        let is_candidate =
+            |it: &LockStatus| it.short_id == member.short_id && it.candidacy.eligible;
         // The slots may not have responded yet. A member whose application waits for the lead has one.
         let is_expected =
             !holding.is_complete() && member.candidacy.eligible && member.candidacy.seeks;

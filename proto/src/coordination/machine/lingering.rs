@@ -19,7 +19,7 @@ use crate::limits;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 
-use super::status::Status;
+use super::status::LockStatus;
 
 /// Stands for nodes that this one cannot name. No node has this short id.
 const UNKNOWN: u32 = 0;
@@ -28,14 +28,14 @@ const MAX_LISTED: usize = 2 * limits::MACHINE_SLOTS as usize;
 
 /// What the successor of a killed leader waits for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(super) enum Wait {
+pub(super) enum SuccessorWait {
     #[default]
     Nothing = 0,
     Children = 1,
     Lease = 2,
 }
 
-impl Wait {
+impl SuccessorWait {
     pub(super) const fn of(settings: &Settings) -> Self {
         match (settings.last_will, settings.last_will_awaits_children) {
             (false, _) => Self::Lease,
@@ -48,7 +48,7 @@ impl Wait {
 #[derive(Default)]
 pub(super) struct Lingering {
     /// What the last leader requires, and until when. `None` before the first holder.
-    lead: Option<(Wait, Time)>,
+    lead: Option<(SuccessorWait, Time)>,
     /// The longest lease in the statuses of holders.
     lease: Duration,
     /// The highest term in the statuses of holders.
@@ -58,14 +58,14 @@ pub(super) struct Lingering {
 }
 
 impl Lingering {
-    pub(super) fn on_holder(&mut self, now: Time, status: &Status) {
+    pub(super) fn on_holder(&mut self, now: Time, status: &LockStatus) {
         // The holder may renew its lease and permits until its next status.
         let end = now + super::beat_of(status.lease());
         self.lease = self.lease.max(status.lease());
         let (wait, until) = (status.successor_waits, end + status.lease());
         // A deputy that was paused can write after a later leader. It must not shorten the wait.
         if status.term < self.term {
-            let (known, known_until) = self.lead.unwrap_or((Wait::Nothing, now));
+            let (known, known_until) = self.lead.unwrap_or((SuccessorWait::Nothing, now));
             self.lead = Some((wait.max(known), until.max(known_until)));
         } else {
             (self.term, self.lead) = (status.term, Some((wait, until)));
@@ -79,14 +79,15 @@ impl Lingering {
     /// Starts the waits from now. The last status says what to wait for, but not until when: its holder
     /// may have renewed its lease and permits, and exited before it wrote another one.
     pub(super) fn on_locked(&mut self, ctx: &Context, now: Time) {
-        let (own, lease) = (Wait::of(&ctx.settings), self.lease.max(ctx.settings.leader_lease()));
+        let (own, lease) =
+            (SuccessorWait::of(&ctx.settings), self.lease.max(ctx.settings.leader_lease()));
         let wait = match self.lead {
             None => own,
             // This wait ends as soon as all slots have responded, so it need not rely on any status.
-            Some((published, _)) if own == Wait::Children => published.max(own),
+            Some((published, _)) if own == SuccessorWait::Children => published.max(own),
             Some((published, _)) => published,
         };
-        if self.lead.is_none() && own == Wait::Lease {
+        if self.lead.is_none() && own == SuccessorWait::Lease {
             self.workers.insert(UNKNOWN, now);
         }
         self.lead = Some((wait, now + lease));
@@ -103,13 +104,13 @@ impl Lingering {
     }
 
     /// Returns what a new leader still waits for, and until when at most.
-    pub(super) fn lead(&self, now: Time) -> (Wait, Time) {
-        self.lead.filter(|(_, until)| now < *until).unwrap_or((Wait::Nothing, now))
+    pub(super) fn lead(&self, now: Time) -> (SuccessorWait, Time) {
+        self.lead.filter(|(_, until)| now < *until).unwrap_or((SuccessorWait::Nothing, now))
     }
 
     /// Records that the wait for the last leader is over.
     pub(super) const fn end_wait(&mut self) {
-        self.lead = Some((Wait::Nothing, Time::ZERO));
+        self.lead = Some((SuccessorWait::Nothing, Time::ZERO));
     }
 
     /// Returns the nodes without a will that may hold permits.

@@ -53,12 +53,12 @@ use crate::secure::{Key, KeyList};
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use crate::wire::Candidacy;
-use admission::Admission;
+use admission::MachineAdmission;
 use disk::Disk;
 use holding::Holding;
-use lingering::{Lingering, Wait};
+use lingering::{Lingering, SuccessorWait};
 pub use sockets::{LockHost, LockSockets};
-use status::Status;
+use status::LockStatus;
 use waiting::Waiting;
 
 /// Interval at which a node checks whether the holder has become a member.
@@ -147,7 +147,7 @@ pub(crate) struct Plan {
 /// What the engine must do after a call of [`MachineLock`].
 #[derive(Debug, Default, PartialEq, Eq)]
 #[must_use]
-pub(crate) struct Effects {
+pub(crate) struct MachineEffects {
     pub(crate) leases: LeaseChanges,
     /// Short ids of nodes whose work has ended with their process.
     pub(crate) ended: Vec<u32>,
@@ -176,7 +176,7 @@ pub(crate) struct MachineLock {
     plan: Option<Plan>,
     /// Whether the driver has yet to learn that the plan has changed.
     is_plan_new: bool,
-    admission: Admission,
+    admission: MachineAdmission,
     /// The digests of the present and retired keys, the present ones last.
     keys: Vec<u64>,
     /// `None` without a `state_dir`.
@@ -202,7 +202,7 @@ pub(crate) struct MachineLock {
     reported: Option<(u32, u64)>,
     /// The node that assigns work, and its term.
     assigner: Option<(u32, u64)>,
-    effects: Effects,
+    effects: MachineEffects,
 }
 
 impl MachineLock {
@@ -323,7 +323,7 @@ impl MachineLock {
             }
             MachineInput::Vacant(slot) => self.on_slot(slot, None),
             MachineInput::Published(bytes) => {
-                if let Some(status) = Status::from_bytes(&bytes) {
+                if let Some(status) = LockStatus::from_bytes(&bytes) {
                     self.on_published(ctx, now, &status);
                 }
             }
@@ -331,9 +331,9 @@ impl MachineLock {
     }
 
     /// Decodes the status of another node and learns its term. Counts a malformed one.
-    fn receive(&mut self, ctx: &mut Context, now: Time, bytes: &[u8]) -> Option<Status> {
+    fn receive(&mut self, ctx: &mut Context, now: Time, bytes: &[u8]) -> Option<LockStatus> {
         let clock = clock_term(ctx, now);
-        let status = Status::from_bytes(bytes);
+        let status = LockStatus::from_bytes(bytes);
         let status = status.filter(|it| it.term <= clock.saturating_add(MAX_TERM_JUMP));
         match &status {
             Some(status) => self.term = self.term.max(status.term),
@@ -342,7 +342,7 @@ impl MachineLock {
         status
     }
 
-    fn on_holder(&mut self, ctx: &mut Context, now: Time, status: Status) {
+    fn on_holder(&mut self, ctx: &mut Context, now: Time, status: LockStatus) {
         if status.has_term {
             self.knows_last_term = true;
             let why = "a deputy has replaced it while its process was paused";
@@ -368,7 +368,7 @@ impl MachineLock {
         now: Time,
         is_staying: bool,
         names: Vec<u64>,
-    ) -> Effects {
+    ) -> MachineEffects {
         let lease = ctx.settings.leader_lease();
         self.permits.hold = self.permits.hold.max(hold_of(lease));
         self.permits.names = if self.has_asked { names } else { Vec::new() };
@@ -468,18 +468,18 @@ impl MachineLock {
         Time((self.beats(lease) + 1).saturating_mul(beat))
     }
 
-    fn status(&self, ctx: &Context, now: Time, candidacy: Candidacy) -> Status {
+    fn status(&self, ctx: &Context, now: Time, candidacy: Candidacy) -> LockStatus {
         let holding = self.holding.as_ref();
         let leads = holding.is_some_and(Holding::leads);
         let beats = self.beats(ctx.settings.leader_lease());
-        let (own, inherited) = (Wait::of(&ctx.settings), self.lingering.lead(now).0);
+        let (own, inherited) = (SuccessorWait::of(&ctx.settings), self.lingering.lead(now).0);
         let waits = match holding {
             _ if leads => own,
             // The silent holder can resume and lead before this status is read.
             Some(holding) if holding.is_deputy() => own.max(inherited),
             Some(_) | None => inherited,
         };
-        Status {
+        LockStatus {
             misses_process: self.holding.is_some() && self.misses_process(ctx),
             instance: ctx.me().identity.instance,
             short_id: ctx.short_id(),
@@ -492,7 +492,7 @@ impl MachineLock {
             lease_millis: ctx.settings.leader_lease_millis,
             permits: self.permits.clone(),
             lacks_will: !ctx.settings.last_will,
-            successor_waits: holding.map_or(Wait::Nothing, |_| waits),
+            successor_waits: holding.map_or(SuccessorWait::Nothing, |_| waits),
             beat: holding.map_or(0, |_| beats.to_le_bytes()[0]),
             without_will: self.lingering.workers(now).filter(|_| holding.is_some()).collect(),
         }

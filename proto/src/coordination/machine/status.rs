@@ -26,7 +26,7 @@
 
 use std::time::Duration;
 
-use super::lingering::Wait;
+use super::lingering::SuccessorWait;
 use crate::coordination::work::Permits;
 use crate::wire::fields::Reader;
 use crate::wire::{Candidacy, DecodeError};
@@ -44,7 +44,7 @@ const MISSES_PROCESS: u8 = 1 << 6;
 
 /// The state of one node. It replaces the previous status on its connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Status {
+pub(super) struct LockStatus {
     pub(super) instance: u64,
     pub(super) short_id: u32,
     /// The highest term that the node knows: its own if it leads.
@@ -65,13 +65,13 @@ pub(super) struct Status {
     pub(super) lacks_will: bool,
     /// Whether the node in a slot has not responded to this holder, or is no member.
     pub(super) misses_process: bool,
-    pub(super) successor_waits: Wait,
+    pub(super) successor_waits: SuccessorWait,
     pub(super) beat: u8,
     /// The nodes without a will that may hold permits, as far as a holder knows.
     pub(super) without_will: Vec<u32>,
 }
 
-impl Status {
+impl LockStatus {
     pub(super) fn lease(&self) -> Duration {
         Duration::from_millis(self.lease_millis.into())
     }
@@ -131,9 +131,9 @@ impl Status {
             lacks_will: has(LACKS_WILL),
             misses_process: has(MISSES_PROCESS),
             successor_waits: match later.u8()? {
-                0 => Wait::Nothing,
-                1 => Wait::Children,
-                _ => Wait::Lease,
+                0 => SuccessorWait::Nothing,
+                1 => SuccessorWait::Children,
+                _ => SuccessorWait::Lease,
             },
             beat: later.u8()?,
             without_will: (0..later.u16()?).map(|_| later.u32()).collect::<Result<_, _>>()?,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::status::Status;
+use super::status::LockStatus;
 use crate::context::Context;
 use crate::support::paged::PagedSet;
 use crate::time::Time;
@@ -29,7 +29,7 @@ pub(super) struct Waiting {
     /// When the holder last gave a sign of life.
     heard_at: Time,
     /// The last status of a holder, and whether its connection is open.
-    holder: Option<(Status, bool)>,
+    holder: Option<(LockStatus, bool)>,
     held_back_until: Time,
     /// When a holder named this node as its successor.
     named_at: Option<Time>,
@@ -73,7 +73,7 @@ impl Waiting {
         named_at.is_some_and(|at| now.since(at) <= HOLD_BACK)
     }
 
-    pub(super) fn on_holder(&mut self, ctx: &Context, now: Time, status: Status) {
+    pub(super) fn on_holder(&mut self, ctx: &Context, now: Time, status: LockStatus) {
         self.named_at = (status.successor == ctx.short_id()).then_some(now);
         self.held_back_until = Time::ZERO;
         if status.successor != 0 && self.named_at.is_none() {
@@ -94,7 +94,7 @@ impl Waiting {
     }
 
     /// Returns the status of the node that holds the lock.
-    pub(super) fn holder(&self) -> Option<&Status> {
+    pub(super) fn holder(&self) -> Option<&LockStatus> {
         self.holder.as_ref().and_then(|(status, is_open)| is_open.then_some(status))
     }
 
@@ -124,7 +124,7 @@ impl Waiting {
         self.warn_at = Some(now + WARNING_INTERVAL);
         let by = self.taken_by.as_deref().unwrap_or("another process");
         let cluster = &ctx.settings.cluster_name;
-        let is_member = |status: &Status| ctx.members.by_short_id(status.short_id).is_some();
+        let is_member = |status: &LockStatus| ctx.members.by_short_id(status.short_id).is_some();
         let why = match (obstacle, self.holder()) {
             (Some(why), _) => why.to_owned(),
             (None, Some(holder)) if !is_member(holder) => format!(

@@ -11,7 +11,7 @@ use super::arguments::check_lock;
 use super::lock_rules::LockRequest;
 use super::operation::{Action, Grant, Operation, Start, Step, Verdict, member_of};
 use super::registers::{Registers, Request, Response};
-use super::search::{Goal, LONGEST_POLL, PATIENCE, Search};
+use super::search::{LONGEST_POLL, PATIENCE, Search, SearchGoal};
 use super::task_rules::{TaskRequest, retry_delay};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::level::LogLevel;
@@ -60,30 +60,30 @@ impl RunStatus {
 }
 
 /// What a call needs from its node.
-pub(crate) struct Io<'a> {
+pub(crate) struct TaskIo<'a> {
     pub(crate) ctx: &'a mut Context,
     pub(crate) now: Time,
     pub(crate) registers: &'a mut dyn Registers,
 }
 
 /// What a caller wants.
-pub(super) enum Subject {
+pub(super) enum CallTarget {
     Lock(LockRequest),
     Task(TaskRequest),
 }
 
 /// What a waiter for a lock leaves to another one of its node when it gives up. Otherwise a node whose calls keep
 /// timing out would always be last in the queue.
-pub(super) struct Place {
+pub(super) struct QueuePlace {
     rank: Option<u64>,
     stalled_since: Option<Time>,
     obstacle: Option<Error>,
 }
 
-pub(super) struct Call {
+pub(super) struct RunCall {
     caller: u64,
     pub(super) key: ClaimKey,
-    pub(super) subject: Subject,
+    pub(super) subject: CallTarget,
     lease: Duration,
     pub(super) status: RunStatus,
     search: Search,
@@ -101,7 +101,7 @@ pub(super) struct Call {
     start: Option<Start>,
     /// Whether the run that is ending has failed, and has retries left.
     is_retried: bool,
-    /// Whether it has taken over a [`Place`], and goes before the other waiters of its node.
+    /// Whether it has taken over a [`QueuePlace`], and goes before the other waiters of its node.
     is_heir: bool,
     /// Whether it was told of its turn since it sent its last request.
     pub(super) has_turn: bool,
@@ -112,11 +112,11 @@ pub(super) struct Call {
     pub(super) has_recorded_miss: bool,
 }
 
-impl Call {
+impl RunCall {
     /// Creates a call that seeks from `due` on.
-    pub(super) const fn new(key: ClaimKey, subject: Subject, search: Search, due: Time) -> Self {
-        let (Subject::Lock(LockRequest { caller, lease, .. })
-        | Subject::Task(TaskRequest { caller, lease, .. })) = subject;
+    pub(super) const fn new(key: ClaimKey, subject: CallTarget, search: Search, due: Time) -> Self {
+        let (CallTarget::Lock(LockRequest { caller, lease, .. })
+        | CallTarget::Task(TaskRequest { caller, lease, .. })) = subject;
         Self {
             caller,
             key,
@@ -142,8 +142,8 @@ impl Call {
 
     const fn task(&self) -> Option<&TaskRequest> {
         match &self.subject {
-            Subject::Task(task) => Some(task),
-            Subject::Lock(_) => None,
+            CallTarget::Task(task) => Some(task),
+            CallTarget::Lock(_) => None,
         }
     }
 
@@ -156,16 +156,18 @@ impl Call {
     }
 
     const fn is_waiting_lock(&self) -> bool {
-        matches!(self.subject, Subject::Lock(LockRequest { waits: true, .. }))
+        matches!(self.subject, CallTarget::Lock(LockRequest { waits: true, .. }))
     }
 
     /// Returns a number if this call waits for a lock, or for the first attempt of an occurrence. Such calls of
     /// one node take their turns in this order, and only the first one reads the register.
     pub(super) fn turn(&self) -> Option<u64> {
         match &self.subject {
-            _ if self.status != RunStatus::Waiting || self.search.goal != Goal::First => None,
-            Subject::Lock(lock) => lock.waits.then_some(if self.is_heir { 0 } else { self.caller }),
-            Subject::Task(task) => {
+            _ if self.status != RunStatus::Waiting || self.search.goal != SearchGoal::First => None,
+            CallTarget::Lock(lock) => {
+                lock.waits.then_some(if self.is_heir { 0 } else { self.caller })
+            }
+            CallTarget::Task(task) => {
                 (task.options.overlap == Overlap::Wait).then_some(task.first.scheduled)
             }
         }
@@ -173,7 +175,7 @@ impl Call {
 
     /// Returns whether the call has a lease, which it must renew.
     pub(super) const fn has_lease(&self) -> bool {
-        !matches!(&self.subject, Subject::Lock(lock) if lock.options.at_most.is_some())
+        !matches!(&self.subject, CallTarget::Lock(lock) if lock.options.at_most.is_some())
     }
 
     const fn is_working(&self) -> bool {
@@ -189,7 +191,7 @@ impl Call {
     /// Returns whether an exit would lose the outcome of a run, or leave an unused hold that blocks others for long.
     pub(super) fn has_open_release(&self) -> bool {
         let is_long = !self.has_lease() || self.lease > BRIEF_LEASE;
-        let is_job = matches!(self.subject, Subject::Lock(LockRequest { job: Some(_), .. }));
+        let is_job = matches!(self.subject, CallTarget::Lock(LockRequest { job: Some(_), .. }));
         match self.request {
             Some((Step::End(..), _)) => is_long || self.is_task(),
             Some((Step::Withdraw { .. }, since)) => {
@@ -202,7 +204,7 @@ impl Call {
 
     /// Returns whether the call uses the register at regular intervals.
     pub(super) fn needs_connection(&self) -> bool {
-        let polls = self.is_waiting_lock() || self.search.goal == Goal::Retry;
+        let polls = self.is_waiting_lock() || self.search.goal == SearchGoal::Retry;
         match self.status {
             RunStatus::Offered | RunStatus::Running | RunStatus::Extending => true,
             RunStatus::Waiting => polls,
@@ -213,7 +215,7 @@ impl Call {
 
     /// Returns the lease that paces the requests. A longer one is renewed as often as that of the leader, so that it
     /// is whole when an outage begins, and is written again while a record recovers.
-    fn short_lease(&self, io: &Io<'_>) -> Duration {
+    fn short_lease(&self, io: &TaskIo<'_>) -> Duration {
         self.lease.min(io.ctx.settings.leader_lease())
     }
 
@@ -231,13 +233,13 @@ impl Call {
 
     fn title(&self) -> String {
         match &self.subject {
-            Subject::Lock(lock) => format!("the lock {:?}", lock.name),
-            Subject::Task(task) => format!("the task {:?}", task.name),
+            CallTarget::Lock(lock) => format!("the lock {:?}", lock.name),
+            CallTarget::Task(task) => format!("the task {:?}", task.name),
         }
     }
 
     /// Replaces the present request.
-    fn send(&mut self, io: &mut Io<'_>, step: Step, has_written: bool) {
+    fn send(&mut self, io: &mut TaskIo<'_>, step: Step, has_written: bool) {
         let has_written = self.cancel(io) || has_written;
         self.request = Some((step.clone(), io.now));
         self.has_written = has_written;
@@ -247,18 +249,18 @@ impl Call {
 
     fn operation(&self, submitted: Time, step: Step) -> Operation {
         let action = match &self.subject {
-            Subject::Lock(lock) => Action::Lock(lock.clone(), step),
-            Subject::Task(task) => Action::Task(task.clone(), step),
+            CallTarget::Lock(lock) => Action::Lock(lock.clone(), step),
+            CallTarget::Task(task) => Action::Task(task.clone(), step),
         };
         Operation { caller: self.caller, action, submitted }
     }
 
-    fn cancel(&mut self, io: &mut Io<'_>) -> bool {
+    fn cancel(&mut self, io: &mut TaskIo<'_>) -> bool {
         self.request.take().is_some() && io.registers.cancel(io.ctx, self.key, self.caller)
     }
 
     /// Does what is due. With `is_behind`, it is not this call's turn. Returns the time of the next thing to do.
-    pub(super) fn advance(&mut self, io: &mut Io<'_>, is_behind: bool) -> Time {
+    pub(super) fn advance(&mut self, io: &mut TaskIo<'_>, is_behind: bool) -> Time {
         if is_behind && self.is_waiting_lock() {
             self.search.wait_behind_own_call();
         }
@@ -268,7 +270,7 @@ impl Call {
             self.due = io.now;
         }
         if self.request.is_none() && io.now >= self.due {
-            self.send_next(io, is_behind && self.search.goal == Goal::First);
+            self.send_next(io, is_behind && self.search.goal == SearchGoal::First);
         }
         let since = self.request.as_ref().map(|(_, since)| *since);
         let due = if since.is_some() { Time::NEVER } else { self.due };
@@ -283,10 +285,10 @@ impl Call {
         }
     }
 
-    fn send_next(&mut self, io: &mut Io<'_>, is_behind: bool) {
+    fn send_next(&mut self, io: &mut TaskIo<'_>, is_behind: bool) {
         match (&self.status, self.start.clone()) {
             (RunStatus::Waiting, _) if is_behind => self.due = io.now + LONGEST_POLL,
-            (RunStatus::Waiting, _) if self.search.goal == Goal::Miss => {
+            (RunStatus::Waiting, _) if self.search.goal == SearchGoal::Miss => {
                 self.send(io, Step::Withdraw { is_late: true }, false);
             }
             (RunStatus::Waiting, _) => {
@@ -305,7 +307,7 @@ impl Call {
         }
     }
 
-    fn check_times(&mut self, io: &mut Io<'_>) {
+    fn check_times(&mut self, io: &mut TaskIo<'_>) {
         let age = self.request.as_ref().map_or(Duration::ZERO, |(_, since)| io.now.since(*since));
         match self.status {
             RunStatus::Ending if age >= PATIENCE => {
@@ -344,7 +346,7 @@ impl Call {
         }
     }
 
-    pub(super) fn on_response(&mut self, io: &mut Io<'_>, response: Response) {
+    pub(super) fn on_response(&mut self, io: &mut TaskIo<'_>, response: Response) {
         let Some((step, _)) = self.request.take() else { return };
         if let Ok(Verdict::Held { grant, held }) = response.result {
             self.expires_at = response.basis + held;
@@ -385,8 +387,8 @@ impl Call {
 }
 
 /// Until the work starts.
-impl Call {
-    fn on_verdict(&mut self, io: &mut Io<'_>, step: &Step, verdict: Verdict) {
+impl RunCall {
+    fn on_verdict(&mut self, io: &mut TaskIo<'_>, step: &Step, verdict: Verdict) {
         if verdict == Verdict::Missed {
             self.has_recorded_miss = true;
             self.log_miss(io, step);
@@ -406,7 +408,7 @@ impl Call {
             }
             Verdict::Held { .. } => self.send(io, Step::Acquire, true),
             Verdict::Queued { holder, token, ahead, polls_slowly } => {
-                if let Subject::Lock(lock) = &mut self.subject {
+                if let CallTarget::Lock(lock) = &mut self.subject {
                     lock.rank.get_or_insert(token);
                 }
                 self.due =
@@ -414,13 +416,13 @@ impl Call {
             }
             Verdict::Recovering(left) => self.due = self.search.wait_for_recovery(io.now, left),
             // The other call runs the occurrence, or records it as missed.
-            Verdict::Reserved if self.search.goal == Goal::Miss && self.retries() == 0 => {
+            Verdict::Reserved if self.search.goal == SearchGoal::Miss && self.retries() == 0 => {
                 self.status = RunStatus::Over(Ok(None));
             }
             Verdict::Reserved => self.due = self.search.wait_for_confirmation(io.now),
             Verdict::Blocked(held) => self.due = io.now + held.min(LONGEST_POLL),
             Verdict::Retriable(held) => {
-                self.search.aim_at(Goal::Retry, io.now);
+                self.search.aim_at(SearchGoal::Retry, io.now);
                 self.due = io.now + held.min(LONGEST_POLL);
             }
             Verdict::Over(holder) => self.status = RunStatus::Over(Ok(holder)),
@@ -434,8 +436,9 @@ impl Call {
         }
     }
 
-    fn on_rejection(&mut self, io: &mut Io<'_>, error: Error) {
-        let may_wait = self.is_waiting_lock() || (self.is_task() && self.search.goal != Goal::Miss);
+    fn on_rejection(&mut self, io: &mut TaskIo<'_>, error: Error) {
+        let may_wait =
+            self.is_waiting_lock() || (self.is_task() && self.search.goal != SearchGoal::Miss);
         if error.code() == ErrorCode::Busy && may_wait {
             self.due = self.search.wait_for_capacity(io.now, error);
         } else {
@@ -445,7 +448,7 @@ impl Call {
     }
 
     /// Returns why the call has not become the holder.
-    fn obstacle(&self, io: &Io<'_>) -> Error {
+    fn obstacle(&self, io: &TaskIo<'_>) -> Error {
         if let Some(delay) = io.registers.explain_delay(self.key, self.caller) {
             return Error::new(ErrorCode::Busy, delay);
         }
@@ -460,18 +463,20 @@ impl Call {
     }
 
     /// Ends the search at its deadline.
-    fn give_up(&mut self, io: &mut Io<'_>) {
+    fn give_up(&mut self, io: &mut TaskIo<'_>) {
         let millis = self.search.duration().as_millis();
         let what = match self.search.goal {
-            Goal::First if self.is_task() => {
+            SearchGoal::First if self.is_task() => {
                 self.status = RunStatus::Waiting;
-                self.search.aim_at(Goal::Miss, io.now);
+                self.search.aim_at(SearchGoal::Miss, io.now);
                 return self.send(io, Step::Withdraw { is_late: true }, false);
             }
-            Goal::First if self.is_waiting_lock() => format!("was not acquired within {millis} ms"),
-            Goal::First => format!("was not decided within {millis} ms"),
-            Goal::Miss => "was not decided within its grace period".to_owned(),
-            Goal::Retry => "may need a retry, which could not be decided".to_owned(),
+            SearchGoal::First if self.is_waiting_lock() => {
+                format!("was not acquired within {millis} ms")
+            }
+            SearchGoal::First => format!("was not decided within {millis} ms"),
+            SearchGoal::Miss => "was not decided within its grace period".to_owned(),
+            SearchGoal::Retry => "may need a retry, which could not be decided".to_owned(),
         };
         let obstacle = self.obstacle(io);
         self.search.obstacle = Some(obstacle.clone());
@@ -480,7 +485,7 @@ impl Call {
     }
 
     /// Makes the call seek no further run, and withdraws what it may have written for one.
-    pub(super) fn stop_seeking(&mut self, io: &mut Io<'_>, result: Result<Option<Arc<str>>>) {
+    pub(super) fn stop_seeking(&mut self, io: &mut TaskIo<'_>, result: Result<Option<Arc<str>>>) {
         (self.is_retried, self.is_stopped) = (false, true);
         let is_offered = self.status == RunStatus::Offered;
         if !is_offered && self.status != RunStatus::Waiting {
@@ -489,7 +494,7 @@ impl Call {
         self.status = RunStatus::Over(result);
         if matches!(self.request, None | Some((Step::Acquire, _))) {
             let is_queued =
-                matches!(self.subject, Subject::Lock(LockRequest { rank: Some(_), .. }));
+                matches!(self.subject, CallTarget::Lock(LockRequest { rank: Some(_), .. }));
             let has_written = self.cancel(io);
             if has_written || is_offered || is_queued {
                 self.send(io, Step::Withdraw { is_late: false }, has_written);
@@ -499,17 +504,22 @@ impl Call {
 
     /// Ends the search with this error. A call whose own attempt has failed reports that failure instead.
     /// One that stands by for a retry gets the error only with `reports_retries`.
-    pub(super) fn stop_for_leave(&mut self, io: &mut Io<'_>, error: Error, reports_retries: bool) {
+    pub(super) fn stop_for_leave(
+        &mut self,
+        io: &mut TaskIo<'_>,
+        error: Error,
+        reports_retries: bool,
+    ) {
         let is_decided =
-            self.start.is_some() || (self.search.goal == Goal::Retry && !reports_retries);
+            self.start.is_some() || (self.search.goal == SearchGoal::Retry && !reports_retries);
         self.stop_seeking(io, if is_decided { Ok(None) } else { Err(error) });
     }
 
     /// Returns the place of a waiter for a lock.
-    pub(super) fn place(&self) -> Option<Place> {
-        let Subject::Lock(lock) = &self.subject else { return None };
+    pub(super) fn place(&self) -> Option<QueuePlace> {
+        let CallTarget::Lock(lock) = &self.subject else { return None };
         let obstacle = self.search.obstacle.clone();
-        Some(Place { rank: lock.rank, stalled_since: self.search.stalled_since, obstacle })
+        Some(QueuePlace { rank: lock.rank, stalled_since: self.search.stalled_since, obstacle })
     }
 
     pub(super) fn is_nearly_over(&self, now: Time) -> bool {
@@ -517,8 +527,8 @@ impl Call {
     }
 
     /// Makes a call whose turn may have come read the register again.
-    pub(super) fn wake(&mut self, io: &Io<'_>, place: Option<Place>) {
-        if let (Subject::Lock(lock), Some(place)) = (&mut self.subject, place) {
+    pub(super) fn wake(&mut self, io: &TaskIo<'_>, place: Option<QueuePlace>) {
+        if let (CallTarget::Lock(lock), Some(place)) = (&mut self.subject, place) {
             lock.rank = lock.rank.or(place.rank);
             self.search.stalled_since = place.stalled_since;
             self.search.obstacle = place.obstacle;
@@ -530,7 +540,7 @@ impl Call {
         }
     }
 
-    fn log_miss(&self, io: &mut Io<'_>, step: &Step) {
+    fn log_miss(&self, io: &mut TaskIo<'_>, step: &Step) {
         let scheduled = self.task().map_or(0, |task| task.first.scheduled);
         let late = Duration::from_millis(io.ctx.wall_millis(io.now).saturating_sub(scheduled));
         let why = match matches!(step, Step::Acquire) {
@@ -543,15 +553,15 @@ impl Call {
 }
 
 /// From the start of the work to its end.
-impl Call {
+impl RunCall {
     /// Starts the run that is offered.
-    pub(super) fn start(&mut self, io: &mut Io<'_>, host: Arc<str>) -> Option<Grant> {
+    pub(super) fn start(&mut self, io: &mut TaskIo<'_>, host: Arc<str>) -> Option<Grant> {
         self.check_times(io);
         let grant = self.grant.filter(|_| self.status == RunStatus::Offered)?;
         let wall_millis = io.ctx.wall_millis(io.now);
         self.start = Some(Start { grant, at: io.now, wall_millis, host });
         self.status = RunStatus::Running;
-        if let Subject::Task(task) = &mut self.subject {
+        if let CallTarget::Task(task) = &mut self.subject {
             task.last_attempt = grant.attempt;
             self.due = io.now; // other callers wait for the confirmation
         }
@@ -559,7 +569,7 @@ impl Call {
     }
 
     /// Handles the result of a renewal, an extension or a verification. `verdict` is `None` after an error.
-    fn on_renewal(&mut self, io: &mut Io<'_>, basis: Time, verdict: Option<&Verdict>) {
+    fn on_renewal(&mut self, io: &mut TaskIo<'_>, basis: Time, verdict: Option<&Verdict>) {
         match verdict {
             Some(Verdict::Held { .. } | Verdict::Verified) => {
                 let interval = self.short_lease(io) / if self.has_lease() { 4 } else { 2 };
@@ -581,7 +591,7 @@ impl Call {
     }
 
     /// Tells the work to stop, and ends the renewals.
-    fn lose(&mut self, io: &mut Io<'_>, why: &str) {
+    fn lose(&mut self, io: &mut TaskIo<'_>, why: &str) {
         // A lock that the application has dropped is meant to expire.
         if self.status.is_held() && !self.is_dropped {
             io.ctx.warn(format!("{} is lost: {why}", self.title()));
@@ -591,7 +601,7 @@ impl Call {
     }
 
     /// Does what [`lose`](Self::lose) does, and shortens a long hold to the time that the work needs to stop.
-    fn yield_hold(&mut self, io: &mut Io<'_>, why: &str) {
+    fn yield_hold(&mut self, io: &mut TaskIo<'_>, why: &str) {
         self.lose(io, why);
         let time_to_stop = self.short_lease(io).max(stopping_part_of(self.lease));
         if let Some(start) = self.start.clone().filter(|_| self.expires_at > io.now + time_to_stop)
@@ -601,7 +611,7 @@ impl Call {
     }
 
     /// Ends the requests of a run, because its node leaves. A lock without a lease stays held.
-    pub(super) fn abandon(&mut self, io: &mut Io<'_>) {
+    pub(super) fn abandon(&mut self, io: &mut TaskIo<'_>) {
         if self.is_working() && self.has_lease() {
             self.yield_hold(io, "this node leaves");
         } else if self.status == RunStatus::Running {
@@ -613,12 +623,12 @@ impl Call {
     /// Replaces the hold times of a lock without a lease. They count from now.
     pub(super) fn extend(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         at_least: Duration,
         at_most: Duration,
     ) -> Result<()> {
         self.check_times(io);
-        let (false, Subject::Lock(lock)) = (self.has_lease(), &mut self.subject) else {
+        let (false, CallTarget::Lock(lock)) = (self.has_lease(), &mut self.subject) else {
             let text =
                 format!("{} has a lease: only a maximum hold time can be extended", self.title());
             return Err(Error::new(ErrorCode::InvalidConfig, text));
@@ -638,7 +648,7 @@ impl Call {
     }
 
     /// Ends the run. The call takes part in the retries of a failure, unless it has stopped seeking.
-    pub(super) fn end(&mut self, io: &mut Io<'_>, failure: Option<&str>) {
+    pub(super) fn end(&mut self, io: &mut TaskIo<'_>, failure: Option<&str>) {
         let Some(start) = self.start.clone().filter(|_| self.is_working()) else { return };
         let attempt = start.grant.attempt;
         let retried = failure.filter(|_| !self.is_stopped && attempt <= self.retries());
@@ -659,7 +669,7 @@ impl Call {
             // Other processes read the register sooner, so the retry runs elsewhere if it can.
             let delay = retry_delay(self.grant.map_or(1, |grant| grant.attempt));
             (self.status, self.due) = (RunStatus::Waiting, now + delay + LONGEST_POLL * 3 / 2);
-            self.search.aim_at(Goal::Retry, now);
+            self.search.aim_at(SearchGoal::Retry, now);
         } else if self.status == RunStatus::Ending {
             self.status = RunStatus::Over(Ok(None));
         }

@@ -37,8 +37,8 @@ use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use crate::wire::ClaimKey;
-pub(crate) use call::Io;
-use call::{Call, Place, Subject};
+pub(crate) use call::TaskIo;
+use call::{CallTarget, QueuePlace, RunCall};
 use entry::{Attempt, MEMBER_BYTES, cut, label_of};
 use lock_rules::{JobRequest, LockRequest};
 use operation::{Action, Operation};
@@ -57,7 +57,7 @@ const HEIRS: usize = 64;
 /// A waiting call whose turn may have come.
 struct Follower {
     id: RunId,
-    place: Option<Place>,
+    place: Option<QueuePlace>,
 }
 
 /// The calls of one node.
@@ -65,12 +65,12 @@ struct Follower {
 pub(crate) struct Tasks {
     /// The name of the host or pod, if that of this node is only its address.
     pub(crate) host: Option<Arc<str>>,
-    calls: PagedMap<RunId, Call>,
-    /// The calls for which [`Call::turn`] returns a number.
+    calls: PagedMap<RunId, RunCall>,
+    /// The calls for which [`RunCall::turn`] returns a number.
     turns: PagedSet<(ClaimKey, u64, RunId)>,
     /// The calls whose status has changed.
     changed: PagedSet<RunId>,
-    /// The calls with [`Call::has_open_release`], if a shutdown waits for them.
+    /// The calls with [`RunCall::has_open_release`], if a shutdown waits for them.
     open_releases: Option<PagedSet<RunId>>,
     /// Number of calls so far.
     count: u32,
@@ -116,7 +116,7 @@ impl Tasks {
     /// Starts a call for an occurrence, or for an extra run without `scheduled`.
     pub(crate) fn begin_task(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         name: &str,
         scheduled: Option<u64>,
         options: TaskOptions,
@@ -141,13 +141,13 @@ impl Tasks {
             last_attempt: 0,
         };
         let search = Search::for_task(io.now, deadline, &options);
-        self.begin(io, id, Call::new(task_key(name), Subject::Task(request), search, due))
+        self.begin(io, id, RunCall::new(task_key(name), CallTarget::Task(request), search, due))
     }
 
     /// Starts a call for a lock, which waits for other holders if `wait` is given.
     pub(crate) fn begin_lock(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         name: &str,
         options: LockOptions,
         wait: Option<Duration>,
@@ -165,14 +165,14 @@ impl Tasks {
             job: None,
         };
         let search = Search::for_lock(io.now, options.timeout, wait);
-        let call = Call::new(lock_key(name), Subject::Lock(request), search, io.now);
+        let call = RunCall::new(lock_key(name), CallTarget::Lock(request), search, io.now);
         self.begin(io, id, call)
     }
 
     /// Starts a call that waits for the lock of a job. The processes `exited` hold nothing any more.
     pub(crate) fn begin_job(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         job: &str,
         exited: Arc<[u32]>,
     ) -> Result<RunId> {
@@ -189,13 +189,13 @@ impl Tasks {
         };
         let search = Search::for_job(io.now, request.lease);
         let key = hash::claim(&format!("job {job}"));
-        self.begin(io, id, Call::new(key, Subject::Lock(request), search, io.now))
+        self.begin(io, id, RunCall::new(key, CallTarget::Lock(request), search, io.now))
     }
 
     /// Updates `exited` for the next request of such a call, and returns its last status.
     pub(crate) fn job_status(&mut self, id: RunId, exited: &Arc<[u32]>) -> RunStatus {
         let Some(call) = self.calls.get_mut(&id) else { return RunStatus::Over(Ok(None)) };
-        if let Subject::Lock(LockRequest { job: Some(job), .. }) = &mut call.subject {
+        if let CallTarget::Lock(LockRequest { job: Some(job), .. }) = &mut call.subject {
             job.exited = Arc::clone(exited);
         }
         call.status.clone()
@@ -204,7 +204,7 @@ impl Tasks {
     /// Starts an operator's release of the lock with this name, or with the id that follows `id:`.
     pub(crate) fn release_lock(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         name: &str,
         ticket: Ticket,
     ) -> Result<()> {
@@ -218,7 +218,7 @@ impl Tasks {
 
     pub(crate) fn remove_task(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         name: &str,
         ticket: Ticket,
     ) -> Result<()> {
@@ -234,7 +234,7 @@ impl Tasks {
     /// Passes on the request of a shared map, because all results of the registers arrive here.
     pub(crate) fn submit_for_map(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         map: u64,
         key: ClaimKey,
         request: Box<MapRequest>,
@@ -254,7 +254,7 @@ impl Tasks {
         self.map_responses.pop_front()
     }
 
-    fn next_id(&mut self, io: &Io<'_>) -> RunId {
+    fn next_id(&mut self, io: &TaskIo<'_>) -> RunId {
         loop {
             self.count = self.count.wrapping_add(1);
             let id = RunId(u64::from(self.count) << 32 | u64::from(io.ctx.short_id()));
@@ -264,11 +264,11 @@ impl Tasks {
         }
     }
 
-    fn begin(&mut self, io: &mut Io<'_>, id: RunId, call: Call) -> Result<RunId> {
+    fn begin(&mut self, io: &mut TaskIo<'_>, id: RunId, call: RunCall) -> Result<RunId> {
         if self.is_closed {
             return Err(leaves());
         }
-        let is_lock = matches!(call.subject, Subject::Lock(LockRequest { job: None, .. }));
+        let is_lock = matches!(call.subject, CallTarget::Lock(LockRequest { job: None, .. }));
         let most = if is_lock { limits::RUN_CALLS } else { limits::ALL_RUN_CALLS };
         if self.calls.len() >= most {
             let text =
@@ -281,7 +281,7 @@ impl Tasks {
     }
 
     /// Returns the status of a call at this instant.
-    pub(crate) fn status(&mut self, io: &mut Io<'_>, id: RunId) -> RunStatus {
+    pub(crate) fn status(&mut self, io: &mut TaskIo<'_>, id: RunId) -> RunStatus {
         self.update(io, id, |_, _| ());
         self.calls.get(&id).map_or(RunStatus::Over(Ok(None)), |call| call.status.clone())
     }
@@ -296,13 +296,18 @@ impl Tasks {
         self.calls.get(&id).is_some_and(|call| call.has_recorded_miss)
     }
 
-    pub(crate) fn start(&mut self, io: &mut Io<'_>, id: RunId, host: Arc<str>) -> Option<Grant> {
+    pub(crate) fn start(
+        &mut self,
+        io: &mut TaskIo<'_>,
+        id: RunId,
+        host: Arc<str>,
+    ) -> Option<Grant> {
         self.update(io, id, |call, io| call.start(io, host)).flatten()
     }
 
     pub(crate) fn extend(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         id: RunId,
         at_least: Duration,
         at_most: Duration,
@@ -310,17 +315,17 @@ impl Tasks {
         self.update(io, id, |call, io| call.extend(io, at_least, at_most)).unwrap_or(Ok(()))
     }
 
-    pub(crate) fn end(&mut self, io: &mut Io<'_>, id: RunId, failure: Option<&str>) {
+    pub(crate) fn end(&mut self, io: &mut TaskIo<'_>, id: RunId, failure: Option<&str>) {
         self.update(io, id, |call, io| call.end(io, failure));
     }
 
-    pub(crate) fn remove(&mut self, io: &mut Io<'_>, id: RunId) {
+    pub(crate) fn remove(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         self.cancel(io, id);
         self.end(io, id, Some("cancelled"));
         self.detach(io, id);
     }
 
-    pub(crate) fn detach(&mut self, io: &mut Io<'_>, id: RunId) {
+    pub(crate) fn detach(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         let was_working = self.is_working(id);
         self.update(io, id, |call, io| {
             call.stop_seeking(io, Ok(None));
@@ -331,22 +336,22 @@ impl Tasks {
         }
     }
 
-    pub(crate) fn cancel(&mut self, io: &mut Io<'_>, id: RunId) {
+    pub(crate) fn cancel(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         self.update(io, id, |call, io| call.stop_seeking(io, Ok(None)));
     }
 
     /// Handles the message that a lock is kept for this caller. Only the register grants it.
-    pub(crate) fn on_turn(&mut self, io: &mut Io<'_>, caller: u64) {
+    pub(crate) fn on_turn(&mut self, io: &mut TaskIo<'_>, caller: u64) {
         self.update(io, RunId(caller), |call, _| call.has_turn = !call.is_task());
     }
 
-    pub(crate) fn on_timer(&mut self, io: &mut Io<'_>, id: RunId) {
+    pub(crate) fn on_timer(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         self.repairs.time_out(io, id);
         self.update(io, id, |_, _| ());
     }
 
     /// Handles all results of requests. Call this after each input of `registers`.
-    pub(crate) fn take_responses(&mut self, io: &mut Io<'_>) {
+    pub(crate) fn take_responses(&mut self, io: &mut TaskIo<'_>) {
         while let Some(response) = io.registers.poll_response(io.ctx, io.now) {
             let id = RunId(response.caller);
             if let Some(map) = self.map_requests.remove(&id) {
@@ -360,19 +365,19 @@ impl Tasks {
     }
 
     /// Ends the calls for tasks that have not started, so that other nodes run them.
-    pub(crate) fn drain(&mut self, io: &mut Io<'_>) {
+    pub(crate) fn drain(&mut self, io: &mut TaskIo<'_>) {
         self.is_draining = true;
-        self.stop_seeking(io, Call::is_task);
+        self.stop_seeking(io, RunCall::is_task);
     }
 
     /// Does the same for locks. Those that are held continue.
-    pub(crate) fn close(&mut self, io: &mut Io<'_>) {
+    pub(crate) fn close(&mut self, io: &mut TaskIo<'_>) {
         if !std::mem::replace(&mut self.is_closed, true) {
             self.stop_seeking(io, |_| true);
         }
     }
 
-    fn stop_seeking(&mut self, io: &mut Io<'_>, is_selected: fn(&Call) -> bool) {
+    fn stop_seeking(&mut self, io: &mut TaskIo<'_>, is_selected: fn(&RunCall) -> bool) {
         let reports_retries = self.reports_retries;
         let calls = self.calls.iter().filter(|(_, call)| is_selected(call));
         for id in calls.map(|(id, _)| *id).collect::<Vec<_>>() {
@@ -381,11 +386,11 @@ impl Tasks {
     }
 
     /// Ends all calls and leases. Returns whether the leave should wait for requests.
-    pub(crate) fn leave(&mut self, io: &mut Io<'_>) -> bool {
+    pub(crate) fn leave(&mut self, io: &mut TaskIo<'_>) -> bool {
         if !std::mem::replace(&mut self.has_left, true) {
             self.close(io);
             for id in self.calls.keys().copied().collect::<Vec<_>>() {
-                self.update(io, id, Call::abandon);
+                self.update(io, id, RunCall::abandon);
             }
         }
         let mut requests = self.calls.values().filter_map(|call| call.request.as_ref());
@@ -394,7 +399,7 @@ impl Tasks {
 
     /// Returns whether the application does work under this call for which a shutdown waits.
     pub(crate) fn is_working(&self, id: RunId) -> bool {
-        self.calls.get(&id).is_some_and(Call::delays_shutdown)
+        self.calls.get(&id).is_some_and(RunCall::delays_shutdown)
     }
 
     /// Returns whether a shutdown waits until the ends of runs and locks are recorded.
@@ -408,7 +413,7 @@ impl Tasks {
 
     /// Returns whether this node has a run or lock that it must renew, release or wait for.
     pub(crate) fn holds_any(&self) -> bool {
-        self.calls.values().any(Call::needs_connection)
+        self.calls.values().any(RunCall::needs_connection)
     }
 
     pub(crate) fn poll_change(&mut self) -> Option<RunId> {
@@ -422,9 +427,9 @@ impl Tasks {
     /// Changes a call, and then does what is due for it and for the call that waits behind it.
     fn update<R>(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         id: RunId,
-        change: impl FnOnce(&mut Call, &mut Io<'_>) -> R,
+        change: impl FnOnce(&mut RunCall, &mut TaskIo<'_>) -> R,
     ) -> Option<R> {
         let (result, mut follower) = self.update_one(io, id, change)?;
         while let Some(Follower { id, place }) = follower {
@@ -438,9 +443,9 @@ impl Tasks {
     /// Also returns the call whose turn may have come.
     fn update_one<R>(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         id: RunId,
-        change: impl FnOnce(&mut Call, &mut Io<'_>) -> R,
+        change: impl FnOnce(&mut RunCall, &mut TaskIo<'_>) -> R,
     ) -> Option<(R, Option<Follower>)> {
         let call = self.calls.get_mut(&id)?;
         let (key, status) = (call.key, call.status.clone());

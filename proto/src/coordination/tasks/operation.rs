@@ -14,7 +14,7 @@ use super::task_rules::{self, TaskRequest};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::{LockRecord, RunOutcome};
 use crate::context::Context;
-use crate::coordination::map_record::{Intent, MapReading, MapRequest, StoredMap};
+use crate::coordination::map_record::{MapIntent, MapReading, MapRequest, StoredMap};
 use crate::coordination::register::Content;
 use crate::coordination::store_policy::StorePolicy;
 use crate::limits;
@@ -273,7 +273,7 @@ impl Operation {
     /// Returns whether a delay could end the caller's lease, or keep others waiting.
     pub(crate) fn is_urgent(&self) -> bool {
         let changes_map =
-            |request: &MapRequest| request.intent != Intent::Read && request.known.serial != 0;
+            |request: &MapRequest| request.intent != MapIntent::Read && request.known.serial != 0;
         matches!(&self.action, Action::Map(request, _) if changes_map(request))
             || matches!(self.step(), Some(Step::Renew(_) | Step::Yield(..) | Step::End(..)))
     }

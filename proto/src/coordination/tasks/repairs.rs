@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::RunId;
-use super::call::Io;
+use super::call::TaskIo;
 use super::operation::{Action, Operation, Verdict};
 use super::registers::{Finding, Request};
 use crate::api::error::{Error, ErrorCode, Result};
@@ -35,7 +35,7 @@ impl Repairs {
 
     pub(super) fn begin(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         id: RunId,
         ticket: Ticket,
         key: ClaimKey,
@@ -52,7 +52,7 @@ impl Repairs {
         Ok(())
     }
 
-    pub(super) fn on_result(&mut self, io: &mut Io<'_>, id: RunId, result: Result<Verdict>) {
+    pub(super) fn on_result(&mut self, io: &mut TaskIo<'_>, id: RunId, result: Result<Verdict>) {
         let Some(repair) = self.open.get_mut(&id) else { return };
         let finding = match result {
             Ok(Verdict::Inspected(hold)) if repair.hold.is_none() => {
@@ -74,7 +74,7 @@ impl Repairs {
         io.ctx.timers.disarm(CoordinationTimer::Run(id));
     }
 
-    pub(super) fn time_out(&mut self, io: &mut Io<'_>, id: RunId) {
+    pub(super) fn time_out(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         let Some(Repair { ticket, key, .. }) = self.open.remove(&id) else { return };
         let why = io.registers.explain(io.ctx, io.now, key);
         let effect = match io.registers.cancel(io.ctx, key, id.0) {
@@ -86,7 +86,7 @@ impl Repairs {
     }
 }
 
-fn submit(io: &mut Io<'_>, id: RunId, key: ClaimKey, action: Action) {
+fn submit(io: &mut TaskIo<'_>, id: RunId, key: ClaimKey, action: Action) {
     let operation = Operation { caller: id.0, action, submitted: io.now };
     let request = Request { operation, has_written: false };
     io.registers.submit(io.ctx, io.now, key, request);

@@ -25,7 +25,7 @@ const LOCK_PATIENCE: Duration = Duration::from_secs(30);
 
 /// What a call seeks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Goal {
+pub(super) enum SearchGoal {
     /// The lock, or the first attempt of the occurrence.
     First,
     /// The grace period is over: the occurrence is missed, unless it has started elsewhere.
@@ -35,7 +35,7 @@ pub(super) enum Goal {
 }
 
 pub(super) struct Search {
-    pub(super) goal: Goal,
+    pub(super) goal: SearchGoal,
     began: Time,
     deadline: Time,
     /// Since when this node has asked without getting a verdict.
@@ -62,7 +62,7 @@ pub(super) struct Search {
 impl Search {
     fn until(now: Time, deadline: Time) -> Self {
         Self {
-            goal: Goal::First,
+            goal: SearchGoal::First,
             began: now,
             deadline,
             stalled_since: None,
@@ -131,7 +131,7 @@ impl Search {
         self.deadline.since(now) < (self.duration() / 2).min(LONGEST_POLL)
     }
 
-    pub(super) fn aim_at(&mut self, goal: Goal, now: Time) {
+    pub(super) fn aim_at(&mut self, goal: SearchGoal, now: Time) {
         self.goal = goal;
         self.on_response(now);
     }
@@ -140,9 +140,9 @@ impl Search {
         self.obstacle = None;
         self.stalled_since = None;
         match self.goal {
-            Goal::First => {}
-            Goal::Miss => self.deadline = now + self.miss_patience,
-            Goal::Retry => self.deadline = now + self.retry_patience,
+            SearchGoal::First => {}
+            SearchGoal::Miss => self.deadline = now + self.miss_patience,
+            SearchGoal::Retry => self.deadline = now + self.retry_patience,
         }
     }
 

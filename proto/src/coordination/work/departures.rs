@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::assignment::{Ask, Assignment, Offer};
 use super::exclusive::warn_of_late_work;
-use super::permit::Permit;
+use super::permit::PermitRenewal;
 use crate::context::Context;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
@@ -19,7 +19,7 @@ struct Departure {
     /// Id of its timer.
     id: u64,
     name: Arc<str>,
-    permit: Permit,
+    permit: PermitRenewal,
     /// Until when a leave of the cluster waits for it.
     awaited: Time,
     /// When the leader has forgotten the worker by itself.
@@ -37,13 +37,13 @@ impl Departure {
 
 /// The groups and jobs whose work this node has ended, as long as the leader may not know that.
 #[derive(Default)]
-pub(super) struct Departures {
+pub(super) struct EndedWork {
     all: Vec<Departure>,
     /// Whether the permits that [`resume`](Self::resume) creates are those of a cluster with an arbiter.
     pub(super) has_arbiter: bool,
 }
 
-impl Departures {
+impl EndedWork {
     /// Gives back a permit. Keys that the program is still stopping stay with it until the permit
     /// ends, which is renewed until `stop_deadline`.
     pub(super) fn add(
@@ -51,7 +51,7 @@ impl Departures {
         ctx: &mut Context,
         now: Time,
         name: Arc<str>,
-        mut permit: Permit,
+        mut permit: PermitRenewal,
         stop_deadline: Option<Time>,
     ) {
         if self.all.len() >= MAX_DEPARTURES {
@@ -66,10 +66,16 @@ impl Departures {
 
     /// Returns the permit for work that begins, under the timer with this id. It continues a departure,
     /// because the program may still be stopping its earlier work.
-    pub(super) fn resume(&mut self, ctx: &mut Context, now: Time, name: &str, id: u64) -> Permit {
+    pub(super) fn resume(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        name: &str,
+        id: u64,
+    ) -> PermitRenewal {
         let earlier = self.all.extract_if(.., |departure| *departure.name == *name).next();
-        let mut permit =
-            earlier.map_or_else(|| Permit::new(ctx, now, id, self.has_arbiter), |it| it.permit);
+        let mut permit = earlier
+            .map_or_else(|| PermitRenewal::new(ctx, now, id, self.has_arbiter), |it| it.permit);
         permit.move_to(ctx, now, id);
         permit
     }
@@ -144,7 +150,7 @@ impl Departures {
         self.all.iter().any(|departure| now < departure.awaited)
     }
 
-    pub(super) fn permits(&mut self) -> impl Iterator<Item = (&str, &mut Permit)> {
+    pub(super) fn permits(&mut self) -> impl Iterator<Item = (&str, &mut PermitRenewal)> {
         self.all.iter_mut().map(|departure| (&*departure.name, &mut departure.permit))
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::assignment::{Ask, Assignment, Change, KeySet, Offer, hash_of};
 use super::key_lists::KeyLists;
-use super::permit::Permit;
+use super::permit::PermitRenewal;
 use super::watchdog::Watchdog;
 use crate::api::event::GroupEvent;
 use crate::context::Context;
@@ -23,7 +23,7 @@ pub(super) fn warn_of_late_work(ctx: &mut Context, group: &str) {
 }
 
 /// Keys that this node got together, under one version.
-pub(super) struct Grant {
+pub(super) struct KeyGrant {
     keys: KeySet,
     pub(super) version: u64,
     pub(super) since: Time,
@@ -38,8 +38,8 @@ pub(super) struct Exclusive {
     pub(super) weight: u8,
     /// Keys that other workers list and this one does not.
     pub(super) declined: KeySet,
-    pub(super) permit: Permit,
-    grants: Vec<Grant>,
+    pub(super) permit: PermitRenewal,
+    grants: Vec<KeyGrant>,
     pub(super) watchdog: Watchdog,
     /// Since when the program has counted as hanging.
     pub(super) hangs_since: Option<Time>,
@@ -50,7 +50,7 @@ pub(super) struct Exclusive {
 }
 
 impl Exclusive {
-    pub(super) fn new(now: Time, permit: Permit) -> Self {
+    pub(super) fn new(now: Time, permit: PermitRenewal) -> Self {
         let mut watchdog = Watchdog::new(now);
         permit.worker.unconfirmed().for_each(|id| watchdog.expect(now, id));
         Self {
@@ -140,7 +140,7 @@ impl Exclusive {
     }
 
     /// Returns the grant under which the program may work on a key at this moment.
-    pub(super) fn grant_of(&self, now: Time, hash: u32) -> Option<&Grant> {
+    pub(super) fn grant_of(&self, now: Time, hash: u32) -> Option<&KeyGrant> {
         let grant = self.grants.iter().find(|grant| grant.keys.contains(hash));
         grant.filter(|_| self.permit.worker.may_work(now, hash))
     }
@@ -220,7 +220,7 @@ impl Exclusive {
     fn apply(&mut self, now: Time, change: &Change, id: u64) -> Option<GroupEvent> {
         self.grants.iter_mut().for_each(|grant| grant.keys = grant.keys.without(&change.removed));
         let version = self.permit.worker.version();
-        self.grants.push(Grant { keys: change.added.clone(), version, since: now });
+        self.grants.push(KeyGrant { keys: change.added.clone(), version, since: now });
         self.grants.retain(|grant| !grant.keys.is_empty());
         let keys_in = |set: &KeySet| {
             let keys = self.keys.iter().filter(|(_, hash)| set.contains(*hash));

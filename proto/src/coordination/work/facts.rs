@@ -6,10 +6,10 @@ use std::time::Duration;
 use super::assignment::{Assigner, KeySet, MAX_EXCEPTIONS, Record, SLOTS, token_of};
 use super::jobs::{Job, job_of};
 use super::key_lists::MAX_LISTS;
-use super::{KeyWork, Work};
+use super::{GroupKeys, Work};
 use crate::api::work::WorkerState;
 use crate::context::Context;
-use crate::coordination::work_report::{Coverage, LastCandidate, Subject, WorkGauges};
+use crate::coordination::work_report::{Coverage, LastCandidate, WorkGauges, WorkSubject};
 use crate::hash::score;
 use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedSet;
@@ -132,7 +132,7 @@ impl Work {
     }
 
     /// Returns what the leader's table shows of each group and job that has workers.
-    pub(crate) fn coverages(&self, ctx: &Context, now: Time) -> Vec<(Subject, Coverage)> {
+    pub(crate) fn coverages(&self, ctx: &Context, now: Time) -> Vec<(WorkSubject, Coverage)> {
         let coverages = self.leader.assigners().filter_map(|(name, assigner)| {
             let records = assigner.workers().map(|(_, it)| it).filter(|it| now < it.until);
             let heard = records.clone().filter(|record| silence(now, assigner, record).is_none());
@@ -140,7 +140,7 @@ impl Work {
                 heard.clone().find(|record| record.offer.weight > 0)?;
                 let is_idle = heard.clone().all(|record| record.told.1.is_empty());
                 let coverage = Coverage { idle_slots: is_idle.into(), may_be_idle: is_idle };
-                return Some((Subject::Job(job.into()), coverage));
+                return Some((WorkSubject::Job(job.into()), coverage));
             }
             records.clone().next()?;
             let worked = |record: &Record| record.told.1.without(&record.offer.declined);
@@ -155,13 +155,13 @@ impl Work {
                 || has_too_many_lists(ctx, name);
             let coverage =
                 Coverage { idle_slots: idle.rounded_up().slot_count().into(), may_be_idle };
-            Some((Subject::Group(Arc::clone(name)), coverage))
+            Some((WorkSubject::Group(Arc::clone(name)), coverage))
         });
         coverages.collect()
     }
 }
 
-impl KeyWork {
+impl GroupKeys {
     /// Returns the keys that the program lists, each with its hash and with this node's hold on it.
     fn listed_keys(&self, now: Time) -> impl Iterator<Item = (u64, &Arc<str>, Option<Held>)> {
         let exclusive = self.exclusive.iter().flat_map(move |work| {

@@ -12,12 +12,12 @@ use crate::context::Context;
 use crate::ids::{GroupId, Ticket};
 use crate::membership::members::MemberId;
 use crate::membership::roles::{GroupMember, Role};
-use crate::messaging::groups::{GroupWork, KeyListRequest};
+use crate::messaging::groups::{GroupSharing, KeyListRequest};
 use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
 
-pub(crate) struct KeyWork {
+pub(crate) struct GroupKeys {
     pub(super) id: GroupId,
     pub(super) name: Arc<str>,
     /// The weight of the application in `share`.
@@ -30,7 +30,7 @@ pub(crate) struct KeyWork {
     pub(super) is_leaving: bool,
 }
 
-impl KeyWork {
+impl GroupKeys {
     pub(super) fn new(id: GroupId, name: Arc<str>) -> Self {
         let (sharing, yielding, exclusive, failures) = (None, None, None, Failures::default());
         Self { id, name, weight: 0, sharing, yielding, exclusive, failures, is_leaving: false }
@@ -108,7 +108,7 @@ impl KeyWork {
     }
 }
 
-impl GroupWork for KeyWork {
+impl GroupSharing for GroupKeys {
     fn stop(&mut self, ctx: &mut Context, now: Time) {
         self.weight = 0;
         if !std::mem::replace(&mut self.is_leaving, true) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::coordination::arbiter::jobs::Interest;
-use crate::coordination::tasks::{Io, RunId, RunStatus, Tasks};
+use crate::coordination::tasks::{RunId, RunStatus, TaskIo, Tasks};
 use crate::time::Time;
 
 /// A lock that this node has acquired.
@@ -51,13 +51,13 @@ impl JobLock {
     }
 
     /// Ends a call that cannot lead to a tenure, and delays the next one.
-    pub(super) fn retry_later(&mut self, tasks: &mut Tasks, io: &mut Io<'_>) {
+    pub(super) fn retry_later(&mut self, tasks: &mut Tasks, io: &mut TaskIo<'_>) {
         self.retry_at = io.now + io.ctx.settings.leader_lease() / 5;
         self.release();
         self.end_released(tasks, io);
     }
 
-    fn end_released(&mut self, tasks: &mut Tasks, io: &mut Io<'_>) {
+    fn end_released(&mut self, tasks: &mut Tasks, io: &mut TaskIo<'_>) {
         if let Some(id) = self.released.take() {
             tasks.remove(io, id);
         }
@@ -67,7 +67,7 @@ impl JobLock {
     pub(super) fn update(
         &mut self,
         tasks: &mut Tasks,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         job: &str,
         is_wanted: bool,
     ) {

@@ -9,17 +9,17 @@
 use std::sync::Arc;
 
 use super::assignment::{Ask, Offer, TOKENS_PER_TERM, token_of};
-use super::departures::Departures;
+use super::departures::EndedWork;
 use super::handover::name_hash;
 use super::job_lock::JobLock;
 use super::outputs::WorkOutputs;
-use super::permit::Permit;
+use super::permit::PermitRenewal;
 use super::wire::WorkResponse;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::coordination::arbiter::jobs::{Interest, JobView, TokenSource};
 use crate::coordination::job_leases::rules::{Intent, Lessee};
-use crate::coordination::tasks::{Io, RunId, Tasks};
+use crate::coordination::tasks::{RunId, TaskIo, Tasks};
 use crate::coordination::times::working_part_of;
 use crate::limits;
 use crate::membership::roles::is_valid_group_name;
@@ -45,7 +45,7 @@ pub(super) fn is_valid_work_name(name: &str) -> bool {
 pub(super) struct Job {
     /// Its name, with the [`MARK`].
     pub(super) name: Arc<str>,
-    pub(super) permit: Permit,
+    pub(super) permit: PermitRenewal,
     /// The term in which this node holds it, and since when.
     pub(super) tenure: Option<(u64, Time)>,
     /// Whether the application confirms that it has stopped working after a lost tenure.
@@ -217,7 +217,7 @@ impl Job {
     fn update_lock(
         &mut self,
         tasks: &mut Tasks,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         out: &mut WorkOutputs,
         view: &JobView,
     ) -> Interest {
@@ -247,7 +247,7 @@ impl Job {
     fn begin_under_lock(
         &mut self,
         tasks: &mut Tasks,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         out: &mut WorkOutputs,
         view: &JobView,
     ) {
@@ -305,7 +305,7 @@ impl Jobs {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        departures: &mut Departures,
+        departures: &mut EndedWork,
         name: &str,
     ) -> Result<()> {
         check_job_name(name)?;
@@ -345,7 +345,7 @@ impl Jobs {
         ctx: &mut Context,
         out: &mut WorkOutputs,
         now: Time,
-        departures: &mut Departures,
+        departures: &mut EndedWork,
         name: Option<&str>,
     ) {
         let jobs = self.jobs.iter().filter(|(_, job)| name.is_none() || job_of(&job.name) == name);
@@ -412,7 +412,7 @@ impl Jobs {
     pub(crate) fn update_locks(
         &mut self,
         tasks: &mut Tasks,
-        io: &mut Io<'_>,
+        io: &mut TaskIo<'_>,
         out: &mut WorkOutputs,
         view: &JobView,
     ) -> Interest {

@@ -12,7 +12,7 @@
 
 use std::sync::Arc;
 
-use super::group::KeyWork;
+use super::group::GroupKeys;
 use super::key_set::{KeySet, MAX_EXCEPTIONS, SLOTS, short_hash, slot_of};
 use crate::context::Context;
 use crate::hash::score;
@@ -27,7 +27,7 @@ use crate::time::Time;
 pub(super) const MAX_LISTS: usize = 8;
 
 /// The list of another worker.
-struct KeyList {
+struct WorkerKeys {
     digest: u32,
     /// The hashes of its keys, sorted.
     hashes: Vec<u64>,
@@ -41,7 +41,7 @@ pub(super) struct KeyLists {
     /// The hashes of this node's keys, in the order of the keys.
     own: Vec<u64>,
     digest: u32,
-    others: Vec<KeyList>,
+    others: Vec<WorkerKeys>,
     requests: Vec<KeyListRequest>,
 }
 
@@ -79,7 +79,7 @@ impl KeyLists {
         if self.others.len() >= MAX_LISTS {
             self.others.remove(0);
         }
-        self.others.push(KeyList { digest, hashes, has });
+        self.others.push(WorkerKeys { digest, hashes, has });
     }
 
     /// Returns the digest if it belongs to a known list that differs from this node's.
@@ -197,7 +197,7 @@ fn digest(hashes: &[u64]) -> u32 {
     u32::from_le_bytes([a, b, c, 0])
 }
 
-impl KeyWork {
+impl GroupKeys {
     /// Returns the requests for unknown lists, and tells the leader which keys of exclusive work others
     /// should get.
     pub(super) fn compare_lists(

@@ -10,7 +10,7 @@ use super::handover::{Holders, Note, UNKNOWN, name_hash};
 use super::jobs::job_of;
 use super::wire::{MAX_EXITED, WorkRequest, WorkResponse};
 use crate::context::Context;
-use crate::coordination::job_leases::Standing;
+use crate::coordination::job_leases::LeaseStanding;
 use crate::coordination::times::PermitTimes;
 use crate::hash::score;
 use crate::support::sorted::SortedMap;
@@ -26,7 +26,7 @@ const MAX_ENDED: usize = 256;
 /// Time for which a new leader collects candidates for leased jobs, so that it can spread the jobs.
 const GATHERING: Duration = Duration::from_millis(100);
 
-struct Table {
+struct AssignmentTable {
     assigner: Assigner,
     /// The number of holders and the sum of their short ids, as the last note has them.
     holders: (usize, u32),
@@ -44,7 +44,7 @@ pub(crate) struct Leader {
     tenure: Option<Tenure>,
     /// The highest version of the groups that were forgotten in this tenure.
     forgotten: u64,
-    tables: SortedMap<Arc<str>, Table>,
+    tables: SortedMap<Arc<str>, AssignmentTable>,
     /// The holders of a predecessor's permits, for groups that have not asked yet.
     inherited: Vec<(u64, Holders)>,
     /// Short ids of processes that have certainly ended. They outlast tenures.
@@ -147,7 +147,7 @@ impl Leader {
     fn permits(&self, now: Time) -> Option<Note> {
         let mut groups = self.inherited.clone();
         groups.iter_mut().for_each(|(_, holders)| holders.retain(|(_, until)| now < *until));
-        let holders = |table: &Table| match table.permits_until {
+        let holders = |table: &AssignmentTable| match table.permits_until {
             Some(until) => Vec::from_iter((now < until).then_some((UNKNOWN, until))),
             None => table.assigner.holders(now).collect(),
         };
@@ -177,12 +177,15 @@ impl Leader {
         let worker = Arc::clone(&ctx.members.with_short_id(id)?.identity.name);
         let (needs_lease, hold) = (self.is_leased(name), self.tenure?.hold);
         match standing {
-            Standing::Unleased if needs_lease => {
+            LeaseStanding::Unleased if needs_lease => {
                 self.warn_of_unleased(ctx, now, &worker);
                 return None;
             }
-            Standing::Unreachable if needs_lease => ask.offer.weight = 0,
-            Standing::Unleased | Standing::Unreachable | Standing::Ready | Standing::Holder => {}
+            LeaseStanding::Unreachable if needs_lease => ask.offer.weight = 0,
+            LeaseStanding::Unleased
+            | LeaseStanding::Unreachable
+            | LeaseStanding::Ready
+            | LeaseStanding::Holder => {}
         }
         // The last note may lack this worker, if its permit had expired.
         self.revise(now, name);
@@ -193,7 +196,7 @@ impl Leader {
             let table = self.tables.get_mut(name)?;
             table.permits_until = table.permits_until.map(|until| until.max(now + hold));
             // The holder keeps the job even if another node was nominated while it was silent.
-            match needs_lease && standing == Standing::Holder {
+            match needs_lease && standing == LeaseStanding::Holder {
                 true => table.assigner.renew(id, &ask),
                 false => table.assigner.answer(now, id, &ask, || !is_shared_otherwise(ctx, name)),
             }
@@ -232,7 +235,7 @@ impl Leader {
         self.choose_holders(ctx, now)
     }
 
-    fn table(&mut self, now: Time, name: &str) -> Option<&mut Table> {
+    fn table(&mut self, now: Time, name: &str) -> Option<&mut AssignmentTable> {
         if !self.tables.contains_key(name) {
             let mut tenure = self.tenure.filter(|_| self.make_room(now))?;
             let hash = name_hash(name);
@@ -246,7 +249,7 @@ impl Leader {
             }
             let count = if job_of(name).is_some() { 1 } else { SLOTS };
             let assigner = Assigner::new(tenure, unreported, count)?.above(self.forgotten);
-            let table = Table { assigner, holders: (0, 0), last: None, permits_until };
+            let table = AssignmentTable { assigner, holders: (0, 0), last: None, permits_until };
             self.tables.insert(name.into(), table);
         }
         self.tables.get_mut(name)
@@ -342,7 +345,7 @@ mod tests {
         let offer = Offer { weight: 1, ..Offer::default() };
         let (keys, stopping, term) = (KeySet::default(), KeySet::default(), leader.term()?);
         let ask = Ask { sent: now, term, version: 0, offer, keys, stopping };
-        let (id, request) = (ctx.short_id(), WorkRequest { ask, standing: Standing::Ready });
+        let (id, request) = (ctx.short_id(), WorkRequest { ask, standing: LeaseStanding::Ready });
         leader.assign(ctx, now, id, name, request).map(|it| it.assignment.version)
     }
 

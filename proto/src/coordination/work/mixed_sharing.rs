@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::group::KeyWork;
+use super::group::GroupKeys;
 use crate::context::Context;
 use crate::membership::members::MemberId;
 use crate::membership::roles::{GroupMember, Role};
@@ -22,7 +22,7 @@ pub(super) enum Yielding {
     Stopped,
 }
 
-impl KeyWork {
+impl GroupKeys {
     /// Gives up the keys of `share` if another member works exclusively, and takes part again when none
     /// does.
     pub(super) fn yield_to_exclusive_work(

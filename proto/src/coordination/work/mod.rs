@@ -36,19 +36,19 @@ use crate::context::Context;
 use crate::coordination::times::PermitTimes;
 use crate::ids::GroupId;
 use crate::membership::roles::{GroupMember, Role};
-use crate::messaging::groups::{GroupWork, KeyListRequest, SharedWork};
+use crate::messaging::groups::{GroupSharing, KeyListRequest, SharedWork};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use assignment::Ask;
-use departures::Departures;
+use departures::EndedWork;
 use outputs::WorkOutputs;
-use permit::Permit;
+use permit::PermitRenewal;
 use wire::WorkResponse;
 
 pub(crate) use facts::{are_too_many_lists, key_hash};
-pub(crate) use group::KeyWork;
+pub(crate) use group::GroupKeys;
 pub(crate) use handover::{is_note_for_locks, term_of_note};
 pub use jobs::check_job_name;
 pub(crate) use jobs::{Jobs, job_of};
@@ -60,9 +60,9 @@ pub(crate) use machine_note::{Permits, note_of};
 #[derive(Default)]
 pub(crate) struct Work {
     /// One entry for each joined group.
-    groups: SortedMap<GroupId, KeyWork>,
+    groups: SortedMap<GroupId, GroupKeys>,
     pub(crate) jobs: Jobs,
-    departures: Departures,
+    departures: EndedWork,
     pub(crate) leader: Leader,
     pub(crate) outputs: WorkOutputs,
 }
@@ -76,11 +76,11 @@ impl Work {
     pub(crate) fn permit_times(&self, ctx: &Context) -> PermitTimes {
         PermitTimes::of(ctx, self.departures.has_arbiter)
     }
-    pub(crate) fn group(&self, id: GroupId) -> Option<&KeyWork> {
+    pub(crate) fn group(&self, id: GroupId) -> Option<&GroupKeys> {
         self.groups.get(&id)
     }
 
-    pub(crate) fn group_mut(&mut self, id: GroupId) -> Option<&mut KeyWork> {
+    pub(crate) fn group_mut(&mut self, id: GroupId) -> Option<&mut GroupKeys> {
         self.groups.get_mut(&id)
     }
 
@@ -201,12 +201,12 @@ impl Work {
     /// Returns whether the application may still be working on the exclusive keys of a group that it leaves:
     /// until it confirms the event, or for `work_timeout_millis`.
     pub(crate) fn is_stopping(&self, id: GroupId) -> bool {
-        self.group(id).is_some_and(KeyWork::is_stopping)
+        self.group(id).is_some_and(GroupKeys::is_stopping)
     }
 
     /// Returns whether the application may still be working on the keys of any group that it has left.
     pub(crate) fn is_any_stopping(&self, now: Time) -> bool {
-        self.groups.values().any(KeyWork::is_stopping) || self.departures.is_stopping(now)
+        self.groups.values().any(GroupKeys::is_stopping) || self.departures.is_stopping(now)
     }
 
     /// Returns whether a node that leaves the cluster should wait until the leader has its permits back.
@@ -214,7 +214,7 @@ impl Work {
         self.departures.is_awaited(now)
     }
 
-    fn permits(&mut self) -> impl Iterator<Item = (&str, &mut Permit)> {
+    fn permits(&mut self) -> impl Iterator<Item = (&str, &mut PermitRenewal)> {
         let groups = self.groups.values_mut();
         let groups = groups.filter_map(|it| Some((&*it.name, &mut it.exclusive.as_mut()?.permit)));
         let jobs = self.jobs.iter_mut().map(|job| (&*job.name, &mut job.permit));
@@ -224,7 +224,7 @@ impl Work {
 
 impl SharedWork for Work {
     fn add_group(&mut self, id: GroupId, name: Arc<str>) {
-        self.groups.insert(id, KeyWork::new(id, name));
+        self.groups.insert(id, GroupKeys::new(id, name));
     }
 
     fn remove_group(&mut self, ctx: &mut Context, now: Time, id: GroupId) {
@@ -241,10 +241,10 @@ impl SharedWork for Work {
     }
 
     fn role(&self, id: GroupId) -> Role {
-        self.group(id).invariant("each group has its work").map(KeyWork::role).unwrap_or_default()
+        self.group(id).invariant("each group has its work").map(GroupKeys::role).unwrap_or_default()
     }
 
-    fn of_group(&mut self, id: GroupId) -> Option<&mut dyn GroupWork> {
+    fn of_group(&mut self, id: GroupId) -> Option<&mut dyn GroupSharing> {
         Some(self.groups.get_mut(&id)?)
     }
 }

@@ -18,7 +18,7 @@ const TRIES: u32 = 4;
 const FIRST_RESEND: Duration = Duration::from_millis(50);
 
 /// A worker, and the timer that renews its permit.
-pub(super) struct Permit {
+pub(super) struct PermitRenewal {
     pub(super) worker: Worker,
     pub(super) has_arbiter: bool,
     timer: CoordinationTimer,
@@ -28,7 +28,7 @@ pub(super) struct Permit {
     urgent: Option<(Time, Retransmit)>,
 }
 
-impl Permit {
+impl PermitRenewal {
     /// Returns the permit of a worker that begins at this moment. [`CoordinationTimer::GroupLease`] with this id
     /// renews it.
     pub(super) fn new(ctx: &Context, now: Time, id: u64, has_arbiter: bool) -> Self {

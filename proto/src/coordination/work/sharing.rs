@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::group::KeyWork;
+use super::group::GroupKeys;
 use super::key_lists::KeyLists;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
@@ -30,16 +30,16 @@ const EARLIER_VERSION_DELAY: Duration = Duration::from_millis(1500);
 
 /// What the division of the keys depends on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Share {
+pub(super) struct SharingInputs {
     pub(super) weight: u8,
     /// Digest of the worker's list of keys if it is known and differs from this node's.
     pub(super) list: Option<u32>,
 }
 
 /// The workers of a group by name.
-pub(super) type Workers = SortedMap<Arc<str>, Share>;
+pub(super) type Workers = SortedMap<Arc<str>, SharingInputs>;
 
-struct Key {
+struct SharedKey {
     text: Arc<str>,
     /// The worker with the highest score, and this score.
     best: Option<(u64, Arc<str>)>,
@@ -50,7 +50,7 @@ struct Key {
 
 /// The keys that the program works on together with other members.
 pub(super) struct Sharing {
-    keys: Vec<Key>,
+    keys: Vec<SharedKey>,
     /// The workers among which the keys were last divided.
     workers: Workers,
     pub(super) lists: KeyLists,
@@ -75,7 +75,7 @@ impl Sharing {
     pub(super) fn new(texts: Vec<Arc<str>>) -> Result<Self> {
         let texts = checked_keys(texts)?;
         let lists = KeyLists::new(texts.iter().map(|text| &**text));
-        let keys = texts.into_iter().map(|text| Key {
+        let keys = texts.into_iter().map(|text| SharedKey {
             text,
             best: None,
             is_mine: false,
@@ -141,16 +141,18 @@ impl Sharing {
     /// Takes all keys from the program, and returns them.
     pub(super) fn release(&mut self) -> Vec<Arc<str>> {
         self.workers = Workers::new();
-        let take = |key: &mut Key| std::mem::take(&mut key.is_mine).then(|| Arc::clone(&key.text));
+        let take =
+            |key: &mut SharedKey| std::mem::take(&mut key.is_mine).then(|| Arc::clone(&key.text));
         self.keys.iter_mut().filter_map(take).collect()
     }
 
     /// Divides the keys among the workers. Only keys of former workers and those that new ones take
     /// over change their owner.
     pub(super) fn divide(&mut self, workers: Workers, me: &str) -> Moves {
-        let is_same = |(name, share): &(&Arc<str>, &Share)| self.workers.get(*name) == Some(*share);
+        let is_same =
+            |(name, share): &(&Arc<str>, &SharingInputs)| self.workers.get(*name) == Some(*share);
         let added = workers.iter().filter(|worker| !is_same(worker));
-        let candidate = |(name, share)| Candidate::new(name, share, &self.lists);
+        let candidate = |(name, share)| WeightedWorker::new(name, share, &self.lists);
         let added: Vec<_> = added.map(candidate).collect();
         let all: Vec<_> = workers.iter().map(candidate).collect();
         let (mut gained, mut lost) = (Vec::new(), Vec::new());
@@ -178,14 +180,14 @@ impl Sharing {
 
 /// A worker with one name for each unit of its weight. Its score for a key is the highest of these
 /// names, so its share of the keys is proportional to its weight.
-struct Candidate<'a> {
+struct WeightedWorker<'a> {
     names: Vec<Arc<str>>,
     /// Whether its list has each key, if that is known.
     keys: Option<&'a [bool]>,
 }
 
-impl<'a> Candidate<'a> {
-    fn new(name: &Arc<str>, share: &Share, lists: &'a KeyLists) -> Self {
+impl<'a> WeightedWorker<'a> {
+    fn new(name: &Arc<str>, share: &SharingInputs, lists: &'a KeyLists) -> Self {
         let others = (1..share.weight).map(|unit| format!("{name} {unit}").into());
         let names = std::iter::once(Arc::clone(name)).chain(others).collect();
         Self { names, keys: share.list.and_then(|list| lists.find(list)) }
@@ -244,7 +246,7 @@ pub(super) fn shares_otherwise(group: &str) -> Error {
     Error::new(ErrorCode::Conflict, text)
 }
 
-impl KeyWork {
+impl GroupKeys {
     /// Begins to take part in the work, after a delay.
     pub(super) fn begin_sharing(&mut self, ctx: &mut Context, now: Time, members: &[GroupMember]) {
         let Some(sharing) = &mut self.sharing else { return };
@@ -309,10 +311,11 @@ impl KeyWork {
             |it: &&GroupMember| it.role.works() || sharing.companions.contains(&it.instance);
         let others =
             workers.into_iter().filter(is_present).map(|GroupMember { id, role, .. }| {
-                let share = Share { weight: role.weight, list: sharing.lists.differing(role.list) };
+                let share =
+                    SharingInputs { weight: role.weight, list: sharing.lists.differing(role.list) };
                 Some((Arc::clone(&ctx.members.get(*id)?.identity.name), share))
             });
-        let own = (Arc::clone(&me), Share { weight, list: None });
+        let own = (Arc::clone(&me), SharingInputs { weight, list: None });
         let workers = others.flatten().chain([own]).collect();
         let moves = sharing.divide(workers, &me);
         sharing.note_gained(now, &moves.gained);
@@ -327,7 +330,7 @@ mod tests {
     use super::*;
 
     fn workers(all: &[(&str, u8)]) -> Workers {
-        let share = |weight| Share { weight, list: None };
+        let share = |weight| SharingInputs { weight, list: None };
         all.iter().map(|(name, weight)| ((*name).into(), share(*weight))).collect()
     }
 

@@ -7,9 +7,9 @@ use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::coordination::work::assignment::{Ask, Assignment, KeySet, SLOTS, hash_of};
 use crate::coordination::work::wire::WorkResponse;
-use crate::coordination::work::{KeyWork, Work};
+use crate::coordination::work::{GroupKeys, Work};
 use crate::ids::GroupId;
-use crate::messaging::groups::{Env, Group, Groups, Io, Participation};
+use crate::messaging::groups::{Env, Group, GroupIo, Groups, Participation};
 use crate::output::Notice;
 use crate::time::Time;
 
@@ -63,12 +63,12 @@ impl Node {
         node
     }
 
-    fn with<R>(&mut self, now: Time, call: impl FnOnce(&mut Group, &mut Io<'_>) -> R) -> R {
+    fn with<R>(&mut self, now: Time, call: impl FnOnce(&mut Group, &mut GroupIo<'_>) -> R) -> R {
         let env = Env { ctx: &mut self.ctx, now, work: &mut self.work };
         self.groups.with(env, GROUP, call).expect("the group")
     }
 
-    fn keys(&mut self) -> (&mut KeyWork, &mut Context) {
+    fn keys(&mut self) -> (&mut GroupKeys, &mut Context) {
         (self.work.group_mut(GROUP).expect("the group"), &mut self.ctx)
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::assignment::token_of;
 use super::jobs::job_of;
-use super::{KeyWork, Work};
+use super::{GroupKeys, Work};
 use crate::time::Time;
 
 /// The exclusive work of this node in one group, or one of its jobs.
@@ -43,7 +43,7 @@ impl Work {
     }
 }
 
-fn work_of(group: &KeyWork, now: Time) -> Option<LocalWork> {
+fn work_of(group: &GroupKeys, now: Time) -> Option<LocalWork> {
     let work = group.exclusive.as_ref()?;
     let keys = work.keys.iter().map(|(key, hash)| {
         let held = work.grant_of(now, *hash).map(|grant| (token_of(grant.version), grant.since));

@@ -28,7 +28,7 @@ use std::time::Duration;
 use super::assignment::{Ask, Assignment, KeySet, Offer};
 use super::jobs::is_valid_work_name;
 use crate::context::Context;
-use crate::coordination::job_leases::Standing;
+use crate::coordination::job_leases::LeaseStanding;
 use crate::membership::members::MemberId;
 use crate::time::Time;
 use crate::wire::{Message, Record, RecordIter};
@@ -36,8 +36,12 @@ use crate::wire::{Message, Record, RecordIter};
 /// Flag of a question: the worker accepts sets with exceptions.
 const TAKES_EXCEPTIONS: u8 = 1;
 /// The standings, in the order of their numbers in the flags.
-const STANDINGS: [Standing; 4] =
-    [Standing::Unleased, Standing::Unreachable, Standing::Ready, Standing::Holder];
+const STANDINGS: [LeaseStanding; 4] = [
+    LeaseStanding::Unleased,
+    LeaseStanding::Unreachable,
+    LeaseStanding::Ready,
+    LeaseStanding::Holder,
+];
 const STANDING_SHIFT: u8 = 1;
 /// Last byte of an answer whose permit counts only with a lease.
 const NEEDS_LEASE: u8 = 1;
@@ -52,7 +56,7 @@ const LONGEST_PERMIT: Duration = Duration::from_secs(1200);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct WorkRequest {
     pub(crate) ask: Ask,
-    pub(crate) standing: Standing,
+    pub(crate) standing: LeaseStanding,
 }
 
 /// The leader's response.
@@ -153,7 +157,7 @@ pub(crate) fn read_ask<'a>(
     let (keys, stopping) = (KeySet::read_slots(&mut piece)?, KeySet::read_slots(&mut piece)?);
     let offer = Offer { weight, ..Offer::default() };
     let mut ask = Ask { sent: Time(sent), term: 0, version, offer, keys, stopping };
-    let mut standing = Standing::Unleased;
+    let mut standing = LeaseStanding::Unleased;
     if let Some(details) = details {
         let (term, mut rest) = details.split_first_chunk()?;
         ask.term = u64::from_le_bytes(*term);
@@ -226,7 +230,7 @@ mod tests {
         let offer = Offer { weight: 3, declined: largest_set(0), takes_exceptions: true };
         let (keys, stopping) = (largest_set(100), largest_set(200));
         let ask = Ask { sent: Time(5), term: 9, version: 8, offer, keys, stopping };
-        let request = WorkRequest { ask: ask.clone(), standing: Standing::Holder };
+        let request = WorkRequest { ask: ask.clone(), standing: LeaseStanding::Holder };
         send_ask(&mut ctx, SELF, &name, &request);
         let (size, piece, details) = sent(&mut ctx);
         assert!(size <= LONGEST_BYTES as usize, "{size}");

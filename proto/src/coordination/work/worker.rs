@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use super::assignment::{Ask, Assignment};
-use super::departures::Departures;
+use super::departures::EndedWork;
 use super::exclusive::Exclusive;
-use super::group::KeyWork;
+use super::group::GroupKeys;
 use super::outputs::WorkOutputs;
 use super::sharing::{Moves, Sharing, WORK_DELAY, check_weight, checked_keys, shares_otherwise};
 use crate::api::error::Result;
@@ -17,7 +17,7 @@ use crate::output::WorkNotice;
 use crate::time::Time;
 use crate::timers::{CoordinationTimer, MessagingTimer};
 
-impl KeyWork {
+impl GroupKeys {
     /// Shares keys with the other members that do so. An empty list ends this. The caller publishes the roles
     /// afterwards.
     ///
@@ -55,7 +55,7 @@ impl KeyWork {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        departures: &mut Departures,
+        departures: &mut EndedWork,
         members: &[GroupMember],
         keys: Vec<Arc<str>>,
         weight: u8,
@@ -112,7 +112,7 @@ impl KeyWork {
         ctx: &mut Context,
         out: &mut WorkOutputs,
         now: Time,
-        departures: &mut Departures,
+        departures: &mut EndedWork,
         term: Option<u64>,
     ) -> Option<Ask> {
         self.expire(ctx, now);
@@ -148,7 +148,7 @@ impl KeyWork {
         }
     }
 
-    pub(super) fn give_back(&mut self, ctx: &mut Context, now: Time, departures: &mut Departures) {
+    pub(super) fn give_back(&mut self, ctx: &mut Context, now: Time, departures: &mut EndedWork) {
         if let Some(work) = self.exclusive.take() {
             departures.add(ctx, now, Arc::clone(&self.name), work.permit, work.stop_deadline);
             ctx.timers.arm(now, MessagingTimer::GroupEntries);

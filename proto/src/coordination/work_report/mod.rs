@@ -16,8 +16,8 @@ use std::sync::Arc;
 use crate::ids::Ticket;
 
 pub(crate) use orphans::{LastCandidate, Orphans};
-pub(crate) use survey::{Peer, Survey};
-pub(crate) use watch::{Coverage, Subject, Watch};
+pub(crate) use survey::{Survey, SurveyedMember};
+pub(crate) use watch::{Coverage, IdleWatch, WorkSubject};
 
 /// Selects what a [`WorkReport`](crate::WorkReport) contains.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -61,6 +61,6 @@ pub struct WorkGauges {
 pub(crate) struct WorkReports {
     /// Each survey with the ticket of its caller, or with `None` if the watch began it.
     pub(crate) surveys: Vec<(Option<Ticket>, Survey)>,
-    pub(crate) watch: Watch,
+    pub(crate) watch: IdleWatch,
     pub(crate) orphans: Orphans,
 }

@@ -13,7 +13,7 @@ const NAMED_MEMBERS: usize = 3;
 
 /// What the survey has from the leader about one group or job.
 #[derive(Clone, Copy)]
-pub(super) enum Leader<'a> {
+pub(super) enum LeaderFacts<'a> {
     None,
     Silent(&'a str),
     Answered(&'a str, &'a Assigning),
@@ -28,7 +28,7 @@ pub(super) struct Lister<'a> {
 
 /// Everything that can keep the keys of a group from a worker.
 pub(super) struct GroupFacts<'a> {
-    leader: Leader<'a>,
+    leader: LeaderFacts<'a>,
     listers: Vec<Lister<'a>>,
     /// Members of the group that did not answer.
     unanswered: Vec<&'a Arc<str>>,
@@ -40,7 +40,7 @@ pub(super) struct GroupFacts<'a> {
 
 impl<'a> GroupFacts<'a> {
     pub(super) fn new(
-        leader: Leader<'a>,
+        leader: LeaderFacts<'a>,
         listers: Vec<Lister<'a>>,
         unanswered: Vec<&'a Arc<str>>,
     ) -> Self {
@@ -113,7 +113,7 @@ impl<'a> GroupFacts<'a> {
 }
 
 /// Returns why none of the candidates has reported a job as its own.
-pub(super) fn explain_job(leader: Leader<'_>, unanswered: &PagedSet<Arc<str>>) -> Idle {
+pub(super) fn explain_job(leader: LeaderFacts<'_>, unanswered: &PagedSet<Arc<str>>) -> Idle {
     let has_expired = |permit: &&Permit| permit.silent_millis > 0 && permit.remaining_millis == 0;
     if let Some(Permit { member, silent_millis, .. }) = permits(leader, 0).find(has_expired) {
         let text = format!(
@@ -127,10 +127,10 @@ pub(super) fn explain_job(leader: Leader<'_>, unanswered: &PagedSet<Arc<str>>) -
 }
 
 /// Returns the permits that cover keys of a slot.
-fn permits(leader: Leader<'_>, slot: usize) -> impl Iterator<Item = &Permit> {
+fn permits(leader: LeaderFacts<'_>, slot: usize) -> impl Iterator<Item = &Permit> {
     let all = match leader {
-        Leader::Answered(_, assigning) => &assigning.permits[..],
-        Leader::None | Leader::Silent(_) => &[],
+        LeaderFacts::Answered(_, assigning) => &assigning.permits[..],
+        LeaderFacts::None | LeaderFacts::Silent(_) => &[],
     };
     all.iter().filter(move |permit| has_slot(&permit.held, slot))
 }
@@ -140,7 +140,11 @@ fn has_slot(bitmap: &[u8], slot: usize) -> bool {
 }
 
 /// Returns the reason if the holder of a slot is silent, is stopping, or did not answer.
-fn blocked(leader: Leader<'_>, slot: usize, is_unanswered: &dyn Fn(&str) -> bool) -> Option<Idle> {
+fn blocked(
+    leader: LeaderFacts<'_>,
+    slot: usize,
+    is_unanswered: &dyn Fn(&str) -> bool,
+) -> Option<Idle> {
     permits(leader, slot).find_map(|permit| {
         let Permit { member, silent_millis, remaining_millis, stopping, .. } = permit;
         if *silent_millis > 0 {
@@ -160,14 +164,14 @@ fn blocked(leader: Leader<'_>, slot: usize, is_unanswered: &dyn Fn(&str) -> bool
 }
 
 /// Returns the reason if no leader assigns work at the moment.
-fn unassigned(leader: Leader<'_>) -> Option<Idle> {
+fn unassigned(leader: LeaderFacts<'_>) -> Option<Idle> {
     match leader {
-        Leader::None => Some(idle(IdleReason::NoLeader, "the cluster has no leader")),
-        Leader::Silent(name) => {
+        LeaderFacts::None => Some(idle(IdleReason::NoLeader, "the cluster has no leader")),
+        LeaderFacts::Silent(name) => {
             Some(idle(IdleReason::Unknown, format!("the leader {name} did not answer")))
         }
-        Leader::Answered(_, Assigning { wait_millis: 0, .. }) => None,
-        Leader::Answered(name, Assigning { wait_millis, .. }) => {
+        LeaderFacts::Answered(_, Assigning { wait_millis: 0, .. }) => None,
+        LeaderFacts::Answered(name, Assigning { wait_millis, .. }) => {
             let wait = seconds(*wait_millis);
             let text =
                 format!("the leader {name} waits up to {wait} for the permits of its predecessor");

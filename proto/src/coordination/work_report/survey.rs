@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::WorkQuery;
-use super::tally::{Selection, Tally};
+use super::tally::{Selection, WorkTally};
 use crate::api::work::WorkReport;
 use crate::limits;
 use crate::membership::roles::MemberRoles;
@@ -16,13 +16,13 @@ use crate::wire::DecodeError;
 use crate::wire::report::{Fact, Question, decode_answer};
 
 /// A healthy member, as the table had it when the survey began.
-pub(crate) struct Peer {
+pub(crate) struct SurveyedMember {
     pub(crate) name: Arc<str>,
     pub(crate) roles: MemberRoles,
 }
 
 /// A question that is ready to be sent.
-pub(crate) struct Request {
+pub(crate) struct SurveyRequest {
     pub(crate) member: Arc<str>,
     pub(crate) question: Question,
     /// Time after which the caller must report that there is no answer.
@@ -44,7 +44,7 @@ pub(crate) struct Survey {
     /// The members that are being asked, by the token of the exchange.
     asked: SortedMap<u64, Arc<str>>,
     received_bytes: usize,
-    tally: Tally,
+    tally: WorkTally,
     /// The result of the first round.
     selection: Option<Selection>,
 }
@@ -56,11 +56,11 @@ impl Survey {
         began: Time,
         timeout: Duration,
         leader: Option<Arc<str>>,
-        peers: Vec<Peer>,
+        peers: Vec<SurveyedMember>,
     ) -> Self {
         let is_wanted = |group: &str| query.name.as_deref().is_none_or(|name| name == group);
         let (mut waiting, mut others) = (VecDeque::new(), PagedSet::new());
-        for Peer { name, roles } in &peers {
+        for SurveyedMember { name, roles } in &peers {
             if leader.as_ref() == Some(name) {
                 waiting.push_front((Arc::clone(name), Arc::default()));
             } else if leader.is_none() || roles.names().any(|name| is_wanted(name)) {
@@ -69,7 +69,7 @@ impl Survey {
                 others.insert(Arc::clone(name));
             }
         }
-        let tally = Tally::new(leader.clone(), peers);
+        let tally = WorkTally::new(leader.clone(), peers);
         let (waiting_keys, asked) = (Vec::new(), SortedMap::new());
         Self {
             query,
@@ -97,7 +97,7 @@ impl Survey {
     ///
     /// An exchange takes at most a third of the timeout, and the first round begins none after half of
     /// it. Members that do not answer therefore leave time for the second round.
-    pub(crate) fn next_request(&mut self, now: Time, token: u64) -> Option<Request> {
+    pub(crate) fn next_request(&mut self, now: Time, token: u64) -> Option<SurveyRequest> {
         if self.asked.len() >= limits::WORK_SURVEY_STREAMS {
             return None;
         }
@@ -120,7 +120,7 @@ impl Survey {
         })?;
         self.asked.insert(token, Arc::clone(&member));
         let within = (self.timeout / 3).min(self.timeout.saturating_sub(elapsed));
-        Some(Request { member, question, within })
+        Some(SurveyRequest { member, question, within })
     }
 
     /// Returns whether the exchange with this token belongs to this survey.

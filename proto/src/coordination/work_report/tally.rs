@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::reasons::{GroupFacts, Leader, Lister, explain_job};
-use super::{Peer, WorkQuery};
+use super::reasons::{GroupFacts, LeaderFacts, Lister, explain_job};
+use super::{SurveyedMember, WorkQuery};
 use crate::api::work::{GroupWork, Holder, JobWork, KeyWork, WorkReport, Worker};
 use crate::coordination::work::key_hash;
 use crate::membership::roles::Role;
@@ -15,22 +15,22 @@ use crate::wire::report::{Assigning, Fact, Held, Question, Share};
 const MAX_DIGESTS: usize = 64;
 
 #[derive(Default)]
-struct Group {
-    /// By the name of the member. Their lists are in [`Tally::lists`].
+struct GroupTally {
+    /// By the name of the member. Their lists are in [`WorkTally::lists`].
     shares: PagedMap<Arc<str>, Share>,
     assigning: Assigning,
 }
 
 #[derive(Default)]
-struct Job {
+struct JobTally {
     candidates: PagedMap<Arc<str>, Option<Held>>,
     assigning: Assigning,
 }
 
 /// The facts of the first round.
 #[derive(Default)]
-pub(super) struct Tally {
-    peers: Vec<Peer>,
+pub(super) struct WorkTally {
+    peers: Vec<SurveyedMember>,
     announced_leader: Option<Arc<str>>,
     /// The member that has answered as the leader.
     leader: Option<Arc<str>>,
@@ -38,8 +38,8 @@ pub(super) struct Tally {
     silent: PagedSet<Arc<str>>,
     /// The lists of keys by their digests. Most members of a group have the same one.
     lists: PagedMap<u64, Vec<u64>>,
-    groups: PagedMap<Arc<str>, Group>,
-    jobs: PagedMap<Arc<str>, Job>,
+    groups: PagedMap<Arc<str>, GroupTally>,
+    jobs: PagedMap<Arc<str>, JobTally>,
 }
 
 /// A report whose keys still lack their names.
@@ -50,8 +50,8 @@ pub(super) struct Selection {
     keys: PagedMap<u64, Arc<str>>,
 }
 
-impl Tally {
-    pub(super) fn new(announced_leader: Option<Arc<str>>, peers: Vec<Peer>) -> Self {
+impl WorkTally {
+    pub(super) fn new(announced_leader: Option<Arc<str>>, peers: Vec<SurveyedMember>) -> Self {
         Self { peers, announced_leader, ..Self::default() }
     }
 
@@ -96,13 +96,13 @@ impl Tally {
         Selection { report, hashes, keys: PagedMap::new() }
     }
 
-    fn silent_peers(&self) -> impl Iterator<Item = &Peer> {
+    fn silent_peers(&self) -> impl Iterator<Item = &SurveyedMember> {
         self.peers.iter().filter(|peer| self.silent.contains(&peer.name))
     }
 
     /// Returns the silent members that may have work.
     fn unanswered(&self, only: Option<&str>) -> Vec<Arc<str>> {
-        let may_work = |peer: &&Peer| {
+        let may_work = |peer: &&SurveyedMember| {
             let mut groups = peer.roles.names().filter(|name| only.is_none_or(|it| *it == ***name));
             groups.any(|name| {
                 self.groups.contains_key(name)
@@ -116,15 +116,15 @@ impl Tally {
         all.cloned().collect::<PagedSet<_>>().into_iter().collect()
     }
 
-    fn leader<'a>(&'a self, assigning: &'a Assigning) -> Leader<'a> {
+    fn leader<'a>(&'a self, assigning: &'a Assigning) -> LeaderFacts<'a> {
         match (&self.leader, &self.announced_leader) {
-            (Some(name), _) => Leader::Answered(name, assigning),
-            (None, Some(name)) if self.silent.contains(name) => Leader::Silent(name),
-            (None, _) => Leader::None,
+            (Some(name), _) => LeaderFacts::Answered(name, assigning),
+            (None, Some(name)) if self.silent.contains(name) => LeaderFacts::Silent(name),
+            (None, _) => LeaderFacts::None,
         }
     }
 
-    fn job(&self, name: &Arc<str>, job: &Job) -> JobWork {
+    fn job(&self, name: &Arc<str>, job: &JobTally) -> JobWork {
         let held = |(member, held): (_, &Option<Held>)| Some(holder(member, (*held)?));
         let holders: Vec<_> = job.candidates.iter().filter_map(held).collect();
         let explain = || explain_job(self.leader(&job.assigning), &self.silent);
@@ -136,7 +136,7 @@ impl Tally {
     }
 
     /// Returns the members of a group by their lists, in the order of the peers.
-    fn listers<'a>(&'a self, group: &'a Group) -> Vec<Lister<'a>> {
+    fn listers<'a>(&'a self, group: &'a GroupTally) -> Vec<Lister<'a>> {
         let mut listers: Vec<Lister<'a>> = Vec::new();
         for (name, share) in
             self.peers.iter().filter_map(|it| Some((&it.name, group.shares.get(&it.name)?)))
@@ -156,7 +156,7 @@ impl Tally {
     fn group(
         &self,
         name: &Arc<str>,
-        group: &Group,
+        group: &GroupTally,
         limit: usize,
     ) -> (GroupWork, Vec<(u64, Arc<str>)>) {
         let listers = self.listers(group);
@@ -176,7 +176,7 @@ impl Tally {
             let holders = &rest[..rest.iter().take_while(|(other, ..)| other == hash).count()];
             parts[part_of(holders.len())].push((*hash, holders));
         }
-        let is_member = |peer: &&Peer| peer.roles.get(name).is_some();
+        let is_member = |peer: &&SurveyedMember| peer.roles.get(name).is_some();
         let unanswered = self.silent_peers().filter(is_member).map(|peer| &peer.name).collect();
         let facts = GroupFacts::new(self.leader(&group.assigning), listers, unanswered);
         let key = |(hash, holders): &(u64, &[(u64, &_, Held)])| {

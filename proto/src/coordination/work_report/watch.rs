@@ -25,7 +25,7 @@ const KEY_CHARACTERS: usize = 80;
 
 /// What the leader assigns.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Subject {
+pub(crate) enum WorkSubject {
     Group(Arc<str>),
     Job(Arc<str>),
 }
@@ -54,12 +54,12 @@ struct IdlePeriod {
 /// The subjects with idle work, and those that had some within the last minute. The leader's table
 /// limits their number.
 #[derive(Default)]
-pub(crate) struct Watch {
+pub(crate) struct IdleWatch {
     next_look: Time,
-    idle_periods: PagedMap<Subject, IdlePeriod>,
+    idle_periods: PagedMap<WorkSubject, IdlePeriod>,
 }
 
-impl Watch {
+impl IdleWatch {
     /// Returns whether it is time to call [`look`](Self::look).
     pub(crate) fn is_due(&self, now: Time) -> bool {
         now >= self.next_look
@@ -76,7 +76,7 @@ impl Watch {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        subjects: &PagedMap<Subject, Coverage>,
+        subjects: &PagedMap<WorkSubject, Coverage>,
         may_survey: bool,
     ) -> Option<WorkQuery> {
         self.next_look = now + LOOK_INTERVAL;
@@ -95,7 +95,9 @@ impl Watch {
         self.idle_periods.retain(|_, period| period.since.is_some() || now < period.next_survey);
         let patience = MIN_PATIENCE.max(ctx.settings.leader_lease() * 10 / 3);
         let mut names = Vec::new();
-        for (Subject::Group(name) | Subject::Job(name), period) in self.idle_periods.iter_mut() {
+        for (WorkSubject::Group(name) | WorkSubject::Job(name), period) in
+            self.idle_periods.iter_mut()
+        {
             let is_long = period.since.is_some_and(|since| now >= since + patience);
             if may_survey && is_long && now >= period.next_survey {
                 (period.is_surveyed, period.next_survey) = (true, now + WARNING_INTERVAL);
@@ -121,15 +123,15 @@ impl Watch {
     }
 
     /// Returns the number of keys without a worker that the last warning had, if it still applies.
-    pub(crate) fn idle_count(&self, subject: &Subject) -> u64 {
+    pub(crate) fn idle_count(&self, subject: &WorkSubject) -> u64 {
         self.idle_periods.get(subject).map_or(0, |period| period.idle_count)
     }
 }
 
 /// Returns the number of keys without a worker and the line about them, or `None` if there is none.
-fn warning(subject: &Subject, seconds: u64, report: &WorkReport) -> Option<(u64, String)> {
+fn warning(subject: &WorkSubject, seconds: u64, report: &WorkReport) -> Option<(u64, String)> {
     match subject {
-        Subject::Group(name) => {
+        WorkSubject::Group(name) => {
             let group = report.groups.iter().find(|it| it.name == *name && it.idle_count > 0)?;
             let GroupWork { idle_count, key_count, .. } = group;
             let text = format!(
@@ -139,7 +141,7 @@ fn warning(subject: &Subject, seconds: u64, report: &WorkReport) -> Option<(u64,
             );
             Some((*idle_count, text))
         }
-        Subject::Job(name) => {
+        WorkSubject::Job(name) => {
             let idle = report.jobs.iter().find(|job| job.name == *name)?.idle.as_ref()?;
             Some((
                 1,
@@ -165,15 +167,15 @@ fn examples(group: &GroupWork) -> String {
     text
 }
 
-fn recovery(subject: &Subject, is_wanted: bool) -> String {
+fn recovery(subject: &WorkSubject, is_wanted: bool) -> String {
     match (subject, is_wanted) {
-        (Subject::Group(name), true) => {
+        (WorkSubject::Group(name), true) => {
             format!("all keys of the group {name:?} have a worker again")
         }
-        (Subject::Group(name), false) => {
+        (WorkSubject::Group(name), false) => {
             format!("no member lists keys of the group {name:?} any more")
         }
-        (Subject::Job(name), true) => format!("the job {name:?} has a worker again"),
-        (Subject::Job(name), false) => format!("no member wants the job {name:?} any more"),
+        (WorkSubject::Job(name), true) => format!("the job {name:?} has a worker again"),
+        (WorkSubject::Job(name), false) => format!("no member wants the job {name:?} any more"),
     }
 }

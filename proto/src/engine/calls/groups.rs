@@ -13,7 +13,7 @@ use crate::membership::members::SELF;
 use crate::membership::merge::UpdateSource;
 use crate::membership::sync::first_message;
 use crate::messaging::groups::{
-    Audience, Call, Group, Participation, ask_self, check_payload, left,
+    Audience, Group, Participation, SendCall, ask_self, check_payload, left,
 };
 use crate::messaging::transport::{
     FrameSink, GroupAction, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, is_opening,
@@ -129,7 +129,7 @@ impl Engine {
         (ticket, timeout): (u64, Option<Duration>),
     ) -> Result<()> {
         let to = self.audience(to)?;
-        let call = Some(Call { ticket: Ticket(ticket), timeout });
+        let call = Some(SendCall { ticket: Ticket(ticket), timeout });
         self.messaging.send_in_group(
             &mut self.membership,
             &mut self.coordination.work,

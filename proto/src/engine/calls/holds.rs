@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::api::error::Result;
 use crate::api::validity::Lease;
-use crate::coordination::holds::{HoldKey, Order, WorkState};
+use crate::coordination::holds::{HoldAction, HoldKey, WorkState};
 use crate::coordination::tasks::Tasks;
 use crate::engine::Engine;
 use crate::messaging::groups::Group;
@@ -30,12 +30,12 @@ impl Engine {
         let (key, orders) = self.coordination.holds.advance(&mut self.membership.ctx, now)?;
         for order in orders {
             match order {
-                Order::Withdraw(key) => _ = self.request_hold(now, &key, false), // this cannot fail
-                Order::ReleaseJob { name, token } => self.resign_job(now, &name, token),
-                Order::Resign(resignation) => {
+                HoldAction::Withdraw(key) => _ = self.request_hold(now, &key, false), // this cannot fail
+                HoldAction::ReleaseJob { name, token } => self.resign_job(now, &name, token),
+                HoldAction::Resign(resignation) => {
                     self.coordination.complete_resignation(&mut self.membership, now, resignation);
                 }
-                Order::Leave(timeout) => self.leave_within(now, timeout),
+                HoldAction::Leave(timeout) => self.leave_within(now, timeout),
             }
         }
         // Locks remain usable for stopping work, but a steady stream of them must not keep the node here.

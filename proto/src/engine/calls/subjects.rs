@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::api::error::Result;
 use crate::engine::Engine;
 use crate::ids::{GroupId, Ticket};
-use crate::messaging::groups::{Call, SubjectCall, SubjectMessage, left};
+use crate::messaging::groups::{SendCall, SubjectCall, SubjectMessage, left};
 use crate::time::Time;
 
 impl Engine {
@@ -32,7 +32,7 @@ impl Engine {
         ticket: Option<u64>,
         timeout: Option<Duration>,
     ) -> Result<()> {
-        let call = ticket.map(|ticket| Call { ticket: Ticket(ticket), timeout });
+        let call = ticket.map(|ticket| SendCall { ticket: Ticket(ticket), timeout });
         self.messaging.send_in_group(
             &mut self.membership,
             &mut self.coordination.work,

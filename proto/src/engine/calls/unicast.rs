@@ -8,7 +8,7 @@ use crate::ids::Ticket;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::merge::UpdateSource;
 use crate::messaging::unicast::{
-    Received, SendRequest, StreamMessage, StreamReader, acknowledgement,
+    Reaction, SendRequest, StreamMessage, StreamReader, acknowledgement,
 };
 use crate::time::Time;
 use crate::wire::DecodeError;
@@ -61,15 +61,15 @@ impl Engine {
             header,
             &payload,
         ) {
-            Received::Acknowledge => Some(acknowledgement(&self.membership.ctx, header.sequence)),
-            Received::SendOwnRecord => {
+            Reaction::Acknowledge => Some(acknowledgement(&self.membership.ctx, header.sequence)),
+            Reaction::SendOwnRecord => {
                 let to = self.membership.ctx.members.get(sender)?.address();
                 self.with_layers(|membership, layers| {
                     membership.send_update(layers, now, to, SELF);
                 });
                 None
             }
-            Received::Ignore => None,
+            Reaction::Ignore => None,
         }
     }
 

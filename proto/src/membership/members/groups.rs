@@ -5,7 +5,7 @@ use crate::wire::Status;
 
 /// Number of members in one datacenter.
 #[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct Group {
+pub(crate) struct DatacenterCount {
     /// ALIVE or SUSPECTED members.
     pub(crate) healthy: usize,
     /// DEAD members.
@@ -14,13 +14,13 @@ pub(crate) struct Group {
 
 /// All datacenters with healthy or dead members, at most 256.
 #[derive(Default)]
-pub(crate) struct Groups {
-    groups: SortedMap<u8, Group>,
+pub(crate) struct DatacenterCounts {
+    groups: SortedMap<u8, DatacenterCount>,
     /// Rises when a datacenter gains or loses a healthy member.
     pub(crate) stamp: u64,
 }
 
-impl Groups {
+impl DatacenterCounts {
     /// Counts a member that moves from one datacenter and status to another. `None` stands for a
     /// member that is not in the table before or after the change.
     pub(crate) fn change(&mut self, from: Option<(u8, Status)>, to: Option<(u8, Status)>) {
@@ -43,13 +43,13 @@ impl Groups {
         if let Some((number, status)) = to
             && (status.is_healthy() || status == Status::Dead)
         {
-            let group = self.groups.get_or_insert_with(number, Group::default);
+            let group = self.groups.get_or_insert_with(number, DatacenterCount::default);
             group.healthy += usize::from(status.is_healthy());
             group.dead += usize::from(status == Status::Dead);
         }
     }
 
-    pub(crate) fn get(&self, number: u8) -> Group {
+    pub(crate) fn get(&self, number: u8) -> DatacenterCount {
         self.groups.get(&number).copied().unwrap_or_default()
     }
 
@@ -62,7 +62,7 @@ impl Groups {
         self.groups.len()
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (u8, Group)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (u8, DatacenterCount)> {
         self.groups.iter().map(|(number, group)| (*number, *group))
     }
 }
@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn members_are_counted_by_datacenter_and_status() {
-        let mut groups = Groups::default();
+        let mut groups = DatacenterCounts::default();
         groups.change(None, Some((1, Status::Alive)));
         groups.change(None, Some((1, Status::Alive)));
         groups.change(None, Some((2, Status::Alive)));

@@ -13,7 +13,7 @@ use super::member::CompactAddress;
 use super::{Member, MemberId};
 
 /// The members, by table index. They are copied on write, so that the tables of a large simulation can share them.
-pub(crate) type Slots = Vec<Option<Arc<Member>>>;
+pub(crate) type MemberSlots = Vec<Option<Arc<Member>>>;
 
 /// An index over a table of members. Before a key of a member changes, the member must be removed
 /// under its old key; afterwards it is inserted again.
@@ -31,9 +31,9 @@ impl HashIndex {
 
     /// Finds the member with this key. `has` compares the keys. If several members have the key,
     /// the one with the highest rank is returned.
-    pub(crate) fn find<K: Key + ?Sized, R: Ord>(
+    pub(crate) fn find<K: IndexKey + ?Sized, R: Ord>(
         &self,
-        slots: &Slots,
+        slots: &MemberSlots,
         key: &K,
         has: impl Fn(&Member, &K) -> bool,
         rank: impl Fn(&Member) -> R,
@@ -43,9 +43,9 @@ impl HashIndex {
     }
 
     /// All members with this key.
-    pub(crate) fn find_all<'a, K: Key + ?Sized>(
+    pub(crate) fn find_all<'a, K: IndexKey + ?Sized>(
         &'a self,
-        slots: &'a Slots,
+        slots: &'a MemberSlots,
         key: &'a K,
         has: impl Fn(&Member, &K) -> bool + 'a,
     ) -> impl Iterator<Item = MemberId> + 'a {
@@ -57,9 +57,9 @@ impl HashIndex {
 
     /// Inserts a member. Others may have the same key. `key_of` returns the key of any indexed
     /// member.
-    pub(crate) fn insert<K: Key + ?Sized>(
+    pub(crate) fn insert<K: IndexKey + ?Sized>(
         &mut self,
-        slots: &Slots,
+        slots: &MemberSlots,
         id: MemberId,
         key_of: impl Fn(&Member) -> &K,
     ) {
@@ -70,19 +70,19 @@ impl HashIndex {
     }
 
     /// Removes a member by its key. Returns `false` if it is not indexed under this key.
-    pub(crate) fn remove<K: Key + ?Sized>(&mut self, id: MemberId, key: &K) -> bool {
+    pub(crate) fn remove<K: IndexKey + ?Sized>(&mut self, id: MemberId, key: &K) -> bool {
         let hash = key.hash(self.secret);
         let found = self.table.find_entry(hash, |indexed| *indexed as MemberId == id);
         found.map(hashbrown::hash_table::OccupiedEntry::remove).is_ok()
     }
 }
 
-fn member_at(slots: &Slots, id: u32) -> Option<&Member> {
+fn member_at(slots: &MemberSlots, id: u32) -> Option<&Member> {
     slots.get(id as usize).and_then(Option::as_deref)
 }
 
 /// What members are found by. Each is hashed in one piece, because `Hash` writes an address in four.
-pub(crate) trait Key {
+pub(crate) trait IndexKey {
     fn hash(&self, secret: u64) -> u64;
 }
 
@@ -90,19 +90,19 @@ fn hash(secret: u64, bytes: &[u8]) -> u64 {
     SipHasher13::new_with_keys(secret, 0).hash(bytes)
 }
 
-impl Key for str {
+impl IndexKey for str {
     fn hash(&self, secret: u64) -> u64 {
         hash(secret, self.as_bytes())
     }
 }
 
-impl Key for u32 {
+impl IndexKey for u32 {
     fn hash(&self, secret: u64) -> u64 {
         hash(secret, &self.to_le_bytes())
     }
 }
 
-impl Key for SocketAddr {
+impl IndexKey for SocketAddr {
     fn hash(&self, secret: u64) -> u64 {
         let port = self.port();
         match self.ip() {
@@ -116,7 +116,7 @@ impl Key for SocketAddr {
     }
 }
 
-impl Key for CompactAddress {
+impl IndexKey for CompactAddress {
     fn hash(&self, secret: u64) -> u64 {
         self.get().hash(secret)
     }

@@ -19,8 +19,8 @@ use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::{Identity, Status};
-use groups::Groups;
-use hash_index::{HashIndex, Slots};
+use groups::DatacenterCounts;
+use hash_index::{HashIndex, MemberSlots};
 pub(crate) use member::{HeadStart, Member, public_status, snapshot_of};
 use suspicion::Suspicion;
 
@@ -36,7 +36,7 @@ const DIRTY_CAPACITY: usize = 64;
 
 /// An instance that has been removed and that late gossip must not bring back.
 #[derive(Clone, Copy, Debug)]
-struct Tombstone {
+struct RemovedInstance {
     generation: u64,
     instance: u64,
     until: Time,
@@ -46,16 +46,16 @@ struct Tombstone {
 /// tombstones by [`limits::TOMBSTONES`].
 #[derive(Default)]
 pub(crate) struct Members {
-    slots: Slots,
+    slots: MemberSlots,
     free: Vec<MemberId>,
     names: HashIndex,
     short_ids: HashIndex,
     addresses: HashIndex,
-    tombstones: SortedMap<Arc<str>, Tombstone>,
+    tombstones: SortedMap<Arc<str>, RemovedInstance>,
     digest: TableDigest,
     /// The number of members with each status.
     counts: [usize; Status::Left as usize + 1],
-    pub(crate) groups: Groups,
+    pub(crate) groups: DatacenterCounts,
     /// Members that claim to be lighthouses. They are few, so this saves a search through all
     /// members.
     lighthouses: PagedSet<MemberId>,
@@ -202,8 +202,10 @@ impl Members {
             }
         }
         let Identity { name, generation, instance } = identity.clone();
-        self.tombstones
-            .insert(name, Tombstone { generation, instance, until: now + limits::TOMBSTONE_AGE });
+        self.tombstones.insert(
+            name,
+            RemovedInstance { generation, instance, until: now + limits::TOMBSTONE_AGE },
+        );
     }
 
     /// Whether a tombstone blocks this instance.

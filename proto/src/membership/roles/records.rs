@@ -54,7 +54,7 @@ impl MemberRoles {
 
 /// A member whose tag is incomplete.
 #[derive(Default)]
-struct Source {
+struct IncompleteMember {
     instance: u64,
     record: Option<RoleRecord>,
     /// Token of the request in flight.
@@ -63,7 +63,7 @@ struct Source {
     failures: u32,
 }
 
-impl Source {
+impl IncompleteMember {
     fn is_current(&self, member: &Member) -> bool {
         self.record.as_ref().is_some_and(|record| record.version >= member.tags.version())
     }
@@ -72,7 +72,7 @@ impl Source {
 #[derive(Default)]
 pub(crate) struct RoleRecords {
     own: Arc<Roles>,
-    others: SortedMap<MemberId, Source>,
+    others: SortedMap<MemberId, IncompleteMember>,
     has_warned: bool,
     /// Whether the driver of this node accepts shared connections.
     pub(crate) shares_connections: bool,
@@ -146,9 +146,9 @@ impl Context {
         let Some(instance) = member.map(|member| member.identity.instance) else {
             return self.roles.remove(id);
         };
-        let source = self.roles.others.get_or_insert_with(id, Source::default);
+        let source = self.roles.others.get_or_insert_with(id, IncompleteMember::default);
         if source.instance != instance {
-            *source = Source { instance, ..Source::default() };
+            *source = IncompleteMember { instance, ..IncompleteMember::default() };
         }
         self.timers.arm_by(now, MembershipTimer::Roles);
     }

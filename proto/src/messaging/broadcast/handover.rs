@@ -46,7 +46,7 @@ pub(super) fn is_mark(offers: &[IndexSet], set: IndexSet) -> bool {
 }
 
 /// The delivery to one member.
-struct Progress {
+struct MemberDelivery {
     /// The first index that the member has not acknowledged.
     next: u32,
     /// Changes with each response, so that duplicates are ignored.
@@ -58,16 +58,16 @@ struct Progress {
 }
 
 #[derive(Default)]
-pub(super) struct Handover {
+pub(super) struct BroadcastHandover {
     /// The broadcasts with their times, by index.
     records: PagedMap<u32, (Time, BroadcastRecord)>,
     /// Whether gossip had not finished with all of them.
     has_unsent: bool,
     /// By short id.
-    members: PagedMap<u32, Progress>,
+    members: PagedMap<u32, MemberDelivery>,
 }
 
-impl Handover {
+impl BroadcastHandover {
     /// Returns the broadcasts that are meant for a member, and that it has not acknowledged.
     fn owed(&self, member: &Member) -> impl Iterator<Item = &BroadcastRecord> {
         let progress = self.members.get(&member.short_id);
@@ -84,7 +84,7 @@ impl Handover {
             self.owed(member).take(OFFERED as usize).map(|it| it.index).collect();
         let next = *indexes.first()?;
         let mark = next.wrapping_add(MARK_DISTANCE);
-        let new = Progress { next, mark, offered: None, resend: RESEND, is_abandoned: false };
+        let new = MemberDelivery { next, mark, offered: None, resend: RESEND, is_abandoned: false };
         let progress = self.members.get_or_insert_with(member.short_id, || new);
         indexes
             .retain(|index| *index <= progress.offered.unwrap_or(next.saturating_add(OFFERED - 1)));
@@ -142,7 +142,7 @@ impl Handover {
 impl Broadcasts {
     /// Adds the broadcasts so far to those that the leave delivers.
     pub(crate) fn extend_handover(&mut self, ctx: &Context, now: Time) {
-        let Handover { records, has_unsent, .. } = &mut self.handover;
+        let BroadcastHandover { records, has_unsent, .. } = &mut self.handover;
         if records.contains_key(&self.last_index) {
             return;
         }
@@ -204,9 +204,9 @@ impl Broadcasts {
     /// Handles a member that has failed a probe. The leave waits for it only until other members have the
     /// broadcasts, and can repair what it lacks.
     pub(crate) fn on_silent_receiver(&mut self, member: u32, has_exited: bool) {
-        let Handover { records, has_unsent, members } = &mut self.handover;
+        let BroadcastHandover { records, has_unsent, members } = &mut self.handover;
         let has_all =
-            |it: &Progress| it.next != EXITED && records.range(it.next..).next().is_none();
+            |it: &MemberDelivery| it.next != EXITED && records.range(it.next..).next().is_none();
         let is_spread = !*has_unsent || members.values().any(has_all);
         if let Some(progress) = members.get_mut(&member) {
             progress.is_abandoned |= is_spread;

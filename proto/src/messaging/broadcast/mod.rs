@@ -68,7 +68,7 @@ pub(crate) struct Delivered {
 }
 
 /// What this node has received from one origin.
-struct Received {
+struct OriginProgress {
     indexes: Window,
     gaps: Gaps,
     /// The index that arrived first.
@@ -84,7 +84,7 @@ pub(crate) struct Broadcasts {
     /// Index of the last broadcast of this node.
     last_index: u32,
     /// Boxed, because the map reserves room for eleven values at once.
-    received: BTreeMap<Identity, Box<Received>>,
+    received: BTreeMap<Identity, Box<OriginProgress>>,
     /// Whether a timer waits for missing broadcasts.
     awaits_missing: bool,
     /// Whether the log has reported a broadcast that is too long for the datagrams of this node.
@@ -94,7 +94,7 @@ pub(crate) struct Broadcasts {
     unrepaired: SortedMap<u32, unrepaired::Unrepaired>,
     receipts: Receipts,
     tallies: Tallies,
-    handover: handover::Handover,
+    handover: handover::BroadcastHandover,
     /// When the program was last told that it has missed broadcasts.
     last_lagged: Option<Time>,
 }
@@ -251,7 +251,7 @@ impl Broadcasts {
         origin: &Identity,
         index: u32,
     ) -> Seen {
-        if let Some(Received { indexes, gaps, last, .. }) =
+        if let Some(OriginProgress { indexes, gaps, last, .. }) =
             self.received.get_mut(origin).map(Box::as_mut)
         {
             *last = now;
@@ -273,8 +273,10 @@ impl Broadcasts {
         }
         let (mut indexes, gaps) = (Window::new(), Gaps::new(now, index));
         let seen = indexes.take(index);
-        self.received
-            .insert(origin.clone(), Box::new(Received { indexes, gaps, first: index, last: now }));
+        self.received.insert(
+            origin.clone(),
+            Box::new(OriginProgress { indexes, gaps, first: index, last: now }),
+        );
         seen
     }
 
@@ -326,7 +328,8 @@ impl Broadcasts {
 
     /// Whether an offered broadcast is missing, and is certainly not from before this node's start.
     pub(crate) fn has_lost(&self, ctx: &Context, now: Time, origin: &Identity, index: u32) -> bool {
-        let follows = |received: &Received| index.wrapping_sub(received.first).cast_signed() > 0;
+        let follows =
+            |received: &OriginProgress| index.wrapping_sub(received.first).cast_signed() > 0;
         let was_running = ctx.members.get(SELF).is_some_and(|me| {
             me.identity.generation < origin.generation
                 || now.since(me.healthy_since) >= tally::SETTLED

@@ -24,14 +24,14 @@ pub(super) const SETS: usize = 8;
 pub(super) const SET_REACH: u32 = 32;
 
 /// The short id of the origin, and the index.
-type Key = (u32, u32);
+type BroadcastId = (u32, u32);
 
-struct Stored {
+struct StoredBroadcast {
     record: BroadcastRecord,
     at: Time,
 }
 
-impl Stored {
+impl StoredBroadcast {
     fn is_offered(&self, now: Time) -> bool {
         now.since(self.at) >= OFFER_AGE
     }
@@ -40,14 +40,14 @@ impl Stored {
 /// Recent broadcasts, stored for members that missed them.
 #[derive(Default)]
 pub(super) struct RepairBuffer {
-    stored: BTreeMap<Key, Stored>,
+    stored: BTreeMap<BroadcastId, StoredBroadcast>,
     /// Keys by age, the oldest first.
-    order: BTreeSet<(Time, Key)>,
+    order: BTreeSet<(Time, BroadcastId)>,
     /// Sum of the payloads.
     bytes: usize,
     shares: Shares,
     /// Lower end of the last offered set. The next offer continues below it.
-    last_offered: Key,
+    last_offered: BroadcastId,
 }
 
 impl RepairBuffer {
@@ -62,7 +62,7 @@ impl RepairBuffer {
         self.bytes += record.bytes.len();
         self.shares.add(key.0, record.bytes.len());
         self.order.insert((now, key));
-        self.stored.insert(key, Stored { record: record.clone(), at: now });
+        self.stored.insert(key, StoredBroadcast { record: record.clone(), at: now });
         while self.stored.len() > limits::BROADCASTS_KEPT
             || self.bytes > limits::BROADCAST_KEPT_BYTES
         {
@@ -80,7 +80,7 @@ impl RepairBuffer {
         }
     }
 
-    fn remove(&mut self, key: Key) {
+    fn remove(&mut self, key: BroadcastId) {
         let Some(stored) = self.stored.remove(&key) else { return };
         self.order.remove(&(stored.at, key));
         debug_assert_eq!(self.order.len(), self.stored.len());
@@ -137,8 +137,10 @@ impl RepairBuffer {
 
     /// The next broadcast to offer: below the last offered one of the same origin, or the newest of
     /// the next origin.
-    fn next_offered(&self, now: Time) -> Option<Key> {
-        let offered = |(key, stored): (&Key, &Stored)| stored.is_offered(now).then_some(*key);
+    fn next_offered(&self, now: Time) -> Option<BroadcastId> {
+        let offered = |(key, stored): (&BroadcastId, &StoredBroadcast)| {
+            stored.is_offered(now).then_some(*key)
+        };
         let (mut origin, mut below) = self.last_offered;
         let mut first = None;
         loop {

@@ -47,7 +47,7 @@ const TURN: Duration = Duration::from_millis(500);
 const MAX_ATTEMPTS: usize = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Progress {
+pub(super) enum ExchangeProgress {
     /// The program was asked for its state.
     Asked,
     /// The request with this ticket carries the program's state to the member.
@@ -58,22 +58,22 @@ pub(super) enum Progress {
 
 /// An exchange that this node has begun.
 #[derive(Debug)]
-struct Attempt {
+struct ExchangeAttempt {
     member: MemberId,
-    progress: Progress,
+    progress: ExchangeProgress,
     since: Time,
 }
 
-impl Attempt {
+impl ExchangeAttempt {
     /// Returns whether the member may be asked again, although its answer still counts.
     fn is_overdue(&self, now: Time) -> bool {
-        matches!(self.progress, Progress::Sent(_)) && now >= self.since + OVERDUE
+        matches!(self.progress, ExchangeProgress::Sent(_)) && now >= self.since + OVERDUE
     }
 }
 
 /// The state exchanges of one group.
 #[derive(Debug, Default)]
-pub(super) struct Exchange {
+pub(super) struct StateExchanges {
     pub(super) group: GroupId,
     /// Whether the program shares its state.
     pub(super) is_wanted: bool,
@@ -94,33 +94,33 @@ pub(super) struct Exchange {
     pub(super) seen: Option<Time>,
     /// The member for the next exchange, if it must be a certain one.
     pub(super) with: Option<MemberId>,
-    attempts: Vec<Attempt>,
+    attempts: Vec<ExchangeAttempt>,
     /// Id of the last event that gave a newcomer the state of a member that began the exchange.
     offered: Option<u64>,
     pub(super) patience: Duration,
 }
 
 /// Start time and instance id of a process.
-pub(super) type Start = (u64, u64);
+pub(super) type ProcessStart = (u64, u64);
 
 /// Another member that shares its state.
 pub(super) struct Other {
     pub(super) id: MemberId,
     pub(super) has_state: bool,
-    pub(super) began: Start,
+    pub(super) began: ProcessStart,
     pub(super) origin: Option<u16>,
 }
 
 /// What to do next.
 #[derive(PartialEq, Eq, Debug)]
-pub(super) enum Step {
+pub(super) enum ExchangeStep {
     Ask(MemberId),
     /// Begin with the program's own state, because nobody else has one.
     Begin,
     Wait(Time),
 }
 
-impl Exchange {
+impl StateExchanges {
     pub(super) fn new(group: GroupId, is_wanted: bool) -> Self {
         Self { group, is_wanted, is_current: !is_wanted, patience: PATIENCE, ..Self::default() }
     }
@@ -142,18 +142,24 @@ impl Exchange {
 
     /// Returns whether an exchange waits for the answer to this request.
     pub(super) fn awaits(&self, ticket: Ticket) -> bool {
-        self.attempts.iter().any(|attempt| attempt.progress == Progress::Sent(ticket))
+        self.attempts.iter().any(|attempt| attempt.progress == ExchangeProgress::Sent(ticket))
     }
 
     /// Returns the next step of a program that lacks the state of the others. `is_lost` says whether
     /// the node may not have found them yet.
-    fn search(&mut self, now: Time, others: &[Other], me: Start, is_lost: bool) -> Step {
+    fn search(
+        &mut self,
+        now: Time,
+        others: &[Other],
+        me: ProcessStart,
+        is_lost: bool,
+    ) -> ExchangeStep {
         if others.iter().any(|other| other.has_state) {
             self.seen = Some(now);
-            return Step::Wait(now + self.next_patience()); // all of them were asked
+            return ExchangeStep::Wait(now + self.next_patience()); // all of them were asked
         }
         if self.has_state && !others.is_empty() {
-            return Step::Begin; // the others are newcomers, and will ask this node
+            return ExchangeStep::Begin; // the others are newcomers, and will ask this node
         }
         let begin = match self.seen {
             Some(seen) => seen + LOST_SEARCH,
@@ -163,7 +169,7 @@ impl Exchange {
         let begin = if is_lost { begin.max(self.joined + LONG_SEARCH) } else { begin };
         let older = others.iter().filter(|other| other.began < me).count();
         let turn = begin + TURN * older as u32;
-        if now >= turn { Step::Begin } else { Step::Wait(turn) }
+        if now >= turn { ExchangeStep::Begin } else { ExchangeStep::Wait(turn) }
     }
 
     /// Chooses the member from which a newcomer takes the state: one of the older half, because others
@@ -172,7 +178,7 @@ impl Exchange {
         let holders = others.iter().filter(|other| other.has_state);
         let mut holders: Vec<_> = holders.map(|other| (other.began, other.id)).collect();
         if holders.iter().all(|(_, id)| self.has_asked(*id)) {
-            self.attempts.retain(|attempt| attempt.progress != Progress::Failed);
+            self.attempts.retain(|attempt| attempt.progress != ExchangeProgress::Failed);
             let awaited = self.attempts.iter().filter(|attempt| !attempt.is_overdue(now));
             holders.retain(|(_, id)| awaited.clone().all(|attempt| attempt.member != *id));
         } else {
@@ -193,16 +199,16 @@ impl Exchange {
         &mut self,
         now: Time,
         others: &[Other],
-        me: Start,
+        me: ProcessStart,
         is_lost: bool,
         random: u64,
-    ) -> Step {
+    ) -> ExchangeStep {
         self.merged.retain(|origin| others.iter().any(|other| other.origin == Some(*origin)));
         let with = self.with.filter(|id| others.iter().any(|other| other.id == *id));
         if !self.is_current || self.is_due && with.is_none() {
             if let Some(member) = self.choose(now, others, random) {
                 self.seen = Some(now);
-                return Step::Ask(member);
+                return ExchangeStep::Ask(member);
             }
             if !self.is_current {
                 return self.search(now, others, me, is_lost);
@@ -214,7 +220,7 @@ impl Exchange {
         }
         let any = (random % (holders.len() as u64).max(1)) as usize;
         let member = with.or_else(|| holders.get(any).map(|other| other.id));
-        member.map_or(Step::Wait(now + INTERVAL), Step::Ask)
+        member.map_or(ExchangeStep::Wait(now + INTERVAL), ExchangeStep::Ask)
     }
 
     /// Begins an exchange with `member`. Returns the time of the next one.
@@ -225,7 +231,11 @@ impl Exchange {
         if self.attempts.len() >= MAX_ATTEMPTS {
             self.attempts.remove(0);
         }
-        self.attempts.push(Attempt { member, progress: Progress::Asked, since: now });
+        self.attempts.push(ExchangeAttempt {
+            member,
+            progress: ExchangeProgress::Asked,
+            since: now,
+        });
         let patience = self.next_patience();
         now + match (self.is_current, self.is_due) {
             (true, false) => INTERVAL,
@@ -260,7 +270,7 @@ impl Exchange {
     }
 
     /// Sets the progress of the last exchange with a member, if there is one.
-    pub(super) fn advance(&mut self, member: MemberId, progress: Progress) -> bool {
+    pub(super) fn advance(&mut self, member: MemberId, progress: ExchangeProgress) -> bool {
         let attempt = self.attempts.iter_mut().rfind(|attempt| attempt.member == member);
         attempt.map(|attempt| attempt.progress = progress).is_some()
     }

@@ -6,9 +6,9 @@
 
 use std::time::Duration;
 
-use super::group::{Group, Io};
+use super::group::{Group, GroupIo};
 use super::peer::Peer;
-use super::questions::{Purpose, Question};
+use super::questions::{GroupQuestion, Purpose};
 use crate::context::Context;
 use crate::limits;
 use crate::membership::members::MemberId;
@@ -38,21 +38,21 @@ fn can_reply(peer: &Peer, now: Time) -> bool {
     peer.channel.has_newer_frames && peer.suspected_since.is_none() && !peer.has_left_before(now)
 }
 
-fn has_open_request(peer: &Peer, io: &Io<'_>) -> bool {
-    io.questions.any(|question: &Question| {
+fn has_open_request(peer: &Peer, io: &GroupIo<'_>) -> bool {
+    io.questions.any(|question: &GroupQuestion| {
         matches!(question.purpose, Purpose::Answer(_)) && question.peer == peer.channel.peer()
     })
 }
 
 /// Returns whether a member may still wait for a response of this node.
-pub(super) fn owes_response(peer: &Peer, io: &Io<'_>) -> bool {
+pub(super) fn owes_response(peer: &Peer, io: &GroupIo<'_>) -> bool {
     peer.channel.has_unconfirmed_response(io.now, limits::GROUP_ANSWER_KEPT)
         || has_open_request(peer, io)
 }
 
 impl Group {
     /// Polls the members of a group that this node leaves, as far as that is due.
-    pub(super) fn poll_members(&mut self, io: &mut Io<'_>) -> Awaited {
+    pub(super) fn poll_members(&mut self, io: &mut GroupIo<'_>) -> Awaited {
         let (now, mut awaited) = (io.now, Awaited::default());
         let Some(leaving) = &self.leaving else { return awaited };
         let has_room = !self.only_sends && self.inbox.has_room();
@@ -91,7 +91,7 @@ impl Group {
 
     /// Retransmits the last responses when this node gives up the group. Members of earlier versions do not
     /// reply to polls, and those that know that the node has left do not ask again.
-    pub(crate) fn repeat_last_answers(&mut self, io: &mut Io<'_>) {
+    pub(crate) fn repeat_last_answers(&mut self, io: &mut GroupIo<'_>) {
         for peer in self.peers.values() {
             peer.channel.repeat_responses(io.transport, io.ctx, io.now - REPEATED);
         }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::SharedWork;
 use super::calls::Calls;
-use super::exchange::Exchange;
-use super::leaving::Leaving;
+use super::exchange::StateExchanges;
+use super::leaving::GroupLeave;
 use super::losses::Losses;
 use super::map_frames::MapInbox;
 use super::peer::Peer;
@@ -49,14 +49,14 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    pub(super) const fn io<'a>(&'a mut self, Env { ctx, now, work }: Env<'a>) -> Io<'a> {
+    pub(super) const fn io<'a>(&'a mut self, Env { ctx, now, work }: Env<'a>) -> GroupIo<'a> {
         let Self { transport, calls, questions, map_inbox } = self;
-        Io { ctx, now, work, transport, calls, questions, map_inbox }
+        GroupIo { ctx, now, work, transport, calls, questions, map_inbox }
     }
 }
 
 /// Everything outside of a group that it uses while it handles one input.
-pub(crate) struct Io<'a> {
+pub(crate) struct GroupIo<'a> {
     pub(super) ctx: &'a mut Context,
     pub(super) now: Time,
     pub(super) work: &'a mut dyn SharedWork,
@@ -66,7 +66,7 @@ pub(crate) struct Io<'a> {
     pub(super) map_inbox: &'a mut Option<MapInbox>,
 }
 
-impl Io<'_> {
+impl GroupIo<'_> {
     /// Sets a timer, unless it is set for an earlier time.
     pub(super) fn arm_within(&mut self, delay: Duration, timer: MessagingTimer) {
         self.ctx.timers.arm_by(self.now + delay, timer);
@@ -110,7 +110,7 @@ impl Inbox {
 
 /// The messages that the application has sent.
 #[derive(Default)]
-pub(super) struct Published {
+pub(super) struct SentMessages {
     pub(super) count: u32,
     /// The time of the last one that was not for a single member.
     pub(super) last: Option<Time>,
@@ -123,13 +123,13 @@ pub(crate) struct Group {
     pub(super) name: Arc<str>,
     pub(super) only_sends: bool,
     pub(super) peers: SortedMap<MemberId, Peer>,
-    pub(super) published: Published,
+    pub(super) published: SentMessages,
     pub(super) losses: Losses,
     pub(super) inbox: Inbox,
-    pub(super) leaving: Option<Leaving>,
+    pub(super) leaving: Option<GroupLeave>,
     /// How often the application had read when a leave removed its keys.
     pub(super) reads_at_stop: Option<u64>,
-    pub(super) exchange: Exchange,
+    pub(super) exchange: StateExchanges,
     pub(super) routing: Routing,
 }
 
@@ -140,7 +140,7 @@ impl Group {
             name,
             only_sends: how == Participation::Sender,
             losses: Losses::new(now),
-            exchange: Exchange::new(id, how == Participation::StateSharer),
+            exchange: StateExchanges::new(id, how == Participation::StateSharer),
             ..Self::default()
         }
     }

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::group::{Group, Io};
+use super::group::{Group, GroupIo};
 use super::peer::Peer;
 use super::questions::Purpose;
 use crate::ids::Ticket;
@@ -49,7 +49,7 @@ impl Heir {
 
 impl Group {
     /// Asks the application for its state, if a member that shares state stays in the group.
-    pub(super) fn ask_last_state(&self, io: &mut Io<'_>) {
+    pub(super) fn ask_last_state(&self, io: &mut GroupIo<'_>) {
         let shares_state = self.exchange.published() != SharedState::None;
         if shares_state && self.peers.values().any(|peer| peer.role.shares_state()) {
             self.exchange.ask_for_state(io, SELF, Purpose::LastState);
@@ -57,7 +57,7 @@ impl Group {
     }
 
     /// Takes the application's reply, and sends it to the first member.
-    pub(super) fn on_last_state(&mut self, io: &mut Io<'_>, state: Arc<[u8]>) {
+    pub(super) fn on_last_state(&mut self, io: &mut GroupIo<'_>, state: Arc<[u8]>) {
         debug_assert!(self.leaving.is_some(), "only a node that leaves asks for the last state");
         if let Some(leaving) = &mut self.leaving {
             leaving.last_state = Some(LastState { state, heirs: Vec::new() });
@@ -66,7 +66,7 @@ impl Group {
     }
 
     /// Sends the state to another member if that is due. Returns whether it can still become due.
-    pub(super) fn pass_on_last_state(&mut self, io: &mut Io<'_>) -> bool {
+    pub(super) fn pass_on_last_state(&mut self, io: &mut GroupIo<'_>) -> bool {
         let (now, peers) = (io.now, &mut self.peers);
         let Some(leaving) = &mut self.leaving else { return false };
         let Some(mut last) = leaving.last_state.take() else { return false };

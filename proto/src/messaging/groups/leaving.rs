@@ -9,10 +9,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::group::{Group, Io};
+use super::group::{Group, GroupIo};
 use super::last_state::LastState;
 use super::peer::{END_PATIENCE, Peer};
-use super::questions::{Purpose, Question};
+use super::questions::{GroupQuestion, Purpose};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::limits;
@@ -33,7 +33,7 @@ const OLDER_PATIENCE: Duration = Duration::from_secs(1);
 const STUCK_PATIENCE: Duration = Duration::from_secs(60);
 
 /// The state of a group that the program leaves.
-pub(super) struct Leaving {
+pub(super) struct GroupLeave {
     pub(super) since: Time,
     /// When the last message or request arrived.
     pub(super) last_arrival: Time,
@@ -52,7 +52,7 @@ fn lacks_messages(peer: &Peer) -> bool {
     peer.left.is_none() && peer.channel.sending.has_queued_messages()
 }
 
-impl Leaving {
+impl GroupLeave {
     /// Returns whether the node waits until a member has what is queued for it.
     pub(super) fn waits_for(&self, peer: &Peer, now: Time) -> bool {
         let is_patient = peer.channel.has_newer_frames || now < self.since + OLDER_PATIENCE;
@@ -67,7 +67,7 @@ impl Leaving {
     }
 
     /// Returns whether the node waits for the program's reply to a question.
-    fn awaits(&self, asked: &Question, now: Time) -> bool {
+    fn awaits(&self, asked: &GroupQuestion, now: Time) -> bool {
         match asked.purpose {
             Purpose::Answer(_) => now < asked.since + ANSWER_PATIENCE,
             // The program first handles all earlier events.
@@ -79,16 +79,16 @@ impl Leaving {
 
 impl Group {
     /// Takes all keys from the application. The group still carries messages.
-    pub(crate) fn stop_work(&mut self, io: &mut Io<'_>) {
+    pub(crate) fn stop_work(&mut self, io: &mut GroupIo<'_>) {
         io.work.of_group(self.id).into_iter().for_each(|work| work.stop(io.ctx, io.now));
         self.reads_at_stop.get_or_insert(self.inbox.reads);
     }
 
     /// Ends the application's work in the group, and begins to leave it. The caller publishes the new roles.
-    pub(crate) fn begin_leaving(&mut self, io: &mut Io<'_>) {
+    pub(crate) fn begin_leaving(&mut self, io: &mut GroupIo<'_>) {
         self.stop_work(io);
         io.ctx.last_departure = io.now;
-        self.leaving.get_or_insert(Leaving {
+        self.leaving.get_or_insert(GroupLeave {
             since: io.now,
             last_arrival: io.now,
             is_closed: false,
@@ -102,20 +102,20 @@ impl Group {
     }
 
     /// The application has read its last event.
-    pub(crate) fn read_to_end(&mut self, _: &mut Io<'_>) {
+    pub(crate) fn read_to_end(&mut self, _: &mut GroupIo<'_>) {
         self.leaving.iter_mut().for_each(|leaving| leaving.is_read = true);
     }
 
     /// Stops waiting for the application's work, because nothing reads the events. `has_stopped` does not
     /// count if the application has read since the leave: it has then seen the removal of its keys without
     /// confirming it.
-    pub(crate) fn end_work_wait(&mut self, io: &mut Io<'_>, has_stopped: bool) {
+    pub(crate) fn end_work_wait(&mut self, io: &mut GroupIo<'_>, has_stopped: bool) {
         let has_read = self.reads_at_stop.is_some_and(|reads| reads != self.inbox.reads);
         io.work.of_group(self.id).into_iter().for_each(|it| it.end_wait(has_stopped && !has_read));
     }
 
     /// Ends the wait for the work of an application that has never read an event.
-    pub(crate) fn skip_missing_reader(&mut self, io: &mut Io<'_>) {
+    pub(crate) fn skip_missing_reader(&mut self, io: &mut GroupIo<'_>) {
         if self.inbox.reads == 0 {
             self.end_work_wait(io, true);
         }
@@ -126,7 +126,7 @@ impl Group {
     /// while it has exclusive keys. With `awaits_holds`, a shutdown waits for work that can still send.
     pub(crate) fn continue_leaving(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         is_urgent: bool,
         awaits_holds: bool,
     ) -> bool {
@@ -178,12 +178,13 @@ impl Group {
     }
 
     /// Returns whether the application is still handling events, or members lack its responses.
-    fn is_busy(&self, io: &Io<'_>, is_urgent: bool) -> bool {
+    fn is_busy(&self, io: &GroupIo<'_>, is_urgent: bool) -> bool {
         let Some(leaving) = &self.leaving else { return true };
         let reads = self.inbox.reads > 0 && io.now < leaving.progress.0 + READ_PATIENCE;
         let is_handling = reads && !leaving.is_read;
         let can_answer = leaving.is_read || is_handling || !is_urgent;
-        let awaits_reply = |it: &Question| it.peer.group == self.id && leaving.awaits(it, io.now);
+        let awaits_reply =
+            |it: &GroupQuestion| it.peer.group == self.id && leaving.awaits(it, io.now);
         is_urgent && is_handling
             || can_answer && io.questions.any(awaits_reply)
             || self.peers.values().any(|peer| peer.channel.has_waiting_responses(io.ctx))
@@ -204,14 +205,14 @@ fn is_ending(group: &Group, now: Time) -> bool {
 }
 
 /// Marks the end of this node's messages for the members that stay.
-pub(super) fn send_ends(group: &mut Group, io: &mut Io<'_>) {
+pub(super) fn send_ends(group: &mut Group, io: &mut GroupIo<'_>) {
     for peer in group.peers.values_mut().filter(|peer| peer.left.is_none()) {
         peer.channel.send_end(io.transport, io.ctx, io.now);
     }
 }
 
 /// Warns of messages for members that were declared dead during the leave. That is no error, because they may have crashed.
-pub(super) fn warn_of_dead_members(group: &Group, io: &mut Io<'_>) {
+pub(super) fn warn_of_dead_members(group: &Group, io: &mut GroupIo<'_>) {
     let Some(leaving) = &group.leaving else { return };
     let count = io.transport.absent.messages_since(group.id, leaving.since);
     if count > 0 {

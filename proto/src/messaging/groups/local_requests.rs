@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::calls::Request;
-use super::group::{Group, Io};
+use super::group::{Group, GroupIo};
 use super::left;
-use super::questions::{Purpose, Question};
+use super::questions::{GroupQuestion, Purpose};
 use super::sending::{check_payload, too_many};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
@@ -18,7 +18,7 @@ use crate::messaging::transport::cost;
 /// Queues a request for this node's application, within the limits that apply to another member.
 pub(crate) fn ask_self(
     group: &mut Group,
-    io: &mut Io<'_>,
+    io: &mut GroupIo<'_>,
     bytes: &Arc<[u8]>,
     ticket: Ticket,
     timeout: Duration,
@@ -47,16 +47,17 @@ pub(crate) fn ask_self(
 }
 
 /// Completes a request of this node with the application's reply.
-pub(super) fn respond(io: &mut Io<'_>, ticket: Ticket, reply: Result<Arc<[u8]>, &str>) {
+pub(super) fn respond(io: &mut GroupIo<'_>, ticket: Ticket, reply: Result<Arc<[u8]>, &str>) {
     if let Some(node) = io.ctx.node(SELF) {
         io.calls.answer(io.ctx, ticket, SELF, &node, reply.map_err(str::to_owned));
     }
 }
 
 /// Rejects the requests without a reply in a group that this node has left.
-pub(super) fn reject_all(io: &mut Io<'_>, group: &Group) {
+pub(super) fn reject_all(io: &mut GroupIo<'_>, group: &Group) {
     for id in io.questions.ids_of(group.id) {
-        if let Some(Question { peer, purpose: Purpose::Answer(ticket), .. }) = io.questions.get(id)
+        if let Some(GroupQuestion { peer, purpose: Purpose::Answer(ticket), .. }) =
+            io.questions.get(id)
             && peer.member == SELF
         {
             respond(io, Ticket(ticket), Err("it has left the group"));

@@ -12,7 +12,7 @@
 
 use std::time::Duration;
 
-use super::group::{Group, Io};
+use super::group::{Group, GroupIo};
 use crate::api::event::GroupEvent;
 use crate::limits;
 use crate::membership::members::MemberId;
@@ -54,7 +54,7 @@ impl Losses {
 }
 
 /// Handles the return of `ready`. `reached` has the short ids of the members that know this node or have exited.
-pub(crate) fn on_ready(group: &mut Group, io: &Io<'_>, ready: Ready, reached: &PagedSet<u32>) {
+pub(crate) fn on_ready(group: &mut Group, io: &GroupIo<'_>, ready: Ready, reached: &PagedSet<u32>) {
     if group.losses.ready.is_some() {
         return;
     }
@@ -70,7 +70,7 @@ pub(crate) fn unaware_members(group: &Group) -> impl Iterator<Item = MemberId> {
 }
 
 /// Handles a member's confirmation that it knows this node.
-pub(crate) fn on_introduced(group: &mut Group, io: &mut Io<'_>, id: MemberId) {
+pub(crate) fn on_introduced(group: &mut Group, io: &mut GroupIo<'_>, id: MemberId) {
     let is_late = group.peers.get_mut(&id).is_some_and(|peer| std::mem::take(&mut peer.is_unaware));
     if is_late && !io.ctx.roles_of(id).has_revision_3 {
         report_loss(group, io);
@@ -78,12 +78,12 @@ pub(crate) fn on_introduced(group: &mut Group, io: &mut Io<'_>, id: MemberId) {
 }
 
 /// Reports soon that messages may be missing.
-pub(super) fn suspect_loss(group: &Group, io: &mut Io<'_>) {
+pub(super) fn suspect_loss(group: &Group, io: &mut GroupIo<'_>) {
     io.arm_within(REPORT_DELAY, MessagingTimer::GroupLagged(group.id));
 }
 
 /// Handles a sender that is gone without the mark of its last message.
-pub(super) fn on_sender_gone(group: &mut Group, io: &mut Io<'_>, id: MemberId, instance: u64) {
+pub(super) fn on_sender_gone(group: &mut Group, io: &mut GroupIo<'_>, id: MemberId, instance: u64) {
     if !may_return(io, id, instance) {
         return suspect_loss(group, io);
     }
@@ -91,13 +91,13 @@ pub(super) fn on_sender_gone(group: &mut Group, io: &mut Io<'_>, id: MemberId, i
     io.arm_within(RETURN_TIME, MessagingTimer::GroupAbsence(group.id));
 }
 
-fn may_return(io: &Io<'_>, id: MemberId, instance: u64) -> bool {
+fn may_return(io: &GroupIo<'_>, id: MemberId, instance: u64) -> bool {
     let member = io.ctx.members.get(id).filter(|member| member.identity.instance == instance);
     member.is_some_and(|member| !member.is_healthy() && !member.has_exited())
 }
 
 /// Ends the wait for an absent sender if it has returned, or never will.
-pub(super) fn on_member_changed(group: &mut Group, io: &mut Io<'_>, id: MemberId) {
+pub(super) fn on_member_changed(group: &mut Group, io: &mut GroupIo<'_>, id: MemberId) {
     let Some(&(instance, _)) = group.losses.absent.get(&id) else { return };
     match group.peers.get_mut(&id).filter(|peer| peer.channel.instance() == instance) {
         Some(peer) => peer.lacks_end = true,
@@ -107,7 +107,7 @@ pub(super) fn on_member_changed(group: &mut Group, io: &mut Io<'_>, id: MemberId
     group.losses.absent.remove(&id);
 }
 
-pub(super) fn absence_timer(group: &mut Group, io: &mut Io<'_>) {
+pub(super) fn absence_timer(group: &mut Group, io: &mut GroupIo<'_>) {
     match group.losses.absent.values().map(|(_, until)| *until).min() {
         Some(until) if until > io.now => {
             io.ctx.timers.arm(until, MessagingTimer::GroupAbsence(group.id));
@@ -121,7 +121,7 @@ pub(super) fn absence_timer(group: &mut Group, io: &mut Io<'_>) {
 }
 
 /// Handles a sender that may have departed unseen, at `departure` or earlier.
-pub(crate) fn on_departure(group: &Group, io: &mut Io<'_>, departure: Time) {
+pub(crate) fn on_departure(group: &Group, io: &mut GroupIo<'_>, departure: Time) {
     let Losses { reported, joining_until, ready, .. } = &group.losses;
     let is_owed =
         departure > *joining_until || ready.as_ref().is_some_and(|ready| departure > ready.at);
@@ -131,7 +131,7 @@ pub(crate) fn on_departure(group: &Group, io: &mut Io<'_>, departure: Time) {
 }
 
 /// The same after a cut, in which a member of an earlier version may also have published without a report.
-pub(crate) fn after_cut(group: &mut Group, io: &mut Io<'_>, departure: Time) {
+pub(crate) fn after_cut(group: &mut Group, io: &mut GroupIo<'_>, departure: Time) {
     let has_older = group.members().any(|id| !io.ctx.roles_of(id).has_revision_3);
     if has_older || departure > group.losses.reported {
         report_loss(group, io);
@@ -139,14 +139,14 @@ pub(crate) fn after_cut(group: &mut Group, io: &mut Io<'_>, departure: Time) {
 }
 
 /// Notes that the application gets `lagged` now, which covers all earlier causes.
-pub(super) fn note_report(group: &mut Group, io: &mut Io<'_>) {
+pub(super) fn note_report(group: &mut Group, io: &mut GroupIo<'_>) {
     group.losses.reported = io.now;
     group.losses.absent.clear();
     io.ctx.timers.disarm(MessagingTimer::GroupLagged(group.id));
 }
 
 /// Handles the first frame of a member that last published `age` before it met this node.
-pub(super) fn on_start(group: &mut Group, io: &mut Io<'_>, member: MemberId, age: Duration) {
+pub(super) fn on_start(group: &mut Group, io: &mut GroupIo<'_>, member: MemberId, age: Duration) {
     let Losses { reported, joining_until, ready, .. } = &group.losses;
     let sender = io.ctx.members.get(member).map_or(0, |member| member.short_id);
     let is_owed = is_owed(ready.as_ref(), io.now > *joining_until, sender, io.now - age, io.now);
@@ -156,7 +156,7 @@ pub(super) fn on_start(group: &mut Group, io: &mut Io<'_>, member: MemberId, age
 }
 
 /// Emits `lagged` with an unknown number, as soon as the application's queue has capacity.
-pub(super) fn report_loss(group: &mut Group, io: &mut Io<'_>) {
+pub(super) fn report_loss(group: &mut Group, io: &mut GroupIo<'_>) {
     if group.is_leaving() || group.only_sends && !group.routing.observes {
         return;
     }

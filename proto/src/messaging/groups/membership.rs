@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::group::{Group, Io};
+use super::group::{Group, GroupIo};
 use super::losses;
 use super::peer::{LAST_ANSWER_TIME, Left, Peer};
 use super::questions::Purpose;
@@ -40,7 +40,7 @@ impl MemberNews {
 }
 
 impl Group {
-    pub(super) fn update_member(&mut self, io: &mut Io<'_>, news: &MemberNews) {
+    pub(super) fn update_member(&mut self, io: &mut GroupIo<'_>, news: &MemberNews) {
         let (id, role) = (news.id, news.roles.get(&self.name));
         let has_newer_frames = news.roles.has_newer_frames;
         if let Some(peer) = self.peers.get_mut(&id) {
@@ -75,7 +75,7 @@ impl Group {
         losses::on_member_changed(self, io, id);
     }
 
-    fn add_peer(&mut self, io: &mut Io<'_>, id: MemberId, role: Role, has_newer_frames: bool) {
+    fn add_peer(&mut self, io: &mut GroupIo<'_>, id: MemberId, role: Role, has_newer_frames: bool) {
         let member = io.ctx.members.get(id).map(|member| member.identity.instance);
         let found = member.zip(io.ctx.node(id)).invariant("a new peer is in the table");
         let Some((instance, node)) = found else { return };
@@ -100,7 +100,7 @@ impl Group {
 
     /// Adds the sender of a message that this node does not know as a member of the group: it has joined
     /// just now, or has left again already, which is noted later.
-    pub(super) fn admit_sender(&mut self, io: &mut Io<'_>, id: MemberId) {
+    pub(super) fn admit_sender(&mut self, io: &mut GroupIo<'_>, id: MemberId) {
         let member = io.ctx.members.get(id).filter(|member| member.is_healthy() && id != SELF);
         if let Some(member) = member.filter(|_| !self.peers.contains_key(&id)) {
             let admitted = Some((io.now, member.incarnation));
@@ -111,7 +111,7 @@ impl Group {
         }
     }
 
-    fn on_role_changed(&mut self, io: &mut Io<'_>, id: MemberId, before: Role, after: Role) {
+    fn on_role_changed(&mut self, io: &mut GroupIo<'_>, id: MemberId, before: Role, after: Role) {
         if (before.state != after.state || before.origin != after.origin) && after.shares_state() {
             self.meet_state(io, id, !before.shares_state());
         }
@@ -125,7 +125,7 @@ impl Group {
 
     /// A member has left the group, and `is_running` says whether it still belongs to the cluster. It
     /// gets no further messages, but can finish what it has begun.
-    fn on_left(&mut self, io: &mut Io<'_>, id: MemberId, is_running: bool) {
+    fn on_left(&mut self, io: &mut GroupIo<'_>, id: MemberId, is_running: bool) {
         let Some(peer) = self.known_peer(id) else { return };
         peer.channel.stop_delaying_acks(io.transport);
         let before = peer.left;
@@ -153,7 +153,7 @@ impl Group {
     }
 
     /// Lets others take over the work and the state exchanges of a member that is gone.
-    fn clear_role(&mut self, io: &mut Io<'_>, id: MemberId) {
+    fn clear_role(&mut self, io: &mut GroupIo<'_>, id: MemberId) {
         let Some(peer) = self.known_peer(id) else { return };
         let before = std::mem::take(&mut peer.role);
         self.routing.subjects.remove_member(io.now, id, io.ctx.node(id).as_ref());
@@ -163,7 +163,7 @@ impl Group {
     }
 
     /// Removes a member that is dead, has left or was replaced.
-    pub(crate) fn remove_peer(&mut self, io: &mut Io<'_>, id: MemberId) {
+    pub(crate) fn remove_peer(&mut self, io: &mut GroupIo<'_>, id: MemberId) {
         let Some(peer) = self.peers.get(&id) else { return };
         let was_reader = peer.reads() || self.routing.subjects.has_subscriptions(id);
         let (has_left, instance) = (peer.left.is_some(), peer.channel.instance());

@@ -49,10 +49,10 @@ use group::Shared;
 use membership::MemberNews;
 use peer::Peer;
 
-pub(crate) use group::{Env, Group, Io, Participation};
+pub(crate) use group::{Env, Group, GroupIo, Participation};
 pub(crate) use local_requests::ask_self;
-pub(crate) use sending::{Audience, Call, check_payload};
-pub(crate) use shared_work::{GroupWork, KeyListRequest, SharedWork};
+pub(crate) use sending::{Audience, SendCall, check_payload};
+pub(crate) use shared_work::{GroupSharing, KeyListRequest, SharedWork};
 pub use subject_calls::{SubjectCall, SubjectMessage};
 
 /// The groups of this node.
@@ -110,19 +110,28 @@ impl Groups {
         &mut self,
         env: Env<'_>,
         id: GroupId,
-        call: impl FnOnce(&mut Group, &mut Io<'_>) -> R,
+        call: impl FnOnce(&mut Group, &mut GroupIo<'_>) -> R,
     ) -> Option<R> {
         Some(call(self.joined.get_mut(&id)?, &mut self.shared.io(env)))
     }
 
     /// Calls each group.
-    pub(crate) fn each(&mut self, env: Env<'_>, mut call: impl FnMut(&mut Group, &mut Io<'_>)) {
+    pub(crate) fn each(
+        &mut self,
+        env: Env<'_>,
+        mut call: impl FnMut(&mut Group, &mut GroupIo<'_>),
+    ) {
         let io = &mut self.shared.io(env);
         self.joined.values_mut().for_each(|group| call(group, io));
     }
 
     /// Calls a member of a group, unless it is gone.
-    fn with_peer(&mut self, env: Env<'_>, at: PeerRef, call: impl FnOnce(&mut Peer, &mut Io<'_>)) {
+    fn with_peer(
+        &mut self,
+        env: Env<'_>,
+        at: PeerRef,
+        call: impl FnOnce(&mut Peer, &mut GroupIo<'_>),
+    ) {
         self.with(env, at.group, |group, io| {
             group.peers.get_mut(&at.member).map(|it| call(it, io))
         });

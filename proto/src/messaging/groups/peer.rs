@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::group::Io;
+use super::group::GroupIo;
 use super::reach::{self, Reach};
 use super::turn::Turn;
 use crate::api::event::GroupEvent;
@@ -116,7 +116,7 @@ impl Peer {
     /// Sends a request of the engine or the application.
     pub(super) fn request(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         kind: GroupFrameKind,
         payload: &Arc<[u8]>,
         ticket: Ticket,
@@ -128,7 +128,7 @@ impl Peer {
 
     /// Reports earlier messages as soon as the member's tag shows that it understands the frame. Its first
     /// datagram can arrive before that tag.
-    pub(super) fn send_start(&mut self, io: &mut Io<'_>) {
+    pub(super) fn send_start(&mut self, io: &mut GroupIo<'_>) {
         let id = self.id();
         if let Some(published) = self.unsent.take_if(|_| io.ctx.roles_of(id).has_revision_3) {
             let start = Extension::Start { age: io.now.since(published) };
@@ -148,7 +148,7 @@ impl Peer {
 
     /// Closes the channel, and fails the calls that wait for the member. With `may_return`, a member that was
     /// declared dead gets its messages if it returns soon.
-    pub(super) fn close(self, io: &mut Io<'_>, may_return: bool) {
+    pub(super) fn close(self, io: &mut GroupIo<'_>, may_return: bool) {
         let (id, node) = (self.id(), self.current_node(io.ctx));
         let tickets = self.channel.close(io.transport, io.ctx, io.now, may_return);
         if let Some(node) = node {

@@ -21,7 +21,7 @@ pub(super) enum Purpose {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Question {
+pub(super) struct GroupQuestion {
     pub(super) since: Time,
     pub(super) peer: PeerRef,
     pub(super) purpose: Purpose,
@@ -30,7 +30,7 @@ pub(super) struct Question {
 /// The questions of all groups, by the ids of their events.
 #[derive(Default)]
 pub(super) struct Questions {
-    open: Ordered<u64, Question>,
+    open: Ordered<u64, GroupQuestion>,
     /// The number of open questions of each member.
     counts: SortedMap<PeerRef, usize>,
 }
@@ -52,7 +52,7 @@ impl Questions {
         }
         *self.counts.get_or_insert_with(peer, || 0) += 1;
         let id = ctx.next_token();
-        self.open.insert(id, Question { since: now, peer, purpose });
+        self.open.insert(id, GroupQuestion { since: now, peer, purpose });
         id
     }
 
@@ -60,7 +60,7 @@ impl Questions {
         self.counts.get(&peer).is_some_and(|count| *count >= limits::GROUP_REQUESTS)
     }
 
-    pub(super) fn get(&self, id: u64) -> Option<Question> {
+    pub(super) fn get(&self, id: u64) -> Option<GroupQuestion> {
         self.open.get(id).copied()
     }
 
@@ -72,7 +72,7 @@ impl Questions {
         }
     }
 
-    pub(super) fn retain(&mut self, keeps: impl Fn(&Question) -> bool) {
+    pub(super) fn retain(&mut self, keeps: impl Fn(&GroupQuestion) -> bool) {
         self.open.retain(keeps);
         self.counts.clear();
         for question in self.open.values() {
@@ -80,7 +80,7 @@ impl Questions {
         }
     }
 
-    pub(super) fn any(&self, matches: impl Fn(&Question) -> bool) -> bool {
+    pub(super) fn any(&self, matches: impl Fn(&GroupQuestion) -> bool) -> bool {
         self.open.values().any(matches)
     }
 

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::group::{Env, Group, Io};
+use super::group::{Env, Group, GroupIo};
 use super::peer::Peer;
 use super::{Groups, losses};
 use crate::api::level::LogLevel;
@@ -85,7 +85,7 @@ impl Peer {
             && self.reach.silence >= REQUEST_PATIENCE
     }
 
-    fn measure_silence(&mut self, io: &mut Io<'_>) {
+    fn measure_silence(&mut self, io: &mut GroupIo<'_>) {
         let is_cut_off = self.left.is_none() && self.is_cut_off(io.now);
         let (sending, reach) = (&self.channel.sending, &mut self.reach);
         let (_, acknowledged) = sending.progress();
@@ -110,7 +110,7 @@ impl Peer {
     }
 
     /// Ends the calls that have waited long enough. Returns whether the member has just become unreachable.
-    fn check_reach(&mut self, io: &mut Io<'_>) -> bool {
+    fn check_reach(&mut self, io: &mut GroupIo<'_>) -> bool {
         let was_unreachable = self.is_unreachable();
         self.measure_silence(io);
         if self.reach.silence >= self.reach.next_notice {
@@ -142,7 +142,7 @@ impl Peer {
 }
 
 /// Checks all members of a group.
-pub(super) fn check(group: &mut Group, io: &mut Io<'_>) {
+pub(super) fn check(group: &mut Group, io: &mut GroupIo<'_>) {
     let peers = group.peers.values_mut();
     let lost: Vec<_> = peers.filter_map(|peer| peer.check_reach(io).then(|| peer.id())).collect();
     for id in lost {

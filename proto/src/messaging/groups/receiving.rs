@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::group::{Group, Io};
+use super::group::{Group, GroupIo};
 use super::losses;
 use super::questions::Purpose;
 use crate::api::event::GroupEvent;
@@ -21,7 +21,7 @@ impl Group {
     /// Handles a frame on the connection that the member has opened. Returns `None` if it breaks the rules.
     pub(super) fn on_incoming(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         connection: ConnectionId,
         member: MemberId,
         frame: GroupFrame,
@@ -83,7 +83,12 @@ impl Group {
 
     /// Handles a datagram with copies of what a member sends. Delivers those that are next, and retransmits
     /// what this node has sent about the others.
-    pub(super) fn on_copies(&mut self, io: &mut Io<'_>, member: MemberId, mut copies: Copies<'_>) {
+    pub(super) fn on_copies(
+        &mut self,
+        io: &mut GroupIo<'_>,
+        member: MemberId,
+        mut copies: Copies<'_>,
+    ) {
         self.on_farewell(io.ctx, member, &mut copies);
         if copies.frames.is_empty() {
             return;
@@ -138,7 +143,7 @@ impl Group {
     }
 
     /// Delivers the next frame of a member. Returns `None` if it is malformed, or cannot be answered.
-    fn deliver(&mut self, io: &mut Io<'_>, member: MemberId, frame: GroupFrame) -> Option<()> {
+    fn deliver(&mut self, io: &mut GroupIo<'_>, member: MemberId, frame: GroupFrame) -> Option<()> {
         let GroupFrame { kind, number, payload: bytes } = frame;
         let peer = self.known_peer(member)?;
         peer.channel.mark_delivered(number, 1);
@@ -188,7 +193,7 @@ impl Group {
     /// `id` is set if the frame is a request.
     fn deliver_extension(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         member: MemberId,
         id: Option<u64>,
         payload: &Arc<[u8]>,
@@ -228,7 +233,7 @@ impl Group {
     /// Handles a frame on the connection that this node has opened. Returns `None` if it breaks the rules.
     pub(super) fn on_outgoing(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         member: MemberId,
         frame: GroupFrame,
     ) -> Option<()> {
@@ -249,7 +254,7 @@ impl Group {
     }
 
     /// Handles an acknowledgement and responses that came as a datagram.
-    pub(super) fn on_copied(&mut self, io: &mut Io<'_>, member: MemberId, copied: Copied) {
+    pub(super) fn on_copied(&mut self, io: &mut GroupIo<'_>, member: MemberId, copied: Copied) {
         let Some(peer) = self.known_peer(member) else { return };
         let Some(done) = peer.channel.sending.acknowledge(copied.delivered) else {
             io.ctx.stats.dropped_malformed += 1;
@@ -261,7 +266,7 @@ impl Group {
     }
 
     /// Passes a response to the state exchange, the work or the call that waits for it.
-    fn on_response(&mut self, io: &mut Io<'_>, member: MemberId, frame: GroupFrame) {
+    fn on_response(&mut self, io: &mut GroupIo<'_>, member: MemberId, frame: GroupFrame) {
         let Some(peer) = self.known_peer(member) else { return };
         peer.turn.note_response(frame.number);
         let Some(ticket) = peer.channel.sending.answered(frame.number) else { return }; // it came too late

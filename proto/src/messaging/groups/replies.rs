@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use super::group::{Group, Io};
+use super::group::{Group, GroupIo};
 use super::local_requests;
 use super::peer::Peer;
-use super::questions::{Purpose, Question};
+use super::questions::{GroupQuestion, Purpose};
 use super::state;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::ids::Ticket;
@@ -21,12 +21,12 @@ impl Group {
     /// `busy` if the member reads too slowly. The application can then retry.
     pub(super) fn reply(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         id: u64,
         reply: Result<Arc<[u8]>, &str>,
     ) -> Result<()> {
         let question = io.questions.get(id).invariant("the caller has found the question");
-        let Some(Question { peer, purpose, .. }) = question else { return Ok(()) };
+        let Some(GroupQuestion { peer, purpose, .. }) = question else { return Ok(()) };
         match purpose {
             Purpose::Answer(ticket) if peer.member == SELF => {
                 local_requests::respond(io, Ticket(ticket), reply);
@@ -52,7 +52,7 @@ impl Group {
 impl Peer {
     fn respond(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         number: u64,
         reply: Result<Arc<[u8]>, &str>,
     ) -> Result<()> {

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::group::{Group, Inbox, Io};
+use super::group::{Group, GroupIo, Inbox};
 use super::left;
 use super::peer::Peer;
 use super::sending::{Audience, Sender};
@@ -13,7 +13,9 @@ use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::ids::Ticket;
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::subjects::{Condition, PATIENCE, Position, PresenceChange, Slice, Subjects};
+use crate::messaging::subjects::{
+    Condition, PATIENCE, PresenceChange, PresencePosition, Slice, Subjects,
+};
 use crate::messaging::transport::{Extension, cost};
 use crate::output::Notice;
 use crate::support::invariant::Invariant;
@@ -59,7 +61,7 @@ pub(super) struct Query {
     /// The encoded request and its deadline, or `None` for a list of presence entries.
     pub(super) request: Option<(Arc<[u8]>, Time)>,
     /// Where a list continues once it has begun.
-    next: Option<Position>,
+    next: Option<PresencePosition>,
 }
 
 impl Query {
@@ -98,7 +100,7 @@ impl Routing {
         }
     }
 
-    fn send_update(&mut self, io: &mut Io<'_>, peer: &mut Peer) {
+    fn send_update(&mut self, io: &mut GroupIo<'_>, peer: &mut Peer) {
         if peer.left.is_some() || !peer.channel.has_revision_2 {
             return;
         }
@@ -187,14 +189,14 @@ impl Group {
 }
 
 impl Router<'_> {
-    pub(super) fn activate(&mut self, io: &mut Io<'_>) {
+    pub(super) fn activate(&mut self, io: &mut GroupIo<'_>) {
         if !std::mem::replace(&mut self.routing.is_active, true) {
             self.advance(io, None);
         }
     }
 
     /// Sends the updates that are due, to one member or to all, and passes events and results to the application.
-    pub(crate) fn advance(&mut self, io: &mut Io<'_>, only: Option<MemberId>) {
+    pub(crate) fn advance(&mut self, io: &mut GroupIo<'_>, only: Option<MemberId>) {
         if !self.routing.is_active {
             return;
         }
@@ -220,7 +222,7 @@ impl Router<'_> {
     }
 
     /// Completes the calls of `subscribe` and `announce` that wait for no member.
-    fn complete_changes(&mut self, io: &mut Io<'_>) {
+    fn complete_changes(&mut self, io: &mut GroupIo<'_>) {
         let (Routing { changes, subjects, .. }, now) = (&mut *self.routing, io.now);
         let mut completed = std::iter::from_fn(|| {
             let (version, _) = changes.front()?;
@@ -238,20 +240,20 @@ impl Router<'_> {
     }
 
     /// Sets the timer for the next slice if this one is used up.
-    fn continue_after(&mut self, io: &mut Io<'_>, slice: &Slice) {
+    fn continue_after(&mut self, io: &mut GroupIo<'_>, slice: &Slice) {
         if slice.is_used_up() {
             self.routing.awaits_timer = true;
             io.arm_within(SLICE_INTERVAL, MessagingTimer::GroupSubjects(self.sender.id));
         }
     }
 
-    pub(super) fn on_timer(&mut self, io: &mut Io<'_>) {
+    pub(super) fn on_timer(&mut self, io: &mut GroupIo<'_>) {
         self.routing.awaits_timer = false;
         self.advance(io, None);
         self.retry_queries(io);
     }
 
-    fn retry_queries(&mut self, io: &mut Io<'_>) {
+    fn retry_queries(&mut self, io: &mut GroupIo<'_>) {
         let slice = &mut Slice::new();
         for mut query in std::mem::take(&mut self.routing.queries) {
             let must_wait = query.request.is_none() && slice.is_used_up();
@@ -269,7 +271,7 @@ impl Router<'_> {
     /// Sends a request or lists presence entries. Returns false if the call must wait for a snapshot or another slice.
     pub(super) fn try_query(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         query: &mut Query,
         slice: &mut Slice,
     ) -> Result<bool> {
@@ -330,7 +332,7 @@ impl Router<'_> {
     }
 
     /// Reports the next presence entries of a list. Returns whether it is complete.
-    fn list(&mut self, io: &mut Io<'_>, query: &mut Query, slice: &mut Slice) -> Result<bool> {
+    fn list(&mut self, io: &mut GroupIo<'_>, query: &mut Query, slice: &mut Slice) -> Result<bool> {
         let (Ticket(ticket), from) = (query.ticket, query.next.take().unwrap_or_default());
         let (entries, next) = self.routing.subjects.list(&query.subject, from, slice)?;
         for event in presence_events(io.ctx, entries) {
@@ -349,7 +351,12 @@ impl Router<'_> {
     }
 
     /// Handles an update of a member. Returns `None` if it breaks the rules.
-    pub(super) fn on_update(&mut self, io: &mut Io<'_>, id: MemberId, update: &[u8]) -> Option<()> {
+    pub(super) fn on_update(
+        &mut self,
+        io: &mut GroupIo<'_>,
+        id: MemberId,
+        update: &[u8],
+    ) -> Option<()> {
         let peer = self.sender.peers.get_mut(&id).invariant("the member is a peer of the group")?;
         peer.channel.has_revision_2 = true; // its tag may not have arrived
         if peer.left.is_none() {

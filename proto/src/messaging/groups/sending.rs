@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::KeyListRequest;
 use super::calls::{Request, Wait};
-use super::group::{Group, Io, Published};
+use super::group::{Group, GroupIo, SentMessages};
 use super::peer::Peer;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
@@ -60,7 +60,7 @@ struct Receivers {
 
 /// A call that waits for the outcome of messages.
 #[derive(Clone, Copy)]
-pub(crate) struct Call {
+pub(crate) struct SendCall {
     pub(crate) ticket: Ticket,
     /// Time after which the call ends. Until then, it waits also for programs that do not read.
     pub(crate) timeout: Option<Duration>,
@@ -71,7 +71,7 @@ pub(crate) struct Sender<'group> {
     pub(super) id: GroupId,
     pub(super) name: &'group str,
     pub(super) peers: &'group mut SortedMap<MemberId, Peer>,
-    pub(super) published: &'group mut Published,
+    pub(super) published: &'group mut SentMessages,
 }
 
 impl Group {
@@ -81,7 +81,11 @@ impl Group {
     }
 
     /// Asks other workers for their lists of keys.
-    pub(crate) fn request_key_lists(&mut self, io: &mut Io<'_>, requests: Vec<KeyListRequest>) {
+    pub(crate) fn request_key_lists(
+        &mut self,
+        io: &mut GroupIo<'_>,
+        requests: Vec<KeyListRequest>,
+    ) {
         for KeyListRequest { member, ticket, .. } in requests {
             self.sender().each_peer([member], |it| {
                 it.request(io, GroupFrameKind::Keys, &Arc::default(), ticket);
@@ -98,10 +102,10 @@ impl Sender<'_> {
     /// `unknown_node`, `payload_too_large`, `busy`.
     pub(crate) fn send(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         to: Audience<'_>,
         payloads: &[Arc<[u8]>],
-        call: Option<Call>,
+        call: Option<SendCall>,
     ) -> Result<()> {
         let has_subject = matches!(to, Audience::Subscribers { .. });
         let kind = if has_subject { Extension::KIND } else { GroupFrameKind::Message };
@@ -120,7 +124,7 @@ impl Sender<'_> {
             self.published.last = Some(io.now);
         }
         io.ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
-        if let Some(Call { ticket, timeout }) = call {
+        if let Some(SendCall { ticket, timeout }) = call {
             let wait = match (timeout, to.one()) {
                 (Some(_), _) => Wait::All,
                 (None, Some(_)) => Wait::Reader,
@@ -166,7 +170,7 @@ impl Sender<'_> {
     /// `unknown_node`, `payload_too_large`, `busy`.
     pub(crate) fn ask(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         to: Audience<'_>,
         kind: GroupFrameKind,
         payload: &Arc<[u8]>,
@@ -218,7 +222,7 @@ impl Sender<'_> {
     /// the program waits for the outcome.
     fn receivers(
         &self,
-        &Io { ref ctx, now, .. }: &Io<'_>,
+        &GroupIo { ref ctx, now, .. }: &GroupIo<'_>,
         to: Audience<'_>,
         kind: GroupFrameKind,
         payloads: &[Arc<[u8]>],

@@ -27,11 +27,11 @@ pub(crate) trait SharedWork: 'static {
     fn role(&self, id: GroupId) -> Role;
 
     /// Returns `None` if this node is not in the group.
-    fn of_group(&mut self, id: GroupId) -> Option<&mut dyn GroupWork>;
+    fn of_group(&mut self, id: GroupId) -> Option<&mut dyn GroupSharing>;
 }
 
 /// The work of one group.
-pub(crate) trait GroupWork {
+pub(crate) trait GroupSharing {
     /// Ends the work, because this node leaves the group. If the application has keys, an event takes all of
     /// them away.
     fn stop(&mut self, ctx: &mut Context, now: Time);

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::calls::Wait;
-use super::group::Io;
+use super::group::GroupIo;
 use super::peer::{Peer, STUCK_AFTER};
 use crate::api::level::LogLevel;
 use crate::context::Context;
@@ -26,7 +26,7 @@ impl Peer {
     /// Sends messages. The call with `ticket` waits for the member, unless that is stuck.
     pub(super) fn send_messages(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         kind: GroupFrameKind,
         payloads: &[Arc<[u8]>],
         ticket: Option<Ticket>,
@@ -47,19 +47,19 @@ impl Peer {
     }
 
     /// Whether `send` waits until the link to the member works again.
-    fn awaits_link(&self, io: &Io<'_>) -> bool {
+    fn awaits_link(&self, io: &GroupIo<'_>) -> bool {
         self.is_unreachable() && !self.takes_nothing(io.now) && !self.has_lasting_cut(io.ctx)
     }
 
     /// Lets the member miss messages for which there is no room.
-    pub(super) fn skip(&mut self, io: &mut Io<'_>, count: usize, ticket: Option<Ticket>) {
+    pub(super) fn skip(&mut self, io: &mut GroupIo<'_>, count: usize, ticket: Option<Ticket>) {
         self.channel.send_missed(io.ctx, io.now, count as u64);
         io.ctx.stats.group_messages_missed += count as u64;
         ticket.into_iter().for_each(|ticket| self.stop_waiting(io, ticket));
     }
 
     /// Completes the calls whose messages the member has taken.
-    pub(super) fn on_acknowledged(&mut self, io: &mut Io<'_>, done: Vec<Ticket>) {
+    pub(super) fn on_acknowledged(&mut self, io: &mut GroupIo<'_>, done: Vec<Ticket>) {
         if done.is_empty() {
             return;
         }
@@ -74,7 +74,7 @@ impl Peer {
     }
 
     /// Handles the report of the member that its application has no room for messages.
-    pub(super) fn on_full(&mut self, io: &mut Io<'_>, delivered: u64) {
+    pub(super) fn on_full(&mut self, io: &mut GroupIo<'_>, delivered: u64) {
         self.channel.sending.note_full(io.now, delivered);
         // Two members that send to each other inside of their handlers must not wait for each other.
         if self.channel.sending.has_room(0) {
@@ -84,7 +84,7 @@ impl Peer {
     }
 
     /// Notes whether the member is suspected.
-    pub(super) fn note_suspicion(&mut self, io: &mut Io<'_>) {
+    pub(super) fn note_suspicion(&mut self, io: &mut GroupIo<'_>) {
         if io.ctx.members.status_of(self.id()) != Some(Status::Suspected) {
             self.suspected_since = None;
         } else if self.suspected_since.is_none() {
@@ -95,7 +95,7 @@ impl Peer {
 
     /// Ends the calls that wait for a member that takes nothing. Writes to the log if that has lasted for
     /// a second.
-    pub(super) fn slow_timer(&mut self, io: &mut Io<'_>) {
+    pub(super) fn slow_timer(&mut self, io: &mut GroupIo<'_>) {
         let (full_since, is_stuck) = (self.channel.sending.full_since(), self.is_stuck(io.now));
         // Once the limit is reached, the member sets the pace of the calls while it reads.
         let is_patient = !self.channel.sending.has_room(0);
@@ -120,7 +120,7 @@ impl Peer {
         }
     }
 
-    fn end_waits(&mut self, io: &mut Io<'_>, ends: impl Fn(Wait) -> bool) {
+    fn end_waits(&mut self, io: &mut GroupIo<'_>, ends: impl Fn(Wait) -> bool) {
         let sending = &mut self.channel.sending;
         for ticket in sending.take_deliveries(|ticket| io.calls.wait(ticket).is_some_and(&ends)) {
             self.stop_waiting(io, ticket);
@@ -128,7 +128,7 @@ impl Peer {
     }
 
     /// Ends the wait of a call whose timeout has passed.
-    pub(super) fn give_up(&mut self, io: &mut Io<'_>, ticket: Ticket) {
+    pub(super) fn give_up(&mut self, io: &mut GroupIo<'_>, ticket: Ticket) {
         if !self.channel.sending.take_deliveries(|waiting| waiting == ticket).is_empty() {
             self.stop_waiting(io, ticket);
         }
@@ -136,7 +136,7 @@ impl Peer {
 
     /// Ends the wait of one call for the member. Logs a warning if it is a `publish` without a timeout,
     /// because applications rarely read its receipt.
-    fn stop_waiting(&mut self, io: &mut Io<'_>, ticket: Ticket) {
+    fn stop_waiting(&mut self, io: &mut GroupIo<'_>, ticket: Ticket) {
         let is_publish = io.calls.wait(ticket) == Some(Wait::Readers);
         if let Some(node) = self.current_node(io.ctx) {
             if self.is_unreachable() {
@@ -157,7 +157,7 @@ impl Peer {
 
     /// Ends the calls that wait for a member that has left the group some time ago, and those that it can
     /// no longer receive.
-    pub(super) fn end_calls_after_leave(&mut self, io: &mut Io<'_>) {
+    pub(super) fn end_calls_after_leave(&mut self, io: &mut GroupIo<'_>) {
         self.end_waits(io, |wait| wait != Wait::All);
         if self.refuses(io.now)
             && let Some(node) = self.current_node(io.ctx)

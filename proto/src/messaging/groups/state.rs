@@ -3,8 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::exchange::{Exchange, INTERVAL, Other, Progress, SECOND_DELAY, Step};
-use super::group::{Group, Io};
+use super::exchange::{
+    ExchangeProgress, ExchangeStep, INTERVAL, Other, SECOND_DELAY, StateExchanges,
+};
+use super::group::{Group, GroupIo};
 use super::questions::Purpose;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
@@ -29,21 +31,21 @@ const NEW_SOURCE_DELAY: Duration = Duration::from_secs(5);
 /// state elsewhere. This guess applies only to members that publish no origin.
 const GROWN_UP_MILLIS: u64 = 10_000;
 
-impl Exchange {
+impl StateExchanges {
     /// Begins to look for members with the state, after this node has joined.
-    pub(super) fn seek(&mut self, io: &mut Io<'_>) {
+    pub(super) fn seek(&mut self, io: &mut GroupIo<'_>) {
         self.joined = io.now;
         if self.is_wanted {
             io.ctx.timers.arm(io.now + FIRST_DELAY, MessagingTimer::GroupState(self.group));
         }
     }
 
-    fn step_within(&self, io: &mut Io<'_>, delay: Duration) {
+    fn step_within(&self, io: &mut GroupIo<'_>, delay: Duration) {
         io.arm_within(delay, MessagingTimer::GroupState(self.group));
     }
 
     /// Exchanges the state with a certain member soon, because one side has missed something.
-    pub(super) fn catch_up(&mut self, io: &mut Io<'_>, id: MemberId, members: usize) {
+    pub(super) fn catch_up(&mut self, io: &mut GroupIo<'_>, id: MemberId, members: usize) {
         if self.is_wanted {
             self.with = Some(id);
             let spread = SPREAD.mul_f64(io.ctx.below(members as u64) as f64);
@@ -52,21 +54,21 @@ impl Exchange {
     }
 
     /// Returns the time of the next exchange.
-    fn begin_with(&mut self, io: &mut Io<'_>, member: MemberId) -> Time {
+    fn begin_with(&mut self, io: &mut GroupIo<'_>, member: MemberId) -> Time {
         self.ask_for_state(io, member, Purpose::State);
         self.begin(io.now, member)
     }
 
     /// Asks the application for its state.
-    pub(super) fn ask_for_state(&self, io: &mut Io<'_>, member: MemberId, purpose: Purpose) {
+    pub(super) fn ask_for_state(&self, io: &mut GroupIo<'_>, member: MemberId, purpose: Purpose) {
         let id = io.questions.add(io.ctx, io.now, PeerRef { group: self.group, member }, purpose);
         let event = GroupEvent::State { node: None, id, wanted: true, bytes: Arc::default() };
         io.ctx.notices.push_back(Notice::Group { group: self.group.0, event });
     }
 
     /// Ends an exchange without success, and sets the time of the next one.
-    fn fail(&mut self, io: &mut Io<'_>, member: MemberId) {
-        if self.advance(member, Progress::Failed) {
+    fn fail(&mut self, io: &mut GroupIo<'_>, member: MemberId) {
+        if self.advance(member, ExchangeProgress::Failed) {
             self.is_due |= self.is_current;
             self.step_within(io, self.patience / 8);
         }
@@ -75,7 +77,7 @@ impl Exchange {
 
 impl Group {
     /// Another member that shares state has joined, or has got the state.
-    pub(super) fn meet_state(&mut self, io: &mut Io<'_>, id: MemberId, has_joined: bool) {
+    pub(super) fn meet_state(&mut self, io: &mut GroupIo<'_>, id: MemberId, has_joined: bool) {
         let exchange = &self.exchange;
         let Some(peer) = self.peers.get(&id).filter(|_| exchange.is_wanted) else { return };
         let has_state = peer.role.state == SharedState::Present;
@@ -100,7 +102,7 @@ impl Group {
     ///
     /// A newcomer whose second exchange is due asks a member that leaves in order once more. This member
     /// may be the last one that has what was published while the newcomer joined.
-    pub(super) fn miss_state(&mut self, io: &mut Io<'_>, id: MemberId, state: SharedState) {
+    pub(super) fn miss_state(&mut self, io: &mut GroupIo<'_>, id: MemberId, state: SharedState) {
         let had_state = state == SharedState::Present;
         if had_state && !self.exchange.is_current {
             self.exchange.seen = Some(io.now); // it may just have given the state to another newcomer
@@ -117,7 +119,7 @@ impl Group {
     }
 
     /// Takes the next step. `is_searching` says whether the node waits for the response of a seed.
-    pub(crate) fn state_timer(&mut self, io: &mut Io<'_>, is_searching: bool) {
+    pub(crate) fn state_timer(&mut self, io: &mut GroupIo<'_>, is_searching: bool) {
         if !self.exchange.is_wanted || self.leaving.is_some() {
             return;
         }
@@ -133,8 +135,8 @@ impl Group {
         let (others, me) = (others.collect::<Vec<_>>(), began(SELF));
         let is_lost = is_searching || io.ctx.members.healthy_others().next().is_none();
         let next = match self.exchange.next(io.now, &others, me, is_lost, io.ctx.below(u64::MAX)) {
-            Step::Wait(at) => at,
-            Step::Begin => {
+            ExchangeStep::Wait(at) => at,
+            ExchangeStep::Begin => {
                 self.exchange.has_state = true;
                 self.exchange.origin.get_or_insert_with(|| origin_begun_by(io.ctx, SELF));
                 io.ctx.timers.arm(io.now, MessagingTimer::GroupEntries);
@@ -145,7 +147,7 @@ impl Group {
                 io.ctx.notices.push_back(Notice::GroupCurrent { group: self.id.0 });
                 io.now + INTERVAL
             }
-            Step::Ask(member) => self.exchange.begin_with(io, member),
+            ExchangeStep::Ask(member) => self.exchange.begin_with(io, member),
         };
         io.ctx.timers.arm(next, MessagingTimer::GroupState(self.id));
     }
@@ -153,13 +155,13 @@ impl Group {
     /// Sends the application's state to a member, or ends the exchange if the application has none.
     pub(super) fn send_state(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         member: MemberId,
         state: Option<Arc<[u8]>>,
     ) {
         let Some(state) = state else { return self.exchange.fail(io, member) };
         let ticket = Ticket::of_engine(io.ctx);
-        if self.exchange.advance(member, Progress::Sent(ticket))
+        if self.exchange.advance(member, ExchangeProgress::Sent(ticket))
             && let Some(peer) = self.known_peer(member)
         {
             peer.request(io, GroupFrameKind::State, &state, ticket);
@@ -169,7 +171,7 @@ impl Group {
     /// Passes the state of another member to the application, or ends the exchange if the member has refused.
     pub(super) fn on_state(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         member: MemberId,
         node: Arc<Node>,
         state: Option<Arc<[u8]>>,
@@ -195,7 +197,7 @@ fn is_from_elsewhere(ctx: &Context, now: Time, id: MemberId) -> bool {
 }
 
 /// The application has merged the state of another member, or could not do so. The member may be gone.
-pub(super) fn on_merged(group: &mut Group, io: &mut Io<'_>, member: MemberId, is_done: bool) {
+pub(super) fn on_merged(group: &mut Group, io: &mut GroupIo<'_>, member: MemberId, is_done: bool) {
     if !is_done {
         return group.exchange.fail(io, member);
     }

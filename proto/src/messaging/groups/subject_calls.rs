@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::group::Io;
+use super::group::GroupIo;
 use super::left;
 use super::peer::Peer;
 use super::routing::{Query, Router};
-use super::sending::{Audience, Call, check_payload};
+use super::sending::{Audience, SendCall, check_payload};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::ids::Ticket;
 use crate::limits;
@@ -78,7 +78,7 @@ impl<'a> SubjectMessage<'a> {
 }
 
 impl Router<'_> {
-    pub(crate) fn call(&mut self, io: &mut Io<'_>, call: SubjectCall<'_>) -> Result<()> {
+    pub(crate) fn call(&mut self, io: &mut GroupIo<'_>, call: SubjectCall<'_>) -> Result<()> {
         self.admit(call)?;
         let subjects = &mut self.routing.subjects;
         match call {
@@ -153,7 +153,7 @@ impl Router<'_> {
         Err(Error::new(code, text))
     }
 
-    fn query(&mut self, io: &mut Io<'_>, mut query: Query) -> Result<()> {
+    fn query(&mut self, io: &mut GroupIo<'_>, mut query: Query) -> Result<()> {
         self.activate(io);
         if self.try_query(io, &mut query, &mut Slice::new())? {
             return Ok(());
@@ -174,9 +174,9 @@ impl Router<'_> {
     /// Sends a message to the subscribers of its subject, as [`Sender::send`](super::sending::Sender::send) does.
     pub(crate) fn publish(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut GroupIo<'_>,
         message: &SubjectMessage<'_>,
-        call: Option<Call>,
+        call: Option<SendCall>,
     ) -> Result<()> {
         self.activate(io);
         let mut members = Vec::new();

@@ -13,7 +13,7 @@ use crate::membership::Membership;
 use crate::membership::layers::ForeignMessage;
 use crate::membership::members::tags::Tags;
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::groups::{Audience, Call, Env, Group, Groups, Io, SharedWork, left};
+use crate::messaging::groups::{Audience, Env, Group, GroupIo, Groups, SendCall, SharedWork, left};
 use crate::messaging::transport::{Copied, Copies, GroupRun};
 use crate::output::StreamFailure;
 use crate::support::compact_sort::CompactSort;
@@ -90,7 +90,7 @@ impl Messaging {
         work: &mut dyn SharedWork,
         now: Time,
         group: GroupId,
-        send: impl FnOnce(&mut Group, &mut Io<'_>) -> Result<()>,
+        send: impl FnOnce(&mut Group, &mut GroupIo<'_>) -> Result<()>,
     ) -> Result<()> {
         self.has_sent = true;
         self.has_sent_to_group = true;
@@ -119,7 +119,7 @@ impl Messaging {
             names.iter().filter_map(|name| membership.ctx.members.find(name)).collect();
         part.compact_sort();
         part.dedup();
-        let call = call.map(|(ticket, timeout)| Call { ticket: Ticket(ticket), timeout });
+        let call = call.map(|(ticket, timeout)| SendCall { ticket: Ticket(ticket), timeout });
         self.send_in_group(membership, work, now, GroupId(group), |group, io| {
             group.sender().send(io, Audience::Part(&part), payloads, call)
         })
@@ -209,7 +209,7 @@ impl Messaging {
         work: &mut dyn SharedWork,
         now: Time,
         id: GroupId,
-        call: impl FnOnce(&mut Group, &mut Io<'_>) -> R,
+        call: impl FnOnce(&mut Group, &mut GroupIo<'_>) -> R,
     ) -> Option<R> {
         self.with_groups(ctx, work, now, |groups, env| groups.with(env, id, call))
     }

@@ -24,13 +24,13 @@ use crate::wire::{Evidence, Status};
 const PATIENCE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Outcome {
+enum IntroductionOutcome {
     Confirmed,
     Exited,
     Silent,
 }
 
-struct Call {
+struct ReadyCall {
     ticket: Ticket,
     group: Option<GroupId>,
     until: Time,
@@ -39,8 +39,8 @@ struct Call {
 #[derive(Default)]
 pub(crate) struct Introductions {
     /// By short id, since this node last joined a group.
-    outcomes: SortedMap<u32, Outcome>,
-    calls: Vec<Call>,
+    outcomes: SortedMap<u32, IntroductionOutcome>,
+    calls: Vec<ReadyCall>,
 }
 
 impl Introductions {
@@ -54,7 +54,7 @@ impl Introductions {
     ) {
         let may_wait = self.calls.len() < limits::SUBSCRIPTIONS;
         let until = if may_wait { now + timeout.min(PATIENCE) } else { now };
-        self.calls.push(Call { ticket, group, until });
+        self.calls.push(ReadyCall { ticket, group, until });
     }
 }
 
@@ -133,9 +133,9 @@ impl Messaging {
     ) {
         let Some(id) = ctx.members.by_short_id(short_id) else { return };
         let outcome = match failure {
-            None => Outcome::Confirmed,
-            Some(Evidence::Gone) => Outcome::Exited,
-            Some(Evidence::Silent | Evidence::Hung) => Outcome::Silent,
+            None => IntroductionOutcome::Confirmed,
+            Some(Evidence::Gone) => IntroductionOutcome::Exited,
+            Some(Evidence::Silent | Evidence::Hung) => IntroductionOutcome::Silent,
         };
         self.introductions.outcomes.insert(short_id, outcome);
         if failure.is_none() {
@@ -143,7 +143,7 @@ impl Messaging {
                 groups.each(env, |group, io| losses::on_introduced(group, io, id));
             });
         } else {
-            self.broadcasts.on_silent_receiver(short_id, outcome == Outcome::Exited);
+            self.broadcasts.on_silent_receiver(short_id, outcome == IntroductionOutcome::Exited);
         }
         self.wake_introductions(ctx, now);
     }
@@ -155,16 +155,17 @@ impl Messaging {
         now: Time,
         group: Option<GroupId>,
     ) {
-        let members_with = |wanted: &[Outcome]| {
+        let members_with = |wanted: &[IntroductionOutcome]| {
             let outcomes = self.introductions.outcomes.iter();
             outcomes
                 .filter(|(_, outcome)| wanted.contains(outcome))
                 .map(|(member, _)| *member)
                 .collect()
         };
-        let mut ready = Ready { at: now, informed: members_with(&[Outcome::Confirmed]) };
+        let mut ready =
+            Ready { at: now, informed: members_with(&[IntroductionOutcome::Confirmed]) };
         let Some(group) = group else { return self.broadcasts.on_ready(ready) };
-        let reached = members_with(&[Outcome::Confirmed, Outcome::Exited]);
+        let reached = members_with(&[IntroductionOutcome::Confirmed, IntroductionOutcome::Exited]);
         // Members fetch the groups that a datagram cannot carry, and their ACKs do not wait for that.
         if !membership.ctx.has_complete_tag()
             || membership.update_about(SELF).is_none_or(|me| me.tags.is_none())

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::presence::{Presence, SnapshotId};
 use super::routes::{Routes, Subscriber};
-use super::update::{Change, Item, flags};
+use super::update::{TableChange, UpdateItem, flags};
 use crate::api::node::Node;
 use crate::limits;
 use crate::membership::members::MemberId;
@@ -72,7 +72,7 @@ impl Inbound {
         now: Time,
         member_name: &Arc<str>,
         flags: u8,
-        changes: Vec<Change>,
+        changes: Vec<TableChange>,
     ) -> Option<()> {
         let has = |flag| flags & flag != 0;
         if has(flags::NEW) {
@@ -93,12 +93,12 @@ impl Inbound {
         {
             return None;
         }
-        for Change { item, value } in changes {
+        for TableChange { item, value } in changes {
             match (item, value) {
-                (Item::Subscription(pattern), Some(_)) => routes.insert(subscriber, pattern),
-                (Item::Subscription(pattern), None) => routes.remove(subscriber, pattern),
-                (Item::Entry(name), Some(value)) => presence.insert(*snapshot, name, value),
-                (Item::Entry(name), None) => _ = presence.remove(*snapshot, name),
+                (UpdateItem::Subscription(pattern), Some(_)) => routes.insert(subscriber, pattern),
+                (UpdateItem::Subscription(pattern), None) => routes.remove(subscriber, pattern),
+                (UpdateItem::Entry(name), Some(value)) => presence.insert(*snapshot, name, value),
+                (UpdateItem::Entry(name), None) => _ = presence.remove(*snapshot, name),
             }
         }
         self.expects_update = has(flags::RESET) || !has(flags::COMPLETE);

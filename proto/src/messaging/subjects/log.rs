@@ -5,14 +5,14 @@
 use std::collections::VecDeque;
 
 use super::slice::Slice;
-use super::update::{Change, Item};
+use super::update::{TableChange, UpdateItem};
 use crate::limits;
 use crate::support::paged::PagedMap;
 
 #[derive(Default)]
 pub(super) struct Log {
-    changes: PagedMap<u64, Change>,
-    versions: PagedMap<Item, u64>,
+    changes: PagedMap<u64, TableChange>,
+    versions: PagedMap<UpdateItem, u64>,
     /// The versions of the last removals, including those that a later change has replaced.
     removals: VecDeque<u64>,
     /// Number of subscriptions and entries that exist.
@@ -31,7 +31,7 @@ impl Log {
         self.forgotten
     }
 
-    pub(super) fn append(&mut self, change: Change) {
+    pub(super) fn append(&mut self, change: TableChange) {
         self.latest += 1;
         if let Some(version) = self.versions.insert(change.item.clone(), self.latest)
             && let Some(replaced) = self.changes.remove(&version)
@@ -59,7 +59,7 @@ impl Log {
         slice.discard(|| self.versions.pop_first());
     }
 
-    pub(super) fn after(&self, version: u64) -> impl Iterator<Item = (u64, &Change)> {
+    pub(super) fn after(&self, version: u64) -> impl Iterator<UpdateItem = (u64, &TableChange)> {
         self.changes.range(version + 1..).map(|(version, change)| (*version, change))
     }
 }

@@ -28,17 +28,17 @@ use log::Log;
 use outbound::Outbound;
 use pattern::{Pattern, PatternSet};
 use presence::{EntryName, SnapshotId, checked_value};
-use update::{Change, Item, flags};
+use update::{TableChange, UpdateItem, flags};
 
 pub(crate) use pattern::{check_pattern, check_subject};
-pub(crate) use presence::{Position, PresenceChange};
+pub(crate) use presence::{PresenceChange, PresencePosition};
 pub(crate) use slice::Slice;
 
 /// Time for which calls wait for an update or its acknowledgement from a member that seems healthy.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The exchange with one member.
-struct Replica {
+struct SubjectExchange {
     instance: u64,
     outbound: Outbound,
     inbound: Inbound,
@@ -66,9 +66,9 @@ pub(crate) struct Subjects {
     own_snapshot: Option<SnapshotId>,
     log: Log,
     tables: Tables,
-    replicas: SortedMap<MemberId, Replica>,
+    replicas: SortedMap<MemberId, SubjectExchange>,
     /// Former members, the oldest one first. One that was only cut off still filters by what it knew.
-    former: VecDeque<Replica>,
+    former: VecDeque<SubjectExchange>,
 }
 
 /// Calls of the application. Each fails with `invalid_config` for an invalid subject, and with `busy` at a limit.
@@ -76,8 +76,8 @@ impl Subjects {
     pub(crate) fn subscribe(&mut self, pattern: &str) -> Result<()> {
         let pattern = Pattern::parse(pattern)?;
         if self.subscriptions.insert(pattern)? {
-            let item = Item::Subscription(pattern.fingerprint());
-            self.log.append(Change { item, value: Some(Arc::default()) });
+            let item = UpdateItem::Subscription(pattern.fingerprint());
+            self.log.append(TableChange { item, value: Some(Arc::default()) });
             self.subscribed = self.log.latest();
         }
         Ok(())
@@ -85,7 +85,8 @@ impl Subjects {
 
     pub(crate) fn unsubscribe(&mut self, pattern: &str) -> Result<()> {
         if let Some(fingerprint) = self.subscriptions.remove(Pattern::parse(pattern)?) {
-            self.log.append(Change { item: Item::Subscription(fingerprint), value: None });
+            self.log
+                .append(TableChange { item: UpdateItem::Subscription(fingerprint), value: None });
         }
         Ok(())
     }
@@ -108,8 +109,10 @@ impl Subjects {
             );
             return Err(Error::new(ErrorCode::Busy, text));
         }
-        self.log
-            .append(Change { item: Item::Entry(name.clone()), value: Some(Arc::clone(&value)) });
+        self.log.append(TableChange {
+            item: UpdateItem::Entry(name.clone()),
+            value: Some(Arc::clone(&value)),
+        });
         presence.insert(own, name, value);
         Ok(())
     }
@@ -117,7 +120,7 @@ impl Subjects {
     pub(crate) fn withdraw(&mut self, subject: &str, key: &str) -> Result<()> {
         let name = EntryName::new(subject, key)?;
         if self.own_snapshot.is_some_and(|own| self.tables.presence.remove(own, name.clone())) {
-            self.log.append(Change { item: Item::Entry(name), value: None });
+            self.log.append(TableChange { item: UpdateItem::Entry(name), value: None });
         }
         Ok(())
     }
@@ -134,9 +137,9 @@ impl Subjects {
     pub(crate) fn list(
         &self,
         pattern: &str,
-        from: Position,
+        from: PresencePosition,
         slice: &mut Slice,
-    ) -> Result<(Vec<PresenceChange>, Option<Position>)> {
+    ) -> Result<(Vec<PresenceChange>, Option<PresencePosition>)> {
         Ok(self.tables.presence.list(Pattern::parse(pattern)?, from, slice))
     }
 }
@@ -170,7 +173,7 @@ impl Subjects {
     }
 
     /// Returns the known subscribers of a subject, once per matching pattern.
-    pub(crate) fn subscribers(&self, subject: &str) -> impl Iterator<Item = MemberId> {
+    pub(crate) fn subscribers(&self, subject: &str) -> impl Iterator<UpdateItem = MemberId> {
         self.tables.routes.subscribers(subject)
     }
 
@@ -205,7 +208,7 @@ impl Subjects {
                 Some(former) => (former.outbound.resumed(self.subscribed), former.filtered),
                 None => (Outbound::new(), 0),
             };
-            Replica { instance, outbound, inbound: Inbound::new(id, now), filtered }
+            SubjectExchange { instance, outbound, inbound: Inbound::new(id, now), filtered }
         });
     }
 
@@ -280,7 +283,7 @@ impl Subjects {
         version: u64,
         condition: impl Fn(MemberId) -> Condition,
     ) -> bool {
-        let is_awaited = |(id, it): (&MemberId, &Replica)| {
+        let is_awaited = |(id, it): (&MemberId, &SubjectExchange)| {
             !it.outbound.covers(version)
                 && condition(*id) == Condition::Healthy
                 && it.outbound.waiting_since().is_none_or(|since| now < since + PATIENCE)
@@ -288,7 +291,7 @@ impl Subjects {
         if self.replicas.iter().any(is_awaited) {
             return false;
         }
-        for (id, Replica { outbound, .. }) in self.replicas.iter_mut() {
+        for (id, SubjectExchange { outbound, .. }) in self.replicas.iter_mut() {
             if !outbound.covers(version.min(self.subscribed)) && condition(*id) != Condition::Full {
                 outbound.owe(flags::LATE);
             }
@@ -297,7 +300,7 @@ impl Subjects {
     }
 
     /// Returns the members whose snapshots are incomplete, each with the time of its last progress.
-    pub(crate) fn loading(&self) -> impl Iterator<Item = (MemberId, Time)> {
+    pub(crate) fn loading(&self) -> impl Iterator<UpdateItem = (MemberId, Time)> {
         self.replicas.iter().filter_map(|(id, it)| Some((*id, it.inbound.loading_since()?)))
     }
 }

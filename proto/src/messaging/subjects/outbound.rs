@@ -19,7 +19,7 @@ const UPDATE_CHANGES: usize = 4096;
 /// Maximum number of unacknowledged updates.
 const WINDOW: usize = 32;
 
-struct InFlight {
+struct UpdateInFlight {
     /// The number of its frame.
     number: u64,
     /// The version of its last change.
@@ -37,7 +37,7 @@ pub(super) struct Outbound {
     confirmed: u64,
     /// Flags for the next update. `COMPLETE` demands one even without changes.
     owed: u8,
-    in_flight: VecDeque<InFlight>,
+    in_flight: VecDeque<UpdateInFlight>,
     /// When the oldest unacknowledged update became the oldest one.
     waiting_since: Time,
     /// Whether a stream has reached the end of the log.
@@ -115,7 +115,7 @@ impl Outbound {
             self.waiting_since = now;
         }
         bytes[0] = flags;
-        self.in_flight.push_back(InFlight { number, version: self.sent, flags });
+        self.in_flight.push_back(UpdateInFlight { number, version: self.sent, flags });
         Some(bytes)
     }
 

@@ -60,16 +60,16 @@ pub(crate) struct PresenceChange {
 
 /// The place of an entry in the table, which is sorted as lists are. The default precedes all entries.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Position {
+pub(crate) struct PresencePosition {
     name: EntryName,
     member_name: Arc<str>,
 }
 
-/// Identifies a [`Snapshot`]. Later ones have higher ids.
+/// Identifies a [`PresenceSnapshot`]. Later ones have higher ids.
 pub(super) type SnapshotId = u64;
 
 /// The entries that a member has set since one of its snapshots began, and before the next one.
-struct Snapshot {
+struct PresenceSnapshot {
     member: MemberId,
     member_name: Arc<str>,
     former: Option<Arc<Node>>,
@@ -78,30 +78,35 @@ struct Snapshot {
     is_obsolete: bool,
 }
 
-impl Snapshot {
-    fn change(&self, position: &Position, value: &Arc<[u8]>, joined: bool) -> PresenceChange {
+impl PresenceSnapshot {
+    fn change(
+        &self,
+        position: &PresencePosition,
+        value: &Arc<[u8]>,
+        joined: bool,
+    ) -> PresenceChange {
         let (name, value) = (position.name.clone(), Arc::clone(value));
         PresenceChange { member: self.member, former: self.former.clone(), name, value, joined }
     }
 }
 
 #[derive(Clone)]
-struct Stored {
+struct StoredEntry {
     value: Arc<[u8]>,
     snapshot: SnapshotId,
 }
 
 #[derive(Default)]
 pub(super) struct Presence {
-    entries: BTreeMap<Position, Stored>,
-    snapshots: SortedMap<SnapshotId, Snapshot>,
+    entries: BTreeMap<PresencePosition, StoredEntry>,
+    snapshots: SortedMap<SnapshotId, PresenceSnapshot>,
     last_snapshot: SnapshotId,
     /// Number of entries of obsolete snapshots, and where the search for them continues.
     obsolete: usize,
-    next_swept: Position,
+    next_swept: PresencePosition,
     watched: PatternSet,
     /// The watches that have not reported all existing entries. Each applies only before its position.
-    new_watches: BTreeMap<Box<str>, Position>,
+    new_watches: BTreeMap<Box<str>, PresencePosition>,
     /// Changes of watched entries. The group takes them after each input.
     pub(super) changes: Vec<PresenceChange>,
 }
@@ -113,7 +118,7 @@ impl Presence {
         self.last_snapshot += 1;
         let member_name = Arc::clone(name);
         let snapshot =
-            Snapshot { member, member_name, former: None, entries: 0, is_obsolete: false };
+            PresenceSnapshot { member, member_name, former: None, entries: 0, is_obsolete: false };
         self.snapshots.insert(self.last_snapshot, snapshot);
         self.last_snapshot
     }
@@ -143,9 +148,9 @@ impl Presence {
         snapshots.map(|snapshot| snapshot.entries).sum()
     }
 
-    fn position(&self, snapshot: SnapshotId, name: EntryName) -> Option<Position> {
+    fn position(&self, snapshot: SnapshotId, name: EntryName) -> Option<PresencePosition> {
         let snapshot = self.snapshots.get(&snapshot).invariant("the snapshot is current")?;
-        Some(Position { name, member_name: Arc::clone(&snapshot.member_name) })
+        Some(PresencePosition { name, member_name: Arc::clone(&snapshot.member_name) })
     }
 
     pub(super) fn contains(&self, snapshot: SnapshotId, name: EntryName) -> bool {
@@ -154,7 +159,7 @@ impl Presence {
 
     pub(super) fn insert(&mut self, snapshot: SnapshotId, name: EntryName, value: Arc<[u8]>) {
         let Some(position) = self.position(snapshot, name) else { return };
-        let (stored, mut has_changed) = (Stored { value, snapshot }, true);
+        let (stored, mut has_changed) = (StoredEntry { value, snapshot }, true);
         self.snapshots.get_mut(&snapshot).into_iter().for_each(|snapshot| snapshot.entries += 1);
         if let Some(before) = self.entries.insert(position.clone(), stored.clone()) {
             if self.is_obsolete(&before) {
@@ -174,7 +179,7 @@ impl Presence {
         self.position(snapshot, name).is_some_and(|position| self.remove_at(&position))
     }
 
-    fn remove_at(&mut self, position: &Position) -> bool {
+    fn remove_at(&mut self, position: &PresencePosition) -> bool {
         let Some(stored) = self.entries.remove(position) else { return false };
         self.report(position, &stored, false);
         self.count_removal(stored.snapshot);
@@ -193,7 +198,7 @@ impl Presence {
         }
     }
 
-    fn is_obsolete(&self, stored: &Stored) -> bool {
+    fn is_obsolete(&self, stored: &StoredEntry) -> bool {
         self.snapshots.get(&stored.snapshot).is_some_and(|snapshot| snapshot.is_obsolete)
     }
 
@@ -222,12 +227,12 @@ impl Presence {
     fn scan(
         &self,
         pattern: Pattern<'_>,
-        from: Position,
+        from: PresencePosition,
         slice: &mut Slice,
-    ) -> (Vec<(Position, Stored)>, Option<Position>) {
+    ) -> (Vec<(PresencePosition, StoredEntry)>, Option<PresencePosition>) {
         let prefix = pattern.prefix();
         let name = EntryName { subject: prefix.into(), key: Arc::default() };
-        let from = from.max(Position { name, member_name: Arc::default() });
+        let from = from.max(PresencePosition { name, member_name: Arc::default() });
         let can_match = |subject: &str| match pattern.is_literal() {
             true => subject == prefix,
             false => subject.starts_with(prefix),
@@ -246,9 +251,9 @@ impl Presence {
     pub(super) fn list(
         &self,
         pattern: Pattern<'_>,
-        from: Position,
+        from: PresencePosition,
         slice: &mut Slice,
-    ) -> (Vec<PresenceChange>, Option<Position>) {
+    ) -> (Vec<PresenceChange>, Option<PresencePosition>) {
         let (found, next) = self.scan(pattern, from, slice);
         let current = found.iter().filter_map(|(position, stored)| {
             let snapshot = self.snapshots.get(&stored.snapshot)?;
@@ -257,12 +262,12 @@ impl Presence {
         (current.collect(), next)
     }
 
-    fn is_watched(&self, position: &Position) -> bool {
+    fn is_watched(&self, position: &PresencePosition) -> bool {
         let mut patterns = self.watched.matching(&position.name.subject);
         patterns.any(|pattern| self.new_watches.get(pattern).is_none_or(|end| position < end))
     }
 
-    fn report(&mut self, position: &Position, stored: &Stored, joined: bool) {
+    fn report(&mut self, position: &PresencePosition, stored: &StoredEntry, joined: bool) {
         if self.is_watched(position)
             && let Some(snapshot) = self.snapshots.get(&stored.snapshot)
         {
@@ -273,8 +278,8 @@ impl Presence {
     /// Reports the matching entries that were not watched before, and later changes.
     pub(super) fn watch(&mut self, pattern: Pattern<'_>) -> Result<()> {
         if self.watched.insert(pattern)? {
-            self.new_watches.insert(pattern.text().into(), Position::default());
-            self.extend_watch(pattern, Position::default(), &mut Slice::new());
+            self.new_watches.insert(pattern.text().into(), PresencePosition::default());
+            self.extend_watch(pattern, PresencePosition::default(), &mut Slice::new());
         }
         Ok(())
     }
@@ -297,7 +302,7 @@ impl Presence {
         }
     }
 
-    fn extend_watch(&mut self, pattern: Pattern<'_>, from: Position, slice: &mut Slice) {
+    fn extend_watch(&mut self, pattern: Pattern<'_>, from: PresencePosition, slice: &mut Slice) {
         let (found, next) = self.scan(pattern, from, slice);
         let mut unreported = Vec::new();
         for (position, stored) in found {

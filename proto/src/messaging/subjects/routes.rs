@@ -10,9 +10,9 @@ use crate::support::sorted::SortedMap;
 
 /// A fingerprint and the id of its [`Subscriber`]. The fingerprint is taken apart, because its padding would add a half
 /// to the memory.
-type Route = (u64, Shape, u32);
+type SubjectRoute = (u64, Shape, u32);
 
-const FIRST: Route = (0, Shape(0), 0);
+const FIRST: SubjectRoute = (0, Shape(0), 0);
 
 /// The subscriptions of one member since its last snapshot began.
 pub(super) struct Subscriber {
@@ -22,14 +22,14 @@ pub(super) struct Subscriber {
 
 #[derive(Default)]
 pub(super) struct Routes {
-    entries: BTreeSet<Route>,
+    entries: BTreeSet<SubjectRoute>,
     shapes: Shapes,
     /// The member of each current subscriber.
     members: SortedMap<u32, MemberId>,
     last_id: u32,
     /// Number of entries of removed subscribers, and where the search for them continues.
     obsolete: usize,
-    next_swept: Option<Route>,
+    next_swept: Option<SubjectRoute>,
 }
 
 impl Routes {

@@ -28,28 +28,28 @@ pub(super) mod flags {
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Item {
+pub(super) enum UpdateItem {
     Subscription(Fingerprint),
     Entry(EntryName),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Change {
-    pub(super) item: Item,
+pub(super) struct TableChange {
+    pub(super) item: UpdateItem,
     /// `None` for a removal. The value of a subscription is empty.
     pub(super) value: Option<Arc<[u8]>>,
 }
 
-impl Change {
+impl TableChange {
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         let removes = u8::from(self.value.is_none());
         match &self.item {
-            Item::Subscription(Fingerprint { hash, shape }) => {
+            UpdateItem::Subscription(Fingerprint { hash, shape }) => {
                 out.push(1 + removes);
                 out.put_u64(*hash);
                 out.put_u32(shape.0);
             }
-            Item::Entry(EntryName { subject, key }) => {
+            UpdateItem::Entry(EntryName { subject, key }) => {
                 out.push(3 + removes);
                 out.put_u16_prefixed(subject.as_bytes());
                 out.put_u16_prefixed(key.as_bytes());
@@ -62,13 +62,13 @@ impl Change {
         match fields.u8().ok()? {
             kind @ (1 | 2) => {
                 let (hash, shape) = (fields.u64().ok()?, Shape(fields.u32().ok()?));
-                let item = Item::Subscription(Fingerprint { hash, shape });
+                let item = UpdateItem::Subscription(Fingerprint { hash, shape });
                 Some(Self { item, value: (kind == 1).then(Arc::default) })
             }
             kind @ (3 | 4) => {
                 let mut field = || fields.u16_prefixed().ok();
                 let mut text = || str::from_utf8(field()?).ok();
-                let item = Item::Entry(EntryName::new(text()?, text()?).ok()?);
+                let item = UpdateItem::Entry(EntryName::new(text()?, text()?).ok()?);
                 let value = if kind == 3 { Some(checked_value(field()?).ok()?) } else { None };
                 Some(Self { item, value })
             }
@@ -78,11 +78,11 @@ impl Change {
 }
 
 /// Returns the flags and the changes of an update, or `None` if it is malformed.
-pub(super) fn decode(bytes: &[u8]) -> Option<(u8, Vec<Change>)> {
+pub(super) fn decode(bytes: &[u8]) -> Option<(u8, Vec<TableChange>)> {
     let mut fields = Reader::new(bytes);
     let (flags, mut changes) = (fields.u8().ok()?, Vec::new());
     while !fields.rest().is_empty() {
-        changes.push(Change::decode(&mut fields)?);
+        changes.push(TableChange::decode(&mut fields)?);
     }
     Some((flags, changes))
 }
@@ -93,8 +93,8 @@ mod tests {
 
     #[test]
     fn each_change_has_the_documented_bytes() {
-        let subscription = Item::Subscription(Fingerprint { hash: 7, shape: Shape(9) });
-        let entry = Item::Entry(EntryName::new("a.b", "k").unwrap());
+        let subscription = UpdateItem::Subscription(Fingerprint { hash: 7, shape: Shape(9) });
+        let entry = UpdateItem::Entry(EntryName::new("a.b", "k").unwrap());
         for (item, value, bytes) in [
             (&subscription, Some(&b""[..]), &b"\x02\x01\x07\0\0\0\0\0\0\0\x09\0\0\0"[..]),
             (&subscription, None, b"\x02\x02\x07\0\0\0\0\0\0\0\x09\0\0\0"),
@@ -102,7 +102,7 @@ mod tests {
             (&entry, None, b"\x02\x04\x03\0a.b\x01\0k"),
         ] {
             let (change, mut out) =
-                (Change { item: item.clone(), value: value.map(Arc::from) }, vec![2]);
+                (TableChange { item: item.clone(), value: value.map(Arc::from) }, vec![2]);
             change.encode(&mut out);
             assert_eq!(out, bytes);
             assert_eq!(decode(bytes), Some((flags::COMPLETE, vec![change])));

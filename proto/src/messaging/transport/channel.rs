@@ -9,7 +9,7 @@ use super::extension::Extension;
 use super::frame::{GroupFrame, GroupFrameKind};
 use super::pace::AckPace;
 use super::receiving::{Arrival, Receiving};
-use super::sending::{Link, Sending};
+use super::sending::{SendLink, Sending};
 use super::{Numbering, Transport};
 use crate::context::Context;
 use crate::ids::{ConnectionId, PeerRef, Ticket};
@@ -165,7 +165,7 @@ impl Channel {
         };
         others.iter().for_each(|payload| push(payload, None));
         push(last, ticket);
-        let goes_ahead = is_first && !matches!(sending.link, Link::Open(_));
+        let goes_ahead = is_first && !matches!(sending.link, SendLink::Open(_));
         let is_small = is_first && others.is_empty() && is_small(ctx, last);
         let needs_connection =
             kind.is_update(last) || self.has_revision_2 && now < self.opened + GOSSIP_TIME;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::connections::{Activity, Connection, Direction};
 use super::frame::{GroupFrame, GroupFrameKind};
 use super::opening::{self, Opening};
-use super::sending::Link;
+use super::sending::SendLink;
 use super::stall::CHECK_INTERVAL;
 use super::{Channel, FrameSink, Numbering, Transport};
 use crate::context::Context;
@@ -23,7 +23,7 @@ impl Channel {
     /// Continues to send: opens a connection, or asks the driver to write.
     pub(crate) fn advance(&mut self, transport: &mut Transport, ctx: &mut Context, now: Time) {
         match self.sending.link {
-            Link::Open(id) if self.sending.has_unwritten() => {
+            SendLink::Open(id) if self.sending.has_unwritten() => {
                 if let Some(connection) = transport.connections.write(id)
                     && std::mem::replace(&mut connection.activity, Activity::Sent) == Activity::Idle
                 {
@@ -32,14 +32,17 @@ impl Channel {
                     ctx.timers.arm_by(at, MessagingTimer::GroupConnect);
                 }
             }
-            Link::Closed(at) | Link::Postponed(at) if self.sending.needs_connection() => {
+            SendLink::Closed(at) | SendLink::Postponed(at) if self.sending.needs_connection() => {
                 if at > now {
                     ctx.timers.arm_by(at, MessagingTimer::GroupConnect);
                 } else {
                     self.connect(transport, ctx, now);
                 }
             }
-            Link::Open(_) | Link::Opening(_) | Link::Closed(_) | Link::Postponed(_) => {}
+            SendLink::Open(_)
+            | SendLink::Opening(_)
+            | SendLink::Closed(_)
+            | SendLink::Postponed(_) => {}
         }
     }
 
@@ -48,7 +51,7 @@ impl Channel {
         let Some((to, short_id)) = member.map(|it| (it.address(), it.short_id)) else { return };
         let id = ConnectionId(ctx.next_token());
         let request = opening::request(ctx, short_id, &self.sending, &self.group_name);
-        self.sending.link = Link::Opening(id);
+        self.sending.link = SendLink::Opening(id);
         let connection = Connection::new(ctx, now, self.peer, Direction::Outgoing);
         transport.connections.connect(id, connection, to, request);
         ctx.timers.arm_by(now + CHECK_INTERVAL, MessagingTimer::GroupConnect);
@@ -69,7 +72,7 @@ impl Channel {
         else {
             return;
         };
-        let is_expected = member.status == Status::Alive && self.sending.link == Link::Open(id);
+        let is_expected = member.status == Status::Alive && self.sending.link == SendLink::Open(id);
         let reason = if watch.has_moved(ctx, self.peer.member) {
             "an address has changed"
         } else if watch.has_stalled(now, &self.sending, self.has_newer_frames, is_expected) {
@@ -79,7 +82,7 @@ impl Channel {
             }
             "the member is alive, but acknowledges nothing on the connection"
         } else {
-            let is_open = self.sending.link == Link::Open(id);
+            let is_open = self.sending.link == SendLink::Open(id);
             if is_open && *activity != Activity::Sent && !self.sending.is_busy() {
                 *activity = Activity::Idle;
             } else {
@@ -89,7 +92,7 @@ impl Channel {
         };
         let (name, group) = (&member.identity.name, &self.group_name);
         ctx.info(format!("reconnecting to {name} in the group {group:?}: {reason}"));
-        self.sending.link = Link::Closed(now);
+        self.sending.link = SendLink::Closed(now);
         transport.connections.close(id);
     }
 
@@ -137,7 +140,7 @@ impl Channel {
         connection.is_writing = true;
         let delivered = opening::read_answer(ctx, response.as_ref().ok()?);
         let delivered = delivered.filter(|_| self.sending.link.connection() == Some(id))?;
-        self.sending.link = Link::Open(id);
+        self.sending.link = SendLink::Open(id);
         self.sending.rewind();
         self.sending.acknowledge(delivered)
     }
@@ -153,7 +156,7 @@ impl Channel {
         transport.connections.forget(id);
         if self.receiving.connection.take_if(|own| *own == id).is_none() {
             debug_assert_eq!(self.sending.link.connection(), Some(id));
-            self.sending.link = Link::Closed(now + RETRY_DELAY);
+            self.sending.link = SendLink::Closed(now + RETRY_DELAY);
             self.advance(transport, ctx, now);
         }
     }

@@ -19,7 +19,7 @@ const BYTES_PER_SECOND: usize = 1 << 20;
 
 /// State of the connection on which this node sends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Link {
+pub(super) enum SendLink {
     /// There is none. It is opened for the next message, but not before this time.
     Closed(Time),
     /// There is none yet, because a datagram has room for all messages so far. It is opened at this
@@ -29,13 +29,13 @@ pub(super) enum Link {
     Open(ConnectionId),
 }
 
-impl Default for Link {
+impl Default for SendLink {
     fn default() -> Self {
         Self::Closed(Time::ZERO)
     }
 }
 
-impl Link {
+impl SendLink {
     pub(super) const fn connection(self) -> Option<ConnectionId> {
         match self {
             Self::Opening(id) | Self::Open(id) => Some(id),
@@ -45,7 +45,7 @@ impl Link {
 }
 
 /// A message or request that the member has not acknowledged.
-struct Item {
+struct UnacknowledgedItem {
     kind: GroupFrameKind,
     payload: Arc<[u8]>,
     /// The call that waits for the acknowledgement. Of several messages that were sent at once, only
@@ -53,7 +53,7 @@ struct Item {
     ticket: Option<Ticket>,
 }
 
-impl Item {
+impl UnacknowledgedItem {
     /// Returns the number of messages that the member misses if it does not get this item.
     fn messages(&self) -> u64 {
         if self.kind == GroupFrameKind::Missed {
@@ -80,10 +80,10 @@ struct Question {
 pub(crate) struct Sending {
     /// Identifies the numbering. The receiver counts anew if it changes.
     pub(super) epoch: u64,
-    pub(super) link: Link,
+    pub(super) link: SendLink,
     /// Number of the last acknowledged message.
     pub(super) acknowledged: u64,
-    queue: VecDeque<Item>,
+    queue: VecDeque<UnacknowledgedItem>,
     /// Number of messages at the front of the queue that were written to the current connection.
     written: usize,
     /// Sum of [`cost`] of all queued messages.
@@ -127,7 +127,7 @@ impl Sending {
     }
 
     pub(crate) const fn is_connected(&self) -> bool {
-        matches!(self.link, Link::Open(_))
+        matches!(self.link, SendLink::Open(_))
     }
 
     /// Stops expecting responses for the calls for which `ends` returns true.
@@ -209,12 +209,12 @@ impl Sending {
         if let Some(ticket) = ticket.filter(|_| is_request) {
             self.asked.insert(self.next_number(), Question { ticket, resend });
         }
-        self.queue.push_back(Item { kind, payload, ticket });
+        self.queue.push_back(UnacknowledgedItem { kind, payload, ticket });
     }
 
     /// Returns the messages for a member that is gone for now, as they are sent when it returns.
     pub(super) fn paused(mut self) -> Self {
-        (self.link, self.written) = (Link::default(), 0);
+        (self.link, self.written) = (SendLink::default(), 0);
         (self.resend, self.copies_at, self.full_since) = (None, None, None);
         self.asked.clear();
         self.queue.iter_mut().for_each(|item| item.ticket = None);
@@ -237,7 +237,7 @@ impl Sending {
 
     /// Returns the number of messages that the member misses if it gets nothing of what is queued.
     pub(crate) fn queued_messages(&self) -> u64 {
-        self.queue.iter().map(Item::messages).sum()
+        self.queue.iter().map(UnacknowledgedItem::messages).sum()
     }
 
     pub(crate) fn has_queued_messages(&self) -> bool {
@@ -271,15 +271,18 @@ impl Sending {
     /// Postpones the first connection while `is_small` says that a datagram has room for the messages.
     pub(super) fn postpone_connection(&mut self, now: Time, delay: Duration, is_small: bool) {
         self.link = match self.link {
-            Link::Closed(at) if is_small && at <= now => Link::Postponed(now + delay),
-            Link::Postponed(_) if !is_small => Link::Closed(now),
-            Link::Closed(_) | Link::Postponed(_) | Link::Opening(_) | Link::Open(_) => self.link,
+            SendLink::Closed(at) if is_small && at <= now => SendLink::Postponed(now + delay),
+            SendLink::Postponed(_) if !is_small => SendLink::Closed(now),
+            SendLink::Closed(_)
+            | SendLink::Postponed(_)
+            | SendLink::Opening(_)
+            | SendLink::Open(_) => self.link,
         };
     }
 
     /// Whether a connection must be opened, now or later.
     pub(super) fn needs_connection(&self) -> bool {
-        self.is_busy() || matches!(self.link, Link::Postponed(_))
+        self.is_busy() || matches!(self.link, SendLink::Postponed(_))
     }
 
     /// Whether messages wait for an acknowledgement or an answer.
@@ -288,7 +291,7 @@ impl Sending {
     }
 
     /// Returns the numbers of the requests without an answer.
-    pub(crate) fn unanswered(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn unanswered(&self) -> impl Iterator<UnacknowledgedItem = u64> {
         self.asked.keys().copied()
     }
 
@@ -305,7 +308,7 @@ impl Sending {
     /// Does the same as [`next_frame`](Self::next_frame), and lends the payload.
     pub(super) fn next_parts(&mut self) -> Option<(GroupFrameHead, &Arc<[u8]>)> {
         static EMPTY: LazyLock<Arc<[u8]>> = LazyLock::new(Arc::default);
-        let Item { kind, payload, .. } = self.queue.get(self.written)?;
+        let UnacknowledgedItem { kind, payload, .. } = self.queue.get(self.written)?;
         // A response acknowledges its request. Updates of subjects have no call, but are awaited.
         let is_awaited = !self.can_delay_acks
             || self.acknowledged + (self.written as u64) < self.last_awaited

@@ -59,7 +59,7 @@ pub(crate) struct SendRequest<'a> {
 
 /// The fields of a received message that identify it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Header {
+pub(crate) struct DirectHeader {
     pub(crate) sequence: u32,
     /// The short id of the receiver; 0 if the sender does not know it.
     pub(crate) to: u32,
@@ -68,7 +68,7 @@ pub(crate) struct Header {
 /// What the caller must do with a received message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[must_use]
-pub(crate) enum Received {
+pub(crate) enum Reaction {
     /// Acknowledge it: it was delivered to the host program, now or earlier.
     Acknowledge,
     /// Do nothing. The sender is unknown, or the message is too old to tell whether it was
@@ -221,7 +221,7 @@ impl Unicast {
             return;
         };
         let next = message.resend.on_sent(now).min(message.deadline);
-        let header = Header { sequence, to: short_id };
+        let header = DirectHeader { sequence, to: short_id };
         if !message.by_stream {
             send_datagram(ctx, to, header, &message.payload);
         } else if !self.streams.values().any(|other| *other == sequence) {
@@ -315,25 +315,25 @@ impl Unicast {
         ctx: &mut Context,
         now: Time,
         sender: Option<MemberId>,
-        header: Header,
+        header: DirectHeader,
         payload: &[u8],
-    ) -> Received {
+    ) -> Reaction {
         if header.to != 0 && header.to != ctx.short_id() {
-            return Received::SendOwnRecord;
+            return Reaction::SendOwnRecord;
         }
         let member = sender.and_then(|id| Some((id, ctx.members.get(id)?.identity.instance)));
         let Some((id, instance_id)) = member else {
-            return Received::Ignore;
+            return Reaction::Ignore;
         };
         match self.record(now, instance_id, header.sequence, ctx.members.len()) {
             Seen::New => deliver(ctx, id, payload),
             Seen::Before => ctx.stats.messages_duplicate += 1,
             Seen::Forgotten => {
                 ctx.stats.messages_duplicate += 1;
-                return Received::Ignore;
+                return Reaction::Ignore;
             }
         }
-        Received::Acknowledge
+        Reaction::Acknowledge
     }
 
     /// Records the sequence number of a received message, and returns whether it was recorded
@@ -369,7 +369,7 @@ fn fits_datagram(ctx: &Context, length: usize) -> bool {
     length + pieces * PIECE_OVERHEAD_BYTES + MIN_PACKET_BYTES <= limit
 }
 
-fn send_datagram(ctx: &mut Context, to: SocketAddr, header: Header, payload: &[u8]) {
+fn send_datagram(ctx: &mut Context, to: SocketAddr, header: DirectHeader, payload: &[u8]) {
     let message =
         Message::Direct { sequence: header.sequence, from: ctx.short_id(), to: header.to };
     let limit = ctx.settings.max_datagram_bytes as usize;
@@ -449,15 +449,15 @@ mod tests {
         let mut unicast = Unicast::new(0);
         let peer = ctx.members.by_name("peer");
         let mut receive = |sender, sequence, to| {
-            let header = Header { sequence, to };
+            let header = DirectHeader { sequence, to };
             let received = unicast.on_message(&mut ctx, Time::ZERO, sender, header, b"hi");
             (received, ctx.stats.messages_received)
         };
-        assert_eq!(receive(None, 5, 0), (Received::Ignore, 0));
-        assert_eq!(receive(peer, 5, 1), (Received::SendOwnRecord, 0));
-        assert_eq!(receive(peer, 5, 0), (Received::Acknowledge, 1));
-        assert_eq!(receive(peer, 5, 0), (Received::Acknowledge, 1));
-        assert_eq!(receive(peer, 5 + limits::NUMBER_WINDOW, 0), (Received::Acknowledge, 2));
-        assert_eq!(receive(peer, 5, 0), (Received::Ignore, 2), "too old to tell");
+        assert_eq!(receive(None, 5, 0), (Reaction::Ignore, 0));
+        assert_eq!(receive(peer, 5, 1), (Reaction::SendOwnRecord, 0));
+        assert_eq!(receive(peer, 5, 0), (Reaction::Acknowledge, 1));
+        assert_eq!(receive(peer, 5, 0), (Reaction::Acknowledge, 1));
+        assert_eq!(receive(peer, 5 + limits::NUMBER_WINDOW, 0), (Reaction::Acknowledge, 2));
+        assert_eq!(receive(peer, 5, 0), (Reaction::Ignore, 2), "too old to tell");
     }
 }

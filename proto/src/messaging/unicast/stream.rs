@@ -2,7 +2,7 @@
 
 use crate::context::Context;
 use crate::limits;
-use crate::messaging::unicast::Header;
+use crate::messaging::unicast::DirectHeader;
 use crate::wire::{
     Carrier, DecodeError, FrameReader, FrameStep, FrameWriter, MAX_FRAME_BYTES, MAX_PIECE_BYTES,
     MemberRecord, Message, Packet, Record,
@@ -10,8 +10,8 @@ use crate::wire::{
 
 /// Encodes a message. The record of the local node comes first, so that a receiver which does not
 /// know the sender can add it to its table.
-pub(super) fn request(ctx: &Context, header: Header, payload: &[u8]) -> Vec<u8> {
-    let Header { sequence, to } = header;
+pub(super) fn request(ctx: &Context, header: DirectHeader, payload: &[u8]) -> Vec<u8> {
+    let DirectHeader { sequence, to } = header;
     let message = Message::DirectStream { sequence, from: ctx.short_id(), to };
     let mut bytes = Vec::with_capacity(payload.len() + 256);
     let mut frames = FrameWriter::new(&mut bytes, ctx.cluster_tag, &message, MAX_FRAME_BYTES);
@@ -50,7 +50,7 @@ pub(super) fn acknowledges(ctx: &Context, mut answer: &[u8], sequence: u32) -> b
 pub(crate) struct StreamMessage {
     /// The short id of the sender.
     pub(crate) from: u32,
-    pub(crate) header: Header,
+    pub(crate) header: DirectHeader,
     pub(crate) payload: Vec<u8>,
 }
 
@@ -87,7 +87,7 @@ impl<'a> StreamReader<'a> {
             return Err(DecodeError::BadField("message kind"));
         };
         let payload = self.message.take().map_or_else(Vec::new, |message| message.payload);
-        let header = Header { sequence, to };
+        let header = DirectHeader { sequence, to };
         let message = self.message.insert(StreamMessage { from, header, payload });
         for record in packet.records {
             match record? {
@@ -145,7 +145,7 @@ mod tests {
     fn a_long_message_arrives_with_the_record_of_its_sender() {
         let ctx = Context::for_test(&[]);
         let payload: Vec<u8> = (0..limits::MESSAGE_BYTES).map(|place| place as u8).collect();
-        let header = Header { sequence: 3, to: 9 };
+        let header = DirectHeader { sequence: 3, to: 9 };
         let bytes = request(&ctx, header, &payload);
         let mut reader = StreamReader::new(&bytes, ctx.cluster_tag);
         let mut members = Vec::new();

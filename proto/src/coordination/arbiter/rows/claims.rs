@@ -4,25 +4,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::table::{Exchange, NewRow, RowAccess, RowOutcome, RowRequest, RowResponse};
-use crate::coordination::arbiter::bucket::{Bucket, Row, index_of, name_of};
+use crate::coordination::arbiter::bucket::{Bucket, BucketRow, index_of, name_of};
 use crate::coordination::register::{Content, LINGER};
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::wire::ClaimKey;
 
 /// Stands for a removed claim. Its row is not vacant, so a late write of a failed call cannot succeed.
-const REMOVED: Row = Row { expires: 0, caller: None };
+const REMOVED: BucketRow = BucketRow { expires: 0, caller: None };
 
 /// The rows that a node has read.
 pub(crate) struct Excerpt {
     clock: Duration,
     /// `None` for a missing row.
     versions: PagedMap<ClaimKey, Option<String>>,
-    claims: PagedMap<ClaimKey, Row>,
+    claims: PagedMap<ClaimKey, BucketRow>,
     /// The keys of the write in flight.
     unconfirmed: PagedSet<ClaimKey>,
 }
 
-pub(super) fn new_row(claim: Row, clock: Duration) -> NewRow {
+pub(super) fn new_row(claim: BucketRow, clock: Duration) -> NewRow {
     let held = Duration::from_millis(claim.expires).saturating_sub(clock);
     let content = Content { value: claim.encode().into(), held, kept: held + LINGER };
     NewRow { kind: "claim", name: Arc::default(), holder: Arc::default(), token: 0, content }
@@ -46,7 +46,7 @@ impl Excerpt {
         for (key, outcome) in response.rows {
             let RowOutcome::Found(row) = outcome else { return None };
             if let Some(row) = &row {
-                claims.insert(key, Row::decode(&row.content.value)?);
+                claims.insert(key, BucketRow::decode(&row.content.value)?);
             }
             versions.insert(key, row.map(|row| row.version));
         }

@@ -8,7 +8,7 @@ use super::table::{Header, Integrity, NewRow, RowOutcome};
 use super::{MARKER, claims};
 use crate::coordination::arbiter::bucket::{self, BUCKETS, Bucket};
 use crate::coordination::arbiter::record::{LeaderRecord, field};
-use crate::coordination::arbiter::recovery::Doubt;
+use crate::coordination::arbiter::recovery::HoldDoubt;
 use crate::coordination::arbiter::shelf::{self, SHELVES, Shelf};
 use crate::coordination::arbiter::store::{ReadTime, Record};
 use crate::wire::ClaimKey;
@@ -103,14 +103,17 @@ impl Conversion<'_> {
             let RowOutcome::Found(Some(row)) = outcome else { return Err(self.damaged()) };
             let content = row.content;
             if self.has_claims() {
-                let claim = bucket::Row::decode(&content.value).ok_or_else(|| self.damaged())?;
+                let claim =
+                    bucket::BucketRow::decode(&content.value).ok_or_else(|| self.damaged())?;
                 bucket.rows.insert(key, claim);
             } else {
                 let expired_millis = row.expired_for.as_millis() as u64;
                 let held_until = time.end_millis(content.held).saturating_sub(expired_millis);
                 let kept_until = time.end_millis(content.kept);
                 shelf.token = shelf.token.max(row.token);
-                shelf.rows.insert(key, shelf::Row { held_until, kept_until, value: content.value });
+                shelf
+                    .rows
+                    .insert(key, shelf::ShelfRow { held_until, kept_until, value: content.value });
             }
         }
         if bucket.rows.len() > bucket::ROWS || !shelf.fits() {
@@ -136,7 +139,7 @@ impl Conversion<'_> {
     }
 
     fn doubt(&self) -> Duration {
-        Doubt::of(self.leader, false, self.lease, ReadTime::exact(self.clock)).left
+        HoldDoubt::of(self.leader, false, self.lease, ReadTime::exact(self.clock)).left
     }
 
     fn recovered_header(&self) -> Header {

@@ -14,7 +14,7 @@ use super::table::{
 use crate::api::error::Result;
 use crate::context::Context;
 use crate::coordination::arbiter::LEADER;
-use crate::coordination::arbiter::recovery::Doubt;
+use crate::coordination::arbiter::recovery::HoldDoubt;
 use crate::coordination::arbiter::shelf::{LONGEST_OUTAGE, holder_delay, index_of, name_of};
 use crate::coordination::arbiter::store::{Access, Lane, ReadTime, StoreResponse};
 use crate::coordination::register::LINGER;
@@ -54,7 +54,7 @@ struct Name {
     /// Number of leading requests that the exchange in flight serves, if there is one.
     sent: Option<usize>,
     /// The results of those requests by caller, and the new row, if that exchange writes.
-    draft: Option<Draft>,
+    draft: Option<RowDraft>,
     known: Option<Known>,
     /// Whether a failed write may still take effect. Only another write rules that out.
     is_unsettled: bool,
@@ -63,12 +63,12 @@ struct Name {
     is_queued: bool,
 }
 
-struct Draft {
+struct RowDraft {
     results: PagedMap<u64, Result<Verdict>>,
     write: Option<NewRow>,
 }
 
-enum InFlight {
+enum RowsInFlight {
     /// With the number of names that have come from the queue.
     Exchange(Vec<ClaimKey>, usize),
     /// The read of the record `leader`, which shows for how long this header must recover, and whether
@@ -96,7 +96,7 @@ pub(crate) struct RowRegisters {
     due: Time,
     /// Those of them without an urgent request wait here for their turn.
     queue: VecDeque<ClaimKey>,
-    in_flight: PagedMap<u64, InFlight>,
+    in_flight: PagedMap<u64, RowsInFlight>,
     sample: Sample,
     sent_at: Time,
     /// The duration of a request that has not waited for another one, or zero without pipelining.
@@ -134,7 +134,7 @@ impl Sample {
         known: Option<&Known>,
         requests: &mut [Request],
         must_write: bool,
-    ) -> Draft {
+    ) -> RowDraft {
         let row = known.and_then(|known| known.row.as_ref());
         let age = known.map_or(Duration::ZERO, |known| now.since(known.received));
         let stored = row.map(|row| row.content.clone()).filter(|content| !content.kept.is_zero());
@@ -162,7 +162,7 @@ impl Sample {
             });
             results.insert(operation.caller, result);
         }
-        Draft { results, write: writes.then(|| NewRow::of_register(content)) }
+        RowDraft { results, write: writes.then(|| NewRow::of_register(content)) }
     }
 }
 
@@ -204,8 +204,8 @@ impl RowRegisters {
     /// Makes as many of the queued names ready as may be in flight. Returns their number.
     fn admit_queued(&mut self) -> usize {
         let sent = self.in_flight.values().map(|request| match request {
-            InFlight::Exchange(_, admitted) => *admitted,
-            InFlight::Doubt(..) | InFlight::Recover => 0,
+            RowsInFlight::Exchange(_, admitted) => *admitted,
+            RowsInFlight::Doubt(..) | RowsInFlight::Recover => 0,
         });
         let (most, mut admitted) = (NEW_NAMES.saturating_sub(sent.sum()), 0);
         while admitted < most
@@ -317,10 +317,10 @@ impl RowRegisters {
         let deadline = sample.clock_at(now) + timeout.min(LINGER);
         let keys = rows.iter().map(|row| row.key).collect();
         let request = RowRequest::Exchange(Exchange { rows, deadline, premise: Some(premise) });
-        self.send(ctx, now, Access::Rows(request), InFlight::Exchange(keys, admitted));
+        self.send(ctx, now, Access::Rows(request), RowsInFlight::Exchange(keys, admitted));
     }
 
-    fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: InFlight) {
+    fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: RowsInFlight) {
         let token = self.lane.start(ctx, now, access);
         if self.in_flight.is_empty() {
             self.unhindered = token;
@@ -341,7 +341,7 @@ impl RowRegisters {
     ) {
         let lease = ctx.settings.leader_lease();
         match (self.in_flight.remove(&token).invariant("a response has a request"), response) {
-            (Some(InFlight::Exchange(keys, _)), StoreResponse::Rows(response)) => {
+            (Some(RowsInFlight::Exchange(keys, _)), StoreResponse::Rows(response)) => {
                 let took = if response.pipelines { now.since(began) } else { Duration::ZERO };
                 if token == self.unhindered || took < self.round_trip {
                     self.round_trip = took;
@@ -349,7 +349,7 @@ impl RowRegisters {
                 self.on_exchange(ctx, store, began, now, keys, response);
                 self.check_header(ctx, now, store.knows_leader);
             }
-            (Some(InFlight::Exchange(keys, _)), _) => {
+            (Some(RowsInFlight::Exchange(keys, _)), _) => {
                 for key in keys {
                     let name = self.names.get_or_default(key);
                     name.sent = None;
@@ -359,12 +359,12 @@ impl RowRegisters {
                     }
                 }
             }
-            (Some(InFlight::Doubt(header, knew_leader)), StoreResponse::Read(leader)) => {
+            (Some(RowsInFlight::Doubt(header, knew_leader)), StoreResponse::Read(leader)) => {
                 let time = ReadTime::of(ctx, store.policy, began, now, &leader);
-                let doubt = Doubt::of(leader.record.as_ref(), knew_leader, lease, time);
+                let doubt = HoldDoubt::of(leader.record.as_ref(), knew_leader, lease, time);
                 self.recover(ctx, now, header, doubt.left);
             }
-            (Some(InFlight::Doubt(..) | InFlight::Recover) | None, _) => {}
+            (Some(RowsInFlight::Doubt(..) | RowsInFlight::Recover) | None, _) => {}
         }
     }
 
@@ -401,7 +401,7 @@ impl RowRegisters {
             Integrity::Intact => {}
             Integrity::OtherServer => {
                 let access = Access::Record { name: LEADER.into(), write: None };
-                self.send(ctx, now, access, InFlight::Doubt(header, knows_leader));
+                self.send(ctx, now, access, RowsInFlight::Doubt(header, knows_leader));
             }
             Integrity::Lost => self.recover(ctx, now, header, ctx.settings.leader_lease()),
         }
@@ -410,7 +410,7 @@ impl RowRegisters {
     fn recover(&mut self, ctx: &mut Context, now: Time, header: Header, needed: Duration) {
         let header = Header { token: self.sample.token, ..header };
         let request = RowRequest::Recover(header.recovering(needed, ctx.wall_micros(now)));
-        self.send(ctx, now, Access::Rows(request), InFlight::Recover);
+        self.send(ctx, now, Access::Rows(request), RowsInFlight::Recover);
     }
 
     fn on_outcome(
@@ -425,7 +425,7 @@ impl RowRegisters {
         let now = self.sample.received;
         let sent = name.sent.take().unwrap_or(0);
         let mut results = match (outcome, name.draft.take()) {
-            (Some(RowOutcome::Written(version)), Some(Draft { results, write: Some(new) })) => {
+            (Some(RowOutcome::Written(version)), Some(RowDraft { results, write: Some(new) })) => {
                 let NewRow { token, content, .. } = new;
                 let row = StoredRow { version, token, content, expired_for: Duration::ZERO };
                 name.known = Some(Known { row: Some(row), received: now });

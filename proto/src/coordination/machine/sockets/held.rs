@@ -2,16 +2,16 @@
 
 use std::io;
 
-use super::Place;
+use super::NameBasis;
 use super::host::LockHost;
-use super::link::{End, Link, accept_all, is_open};
+use super::link::{End, LockLink, accept_all, is_open};
 use super::names::{Occupant, unless_taken};
 use crate::coordination::machine::{Input, MachineInput};
 use crate::limits;
 use crate::support::sorted::SortedMap;
 
 /// The names are declared first, so that they are free when other nodes see their connections end.
-pub(super) struct Held<S> {
+pub(super) struct HeldNames<S> {
     /// The name of a deputy. It has none of the other names.
     deputy: Option<S>,
     common: Option<S>,
@@ -21,12 +21,12 @@ pub(super) struct Held<S> {
     /// Connections of the nodes that wait for a lock.
     waiters: Vec<S>,
     /// The other slots that are not known to be vacant. The link is `None` if connecting has failed.
-    slots: SortedMap<u16, Option<Link<S>>>,
+    slots: SortedMap<u16, Option<LockLink<S>>>,
     /// Whether a node may have taken a slot since the last search.
     must_search: bool,
 }
 
-impl<S> Held<S> {
+impl<S> HeldNames<S> {
     /// Returns the state of a deputy with this name, or of a holder that has no lock yet.
     pub(super) const fn new(deputy: Option<S>) -> Self {
         Self {
@@ -72,7 +72,7 @@ impl<S> Held<S> {
     pub(super) fn take_names<H: LockHost<Socket = S>>(
         &mut self,
         host: &H,
-        place: &Place,
+        place: &NameBasis,
     ) -> io::Result<bool> {
         for key in &place.keys {
             if !self.locks.contains_key(key) {
@@ -102,7 +102,7 @@ impl<S> Held<S> {
     pub(super) fn search<H: LockHost<Socket = S>>(
         &mut self,
         host: &H,
-        place: &Place,
+        place: &NameBasis,
         own_slot: u16,
     ) -> io::Result<()> {
         for slot in 0..limits::MACHINE_SLOTS {
@@ -119,7 +119,7 @@ impl<S> Held<S> {
     fn connect<H: LockHost<Socket = S>>(
         &mut self,
         host: &H,
-        place: &Place,
+        place: &NameBasis,
         slot: u16,
     ) -> io::Result<bool> {
         let link = match place.names.connect(host, slot, &place.keys)? {
@@ -128,7 +128,7 @@ impl<S> Held<S> {
                 return Ok(false);
             }
             Occupant::Connected(socket) => {
-                Some(Link::new(host, socket, slot, End::Holder, place.is_encrypted))
+                Some(LockLink::new(host, socket, slot, End::Holder, place.is_encrypted))
             }
             Occupant::Backlogged => None,
         };
@@ -146,7 +146,7 @@ impl<S> Held<S> {
     pub(super) fn read<H: LockHost<Socket = S>>(
         &mut self,
         host: &H,
-        place: &Place,
+        place: &NameBasis,
         own_slot: u16,
         inputs: &mut Vec<Input>,
     ) -> io::Result<()> {
@@ -183,7 +183,7 @@ impl<S> Held<S> {
         let mut is_complete = true;
         for link in self.slots.values_mut() {
             // A write to a new connection fails only if the node has closed it.
-            let is_new = link.as_ref().is_some_and(Link::is_new);
+            let is_new = link.as_ref().is_some_and(LockLink::is_new);
             if link.take_if(|link| !link.write(host, status)).is_some() {
                 is_complete &= is_new;
             }

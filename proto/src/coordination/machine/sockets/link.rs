@@ -18,7 +18,7 @@ pub(super) enum End {
     Slot,
 }
 
-pub(super) struct Link<S> {
+pub(super) struct LockLink<S> {
     pub(super) socket: S,
     /// The receivers for which this end and the other end encrypt, or `None` if they do not.
     sealed_for: Option<(u64, u64)>,
@@ -28,7 +28,7 @@ pub(super) struct Link<S> {
     written: Vec<u8>,
 }
 
-impl<S> Link<S> {
+impl<S> LockLink<S> {
     /// Any user of the machine can connect to a slot or take one. An encrypted cluster therefore
     /// encrypts the statuses for other users. They are bound to the slot and the direction, so that a
     /// recorded status cannot stand for a node that still runs.

@@ -16,7 +16,7 @@ use std::time::Duration;
 use super::{Input, MachineInput, Plan};
 use crate::support::invariant::Invariant;
 use crate::time::Time;
-use held::Held;
+use held::HeldNames;
 pub use host::LockHost;
 use link::is_open;
 use names::{Names, unless_taken};
@@ -30,7 +30,7 @@ const OLD_NODE_CHECK: Duration = Duration::from_millis(500);
 const RETRY: Duration = Duration::from_millis(20);
 
 /// What decides the names that a node uses.
-struct Place {
+struct NameBasis {
     names: Names,
     /// The digests of the node's keys, sorted.
     keys: Vec<u64>,
@@ -39,7 +39,7 @@ struct Place {
 }
 
 /// A connection to a lock of another node. It ends when that lock may be free.
-struct Watch<S> {
+struct LockWatch<S> {
     socket: S,
     /// The key of the lock, or `None` for the common lock.
     key: Option<u64>,
@@ -47,7 +47,7 @@ struct Watch<S> {
 
 /// Whether a holder may go on.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Standing {
+enum HolderStanding {
     Sure,
     /// The holder must not write its status before the next check.
     Unsure,
@@ -56,10 +56,10 @@ enum Standing {
 
 /// The sockets with which one node takes part in the leadership of its machine.
 pub struct LockSockets<S> {
-    held: Option<Held<S>>,
-    watch: Option<Watch<S>>,
+    held: Option<HeldNames<S>>,
+    watch: Option<LockWatch<S>>,
     slot: Slot<S>,
-    place: Place,
+    place: NameBasis,
     /// The slot of a node of version 0.1.0, and when it was found.
     old_node: Option<(u16, Time)>,
     /// The term that the disk was last asked to store.
@@ -76,7 +76,7 @@ impl<S> LockSockets<S> {
             let (settings, keys) = engine.lock_settings();
             let (names, lease_millis) =
                 (Names::new(&settings.cluster_name), settings.leader_lease_millis);
-            Place { names, keys, is_encrypted: engine.is_sealed(), lease_millis }
+            NameBasis { names, keys, is_encrypted: engine.is_sealed(), lease_millis }
         });
         let place = place.ok_or_else(|| io::Error::other("the node has closed"))?;
         let slot = Slot::take(host, &place.names, &place.keys)?;
@@ -96,13 +96,13 @@ impl<S> LockSockets<S> {
 
     /// Returns the sockets that keep the lock taken.
     pub fn lock_sockets(&self) -> impl Iterator<Item = &S> {
-        self.held.iter().flat_map(Held::named)
+        self.held.iter().flat_map(HeldNames::named)
     }
 
     /// Returns the sockets whose input requires a step. So does a change of the engine's plan.
     pub fn watched(&self) -> impl Iterator<Item = &S> {
         let watch = self.watch.as_ref().map(|watch| &watch.socket);
-        self.slot.watched().chain(watch).chain(self.held.iter().flat_map(Held::watched))
+        self.slot.watched().chain(watch).chain(self.held.iter().flat_map(HeldNames::watched))
     }
 
     /// Returns the time after which a step is due even without input.
@@ -124,11 +124,11 @@ impl<S> LockSockets<S> {
         let visits = self.read_slot(host, &mut inputs);
         let standing = match self.held {
             Some(_) => self.observe_as_holder(host, &visits, &mut inputs),
-            None => self.watch_lock(host, &mut inputs).map(|()| Standing::Sure),
+            None => self.watch_lock(host, &mut inputs).map(|()| HolderStanding::Sure),
         };
-        let is_sure = matches!(standing, Ok(Standing::Sure)) && visits.outcome.is_ok();
+        let is_sure = matches!(standing, Ok(HolderStanding::Sure)) && visits.outcome.is_ok();
         inputs.extend(is_sure.then_some(Input::Checked(began)));
-        if let Ok(Standing::Lost(why)) = standing {
+        if let Ok(HolderStanding::Lost(why)) = standing {
             inputs.push(Input::Displaced(why));
         }
         let Some(plan) = report(host, inputs) else { return Ok(false) };
@@ -197,43 +197,43 @@ impl<S> LockSockets<S> {
         host: &H,
         visits: &Visits,
         inputs: &mut Vec<Input>,
-    ) -> io::Result<Standing> {
+    ) -> io::Result<HolderStanding> {
         let Some(held) = self.held.as_mut().invariant("the caller is a holder") else {
-            return Ok(Standing::Unsure);
+            return Ok(HolderStanding::Unsure);
         };
         let is_deputy = held.is_deputy();
         if is_deputy && visits.has_new_link {
-            return Ok(Standing::Lost("another node has taken over"));
+            return Ok(HolderStanding::Lost("another node has taken over"));
         }
         if !is_deputy && !held.take_names(host, &self.place).unwrap_or(false) {
-            return Ok(Standing::Lost("it cannot take the locks of all its keys"));
+            return Ok(HolderStanding::Lost("it cannot take the locks of all its keys"));
         }
         let outcome = held.read(host, &self.place, self.slot.number, inputs);
         if has_lost_name(&outcome) || has_lost_name(&visits.outcome) {
-            return Ok(Standing::Lost("its lock file was deleted"));
+            return Ok(HolderStanding::Lost("its lock file was deleted"));
         }
         if held.has_common_lock() {
             (self.watch, self.old_node) = (None, None);
-            return outcome.map(|()| Standing::Sure);
+            return outcome.map(|()| HolderStanding::Sure);
         }
         if !self.watch.as_ref().is_some_and(|watch| is_open(host, &watch.socket)) {
             if is_deputy {
-                return Ok(Standing::Lost("the lock may be free"));
+                return Ok(HolderStanding::Lost("the lock may be free"));
             }
             let socket = host.connect(&self.place.names.common).ok();
-            self.watch = socket.map(|socket| Watch { socket, key: None });
+            self.watch = socket.map(|socket| LockWatch { socket, key: None });
         }
         // Nothing but the common lock keeps a node of version 0.1.0 from leading. It connects to all
         // slots before it does.
         let standing = match self.find_old_node(host) {
-            Err(_) => Standing::Lost("it cannot search for nodes of version 0.1.0"),
-            Ok(None) => Standing::Sure,
+            Err(_) => HolderStanding::Lost("it cannot search for nodes of version 0.1.0"),
+            Ok(None) => HolderStanding::Sure,
             Ok(Some(since)) if !visits.has_new_link && host.now() < since + OLD_NODE_DOUBT => {
-                Standing::Unsure
+                HolderStanding::Unsure
             }
-            Ok(Some(_)) => Standing::Lost("a node of version 0.1.0 uses this cluster_name"),
+            Ok(Some(_)) => HolderStanding::Lost("a node of version 0.1.0 uses this cluster_name"),
         };
-        if standing == Standing::Sure { outcome.map(|()| standing) } else { Ok(standing) }
+        if standing == HolderStanding::Sure { outcome.map(|()| standing) } else { Ok(standing) }
     }
 
     /// Returns since when a node of version 0.1.0 is known to have a slot, or `None` if none has.
@@ -251,7 +251,7 @@ impl<S> LockSockets<S> {
         inputs: &mut Vec<Input>,
     ) -> io::Result<()> {
         match &self.watch {
-            Some(Watch { socket, key }) if is_open(host, socket) => {
+            Some(LockWatch { socket, key }) if is_open(host, socket) => {
                 if key.is_some() || self.find_old_node(host)?.is_some() {
                     return Ok(());
                 }
@@ -276,7 +276,7 @@ impl<S> LockSockets<S> {
             let by = peer.map_or_else(|| "a process".to_owned(), |(id, _)| format!("process {id}"));
             inputs.push(MachineInput::Taken { by }.into());
             inputs.extend(key.is_none().then_some(Input::SharesWithOldNode));
-            self.watch = Some(Watch { socket: socket?, key });
+            self.watch = Some(LockWatch { socket: socket?, key });
             return Ok(());
         }
         self.old_node = None;
@@ -286,7 +286,7 @@ impl<S> LockSockets<S> {
 
     /// Takes the lock, unless another node was faster.
     fn lock<H: LockHost<Socket = S>>(&mut self, host: &H) -> io::Result<()> {
-        let mut held = Held::new(None);
+        let mut held = HeldNames::new(None);
         if held.take_names(host, &self.place)?
             && (held.has_common_lock() || self.find_old_node(host)?.is_none())
         {
@@ -310,13 +310,17 @@ impl<S> LockSockets<S> {
             return Ok(false);
         }
         match unless_taken(host.mark(&self.place.names.deputy(key, term, round)))? {
-            Some(name) => self.begin(host, Held::new(Some(name))).map(|()| true),
+            Some(name) => self.begin(host, HeldNames::new(Some(name))).map(|()| true),
             None => Ok(false),
         }
     }
 
     /// Connects to all slots, and reports the new role to the engine.
-    fn begin<H: LockHost<Socket = S>>(&mut self, host: &H, mut held: Held<S>) -> io::Result<()> {
+    fn begin<H: LockHost<Socket = S>>(
+        &mut self,
+        host: &H,
+        mut held: HeldNames<S>,
+    ) -> io::Result<()> {
         debug_assert!(self.held.is_none(), "a node takes the lock once");
         held.search(host, &self.place, self.slot.number)?;
         // Another node may have held the lock since the slot was last read.

@@ -3,7 +3,7 @@
 use std::io;
 
 use super::host::LockHost;
-use super::link::{End, Link, accept_all};
+use super::link::{End, LockLink, accept_all};
 use super::names::{Names, unless_taken};
 use crate::coordination::machine::{Input, MachineInput};
 use crate::limits;
@@ -17,7 +17,7 @@ pub(super) struct Slot<S> {
     listener: S,
     pub(super) number: u16,
     /// The latest connection to the slot.
-    pub(super) holder: Option<Link<S>>,
+    pub(super) holder: Option<LockLink<S>>,
     /// Whether the last read left connections waiting.
     has_backlog: bool,
 }
@@ -98,7 +98,7 @@ impl<S> Slot<S> {
             Visits { has_new_link: !accepted.is_empty(), has_lost_link: false, outcome };
         let accepted = accepted
             .into_iter()
-            .map(|it| Link::new(host, it, self.number, End::Slot, is_encrypted));
+            .map(|it| LockLink::new(host, it, self.number, End::Slot, is_encrypted));
         let mut links = self.holder.take().into_iter().chain(accepted).peekable();
         while let Some(mut link) = links.next() {
             let is_open = link.read(host, |it| inputs.push(MachineInput::Holder(it).into()));
