@@ -183,4 +183,5 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The engine, which is now the crate `seafoam-proto`, with its former names.
 #[doc(hidden)]
 #[deprecated(note = "use the crate `seafoam-proto`")]
+#[path = "released/mod.rs"]
 pub mod proto;

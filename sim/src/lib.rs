@@ -15,6 +15,8 @@ mod driver;
 mod happening;
 mod host;
 #[cfg(feature = "command")]
+mod maps;
+#[cfg(feature = "command")]
 #[doc(hidden)]
 pub mod matrix;
 mod membership;

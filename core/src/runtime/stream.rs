@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::channel::{CHECK, Channel, Seal, greeting_of, reject_as_busy};
 use super::pair::{MAGIC, Pairs, is_preface};
-use super::per_group;
+use super::released;
 use super::slots::{Greetings, Slot, Slots};
 use super::task::first_of;
 use super::udp::{CloseOnFork, HeldPort};
@@ -151,7 +151,7 @@ async fn serve(
             acceptor.watches.accept(shared, &request, channel);
             return Ok(None);
         }
-        // `per_group` cannot continue with TLS.
+        // `released` cannot continue with TLS.
         if !channel.has_tls()
             && let Some((token, answer)) = accept_group(shared, &request)
         {
@@ -165,7 +165,7 @@ async fn serve(
     let Some((mut channel, slot, group)) = in_time(shared, first).await else { return };
     if let Some(token) = group {
         drop(slot); // the engine accepts one connection for each member of a group
-        return per_group::accepted(shared, token, channel).await;
+        return released::accepted(shared, token, channel).await;
     }
     let Some(_kept) = acceptor.kept.take(from.ip()) else { return };
     drop(slot);

@@ -36,13 +36,13 @@ impl Platform {
         }
     }
 
-    pub(super) fn kill(&mut self) {
+    pub(crate) fn kill(&mut self) {
         let Some(node) = self.victim() else { return };
         self.replace(node);
     }
 
     /// Removes a pod, and starts its successor.
-    pub(super) fn replace(&mut self, node: usize) {
+    pub(crate) fn replace(&mut self, node: usize) {
         let (role, name) = (self.pods[&node].role, self.pods[&node].name.clone());
         self.remove(node);
         match role {
@@ -51,7 +51,7 @@ impl Platform {
         }
     }
 
-    pub(super) fn pause(&mut self) {
+    pub(crate) fn pause(&mut self) {
         let Some(node) = self.victim() else { return };
         let span = self.random.up_to(self.drawn.lease * 3);
         self.note(format_args!("node {node} is paused for {span:?}"));

@@ -83,53 +83,53 @@ pub enum Control {
 
 /// What stays the same during a seed.
 #[derive(Clone, Debug)]
-pub(super) struct Drawn {
-    pub(super) mode: Mode,
+pub(crate) struct Drawn {
+    pub(crate) mode: Mode,
     /// Number of voters at the first start.
-    pub(super) voters: usize,
+    pub(crate) voters: usize,
     /// Whether voters run the application. Otherwise they are agents.
-    pub(super) voters_work: bool,
+    pub(crate) voters_work: bool,
     /// Whether the voter list is changed by `set_lighthouses`, or else in the configuration.
-    pub(super) changes_by_call: bool,
+    pub(crate) changes_by_call: bool,
     /// Whether `initial_hosts` names the service. The voters are seeds in any case.
-    pub(super) service_is_seed: bool,
+    pub(crate) service_is_seed: bool,
     /// Number of replicas at the first start.
-    pub(super) replicas: usize,
-    pub(super) lease: Duration,
-    pub(super) loss_permille: u64,
+    pub(crate) replicas: usize,
+    pub(crate) lease: Duration,
+    pub(crate) loss_permille: u64,
     /// Maximum delay of a packet.
-    pub(super) delay: Duration,
+    pub(crate) delay: Duration,
     /// Maximum time until DNS has the record of a new process.
-    pub(super) dns_late: Duration,
+    pub(crate) dns_late: Duration,
     /// Maximum time for which DNS keeps the record of a process that is shutting down.
-    pub(super) dns_stale: Duration,
+    pub(crate) dns_stale: Duration,
     /// Time for which a resolver caches a response, including a negative one.
-    pub(super) dns_cache: Duration,
+    pub(crate) dns_cache: Duration,
     /// Whether the address of a process that has exited refuses connections. Otherwise it is silent.
-    pub(super) addresses_refuse: bool,
+    pub(crate) addresses_refuse: bool,
     /// Maximum time that an application needs to stop its work.
-    pub(super) stop_time: Duration,
+    pub(crate) stop_time: Duration,
     /// Maximum error of a clock's rate, in parts per million.
-    pub(super) drift_ppm: u64,
+    pub(crate) drift_ppm: u64,
     /// What the monotonic clocks of the first processes have gained on the wall clock, as after weeks
     /// of drift.
-    pub(super) gain: Duration,
+    pub(crate) gain: Duration,
     /// Number of names that are claimed at the first start, so that copies take time.
-    pub(super) ballast: usize,
+    pub(crate) ballast: usize,
     /// Value of `max_datagram_bytes`. Small datagrams make copies slower.
-    pub(super) datagram_bytes: u32,
-    pub(super) waits_for_name: bool,
+    pub(crate) datagram_bytes: u32,
+    pub(crate) waits_for_name: bool,
     /// Number of consecutive pods that keep each other's last wills.
-    pub(super) nodes_per_machine: usize,
-    pub(super) control: Option<Control>,
-    pub(super) has_tasks: bool,
-    pub(super) has_messages: bool,
-    pub(super) has_maps: bool,
-    pub(super) has_job_leases: bool,
+    pub(crate) nodes_per_machine: usize,
+    pub(crate) control: Option<Control>,
+    pub(crate) has_tasks: bool,
+    pub(crate) has_messages: bool,
+    pub(crate) has_maps: bool,
+    pub(crate) has_job_leases: bool,
 }
 
 impl Drawn {
-    pub(super) fn new(seed: u64, random: &mut Random, options: &Options) -> Self {
+    pub(crate) fn new(seed: u64, random: &mut Random, options: &Options) -> Self {
         let &Options {
             has_arbiter,
             has_tasks,
@@ -187,7 +187,7 @@ impl Drawn {
         }
     }
 
-    pub(super) fn has(&self, control: Control) -> bool {
+    pub(crate) fn has(&self, control: Control) -> bool {
         self.control == Some(control)
     }
 }

@@ -8,15 +8,14 @@
 
 mod application;
 mod arbiter;
-mod checkers;
+pub(crate) mod checkers;
 mod claiming;
 mod dns;
-mod drawn;
-mod maps;
+pub(crate) mod drawn;
 mod messaging;
-mod platform;
+pub(crate) mod platform;
 mod predecessor;
-mod rollouts;
+pub(crate) mod rollouts;
 mod scheduling;
 mod seeds;
 mod summary;

@@ -12,11 +12,11 @@ use super::checkers::{Claims, Leaders, Report, Work};
 use super::claiming::Caller;
 use super::dns::Dns;
 use super::drawn::{Control, Drawn, Mode};
-use super::maps::MapUsers;
 use super::messaging::Messaging;
 use super::predecessor::PredecessorCheck;
 use super::scheduling::Schedule;
 use super::seeds::Seeds;
+use crate::maps::MapUsers;
 use crate::matrix::machine::Machine;
 use crate::network::Delay;
 use crate::random::Random;
@@ -28,7 +28,7 @@ const SERVICE: &str = "shop";
 const SHORT_LIVED: &str = "seafoam.once";
 const HIDDEN_PREDECESSOR: &str = "the entry of a sole voter did not resolve to its predecessor";
 /// Interval at which the platform and the applications look at their timers.
-pub(super) const TICK: Duration = Duration::from_millis(100);
+pub(crate) const TICK: Duration = Duration::from_millis(100);
 /// Time from SIGTERM to SIGKILL.
 const GRACE: Duration = Duration::from_secs(30);
 /// The timeout with which the bindings leave the cluster.
@@ -39,7 +39,7 @@ const CONFLICT_GRACE: [Duration; 2] = [Duration::from_millis(250), Duration::fro
 const BACKOFF: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Role {
+pub(crate) enum Role {
     /// A process with a stable name that is a voter, or will become one.
     Voter,
     Replica,
@@ -50,16 +50,16 @@ pub(super) enum Role {
 }
 
 /// A host with its address, and the process that the platform keeps running there.
-pub(super) struct Pod {
-    pub(super) name: String,
-    pub(super) role: Role,
+pub(crate) struct Pod {
+    pub(crate) name: String,
+    pub(crate) role: Role,
     /// The voter list in its configuration.
-    pub(super) list: Vec<String>,
-    pub(super) started: Time,
+    pub(crate) list: Vec<String>,
+    pub(crate) started: Time,
     /// When its DNS records exist and its health check passes.
-    pub(super) ready_at: Time,
+    pub(crate) ready_at: Time,
     /// When it received SIGTERM.
-    pub(super) terminated: Option<Time>,
+    pub(crate) terminated: Option<Time>,
     /// When the process closes because another one has its name, or restarts after that.
     fails_at: Time,
     seeds: Seeds,
@@ -68,38 +68,38 @@ pub(super) struct Pod {
     pub(super) caller: Caller,
 }
 
-pub(super) struct Platform {
-    pub(super) world: World,
-    pub(super) drawn: Drawn,
-    pub(super) random: Random,
+pub(crate) struct Platform {
+    pub(crate) world: World,
+    pub(crate) drawn: Drawn,
+    pub(crate) random: Random,
     dns: Dns,
     /// The pods that exist, by node.
-    pub(super) pods: BTreeMap<usize, Pod>,
+    pub(crate) pods: BTreeMap<usize, Pod>,
     /// The voter list in the configuration of new pods.
-    pub(super) list: Vec<String>,
+    pub(crate) list: Vec<String>,
     /// The value of `job_leases` in that configuration.
-    pub(super) job_leases: bool,
+    pub(crate) job_leases: bool,
     /// The last node of each voter, which has its disk.
     volumes: BTreeMap<String, usize>,
     /// Number of names that were given to pods.
     names: usize,
     /// Whether the present deployment gives at least half of the voters an empty disk.
-    pub(super) may_stall: bool,
+    pub(crate) may_stall: bool,
     /// Whether it makes at least half of them new, with or without a disk.
-    pub(super) outnumbers_voters: bool,
+    pub(crate) outnumbers_voters: bool,
     next_tick: Time,
-    pub(super) report: Report,
-    pub(super) leaders: Leaders,
-    pub(super) work: Work,
-    pub(super) claims: Claims,
+    pub(crate) report: Report,
+    pub(crate) leaders: Leaders,
+    pub(crate) work: Work,
+    pub(crate) claims: Claims,
     pub(super) schedule: Schedule,
     pub(super) messaging: Messaging,
-    pub(super) maps: MapUsers,
+    pub(crate) maps: MapUsers,
     machine: Machine,
 }
 
 impl Platform {
-    pub(super) fn new(seed: u64, drawn: Drawn, random: Random, logs: bool) -> Self {
+    pub(crate) fn new(seed: u64, drawn: Drawn, random: Random, logs: bool) -> Self {
         let mut world = World::new(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
         world.leave_reading_to_caller();
         world.uses_holds = true;
@@ -134,47 +134,47 @@ impl Platform {
         }
     }
 
-    pub(super) fn note(&mut self, text: impl std::fmt::Display) {
+    pub(crate) fn note(&mut self, text: impl std::fmt::Display) {
         self.report.note(self.world.now, text);
     }
 
-    pub(super) fn new_name(&mut self, role: Role) -> String {
+    pub(crate) fn new_name(&mut self, role: Role) -> String {
         self.names += 1;
         format!("{role:?}-{}", self.names).to_lowercase()
     }
 
     /// Returns all pods.
-    pub(super) fn nodes(&self) -> Vec<usize> {
+    pub(crate) fn nodes(&self) -> Vec<usize> {
         self.pods.keys().copied().collect()
     }
 
-    pub(super) fn leader(&self) -> Option<usize> {
+    pub(crate) fn leader(&self) -> Option<usize> {
         self.world.leading().next().map(|(node, _)| node)
     }
 
-    pub(super) fn any_with_role(&mut self, role: Role) -> Option<usize> {
+    pub(crate) fn any_with_role(&mut self, role: Role) -> Option<usize> {
         self.random.pick(&self.with_role(role)).copied()
     }
 
     /// Returns the pods with a role that are not shutting down.
-    pub(super) fn with_role(&self, role: Role) -> Vec<usize> {
+    pub(crate) fn with_role(&self, role: Role) -> Vec<usize> {
         let pods = self.pods.iter().filter(|(_, pod)| pod.role == role && pod.terminated.is_none());
         pods.map(|(node, _)| *node).collect()
     }
 
     /// Returns the voters and replicas that are not shutting down.
-    pub(super) fn long_lived(&self) -> Vec<usize> {
+    pub(crate) fn long_lived(&self) -> Vec<usize> {
         [self.with_role(Role::Voter), self.with_role(Role::Replica)].concat()
     }
 
     /// Creates a pod with a new name.
-    pub(super) fn create(&mut self, role: Role) -> usize {
+    pub(crate) fn create(&mut self, role: Role) -> usize {
         let name = self.new_name(role);
         self.create_as(role, &name)
     }
 
     /// Creates a pod at a new address, with the present configuration.
-    pub(super) fn create_as(&mut self, role: Role, name: &str) -> usize {
+    pub(crate) fn create_as(&mut self, role: Role, name: &str) -> usize {
         let (node, now) = (self.world.add_host(), self.world.now);
         let published = now + self.random.span(self.drawn.dns_late / 2, self.drawn.dns_late);
         if role != Role::Command {
@@ -295,7 +295,7 @@ impl Platform {
     }
 
     /// Sends SIGTERM. The application leaves the cluster, stops its work and exits.
-    pub(super) fn terminate(&mut self, node: usize) {
+    pub(crate) fn terminate(&mut self, node: usize) {
         let now = self.world.now;
         let Some(pod) = self.pods.get_mut(&node).filter(|it| it.terminated.is_none()) else {
             return;
@@ -313,7 +313,7 @@ impl Platform {
     }
 
     /// Removes a pod, and kills its process if that still runs.
-    pub(super) fn remove(&mut self, node: usize) {
+    pub(crate) fn remove(&mut self, node: usize) {
         self.end_process(node);
         if !self.drawn.addresses_refuse {
             self.world.vanish(node);
@@ -322,7 +322,7 @@ impl Platform {
         self.pods.remove(&node);
     }
 
-    pub(super) fn end_process(&mut self, node: usize) {
+    pub(crate) fn end_process(&mut self, node: usize) {
         if !self.world.runs(node) {
             return;
         }
@@ -369,23 +369,23 @@ impl Platform {
         }
     }
 
-    pub(super) fn wait(&mut self, span: Duration) {
+    pub(crate) fn wait(&mut self, span: Duration) {
         self.wait_until(span, |_| false);
     }
 
-    pub(super) fn wait_between(&mut self, least: Duration, most: Duration) {
+    pub(crate) fn wait_between(&mut self, least: Duration, most: Duration) {
         let span = self.random.span(least, most);
         self.wait(span);
     }
 
     /// Waits for a random time of up to `most_millis`.
-    pub(super) fn wait_up_to(&mut self, most_millis: u64) {
+    pub(crate) fn wait_up_to(&mut self, most_millis: u64) {
         let span = Duration::from_millis(self.random.below(most_millis));
         self.wait(span);
     }
 
     /// Runs everything until `done`, which is called once per tick. Returns false after `limit`.
-    pub(super) fn wait_until(
+    pub(crate) fn wait_until(
         &mut self,
         limit: Duration,
         mut done: impl FnMut(&mut Self) -> bool,
@@ -556,12 +556,12 @@ fn has_outputs(world: &World) -> bool {
 }
 
 /// Returns the entries of `lighthouses` for voters with these names.
-pub(super) fn entries(names: &[String]) -> Vec<String> {
+pub(crate) fn entries(names: &[String]) -> Vec<String> {
     names.iter().map(|name| format!("{name}={name}:7000")).collect()
 }
 
 /// Returns the names in the voter list that a node uses.
-pub(super) fn voters_of(world: &World, node: usize) -> Vec<String> {
+pub(crate) fn voters_of(world: &World, node: usize) -> Vec<String> {
     let list = world.engine(node).and_then(|engine| engine.lighthouse_list());
     let entries = list.iter().flat_map(|(_, list)| list.split(','));
     entries.filter_map(|entry| Some(entry.split_once('=')?.0.to_owned())).collect()

@@ -9,7 +9,7 @@ use super::platform::{Platform, Role};
 
 /// Time in which a step of a deployment must complete, and the cluster must work again after it. It
 /// covers a DNS cache of 30 s, the pauses between lookups, and work that needs 18 s to stop.
-pub(super) const PATIENCE: Duration = Duration::from_secs(120);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 
 /// A kind of deployment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,7 +69,7 @@ pub enum Kind {
 
 impl Kind {
     /// Returns whether processes only start and leave.
-    pub(super) const fn is_orderly(self) -> bool {
+    pub(crate) const fn is_orderly(self) -> bool {
         matches!(
             self,
             Self::Rolling
@@ -81,14 +81,14 @@ impl Kind {
     }
 
     /// Returns whether processes can be cut off, paused or killed, or lose their name.
-    pub(super) const fn has_faults(self) -> bool {
+    pub(crate) const fn has_faults(self) -> bool {
         matches!(self, Self::Overlap | Self::Outage | Self::Kills | Self::Pauses | Self::DuringCut)
     }
 }
 
 impl Platform {
     /// Draws a deployment that suits the cluster and has `only` in its name, in any case.
-    pub(super) fn draw_deployment(&mut self, only: &str) -> Option<Kind> {
+    pub(crate) fn draw_deployment(&mut self, only: &str) -> Option<Kind> {
         let mut kinds =
             vec![Kind::Rolling, Kind::BlueGreen, Kind::Scale, Kind::Overlap, Kind::Commands];
         kinds.push(Kind::RestartAll);
@@ -119,7 +119,7 @@ impl Platform {
     }
 
     /// Performs a deployment, and checks that the cluster works afterwards.
-    pub(super) fn deploy(&mut self, kind: Kind) {
+    pub(crate) fn deploy(&mut self, kind: Kind) {
         (self.report.deployment, self.may_stall) = (kind, false);
         self.note(format_args!("DEPLOYMENT {kind:?}"));
         match kind {
@@ -193,7 +193,7 @@ impl Platform {
     }
 
     /// Waits for the health checks of pods. Of the cluster, they know only whether the map is ready.
-    pub(super) fn await_ready(&mut self, nodes: &[usize]) {
+    pub(crate) fn await_ready(&mut self, nodes: &[usize]) {
         let ready = nodes.iter().filter_map(|node| Some(self.pods.get(node)?.ready_at)).max();
         self.wait(ready.unwrap_or_default().since(self.world.now));
         self.wait_until(PATIENCE, |platform| {
@@ -202,12 +202,12 @@ impl Platform {
     }
 
     /// Terminates pods, and waits until their processes have exited.
-    pub(super) fn stop(&mut self, nodes: &[usize]) {
+    pub(crate) fn stop(&mut self, nodes: &[usize]) {
         nodes.iter().for_each(|node| self.terminate(*node));
         self.wait_until(PATIENCE, |it| nodes.iter().all(|node| !it.pods.contains_key(node)));
     }
 
-    pub(super) fn roll_replicas(&mut self) {
+    pub(crate) fn roll_replicas(&mut self) {
         let surges = self.random.chance(700);
         for old in self.with_role(Role::Replica) {
             if !surges {
@@ -316,7 +316,7 @@ impl Platform {
     }
 
     /// Checks that a new name gets a winner, a node leads, and all work has a worker.
-    pub(super) fn check_progress(&mut self) {
+    pub(crate) fn check_progress(&mut self) {
         if self.drawn.mode == Mode::Machine {
             return; // the checker of claims does not know the limits of this mode
         }
@@ -338,7 +338,7 @@ impl Platform {
     }
 
     /// Counts a case of progress. `missing` describes what has not happened in time.
-    pub(super) fn judge_progress(&mut self, missing: Option<String>) {
+    pub(crate) fn judge_progress(&mut self, missing: Option<String>) {
         if missing.is_some() && self.may_stall {
             self.report.broken_assumption =
                 Some("a mistaken list had no majority with a stored term");
@@ -364,7 +364,7 @@ impl Platform {
     }
 
     /// Returns whether a node lists these processes as healthy.
-    pub(super) fn knows_all(&self, node: usize, others: &[usize]) -> bool {
+    pub(crate) fn knows_all(&self, node: usize, others: &[usize]) -> bool {
         let knows = |other: &usize| {
             let name = self.pods.get(other).map_or("", |pod| &pod.name);
             super::checkers::lists(&self.world, node, (*other, name))

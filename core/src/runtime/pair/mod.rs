@@ -33,7 +33,7 @@ use tokio::time::timeout;
 
 use super::channel::Channel;
 use super::dial::Dialer;
-use super::per_group;
+use super::released;
 use super::slots::Slot;
 use crate::events::wakeups;
 use crate::limits;
@@ -102,7 +102,7 @@ impl Pairs {
             }
             Some(_) => {
                 let (shared, dialer) = (Arc::clone(&self.shared), Arc::clone(&self.dialer));
-                super::spawn(&self.shared, per_group::connect(shared, dialer, connect));
+                super::spawn(&self.shared, released::connect(shared, dialer, connect));
             }
             None => {} // the engine has closed it
         }

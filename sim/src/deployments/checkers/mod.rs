@@ -12,9 +12,9 @@ use std::fmt;
 
 use seafoam_proto::Time;
 
-pub(super) use claims::Claims;
-pub(super) use leaders::Leaders;
-pub(super) use work::Work;
+pub(crate) use claims::Claims;
+pub(crate) use leaders::Leaders;
+pub(crate) use work::Work;
 
 use super::Kind;
 use crate::world::World;
@@ -132,7 +132,7 @@ impl Count {
         self.excuses.values().sum()
     }
 
-    pub(super) fn add(&mut self, other: &Self) {
+    pub(crate) fn add(&mut self, other: &Self) {
         self.checked += other.checked;
         self.violated += other.violated;
         for (reason, cases) in &other.excuses {
@@ -159,20 +159,20 @@ impl fmt::Display for Violation {
     }
 }
 
-pub(super) enum Verdict {
+pub(crate) enum Verdict {
     Held,
     Excused(&'static str),
     Violated(String),
 }
 
-pub(super) struct Report {
-    pub(super) deployment: Kind,
-    pub(super) counts: [Count; Check::ALL.len()],
+pub(crate) struct Report {
+    pub(crate) deployment: Kind,
+    pub(crate) counts: [Count; Check::ALL.len()],
     /// The first violation of each checker.
-    pub(super) violations: Vec<Violation>,
-    pub(super) story: Vec<String>,
+    pub(crate) violations: Vec<Violation>,
+    pub(crate) story: Vec<String>,
     /// A broken assumption of all guarantees. It excuses what follows, and ends the seed.
-    pub(super) broken_assumption: Option<&'static str>,
+    pub(crate) broken_assumption: Option<&'static str>,
 }
 
 impl Default for Report {
@@ -188,21 +188,21 @@ impl Default for Report {
 }
 
 impl Report {
-    pub(super) fn note(&mut self, now: Time, text: impl fmt::Display) {
+    pub(crate) fn note(&mut self, now: Time, text: impl fmt::Display) {
         self.story.push(format!("{} {text}", seconds(now)));
     }
 
     /// Returns whether further steps would prove nothing: progress has failed, or an assumption.
-    pub(super) const fn is_stuck(&self) -> bool {
+    pub(crate) const fn is_stuck(&self) -> bool {
         self.counts[Check::Progress as usize].violated > 0 || self.broken_assumption.is_some()
     }
 
     /// Counts a case of a rule that has no excuses.
-    pub(super) fn check(&mut self, now: Time, check: Check, violation: Option<String>) {
+    pub(crate) fn check(&mut self, now: Time, check: Check, violation: Option<String>) {
         self.judge(now, check, violation.map_or(Verdict::Held, Verdict::Violated));
     }
 
-    pub(super) fn judge(&mut self, now: Time, check: Check, verdict: Verdict) {
+    pub(crate) fn judge(&mut self, now: Time, check: Check, verdict: Verdict) {
         let count = &mut self.counts[check as usize];
         count.checked += 1;
         match (verdict, self.broken_assumption) {
@@ -227,7 +227,7 @@ fn seconds(time: Time) -> String {
 }
 
 /// Returns whether `node` lists the process of `other`, which has this name, as healthy.
-pub(super) fn lists(world: &World, node: usize, (other, name): (usize, &str)) -> bool {
+pub(crate) fn lists(world: &World, node: usize, (other, name): (usize, &str)) -> bool {
     let address = world.current_address(other).ip();
     node == other
         || world.view(node, name).is_some_and(|it| it.is_healthy() && it.ip == Some(address))

@@ -10,7 +10,7 @@ use crate::deployments::{Kind, Mode};
 const MEASURED_DELAY: Duration = Duration::from_millis(5);
 
 impl Platform {
-    pub(in crate::deployments) fn kinds_for_maps(&self) -> Vec<Kind> {
+    pub(crate) fn kinds_for_maps(&self) -> Vec<Kind> {
         let mut kinds =
             vec![Kind::Rolling, Kind::Rolling, Kind::BlueGreen, Kind::Scale, Kind::RestartAll];
         kinds.extend([
@@ -42,7 +42,7 @@ impl Platform {
     }
 
     /// Returns the primary, or sometimes any other process, at a time when calls are in progress.
-    pub(in crate::deployments) fn map_victim(&mut self) -> Option<usize> {
+    pub(crate) fn map_victim(&mut self) -> Option<usize> {
         self.start_burst();
         let members = self.long_lived();
         let any = self.random.pick(&members).copied();
@@ -51,7 +51,7 @@ impl Platform {
     }
 
     /// Ends the primary, and measures the longest call if a backup can take over.
-    pub(in crate::deployments) fn fail_primary(&mut self, kind: Kind) {
+    pub(crate) fn fail_primary(&mut self, kind: Kind) {
         self.start_burst();
         let listed = &self.maps.seen.listed;
         let Some(&primary) = listed.first().filter(|node| self.long_lived().contains(node)) else {
@@ -100,14 +100,14 @@ impl Platform {
         self.world.store.unreachable_from.clear();
     }
 
-    pub(in crate::deployments) fn interrupt_links(&mut self) {
+    pub(crate) fn interrupt_links(&mut self) {
         self.break_links();
         self.wait_up_to(8000);
         self.heal();
     }
 
     /// Cuts all listed copies off for about the map's lease, while a new replica waits for the map.
-    pub(in crate::deployments) fn cut_off_copies(&mut self) {
+    pub(crate) fn cut_off_copies(&mut self) {
         let listed = self.maps.seen.listed.clone();
         self.note(format_args!("the nodes {listed:?} are cut off"));
         self.create(Role::Replica);
@@ -120,7 +120,7 @@ impl Platform {
     }
 
     /// Fails over to a standby that lacks the last changes of the record.
-    pub(in crate::deployments) fn fail_store_over(&mut self) {
+    pub(crate) fn fail_store_over(&mut self) {
         self.world.store.replicate();
         [Self::kill, Self::pause, Self::interrupt_links][self.random.place(3)](self);
         self.wait_up_to(4000);
@@ -130,7 +130,7 @@ impl Platform {
     }
 
     /// Stops replicas, one by one or together, while most or all nodes cannot reach the store.
-    pub(in crate::deployments) fn leave_without_store(&mut self) {
+    pub(crate) fn leave_without_store(&mut self) {
         let mut nodes = self.nodes();
         nodes.retain(|_| self.random.chance(900));
         self.note(format_args!("the nodes {nodes:?} lose the store"));
@@ -151,7 +151,7 @@ impl Platform {
     }
 
     /// Causes faults in quick succession, so that they overlap each other and the failovers.
-    pub(in crate::deployments) fn mix_faults(&mut self) {
+    pub(crate) fn mix_faults(&mut self) {
         for _ in 0..self.random.between(3, 8) {
             match self.random.below(if self.drawn.mode == Mode::Machine { 3 } else { 7 }) {
                 0 => self.pause(),

@@ -1,4 +1,4 @@
-//! Applications that call and watch a shared map.
+//! Applications that call and watch a shared map, during [`deployments`](crate::deployments).
 
 mod checks;
 mod history;
@@ -11,9 +11,8 @@ use seafoam_proto::api::map::{MapChanges, MapEventKind, MapOptions};
 use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapReply};
 use seafoam_proto::{Result, Time};
 
-use super::Kind;
-use super::drawn::{Control, Mode};
-use super::platform::{Platform, Role};
+use crate::deployments::platform::{Platform, Role};
+use crate::deployments::{Control, Kind, Mode};
 use checks::Observations;
 use history::Call;
 
@@ -38,26 +37,26 @@ struct User {
 }
 
 #[derive(Default)]
-pub(super) struct MapUsers {
+pub(crate) struct MapUsers {
     users: BTreeMap<usize, User>,
     last_ticket: u64,
     /// Whether the applications start no calls.
     is_resting: bool,
     seen: Observations,
-    pub(super) history: Vec<String>,
+    pub(crate) history: Vec<String>,
     /// The longest call of each measured failover.
-    pub(super) failovers: Vec<(Kind, Duration)>,
+    pub(crate) failovers: Vec<(Kind, Duration)>,
 }
 
 impl MapUsers {
     /// Returns whether a process passes its health check.
-    pub(super) fn is_ready(&self, node: usize) -> bool {
+    pub(crate) fn is_ready(&self, node: usize) -> bool {
         self.users.get(&node).is_none_or(|user| user.is_ready || !user.has_copy)
     }
 }
 
 impl Platform {
-    pub(super) fn open_map(&mut self, node: usize) {
+    pub(crate) fn open_map(&mut self, node: usize) {
         let role = self.pods[&node].role;
         if role == Role::Voter && !self.drawn.voters_work {
             return;
@@ -81,7 +80,7 @@ impl Platform {
     }
 
     /// Records the open calls of a process that exits.
-    pub(super) fn close_map(&mut self, node: usize) {
+    pub(crate) fn close_map(&mut self, node: usize) {
         self.observe_map();
         let open =
             self.maps.users.remove(&node).into_iter().flat_map(|user| user.open.into_values());
@@ -98,7 +97,7 @@ impl Platform {
     }
 
     /// Starts a call with this probability, from `ready` until SIGTERM.
-    pub(super) fn call_map(&mut self, node: usize, permille: u64) {
+    pub(crate) fn call_map(&mut self, node: usize, permille: u64) {
         let Some(user) = self.maps.users.get_mut(&node) else { return };
         let is_active =
             user.is_ready && self.pods[&node].terminated.is_none() && !self.world.is_held_up(node);
@@ -127,7 +126,7 @@ impl Platform {
         self.start_map_call(node, self.maps.last_ticket, request);
     }
 
-    pub(super) fn on_map_result(&mut self, node: usize, ticket: u64, result: Result<MapReply>) {
+    pub(crate) fn on_map_result(&mut self, node: usize, ticket: u64, result: Result<MapReply>) {
         let Some(user) = self.maps.users.get_mut(&node) else { return };
         if let Some(call) = user.open.remove(&ticket) {
             // Porcupine finds the effect of a call that the history omits.

@@ -40,7 +40,7 @@ pub(super) struct Observations {
 
 impl MapUsers {
     /// Returns whether the primary knows a newer record. It can remove a backup and release the map within one tick.
-    pub(in crate::deployments) fn has_new_record(&self, world: &World) -> bool {
+    pub(crate) fn has_new_record(&self, world: &World) -> bool {
         let record_of =
             |node: &usize| world.engine(*node)?.listed_copies(self.users.get(node)?.map);
         self.seen
@@ -73,7 +73,7 @@ impl Platform {
     }
 
     /// Follows the record of the map, and judges each reset.
-    pub(in crate::deployments) fn observe_map(&mut self) {
+    pub(crate) fn observe_map(&mut self) {
         let (now, mut records) = (self.world.now, Vec::<ListedCopies>::new());
         let is_vacant = !self.copy_holders().any(|node| self.maps.is_ready(node));
         self.maps.seen.was_vacant |= is_vacant;
@@ -149,7 +149,7 @@ impl Platform {
     }
 
     /// Checks that each process completes a call, and that copies and watches agree when the calls have ended.
-    pub(in crate::deployments) fn check_map(&mut self) {
+    pub(crate) fn check_map(&mut self) {
         if self.copy_holders().next().is_none() {
             return;
         }
