@@ -66,7 +66,7 @@ impl LeaseChanges {
     }
 }
 
-struct Resignation {
+struct ResignCall {
     ticket: Ticket,
     /// The short id of the member that the application has chosen.
     successor: Option<u32>,
@@ -75,7 +75,7 @@ struct Resignation {
 
 /// The call of the application that waits for the release of the lead, or for its successor.
 #[derive(Default)]
-pub(super) struct PendingResignation(Option<Resignation>);
+pub(super) struct PendingResignation(Option<ResignCall>);
 
 impl PendingResignation {
     /// Begins the wait. Without a successor, it ends at `until` at the latest. Returns false if the successor is
@@ -93,7 +93,7 @@ impl PendingResignation {
             return false;
         }
         let deadline = if successor.is_some() { now + SUCCESSOR_TIMEOUT } else { until };
-        self.0 = Some(Resignation { ticket, successor, deadline });
+        self.0 = Some(ResignCall { ticket, successor, deadline });
         true
     }
 
@@ -103,7 +103,7 @@ impl PendingResignation {
 
     /// Ends the wait, because this node leads, or nobody (0) has done so in time.
     pub(super) fn on_leader(&mut self, ctx: &mut Context, leader: u32) {
-        if let Some(Resignation { ticket, successor, .. }) = self.0.take() {
+        if let Some(ResignCall { ticket, successor, .. }) = self.0.take() {
             report_resigned(ctx, ticket, successor.is_none_or(|short_id| short_id == leader));
         }
     }

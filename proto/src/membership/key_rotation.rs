@@ -43,11 +43,11 @@ pub enum Goal {
 #[derive(Default)]
 pub(crate) struct KeyRotation {
     /// By the ticket that the host program chose.
-    surveys: SortedMap<Ticket, Survey>,
+    surveys: SortedMap<Ticket, RunningSurvey>,
     last_sequence: u32,
 }
 
-struct Survey {
+struct RunningSurvey {
     goal: Goal,
     /// Whether every member has the key of [`Goal::Rotate`] and is asked to encrypt with it.
     is_switching: bool,
@@ -91,7 +91,7 @@ impl KeyRotation {
         }
         let deadline = now + timeout.min(limits::WAIT);
         let (sequence, asked) = (self.next_sequence(), SortedMap::new());
-        let survey = Survey { goal, is_switching: false, deadline, sequence, asked };
+        let survey = RunningSurvey { goal, is_switching: false, deadline, sequence, asked };
         self.surveys.insert(ticket, survey);
         Ok(())
     }
@@ -178,7 +178,7 @@ impl KeyRotation {
     }
 }
 
-impl Survey {
+impl RunningSurvey {
     /// Returns the members that have not given the expected answer.
     ///
     /// This includes SUSPECTED members. Such a member may recover at any time, and it could not

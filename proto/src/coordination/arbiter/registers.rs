@@ -46,7 +46,7 @@ struct Pending {
 }
 
 #[derive(Default)]
-struct Queue {
+struct RecordQueue {
     requests: Vec<Pending>,
     not_before: Time,
     pause: Duration,
@@ -55,7 +55,7 @@ struct Queue {
     conflicts: u32,
 }
 
-impl Queue {
+impl RecordQueue {
     fn is_urgent(&self) -> bool {
         self.requests.iter().any(|pending| pending.request.operation.is_urgent())
     }
@@ -117,7 +117,7 @@ pub(super) struct StoreRegisters {
     pub(super) store: StoreState,
     pub(super) lane: Lane,
     /// Only records with requests have a queue.
-    queues: PagedMap<u8, Queue>,
+    queues: PagedMap<u8, RecordQueue>,
     in_flight: Option<RecordInFlight>,
     /// The record of the last request that has not succeeded.
     last_index: u8,
@@ -246,7 +246,7 @@ impl StoreRegisters {
                 .queues
                 .values()
                 .any(|queue| queue.is_urgent() && now.since(queue.not_before) > longest_wait);
-        let turn = |(index, queue): (&u8, &Queue)| {
+        let turn = |(index, queue): (&u8, &RecordQueue)| {
             let goes_last = queue.is_urgent() == renewals_yield;
             (queue.due(&self.budget).max(now), goes_last, queue.not_before, *index)
         };
@@ -282,7 +282,7 @@ impl StoreRegisters {
         }
         self.urgent_turns = self.urgent_turns.saturating_add(1);
         for index in indices.iter() {
-            if !self.queues.get(index).is_some_and(Queue::is_urgent) {
+            if !self.queues.get(index).is_some_and(RecordQueue::is_urgent) {
                 self.urgent_turns = 0;
                 self.budget.count_read(self.store.policy, now);
             }

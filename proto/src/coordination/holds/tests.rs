@@ -52,9 +52,9 @@ impl Fixture {
         }
         let steps = std::iter::from_fn(|| self.holds.advance(&mut self.ctx, at(now)));
         let name = |order| match order {
-            Order::Withdraw(_) => "withdraw",
-            Order::ReleaseJob { .. } | Order::Resign(_) => "release",
-            Order::Leave(_) => "leave",
+            HoldAction::Withdraw(_) => "withdraw",
+            HoldAction::ReleaseJob { .. } | HoldAction::Resign(_) => "release",
+            HoldAction::Leave(_) => "leave",
         };
         steps.flat_map(|(_, orders)| orders).map(name).collect()
     }

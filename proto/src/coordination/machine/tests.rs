@@ -92,10 +92,10 @@ impl Node {
     }
 
     /// Returns the status of a member that waits and holds no permits.
-    fn status_of(&self, name: &str) -> Status {
+    fn status_of(&self, name: &str) -> LockStatus {
         let member = self.ctx.members.with_name(name);
         let member = member.expect("a member");
-        Status {
+        LockStatus {
             misses_process: false,
             instance: member.identity.instance,
             short_id: member.short_id,
@@ -108,14 +108,14 @@ impl Node {
             lease_millis: 3000,
             permits: Permits::default(),
             lacks_will: false,
-            successor_waits: Wait::Nothing,
+            successor_waits: SuccessorWait::Nothing,
             beat: 0,
             without_will: Vec::new(),
         }
     }
 
     fn hear_leader(&mut self, term: u64) {
-        let status = Status { term, leads: true, assigns: true, ..self.status_of("b") };
+        let status = LockStatus { term, leads: true, assigns: true, ..self.status_of("b") };
         self.input(MachineInput::Holder(status.to_bytes()));
     }
 }
@@ -164,14 +164,14 @@ fn a_malformed_status_is_counted_and_changes_no_term() {
     node.input(MachineInput::Holder(whole[..whole.len() - 1].to_vec()));
     assert_eq!((node.ctx.stats.dropped_malformed, node.lock.term), (2, 0));
     let longer = [whole, vec![7]].concat();
-    assert_eq!(Status::from_bytes(&longer), Some(node.status_of("b")), "a later version");
+    assert_eq!(LockStatus::from_bytes(&longer), Some(node.status_of("b")), "a later version");
 }
 
 #[test]
 fn work_is_assigned_when_every_slot_has_answered_or_is_vacant() {
     let mut node = Node::leading();
     let permits = Permits { hold: HOLD * 2, names: vec![1, 2] };
-    let worker = Status { permits: permits.clone(), ..node.status_of("b") };
+    let worker = LockStatus { permits: permits.clone(), ..node.status_of("b") };
     node.input(MachineInput::Occupant(1, worker.to_bytes()));
     assert_eq!(node.lock.work_tenure(node.now), None);
     node.input(MachineInput::Vacant(2));
@@ -202,7 +202,7 @@ fn a_node_has_ended_when_its_slot_is_vacant_or_has_another_instance() {
     let mut node = Node::leading();
     let (b, c) = (node.status_of("b"), node.status_of("c"));
     node.input(MachineInput::Occupant(1, b.to_bytes()));
-    node.input(MachineInput::Occupant(1, Status { term: 5, ..b.clone() }.to_bytes()));
+    node.input(MachineInput::Occupant(1, LockStatus { term: 5, ..b.clone() }.to_bytes()));
     assert_eq!(node.ended, []);
     node.input(MachineInput::Occupant(1, c.to_bytes()));
     node.input(MachineInput::Vacant(1));
@@ -246,7 +246,9 @@ fn a_node_leaves_the_lock_to_the_successor_that_the_holder_names() {
     for (successor, waits) in [("me", false), ("c", true)] {
         let mut node = Node::new();
         let successor = node.status_of(successor).short_id;
-        node.input(MachineInput::Holder(Status { successor, ..node.status_of("b") }.to_bytes()));
+        node.input(MachineInput::Holder(
+            LockStatus { successor, ..node.status_of("b") }.to_bytes(),
+        ));
         node.input(MachineInput::Free);
         assert_eq!(node.plan().wants_lock, !waits);
         node.pass(500);
@@ -272,7 +274,7 @@ fn a_node_does_not_lead_in_a_cluster_with_lighthouses() {
 fn a_node_logs_once_a_minute_that_the_holder_is_not_a_member() {
     let mut node = Node::new();
     node.input(MachineInput::Taken { by: "process 7".to_owned() });
-    let stranger = Status { short_id: 1, term: CLOCK, leads: true, ..node.status_of("b") };
+    let stranger = LockStatus { short_id: 1, term: CLOCK, leads: true, ..node.status_of("b") };
     node.input(MachineInput::Holder(stranger.to_bytes()));
     (0..62).for_each(|_| node.pass(1000));
     let is_explained = |line: &str| line.contains("process 7") && line.contains("not a member");
@@ -324,11 +326,11 @@ fn a_leader_stops_for_a_seed_on_another_machine_but_not_for_an_unresolved_one() 
 
 #[test]
 fn a_status_of_the_first_version_ends_after_the_permits() {
-    let status = Status { has_term: true, leads: true, ..Node::new().status_of("b") };
+    let status = LockStatus { has_term: true, leads: true, ..Node::new().status_of("b") };
     let mut bytes = status.to_bytes();
     bytes.truncate(37);
     bytes[1] &= 0b1111;
-    assert_eq!(Status::from_bytes(&bytes), Some(status));
+    assert_eq!(LockStatus::from_bytes(&bytes), Some(status));
 }
 
 #[test]

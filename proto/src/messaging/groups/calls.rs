@@ -26,7 +26,7 @@ struct Delivery {
     waiting: usize,
     confirmed: Vec<Arc<Node>>,
     missing: Vec<Arc<Node>>,
-    wait: Wait,
+    wait: AwaitedMembers,
 }
 
 impl Delivery {
@@ -38,7 +38,7 @@ impl Delivery {
 
 /// For whom a call waits that sends a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Wait {
+pub(super) enum AwaitedMembers {
     /// For all members whose programs read.
     Readers,
     /// For one member. If its program has no room, the message counts as delivered as soon as less than
@@ -53,10 +53,10 @@ pub(super) struct Calls {
     deliveries: Ordered<Ticket, Delivery>,
     /// The number of deliveries that a timer ends.
     limited: usize,
-    requests: Ordered<Ticket, Request>,
+    requests: Ordered<Ticket, OutgoingRequest>,
 }
 
-pub(super) struct Request {
+pub(super) struct OutgoingRequest {
     pub(super) group: GroupId,
     /// The members that have not responded, each with the number of the frame. For this node, it is the id of the
     /// event.
@@ -71,11 +71,11 @@ impl Calls {
         ticket: Ticket,
         number: u32,
         receivers: usize,
-        wait: Wait,
+        wait: AwaitedMembers,
     ) {
         let (confirmed, missing) = (Vec::with_capacity(receivers), Vec::new());
         let delivery = Delivery { number, waiting: receivers, confirmed, missing, wait };
-        self.limited += usize::from(wait == Wait::All);
+        self.limited += usize::from(wait == AwaitedMembers::All);
         self.deliveries.insert(ticket, delivery);
         self.finish_delivery(ctx, ticket);
     }
@@ -85,7 +85,7 @@ impl Calls {
         ctx: &mut Context,
         ticket: Ticket,
         now: Time,
-        request: Request,
+        request: OutgoingRequest,
     ) {
         if !request.waiting.is_empty() {
             ctx.timers
@@ -115,7 +115,7 @@ impl Calls {
     }
 
     /// Returns for whom a call waits.
-    pub(super) fn wait(&self, ticket: Ticket) -> Option<Wait> {
+    pub(super) fn wait(&self, ticket: Ticket) -> Option<AwaitedMembers> {
         self.deliveries.get(ticket).map(|delivery| delivery.wait)
     }
 
@@ -123,7 +123,7 @@ impl Calls {
     pub(super) fn give_up(&mut self, ctx: &mut Context, ticket: Ticket, node: &Arc<Node>) {
         let Some(delivery) = self.deliveries.get_mut(ticket) else { return };
         delivery.count_one();
-        let is_enough = delivery.wait == Wait::Reader;
+        let is_enough = delivery.wait == AwaitedMembers::Reader;
         let nodes = if is_enough { &mut delivery.confirmed } else { &mut delivery.missing };
         nodes.push(Arc::clone(node));
         self.finish_delivery(ctx, ticket);
@@ -189,8 +189,8 @@ impl Calls {
         ctx: &mut Context,
         now: Time,
         ticket: Ticket,
-    ) -> Option<Request> {
-        let Request { group, waiting, until } = self.requests.get(ticket)?;
+    ) -> Option<OutgoingRequest> {
+        let OutgoingRequest { group, waiting, until } = self.requests.get(ticket)?;
         let remaining: Vec<_> = waiting.keys().copied().collect();
         if *until > now {
             ctx.timers.arm(*until, MessagingTimer::GroupRequest(ticket));
@@ -203,7 +203,7 @@ impl Calls {
             ctx.warn(text);
             return None;
         }
-        let ended = Request { group: *group, waiting: waiting.clone(), until: *until };
+        let ended = OutgoingRequest { group: *group, waiting: waiting.clone(), until: *until };
         for id in &remaining {
             if let Some(node) = ctx.node(*id) {
                 let text = format!("{} did not answer in time", node.name);
@@ -215,8 +215,8 @@ impl Calls {
     }
 
     /// Removes a call that only a timer would end. Returns it if it is a request.
-    pub(super) fn cancel(&mut self, ctx: &mut Context, ticket: Ticket) -> Option<Request> {
-        if self.wait(ticket) == Some(Wait::All) {
+    pub(super) fn cancel(&mut self, ctx: &mut Context, ticket: Ticket) -> Option<OutgoingRequest> {
+        if self.wait(ticket) == Some(AwaitedMembers::All) {
             self.deliveries.remove(ticket);
             self.limited -= 1;
             ctx.timers.disarm(MessagingTimer::GroupDelivery(ticket));
@@ -261,7 +261,7 @@ impl Calls {
             return;
         }
         let Some(delivery) = self.deliveries.remove(ticket) else { return };
-        if delivery.wait == Wait::All {
+        if delivery.wait == AwaitedMembers::All {
             self.limited -= 1;
             ctx.timers.disarm(MessagingTimer::GroupDelivery(ticket));
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::calls::Request;
+use super::calls::OutgoingRequest;
 use super::group::{Group, GroupIo};
 use super::left;
 use super::questions::{GroupQuestion, Purpose};
@@ -39,7 +39,7 @@ pub(crate) fn ask_self(
     }
     let id = io.questions.add(io.ctx, io.now, group.at(SELF), Purpose::Answer(ticket.0));
     let request =
-        Request { group: group.id, waiting: [(SELF, id)].into(), until: io.now + timeout };
+        OutgoingRequest { group: group.id, waiting: [(SELF, id)].into(), until: io.now + timeout };
     io.calls.begin_request(io.ctx, ticket, io.now, request);
     group.inbox.unread += cost(bytes.len());
     group.emit(io.ctx, GroupEvent::Request { sender, id, bytes: Arc::clone(bytes) });

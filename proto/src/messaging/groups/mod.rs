@@ -44,7 +44,7 @@ use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
-use calls::Request;
+use calls::OutgoingRequest;
 use group::Shared;
 use membership::MemberNews;
 use peer::Peer;
@@ -316,7 +316,11 @@ impl Groups {
     }
 
     /// Stops expecting the responses to a request that has ended.
-    fn forget_request(&mut self, now: Time, Request { group, waiting, .. }: Request) {
+    fn forget_request(
+        &mut self,
+        now: Time,
+        OutgoingRequest { group, waiting, .. }: OutgoingRequest,
+    ) {
         let Some(group) = self.joined.get_mut(&group) else { return };
         for (member, number) in waiting {
             if member == SELF {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::KeyListRequest;
-use super::calls::{Request, Wait};
+use super::calls::{AwaitedMembers, OutgoingRequest};
 use super::group::{Group, GroupIo, SentMessages};
 use super::peer::Peer;
 use crate::api::error::{Error, ErrorCode, Result};
@@ -126,9 +126,9 @@ impl Sender<'_> {
         io.ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
         if let Some(SendCall { ticket, timeout }) = call {
             let wait = match (timeout, to.one()) {
-                (Some(_), _) => Wait::All,
-                (None, Some(_)) => Wait::Reader,
-                (None, None) => Wait::Readers,
+                (Some(_), _) => AwaitedMembers::All,
+                (None, Some(_)) => AwaitedMembers::Reader,
+                (None, None) => AwaitedMembers::Readers,
             };
             if let Some(timeout) = timeout {
                 io.ctx.timers.arm(io.now + timeout, MessagingTimer::GroupDelivery(ticket));
@@ -189,7 +189,7 @@ impl Sender<'_> {
             return Err(too_many(io.ctx, "requests wait for answers of", id));
         }
         io.ctx.stats.messages_sent += ready.len() as u64;
-        let request = Request { group: self.id, waiting, until: io.now + timeout };
+        let request = OutgoingRequest { group: self.id, waiting, until: io.now + timeout };
         io.calls.begin_request(io.ctx, ticket, io.now, request);
         self.each_peer(ready, |peer| peer.request(io, kind, payload, ticket));
         for (members, reason) in

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::calls::Wait;
+use super::calls::AwaitedMembers;
 use super::group::GroupIo;
 use super::peer::{Peer, STUCK_AFTER};
 use crate::api::level::LogLevel;
@@ -34,9 +34,9 @@ impl Peer {
         let skipped = ticket.filter(|ticket| {
             self.is_stuck(io.now)
                 && match io.calls.wait(*ticket) {
-                    Some(Wait::All) => false,
-                    Some(Wait::Reader) => !self.awaits_link(io),
-                    Some(Wait::Readers) | None => true,
+                    Some(AwaitedMembers::All) => false,
+                    Some(AwaitedMembers::Reader) => !self.awaits_link(io),
+                    Some(AwaitedMembers::Readers) | None => true,
                 }
         });
         let waiting = ticket.filter(|_| skipped.is_none());
@@ -78,7 +78,7 @@ impl Peer {
         self.channel.sending.note_full(io.now, delivered);
         // Two members that send to each other inside of their handlers must not wait for each other.
         if self.channel.sending.has_room(0) {
-            self.end_waits(io, |wait| wait == Wait::Reader);
+            self.end_waits(io, |wait| wait == AwaitedMembers::Reader);
         }
         io.arm_within(FULL_PATIENCE, MessagingTimer::GroupSlow(self.channel.peer()));
     }
@@ -103,7 +103,9 @@ impl Peer {
             || !is_patient && full_since.is_some_and(|since| since + FULL_PATIENCE <= io.now)
         {
             let may_heal = self.awaits_link(io);
-            self.end_waits(io, |wait| wait == Wait::Readers || (wait == Wait::Reader && !may_heal));
+            self.end_waits(io, |wait| {
+                wait == AwaitedMembers::Readers || (wait == AwaitedMembers::Reader && !may_heal)
+            });
         }
         if !self.takes_nothing(io.now) && (full_since.is_some() || self.suspected_since.is_some()) {
             io.arm_within(FULL_PATIENCE, MessagingTimer::GroupSlow(self.channel.peer()));
@@ -120,7 +122,7 @@ impl Peer {
         }
     }
 
-    fn end_waits(&mut self, io: &mut GroupIo<'_>, ends: impl Fn(Wait) -> bool) {
+    fn end_waits(&mut self, io: &mut GroupIo<'_>, ends: impl Fn(AwaitedMembers) -> bool) {
         let sending = &mut self.channel.sending;
         for ticket in sending.take_deliveries(|ticket| io.calls.wait(ticket).is_some_and(&ends)) {
             self.stop_waiting(io, ticket);
@@ -137,7 +139,7 @@ impl Peer {
     /// Ends the wait of one call for the member. Logs a warning if it is a `publish` without a timeout,
     /// because applications rarely read its receipt.
     fn stop_waiting(&mut self, io: &mut GroupIo<'_>, ticket: Ticket) {
-        let is_publish = io.calls.wait(ticket) == Some(Wait::Readers);
+        let is_publish = io.calls.wait(ticket) == Some(AwaitedMembers::Readers);
         if let Some(node) = self.current_node(io.ctx) {
             if self.is_unreachable() {
                 return io.calls.fail(io.ctx, ticket, self.id(), &node);
@@ -158,7 +160,7 @@ impl Peer {
     /// Ends the calls that wait for a member that has left the group some time ago, and those that it can
     /// no longer receive.
     pub(super) fn end_calls_after_leave(&mut self, io: &mut GroupIo<'_>) {
-        self.end_waits(io, |wait| wait != Wait::All);
+        self.end_waits(io, |wait| wait != AwaitedMembers::All);
         if self.refuses(io.now)
             && let Some(node) = self.current_node(io.ctx)
         {

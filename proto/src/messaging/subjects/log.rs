@@ -59,7 +59,7 @@ impl Log {
         slice.discard(|| self.versions.pop_first());
     }
 
-    pub(super) fn after(&self, version: u64) -> impl Iterator<UpdateItem = (u64, &TableChange)> {
+    pub(super) fn after(&self, version: u64) -> impl Iterator<Item = (u64, &TableChange)> {
         self.changes.range(version + 1..).map(|(version, change)| (*version, change))
     }
 }

@@ -173,7 +173,7 @@ impl Subjects {
     }
 
     /// Returns the known subscribers of a subject, once per matching pattern.
-    pub(crate) fn subscribers(&self, subject: &str) -> impl Iterator<UpdateItem = MemberId> {
+    pub(crate) fn subscribers(&self, subject: &str) -> impl Iterator<Item = MemberId> {
         self.tables.routes.subscribers(subject)
     }
 
@@ -300,7 +300,7 @@ impl Subjects {
     }
 
     /// Returns the members whose snapshots are incomplete, each with the time of its last progress.
-    pub(crate) fn loading(&self) -> impl Iterator<UpdateItem = (MemberId, Time)> {
+    pub(crate) fn loading(&self) -> impl Iterator<Item = (MemberId, Time)> {
         self.replicas.iter().filter_map(|(id, it)| Some((*id, it.inbound.loading_since()?)))
     }
 }

@@ -69,7 +69,7 @@ pub(crate) fn read_missed(payload: &[u8]) -> Option<u64> {
 }
 
 /// A request without an answer.
-struct Question {
+struct UnansweredRequest {
     /// The call that waits for the answer.
     ticket: Ticket,
     resend: Retransmit,
@@ -89,7 +89,7 @@ pub(crate) struct Sending {
     /// Sum of [`cost`] of all queued messages.
     cost: usize,
     /// Requests without an answer, by their numbers.
-    asked: BTreeMap<u64, Question>,
+    asked: BTreeMap<u64, UnansweredRequest>,
     /// Whether a connection has ever been open.
     pub(super) was_connected: bool,
     /// When the first queued messages are sent again as a datagram. `None` after an acknowledgement.
@@ -207,7 +207,7 @@ impl Sending {
             self.last_awaited = self.next_number();
         }
         if let Some(ticket) = ticket.filter(|_| is_request) {
-            self.asked.insert(self.next_number(), Question { ticket, resend });
+            self.asked.insert(self.next_number(), UnansweredRequest { ticket, resend });
         }
         self.queue.push_back(UnacknowledgedItem { kind, payload, ticket });
     }
@@ -291,7 +291,7 @@ impl Sending {
     }
 
     /// Returns the numbers of the requests without an answer.
-    pub(crate) fn unanswered(&self) -> impl Iterator<UnacknowledgedItem = u64> {
+    pub(crate) fn unanswered(&self) -> impl Iterator<Item = u64> {
         self.asked.keys().copied()
     }
 
