@@ -114,12 +114,14 @@ fn a_recovery_ends_while_no_node_runs() {
 }
 
 #[test]
-fn a_long_recovery_does_not_prolong_a_timeout() {
-    let world = &mut running(store().leader_lease_millis(60_000), 1);
-    world.store().restart();
-    let began = world.now;
-    Call::lock(world, 0, NAME, leased()).acquire(world).unwrap_err();
-    assert_eq!(world.now.since(began).as_secs(), 5);
+fn only_a_short_recovery_prolongs_the_default_timeout() {
+    for (lease, expected) in [(10_000, (true, 10)), (60_000, (false, 5))] {
+        let world = &mut running(store().leader_lease_millis(lease), 1);
+        world.store().restart();
+        let began = world.now;
+        let result = Call::lock(world, 0, NAME, leased()).acquire(world);
+        assert_eq!((result.is_ok(), world.now.since(began).as_secs()), expected);
+    }
 }
 
 #[test]

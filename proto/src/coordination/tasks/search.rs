@@ -23,6 +23,9 @@ const RETRY_PATIENCE: Duration = Duration::from_secs(3600);
 /// wrong, or the caller occupies what the engine needs, such as the last connection of a pooler.
 const LOCK_PATIENCE: Duration = Duration::from_secs(30);
 
+/// Time by which a recovery can extend the default timeout of `try_lock`. It covers the longest default lease.
+const RECOVERY_ALLOWANCE: Duration = Duration::from_secs(7);
+
 /// What a call seeks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum SearchGoal {
@@ -99,7 +102,7 @@ impl Search {
             is_endless: wait >= Some(limits::WAIT),
             // Otherwise the first `try_lock` after each restart of the database would fail with the defaults.
             recovery_allowance: match wait {
-                None if timeout == limits::LOCK_TIMEOUT => PATIENCE,
+                None if timeout == limits::LOCK_TIMEOUT => RECOVERY_ALLOWANCE,
                 Some(_) | None => Duration::ZERO,
             },
             // A wait of zero means one attempt.
