@@ -56,7 +56,7 @@ impl Maps {
         loop {
             while let Some((id, response)) = coordination.tasks.poll_map_response() {
                 self.with_map(ctx, now, MapId(id), |map, io| {
-                    map.on_register_response(io, response)
+                    map.on_register_response(io, response);
                 });
             }
             self.advance_all(ctx, now, decider);

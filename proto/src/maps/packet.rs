@@ -142,18 +142,14 @@ impl<'a> MapPacket<'a> {
                     head.matched,
                     head.first_epoch,
                 ];
-                put_fields(
-                    &mut out,
-                    2,
-                    &numbers,
-                    &[
-                        head.wants_copy,
-                        head.is_leaving,
-                        head.is_lasting,
-                        head.has_called_ready,
-                        head.has_resigned,
-                    ],
-                );
+                let flags = [
+                    head.wants_copy,
+                    head.is_leaving,
+                    head.is_lasting,
+                    head.has_called_ready,
+                    head.has_resigned,
+                ];
+                put_fields(&mut out, 2, &numbers, &flags);
                 out.put(calls);
             }
             Self::FromPrimary(head, items) => {

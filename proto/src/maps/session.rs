@@ -185,7 +185,7 @@ impl Session {
         let is_loading = self.is_loading();
         match (kind, self.loading.as_mut().or(self.replica.as_mut())) {
             (item::RESPONSE, _) => {
-                self.on_response(io, fields.varint()?, CallOutcome::decode(fields)?)
+                self.on_response(io, fields.varint()?, CallOutcome::decode(fields)?);
             }
             _ if !self.report.wants_copy => return Err(DecodeError::UnknownKind(kind)),
             (item::CHANGE, Some(replica)) if replica.uncommitted_bytes() < 2 * BACKLOG_BYTES => {

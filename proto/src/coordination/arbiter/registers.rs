@@ -500,7 +500,7 @@ impl StoreRegisters {
                     results.insert(request.operation.caller, Ok(verdict));
                 }
                 ShelfOutcome::Unchanged(result) => {
-                    _ = results.insert(request.operation.caller, result)
+                    _ = results.insert(request.operation.caller, result);
                 }
                 ShelfOutcome::Delayed(new) => *delay = Some(new),
             }
