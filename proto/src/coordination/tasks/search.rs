@@ -23,8 +23,9 @@ const RETRY_PATIENCE: Duration = Duration::from_secs(3600);
 /// wrong, or the caller occupies what the engine needs, such as the last connection of a pooler.
 const LOCK_PATIENCE: Duration = Duration::from_secs(30);
 
-/// Time by which a recovery can extend the default timeout of `try_lock`. It covers the longest default lease.
-const RECOVERY_ALLOWANCE: Duration = Duration::from_secs(7);
+/// Time by which a recovery can extend the default timeout of `try_lock`. With the default lease of PostgreSQL, it covers
+/// the three leases for which a restart protects a holder that may be alive.
+const RECOVERY_ALLOWANCE: Duration = Duration::from_secs(12);
 
 /// What a call seeks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
