@@ -146,8 +146,8 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 //
 // The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive keys
 // move when the application has stopped that work, or after work_timeout_millis with a warning.
-// Groups and locks remain usable until then, but the node first leaves a group on whose events a
-// thread of that work blocks. The timeout begins after that.
+// Groups and locks remain usable until then, except a group that this work serves without ever
+// checking its tenure. The timeout begins after that.
 //
 // The node delivers its broadcasts and messages as far as the timeout allows, and logs a warning
 // about the rest. The call completes when enough members have acknowledged the announcement, or if
@@ -170,10 +170,7 @@ func (c *Cluster) Leave(ctx context.Context) error {
 	watching, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go skipExited(watching, c.work.skipOwn())
-	err := wait(ctx, "leave", func(call uintptr) error {
-		defer c.work.leaveAwaitedGroups()
-		return c.call(seafoamFlatLeaveAsync, timeout, call)
-	})
+	err := wait(ctx, "leave", func(call uintptr) error { return c.call(seafoamFlatLeaveAsync, timeout, call) })
 	if err == nil || ctx.Err() == nil {
 		return err
 	}

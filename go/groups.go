@@ -375,7 +375,6 @@ func (g *Group) Leave() {
 // second case, the last event is a ClosedEvent. A second loop continues with the next event.
 func (g *Group) All(ctx context.Context) iter.Seq[Event] {
 	return func(yield func(Event) bool) {
-		defer g.work.noteWaiter(ctx, g)()
 		g.events.All(ctx)(func(event Event) bool {
 			g.noteReader(event)
 			return yield(event)

@@ -52,7 +52,6 @@ func (g *Group) Serve(ctx context.Context, handlers Handlers) error {
 		return err
 	}
 	defer g.Leave()
-	defer g.work.noteWaiter(ctx, g)()
 	// Like the other calls of the dispatcher, these fail only after a fork.
 	end := func(err error) { _ = g.call(seafoamFlatServeEnd, truth(err != nil)) }
 	defer context.AfterFunc(ctx, func() { _ = g.call(seafoamFlatServeCancel) })()

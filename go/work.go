@@ -3,9 +3,7 @@ package seafoam
 import (
 	"bytes"
 	"context"
-	"maps"
 	"runtime"
-	"slices"
 	"sync"
 	"time"
 )
@@ -20,8 +18,6 @@ type runningWork struct {
 	// The goroutine of each loop body that runs.
 	tenures map[*Tenure]string
 	groups  map[*Group]struct{}
-	// The goroutine that waits for the end of each group, without a context that could end the wait.
-	waiters map[*Group]string
 }
 
 // reader is the goroutine that handles the work events of a group.
@@ -67,36 +63,6 @@ func (w *runningWork) addGroup(group *Group) {
 		}
 	}
 	w.groups[group] = struct{}{}
-}
-
-// noteWaiter notes that the calling goroutine reads a group until ctx is done. The result undoes that.
-func (w *runningWork) noteWaiter(ctx context.Context, group *Group) (forget func()) {
-	if ctx.Done() != nil {
-		return func() {}
-	}
-	w.lock.Lock()
-	defer w.lock.Unlock()
-	if w.waiters == nil {
-		w.waiters = map[*Group]string{}
-	}
-	w.waiters[group] = goroutine()
-	return func() {
-		w.lock.Lock()
-		defer w.lock.Unlock()
-		delete(w.waiters, group)
-	}
-}
-
-// leaveAwaitedGroups leaves the groups for whose end the goroutine of a tenure waits.
-func (w *runningWork) leaveAwaitedGroups() {
-	w.lock.Lock()
-	workers, waiters := slices.Collect(maps.Values(w.tenures)), maps.Clone(w.waiters)
-	w.lock.Unlock()
-	for group, waiter := range waiters {
-		if slices.Contains(workers, waiter) {
-			group.Leave()
-		}
-	}
 }
 
 // forgetGroups lets the garbage collector free the groups of a closed cluster.

@@ -80,39 +80,3 @@ func TestLeaveDoesNotWaitForItsOwnWorkOrForAReaderThatHasExited(t *testing.T) {
 	}
 	t.Error("no tenure began")
 }
-
-func TestLeaveEndsTheGroupThatAJobServesOrReads(t *testing.T) {
-	t.Parallel()
-	cluster := voters(t, 1)[0]
-	working, sent := make(chan struct{}, 4), make(chan error, 2)
-	work := func(name string, read func(*seafoam.Group)) {
-		group := must1(cluster.Group(name))(t)
-		must(t, group.Share([]string{"key"}, 1)) // its event shows that the job reads
-		for range cluster.Job(name).Leadership(soon(t)) {
-			read(group)
-			sent <- group.Post([]byte("goodbye"))
-			return
-		}
-	}
-	go work("served", func(group *seafoam.Group) {
-		_ = group.Serve(context.Background(), seafoam.Handlers{
-			Work: func(_, _ []string) error {
-				working <- struct{}{}
-				return nil
-			},
-		})
-	})
-	go work("read", func(group *seafoam.Group) {
-		for event := range group.All(context.Background()) {
-			if work, ok := event.(*seafoam.WorkEvent); ok {
-				working <- struct{}{}
-				_ = group.Reply(work.ID, nil)
-			}
-		}
-	})
-	<-working
-	<-working
-	leavesPromptly(t, cluster)
-	must(t, <-sent)
-	must(t, <-sent)
-}

@@ -122,9 +122,7 @@ class Cluster {
     const timeout = args.number('timeoutMillis', timeoutMillis ?? LEAVE_MILLIS)
     this.#ending.isExpected = true
     this.#ending.skipIdleGroups()
-    const left = this.#settle(this.leave, (handle) => handle.leave(timeout), args.signal(signal))
-    this.#loops.leaveReadGroups()
-    await left
+    await this.#settle(this.leave, (handle) => handle.leave(timeout), args.signal(signal))
   }
 
   async close() {
@@ -349,7 +347,7 @@ class Cluster {
   }
 
   #joinGroup(name, join) {
-    const group = new Group(name, this.#run(this.group, join), this.#loops)
+    const group = new Group(name, this.#run(this.group, join))
     this.#ending.addGroup(group)
     return group
   }

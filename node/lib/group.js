@@ -31,7 +31,6 @@ class Group {
   #native
   #outbox
   #events
-  #tenureLoops
   /** The promise of the last `serve`. */
   #served
   /** Number of loops over the events that are running. */
@@ -41,9 +40,8 @@ class Group {
   #isEnding = false
 
   /** Only for `cluster.group()`. */
-  constructor(name, native, tenureLoops) {
+  constructor(name, native) {
     this.#native = native
-    this.#tenureLoops = tenureLoops
     this.#outbox = new Outbox(native)
     this.#events = new EventStream(native.events())
     Object.defineProperty(this, 'name', { value: name, enumerable: true })
@@ -206,7 +204,6 @@ class Group {
     // Leaving the loop must not end the events, because senders wait until they are read.
     this.#loops += 1
     this.#wasIterated = true
-    const forget = await this.#tenureLoops.noteReader(this)
     try {
       for (;;) {
         const { value, done } = await this.#events.next()
@@ -214,7 +211,6 @@ class Group {
         yield value
       }
     } finally {
-      forget()
       this.#loops -= 1
       if (this.#isEnding) Group.skipIfIdle(this)
     }
@@ -244,9 +240,7 @@ class Group {
     const server = new Server(this.#native, functions)
     const forgetAbort = given && onAbort(given, () => server.cancel())
     this.#served = server.run(this.#events, stops).finally(forgetAbort)
-    // With a signal, the application can end the call by itself.
-    const forget = given ? undefined : await this.#tenureLoops.noteReader(this)
-    await this.#served.finally(forget)
+    await this.#served
     given?.throwIfAborted()
   }
 

@@ -1,7 +1,6 @@
 'use strict'
 
-// Recognizes a leadership loop whose body awaits `leave`, `resign` or the end of a group. Each of
-// these would wait for that body.
+// Recognizes a leadership loop whose body awaits `leave` or `resign`, which would wait for that body.
 //
 // V8's async stack traces list the functions that await a call. AsyncLocalStorage cannot replace
 // them: an iterator that sets the context of its loop also sets that of the loop's callers.
@@ -32,7 +31,7 @@ class OpenLoops {
 
   /** Returns the generator that `generate` makes for a loop. It sets `loop.tenure` during the body. */
   follow(role, generate) {
-    const loop = { role, tenure: null, owner: null, line: 0, isAmbiguous: false, groups: new Set() }
+    const loop = { role, tenure: null, owner: null, line: 0, isAmbiguous: false }
     const generator = this.#whileOpen(loop, generate(loop))
     generator[Symbol.asyncIterator] = function iterate() {
       const [site] = callSites(iterate)
@@ -58,39 +57,16 @@ class OpenLoops {
   /** Returns `result`. The ended tenures of the loops that await it count as stopped. */
   async skipCallers(result) {
     await null // until the callers await this function
-    const callers = this.#callers()
-    for (const { role, tenure } of callers) {
-      const sharers = this.#working().filter((other) => other.tenure.job === tenure.job)
-      if (sharers.every((loop) => callers.includes(loop)) && !tenure.isHeld()) role.workReturned(tenure.term)
+    const working = [...this.#loops].filter((loop) => loop.tenure !== null)
+    const sites = working.length > 0 ? callSites(callSites) : []
+    const isCaller = (loop) =>
+      !loop.isAmbiguous &&
+      sites.some((site) => functionOf(site) === loop.owner && site.getLineNumber() >= loop.line)
+    for (const { role, tenure } of working) {
+      const sharers = working.filter((other) => other.tenure.job === tenure.job)
+      if (sharers.every(isCaller) && !tenure.isHeld()) role.workReturned(tenure.term)
     }
     return result
-  }
-
-  /** Notes that the loops that await this call read a group. Returns a function that undoes it. */
-  async noteReader(group) {
-    await null // until the callers await this function
-    const callers = this.#callers()
-    for (const loop of callers) loop.groups.add(group)
-    return () => {
-      for (const loop of callers) loop.groups.delete(group)
-    }
-  }
-
-  /** Leaves the groups whose end the body of a loop awaits. */
-  leaveReadGroups() {
-    for (const group of this.#working().flatMap((loop) => [...loop.groups])) group.leave()
-  }
-
-  #working() {
-    return [...this.#loops].filter((loop) => loop.tenure !== null)
-  }
-
-  #callers() {
-    const loops = this.#working().filter((loop) => !loop.isAmbiguous)
-    const sites = loops.length > 0 ? callSites(callSites) : []
-    return loops.filter((loop) =>
-      sites.some((site) => functionOf(site) === loop.owner && site.getLineNumber() >= loop.line),
-    )
   }
 }
 

@@ -60,40 +60,6 @@ retried('leave and resign do not wait for the loop that awaits them', async (t) 
   await within('the leave', work({ job: 'migrate' }, leave), PROMPT_MILLIS)
 })
 
-retried('leave ends the groups that the loop of a job awaits, and no others', async (t) => {
-  const [one] = await cluster(t, 1, ALONE)
-  const [served, read, other] = ['served', 'read', 'other'].map((name) => one.group(name))
-  const ended = []
-  let working = 0
-  const stop = async (name, group) => {
-    group.post('goodbye')
-    await sleep(100)
-    ended.push(name)
-  }
-  const serve = async () => {
-    for await (const _ of one.leadership({ job: 'server' })) {
-      other.serve({}).then(() => ended.push('other'))
-      working += 1
-      await served.serve({})
-      await stop('job', served)
-    }
-  }
-  const iterate = async () => {
-    for await (const _ of one.leadership({ job: 'reader' })) {
-      working += 1
-      for await (const event of read) assert.ok(event.type)
-      await stop('job', read)
-    }
-  }
-  const loops = Promise.allSettled([serve(), iterate()])
-  await until('both jobs', () => working === 2)
-  await within('the leave', one.leave(), PROMPT_MILLIS)
-  await until('the end of all work', () => ended.length === 3)
-  assert.deepEqual(ended, ['job', 'job', 'other'])
-  await one.close()
-  await loops
-})
-
 test('leave waits for a loop in another call of the function that awaits it', async (t) => {
   const [one] = await cluster(t, 1, ALONE)
   let isWorking = false

@@ -177,8 +177,8 @@ export declare class Cluster {
    *
    * The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive keys
    * move when the application has stopped that work, or after `workTimeoutMillis` with a warning.
-   * Groups and locks remain usable until then, but the node first leaves a group on whose events a
-   * thread of that work blocks. The timeout begins after that.
+   * Groups and locks remain usable until then, except a group that this work serves without ever
+   * checking its tenure. The timeout begins after that.
    *
    * The node delivers its broadcasts and messages as far as the timeout allows, and logs a warning
    * about the rest. The call completes when enough members have acknowledged the announcement, or

@@ -205,7 +205,7 @@ impl BlockingEvents {
                 let slice = left.map_or(self.slice, |left| left.min(self.slice));
                 // This only waits. How many events to take depends on the number of readers after
                 // the wait.
-                py.detach(|| self.events.wait(slice, timeout.is_none()));
+                let _ = py.detach(|| self.events.drain(&mut Vec::new(), 0, slice));
                 py.check_signals()?;
             }
             self.home.check()?;

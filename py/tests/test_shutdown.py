@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
 
@@ -234,10 +234,29 @@ def test_work_can_send_and_lock_while_its_node_leaves(kind: str) -> None:
         assert message.bytes == b"locked"
 
 
-@pytest.mark.parametrize("timeout", [None, 0.3])
-def test_leave_ends_the_events_of_a_job_only_if_it_has_no_timeout(timeout: float | None) -> None:
-    with joined_blocking(1, work_timeout_millis=600_000) as (node,), node.leadership(job="j"):
-        events = node.group("news").events(timeout)
-        threading.Thread(target=node.leave).start()
-        with pytest.raises(TimeoutError) if timeout else nullcontext():
-            list(events)
+@pytest.mark.parametrize("kind", ["reads", "polls", "waits"])
+def test_a_job_that_can_stop_by_itself_gets_messages_during_a_leave(kind: str) -> None:
+    with joined_blocking(2, work_timeout_millis=600_000) as (node, other):
+        group, sender = node.group("news"), other.group("news")
+        sender.ready(2)
+        began, received = threading.Event(), []
+
+        def finish(_, payload):
+            received.append(payload)
+            group.leave()
+
+        def work(run):
+            if kind != "reads":
+                assert run.held() if kind == "polls" else not run.wait_lost(0)
+            began.set()
+            if kind == "reads":
+                finish(None, next(e for e in group.events() if e.kind == "message").bytes)
+            else:
+                group.serve(message=finish)
+
+        node.run_as_leader(work, job="j")
+        assert began.wait(SECONDS)
+        # The delay stands for a reply that arrives while the node leaves.
+        threading.Timer(0.5, sender.post, [b"done"]).start()
+        node.leave()
+        assert received == [b"done"]

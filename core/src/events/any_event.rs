@@ -93,11 +93,6 @@ impl AnyEvents {
         of_either!(self, events => events.drain_as(into, most, timeout))
     }
 
-    /// Waits for an event for up to `slice`. `is_endless` means that the application set no timeout.
-    pub fn wait(&self, slice: Duration, is_endless: bool) {
-        of_either!(self, events => drop(events.wait(slice, is_endless)));
-    }
-
     /// Empties `read` and lets the engine reuse the memory of its events.
     pub fn recycle(&self, read: &mut Vec<AnyEvent>) {
         if let Self::Cluster(events) = self {

@@ -107,10 +107,6 @@ impl<E: EventType> Events<E> {
 
     /// Locks the queue once it has an event or has ended, or after the timeout.
     pub(crate) fn wait_for_event(&self, timeout: Duration) -> Result<MutexGuard<'_, Inner<E>>> {
-        self.wait(timeout, timeout >= limits::WAIT)
-    }
-
-    fn wait(&self, timeout: Duration, is_endless: bool) -> Result<MutexGuard<'_, Inner<E>>> {
         self.queue.home.check()?;
         let mut inner = self.queue.inner.lock();
         let mut deadline = None;
@@ -123,7 +119,7 @@ impl<E: EventType> Events<E> {
                 continue;
             }
             let thread = ThreadMark::current();
-            inner.blocked.extend(is_endless.then(|| thread.clone()));
+            inner.blocked.push(thread.clone());
             let timed_out;
             (inner, timed_out) = self.queue.arrived.wait_until(inner, deadline);
             inner.blocked.retain(|other| *other != thread);

@@ -17,8 +17,10 @@ pub(crate) struct Holders {
     threads: Vec<ThreadMark>,
     /// The running functions of `run_as_leader` by their ids. Each reports its own return.
     functions: SortedMap<u64, ThreadMark>,
-    /// The async task that took the tenure, unless the application awaits its end and so stops by itself.
+    /// The async task that took the tenure.
     pub(crate) task: Option<ThreadOrTask>,
+    /// Whether the application has checked the tenure or awaited its end, and so can stop by itself.
+    pub(crate) is_watched: bool,
 }
 
 impl Holders {
@@ -74,8 +76,11 @@ impl Holders {
         if is_running { WorkState::Running } else { WorkState::Returned }
     }
 
-    pub(super) fn runs_on(&mut self, worker: &ThreadOrTask) -> bool {
+    pub(super) fn runs_unwatched_on(&mut self, worker: &ThreadOrTask) -> bool {
         self.collect();
+        if self.is_watched {
+            return false;
+        }
         let ThreadOrTask::Thread(thread) = worker else {
             return !self.threads.is_empty() && self.task.as_ref() == Some(worker);
         };
@@ -85,9 +90,10 @@ impl Holders {
     pub(super) fn note(&mut self, sign: Sign) {
         self.collect();
         let current = ThreadMark::current();
+        self.is_watched |= matches!(sign, Sign::Watches);
         match sign {
-            Sign::Watches if self.threads.is_empty() => {}
-            Sign::Watches => self.add(current),
+            Sign::Watches if !self.threads.is_empty() => self.add(current),
+            Sign::Watches => {}
             Sign::ThreadReturned => self.threads.retain(|thread| *thread != current),
             Sign::FunctionBegan(id) => _ = self.functions.insert(id, current),
             Sign::FunctionReturned(id) => _ = self.functions.remove(&id),

@@ -257,12 +257,12 @@ impl HoldCalls {
         self.stale.extend(self.users.keys().cloned());
     }
 
-    /// Returns whether a thread or task takes part in a tenure, which a leave ends. Tasks and locks continue.
-    pub(super) fn has_tenure_on(&mut self, worker: &ThreadOrTask) -> bool {
+    /// Returns whether a thread or task takes part in a tenure that nothing watches. Tasks and locks outlast a leave.
+    pub(super) fn has_unwatched_tenure(&mut self, worker: &ThreadOrTask) -> bool {
         let tenures = self.users.iter_mut().filter(|(key, _)| !matches!(key, HoldKey::Run(_)));
         tenures
             .flat_map(|(_, users)| users.holders.values_mut())
-            .any(|holders| holders.runs_on(worker))
+            .any(|holders| holders.runs_unwatched_on(worker))
     }
 
     pub(super) fn set_leave_callers(&mut self, callers: Vec<ThreadMark>) {

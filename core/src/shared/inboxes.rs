@@ -35,7 +35,7 @@ impl Inboxes {
         self.0.lock().insert(id, Inbox { queue, others: 0, is_current: !shares_state, reads });
     }
 
-    /// Returns each thread or task that waits for an event of a group, with that group.
+    /// Returns each thread or task that waits in `serve`, with its group.
     pub(super) fn waiting(&self) -> Vec<(ThreadOrTask, u64)> {
         let mut all = Vec::new();
         for (group, inbox) in self.0.lock().iter() {

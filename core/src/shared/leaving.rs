@@ -3,8 +3,9 @@
 //! A thread that blocks in `leave` cannot stop any work, so the node does not wait for the tenures that it
 //! holds, or for the groups that it reads. The same applies to threads that have exited.
 //!
-//! A leader or job that waits for the events of a group without a timeout cannot stop before they end, so the
-//! node leaves that group first. The work can send to it until it has stopped.
+//! A leader or job that is in `serve`, and has never looked at its tenure, cannot stop before the group ends. So the
+//! node leaves that group first, and the work can send to it until it has stopped. All other work keeps its groups,
+//! because it may wait for a last message.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -139,7 +140,7 @@ impl Shared {
                 engine.end_work_wait(now, group, has_stopped);
             }
             for (worker, group) in waiting {
-                let has_tenure = self.holds.lock().has_tenure_on(&worker);
+                let has_tenure = self.holds.lock().has_unwatched_tenure(&worker);
                 if has_tenure && self.leaving.begin_ending(group) {
                     engine.leave_group(now, group);
                 }

@@ -9,7 +9,7 @@ use crate::net_support::{
     LONG, Pauses, SAFETY, address, cluster_name, config, eventually, free_ports, ready,
     retry_if_paused, skip, start,
 };
-use seafoam::{Cluster, ErrorCode, GroupEvent, Job, Leadership, Tenure, limits};
+use seafoam::{Cluster, ErrorCode, GroupEvent, Handlers, Job, Leadership, Tenure, limits};
 
 /// Starts a lighthouse and another node.
 fn pair() -> (Cluster, Cluster) {
@@ -220,7 +220,7 @@ fn wrong_names_and_too_many_jobs_are_refused() {
 }
 
 #[test]
-fn a_leave_ends_the_events_that_a_job_reads_and_the_job_can_still_send() {
+fn a_leave_ends_the_group_that_a_job_serves_and_the_job_can_still_send() {
     let (first, second) = pair_with_lease(3000);
     let (here, there) = (second.group("orders").unwrap(), first.group("orders").unwrap());
     here.ready(2, LONG).wait().unwrap();
@@ -231,8 +231,7 @@ fn a_leave_ends_the_events_that_a_job_reads_and_the_job_can_still_send() {
         scope.spawn(|| {
             let _held = tenure(&second.job("orders").unwrap());
             began.send(()).unwrap();
-            while let Ok(Some(_)) = here.events().next_timeout(limits::WAIT) {}
-            other.events().next_timeout(Duration::from_millis(50)).unwrap();
+            here.serve(Handlers::new()).unwrap();
             assert_eq!(other.ready(1, LONG).wait(), Ok(()), "other groups outlast the work");
             assert!(here.publish(b"last").wait().unwrap().is_complete());
         });

@@ -94,7 +94,7 @@ impl Job {
     /// Each call reads the clock. The result is false if the cluster is not running.
     #[must_use]
     pub fn is_leader(&self) -> bool {
-        self.cluster.shared.lease(&self.key()).is_some()
+        self.cluster.shared.check_lease(&self.key()).is_some()
     }
 
     /// Returns this node's permit for the job at this instant, with its term.
@@ -108,7 +108,7 @@ impl Job {
     /// `closed`, `forked`.
     pub fn lease(&self) -> Result<Option<Lease>> {
         let shared = &self.cluster.shared;
-        shared.check().map(|()| shared.lease(&self.key()))
+        shared.check().map(|()| shared.check_lease(&self.key()))
     }
 
     /// Waits until this node leads the job in a term higher than `after_term`, and returns its

@@ -91,7 +91,7 @@ impl Cluster {
     /// false if the cluster is not running.
     #[must_use]
     pub fn is_leader(&self) -> bool {
-        self.shared.lease(&HoldKey::Lead).is_some()
+        self.shared.check_lease(&HoldKey::Lead).is_some()
     }
 
     /// Returns the lease of this node at this instant, with its term.
@@ -101,7 +101,7 @@ impl Cluster {
     /// # Errors
     /// `closed`, `forked`.
     pub fn lease(&self) -> Result<Option<Lease>> {
-        self.shared.check().map(|()| self.shared.lease(&HoldKey::Lead))
+        self.shared.check().map(|()| self.shared.check_lease(&HoldKey::Lead))
     }
 
     /// Returns the leader that was last announced.
@@ -222,7 +222,7 @@ impl Leadership {
     pub async fn next(&mut self) -> Result<Tenure> {
         let lease = self.elected().await?;
         let task = poll_fn(|context| Poll::Ready(ThreadOrTask::task(context.waker()))).await;
-        self.cluster.shared.set_task(&self.key, lease.term, Some(task));
+        self.cluster.shared.set_task(&self.key, lease.term, task);
         Ok(self.begin(lease))
     }
 

@@ -36,6 +36,15 @@ impl Shared {
         (*key == HoldKey::Lead || is_received()).then_some(lease)
     }
 
+    /// Returns the lease to the application, which thereby shows that it can notice its end.
+    pub(crate) fn check_lease(&self, key: &HoldKey) -> Option<Lease> {
+        let lease = self.lease(key)?;
+        if let Some(holders) = self.holds.lock().holders(key, lease.term) {
+            holders.is_watched = true;
+        }
+        Some(lease)
+    }
+
     pub(crate) fn elected(self: &Arc<Self>, key: &HoldKey, after: u64) -> Pending<Lease> {
         // The engine explains why it cannot get a job.
         let checked = if *key == HoldKey::Lead { self.can_lead() } else { self.check() };
@@ -56,7 +65,11 @@ impl Shared {
 
     pub(crate) fn deposed(self: &Arc<Self>, key: &HoldKey, term: u64) -> Pending<()> {
         self.note_work(key, term, Sign::Watches);
-        self.set_task(key, term, None);
+        self.await_end(key, term)
+    }
+
+    /// Does what [`deposed`](Self::deposed) does, for a caller that is not the application.
+    pub(crate) fn await_end(self: &Arc<Self>, key: &HoldKey, term: u64) -> Pending<()> {
         let pending = self.await_hold(key, |promise| Waiter::Deposed { term, promise });
         let shared = Arc::downgrade(self);
         let key = key.clone();
@@ -67,12 +80,12 @@ impl Shared {
         })
     }
 
-    /// Sets the async task whose work in a tenure does not notice the end of that tenure.
-    pub(crate) fn set_task(&self, key: &HoldKey, term: u64, task: Option<ThreadOrTask>) {
+    /// Sets the async task that took a tenure.
+    pub(crate) fn set_task(&self, key: &HoldKey, term: u64, task: ThreadOrTask) {
         if self.check().is_ok()
             && let Some(holders) = self.holds.lock().holders(key, term)
         {
-            holders.task = task;
+            holders.task = Some(task);
         }
     }
 

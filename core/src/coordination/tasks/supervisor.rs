@@ -123,7 +123,7 @@ impl Supervisor {
             None => return Ok(None),
         };
         self.shared.note_work(&self.key, term, Sign::FunctionBegan(self.id));
-        let deposed = self.shared.deposed(&self.key, term);
+        let deposed = self.shared.await_end(&self.key, term);
         let mut state = self.state.lock();
         let lost = Vec::new();
         state.run = Some(Running {
@@ -137,7 +137,7 @@ impl Supervisor {
         state.after = term;
         let (attempt, is_cancelled) = (state.failures.saturating_add(1), state.is_cancelled);
         drop(state);
-        if is_cancelled || !self.is_held() {
+        if is_cancelled || self.shared.lease(&self.key).is_none_or(|lease| lease.term != term) {
             self.end(None);
             return Ok(None);
         }
@@ -161,10 +161,11 @@ impl Supervisor {
 
     pub(super) fn is_held(&self) -> bool {
         let term = self.with_run(None, |run| (!run.is_lost).then_some(run.term)).flatten();
-        term.is_some() && self.shared.lease(&self.key).map(|lease| lease.term) == term
+        term.is_some() && self.shared.check_lease(&self.key).map(|lease| lease.term) == term
     }
 
     pub(super) fn lost(&self) -> Pending<bool> {
+        self.shared.check_lease(&self.key);
         let (promise, pending) = pending();
         let mut promise = Some(promise);
         let waits = self.with_run(None, |run| {

@@ -179,7 +179,7 @@ pub(crate) struct Inner<E = Event> {
     pub(crate) is_probed: bool,
     /// The tasks that wait for an event.
     wakers: Vec<Waker>,
-    /// The threads that wait for an event without a timeout.
+    /// The threads that wait for an event.
     pub(crate) blocked: Vec<ThreadMark>,
     pub(crate) wake: Option<Wake>,
     /// Whether readers were woken and have not emptied the queue since. They are woken once each
@@ -223,11 +223,11 @@ impl<E> Inner<E> {
         self.len() == 0 && self.missed == 0 && self.closed.is_none()
     }
 
-    /// Returns the threads and tasks that only an event can wake. A task that reads can have a timeout.
+    /// Returns the threads and tasks that wait in `serve`. Any other reader may want only the next event.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = ThreadOrTask> {
         let threads = self.blocked.iter().cloned().map(ThreadOrTask::Thread);
-        let servers = self.wakers.iter().filter(|_| self.scheduler.is_some());
-        threads.chain(servers.map(ThreadOrTask::task))
+        let tasks = self.wakers.iter().map(ThreadOrTask::task);
+        threads.chain(tasks).filter(|_| self.scheduler.is_some())
     }
 
     /// Wakes a task when the next event arrives. The queue must be empty.
