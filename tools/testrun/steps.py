@@ -703,6 +703,8 @@ _RULES = (
     ),
     *(f"proto/src/coordination/work/{name}.rs" for name in ("assignment", "key_set", "slots")),
 )
+# A commit with which all models have passed.
+_MODELS_PASSED = "66dbd1a0"
 _MODELS = (
     *_part(
         "models",
@@ -716,7 +718,7 @@ _MODELS = (
 )
 
 _FOR_RELEASES = (
-    *(replace(step, if_changed_since=_RELEASES[-1]) for step in _MODELS),
+    *(replace(step, if_changed_since=_MODELS_PASSED) for step in _MODELS),
     *_part("long-simulator", _ignored("thousands of deployments", "deployments::")),
     *_part("long-rig", _rig("750 faults with postgresql", "--lease 1 --rigs 5 --faults 750")),
     *_part(
