@@ -241,16 +241,17 @@ def test_a_job_that_can_stop_by_itself_gets_messages_during_a_leave(kind: str) -
         sender.ready(2)
         began, received = threading.Event(), []
 
-        def finish(_, payload):
+        def finish(_: object, payload: bytes) -> None:
             received.append(payload)
             group.leave()
 
-        def work(run):
+        def work(run: seafoam.blocking.Run) -> None:
             if kind != "reads":
                 assert run.held() if kind == "polls" else not run.wait_lost(0)
             began.set()
             if kind == "reads":
-                finish(None, next(e for e in group.events() if e.kind == "message").bytes)
+                messages = (it for it in group.events() if isinstance(it, seafoam.MessageEvent))
+                finish(None, next(messages).bytes)
             else:
                 group.serve(message=finish)
 
