@@ -245,7 +245,7 @@ def test_a_job_that_can_stop_by_itself_gets_messages_during_a_leave(kind: str) -
             received.append(payload)
             group.leave()
 
-        def work(run: seafoam.blocking.Run) -> None:
+        def work(run: blocking.Run) -> None:
             if kind != "reads":
                 assert run.held() if kind == "polls" else not run.wait_lost(0)
             began.set()
