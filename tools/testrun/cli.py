@@ -133,7 +133,7 @@ def _run(
 ) -> tuple[Counts, list[str]]:
     """Run the lanes of all parts side by side. Return the counts, and the lines of the report."""
     needed = {part: choice.with_builds(steps, asked) for part, asked in parts.items()}
-    unique = list({step.name: step for each in needed.values() for step in each}.values())
+    unique = choice.with_builds(steps, [step for asked in parts.values() for step in asked])
     env = step_environment(tree, os.environ)
     if any(step.nightly for step in unique):
         env |= {"SLOW_TESTS": "1", "PROFILE": "release"}

@@ -22,8 +22,8 @@ MINUTE = 60.0
 EACH_PUSH = ""
 ON_DEMAND = "-"
 """A build that runs only if a chosen step uses it."""
-COMPUTING = "computing"
-"""The lane of the parts that have no time limits. It uses the time for which the others wait."""
+COMPUTING = ("simulations", "compilers")
+"""The lanes of the parts that have no time limits. They use the time for which the others wait."""
 QUIET = "quiet"
 """The lane that starts when all others have ended, apart from `COMPUTING`."""
 
@@ -123,7 +123,7 @@ class Step:
     @property
     def niceness(self) -> int:
         """How far the step lowers its priority, to let tests with time limits go first."""
-        if self.lane == COMPUTING:
+        if self.lane in COMPUTING:
             return 15
         # At 5, a busy neighbour gets three times as much processor time, and does not starve it.
         return 5 if self.room == "lint" or (self.room == "unit" and self.reads is cargo) else 0

@@ -104,7 +104,8 @@ class Run:
 
     def _lane(self, steps: Sequence[Step], all_steps: Sequence[Step]) -> None:
         if steps[0].lane == QUIET:
-            wait([self._results[it.name] for it in all_steps if it.lane not in (QUIET, COMPUTING)])
+            earlier = (it for it in all_steps if it.lane not in (QUIET, *COMPUTING))
+            wait([self._results[it.name] for it in earlier])
         for step in steps:
             try:
                 result = self._demand_root(self._step(step))

@@ -411,8 +411,10 @@ _PLATFORMS = (
 _LAST = f"compat-{_RELEASES[-1]}"
 # The other parts share the lane "languages".
 _LANES = {
-    COMPUTING: "simulator seeds coverage rust gate map-histories models arbiter-model",
-    "faults": f"default-rig map-recipes deployment lab soak {_LAST} {_LAST}-rust",
+    "simulations": "simulator seeds coverage map-histories models arbiter-model",
+    "compilers": "gate rust",
+    "faults": "default-rig map-recipes deployment lab soak",
+    "released": f"{_LAST} {_LAST}-rust",
     # Neighbours starve a store with short leases, and a program under valgrind.
     QUIET: "valgrind arbiter rig map-rig",
 }
@@ -420,7 +422,7 @@ _LANES = {
 
 def _part(name: str, *steps: Step) -> list[Step]:
     lane = next((lane for lane, parts in _LANES.items() if name in parts.split()), "languages")
-    timeout_s = (180 if lane == COMPUTING else 60) * MINUTE
+    timeout_s = (180 if lane in COMPUTING else 90) * MINUTE
     return [replace(step, part=name, lane=lane, timeout_s=timeout_s) for step in steps]
 
 
@@ -544,6 +546,15 @@ _NIGHTLY = (
         ),
     ),
     *_part(
+        "gate",
+        _target("instruction counts", "gate", _GATE, _VALGRIND),
+        Step("allocations", "unit", f"{_TEST} {_BENCHMARKS}", cargo, _GATE, env=bindings.LINTING),
+        replace(
+            _check("clippy for the benchmarks", f"clippy.py 'cargo build {_BENCHMARKS}'", *_RUST),
+            env=bindings.LINTING,
+        ),
+    ),
+    *_part(
         "rust",
         *_OTHER_FEATURES,
         _lint(
@@ -553,14 +564,30 @@ _NIGHTLY = (
             *_RUST,
         ),
     ),
+    # Early, because it would later wait for cargo's lock behind a build with a low priority.
     *_part(
-        "gate",
-        Step("allocations", "unit", f"{_TEST} {_BENCHMARKS}", cargo, _GATE, env=bindings.LINTING),
-        replace(
-            _check("clippy for the benchmarks", f"clippy.py 'cargo build {_BENCHMARKS}'", *_RUST),
-            env=bindings.LINTING,
+        "examples",
+        _example("first programs", "hello"),
+        _example("passages of the guides", "guides"),
+        _page_example("service with axum", "axum"),
+        _example("work is shared", "sharing"),
+        *(
+            _example(f"three_nodes {name}", f"three_nodes-{name}")
+            for name in ("rust", "c", "cpp", "python", "node")
         ),
-        _target("instruction counts", "gate", _GATE, _VALGRIND),
+        _example("three_nodes go", "three_nodes-go", _GO_NEEDS),
+        _example("three_nodes java", "three_nodes-java", (java(),)),
+        *(
+            Step(
+                f"a database fences the {name}",
+                "network",
+                _make("examples/fenced", f"check-{name}"),
+                plain,
+                _EXAMPLES,
+                _WITH_JAR,
+            )
+            for name in ("job", "crawler")
+        ),
     ),
     *_part(
         "python",
@@ -646,30 +673,6 @@ _NIGHTLY = (
         _c("c++ under valgrind", _make("ffi-c/cpp", "-j2 valgrind"), _GXX, _VALGRIND),
         replace(
             _c("c example under valgrind", _make("examples/c", "valgrind"), _VALGRIND), reads=None
-        ),
-    ),
-    *_part(
-        "examples",
-        _example("first programs", "hello"),
-        _example("passages of the guides", "guides"),
-        _page_example("service with axum", "axum"),
-        _example("work is shared", "sharing"),
-        *(
-            _example(f"three_nodes {name}", f"three_nodes-{name}")
-            for name in ("rust", "c", "cpp", "python", "node")
-        ),
-        _example("three_nodes go", "three_nodes-go", _GO_NEEDS),
-        _example("three_nodes java", "three_nodes-java", (java(),)),
-        *(
-            Step(
-                f"a database fences the {name}",
-                "network",
-                _make("examples/fenced", f"check-{name}"),
-                plain,
-                _EXAMPLES,
-                _WITH_JAR,
-            )
-            for name in ("job", "crawler")
         ),
     ),
     *_part("lab", _target("faults in the lab", "lab", _EXAMPLES, ROOT)),
