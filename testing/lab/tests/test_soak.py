@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import AsyncMock, Mock
 from xml.etree import ElementTree
 
 import pytest
 
 from rig.history import SECOND
-from rig.soak import proc, report
+from rig.soak import phases, proc, report
 from rig.soak.judge import NEVER, RECOVERY_S, growths, problems
 from rig.soak.record import Calm, Death, Record, Recovery, Sample, Span, read
 
@@ -131,6 +133,14 @@ def test_a_single_report_or_one_during_faults_is_no_false_death() -> None:
         Death(at(3.2), "b", "d"),
     ]
     assert problems(record) == []
+
+
+def test_counting_begins_after_the_last_repair(monkeypatch: pytest.MonkeyPatch) -> None:
+    # The node that was repaired after 8 s offers the broadcast to another one.
+    each_second = [{"a": {"heard": heard}} for heard in [0] * 8 + [1] * 8 + [2] * 20]
+    monkeypatch.setattr(phases, "_ask_counts", AsyncMock(side_effect=each_second))
+    monkeypatch.setattr(asyncio, "sleep", AsyncMock())
+    assert asyncio.run(phases.counts_at_rest(Mock(), ["a"])) == {"a": {"heard": 2}}
 
 
 def test_a_lost_delivery_in_a_calm_phase_is_found() -> None:

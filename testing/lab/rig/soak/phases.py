@@ -16,7 +16,7 @@ from rig.stage import fresh_key
 
 CALM_S = 25.0
 QUIET_S = 3.0
-HORIZON_S = 11.0  # a missed broadcast is repaired within 10 s
+HORIZON_S = 11  # each member offers a broadcast for 10 s after it has received it
 REPAIR_S = 14.0
 CYCLES = 500
 LEFT_S = 10.0
@@ -46,10 +46,8 @@ async def calm(cluster: SoakCluster, chance: random.Random) -> None:
     """Only the usual load runs, and everything must arrive."""
     cluster.works = False
     await cluster.drained()
-    await asyncio.sleep(HORIZON_S)  # messages of the last fault have arrived or failed by then
     names = cluster.running()
-    await cluster.ask(names, "state")
-    before = {name: _counts(cluster.tallies[name]) for name in names}
+    before = await counts_at_rest(cluster, names)
     cluster.works = True
     await asyncio.sleep(CALM_S)
     cluster.works = False
@@ -57,14 +55,30 @@ async def calm(cluster: SoakCluster, chance: random.Random) -> None:
     end = now() + int(REPAIR_S * SECOND)
     while True:
         await asyncio.sleep(QUIET_S)
-        await cluster.ask(names, "state")
-        after = {name: _counts(cluster.tallies[name]) for name in names}
+        after = await _ask_counts(cluster, names)
         number = 1 + sum(each.what == "calm" for each in cluster.record.spans[:-1])
         found = [_delivered(number, name, before, after) for name in names]
         if now() > end or all(it.heard == it.heard_wanted for it in found):
             break
     cluster.record.calms += found
     cluster.works = True
+
+
+async def counts_at_rest(cluster: SoakCluster, names: list[str]) -> dict[str, dict[str, int]]:
+    """Return the counters when no earlier broadcast or message can still arrive."""
+    heard: list[int] = []
+    for _ in range(5 * HORIZON_S):
+        counts = await _ask_counts(cluster, names)
+        heard.append(sum(each["heard"] for each in counts.values()))
+        if heard.count(heard[-1]) > HORIZON_S:
+            return counts
+        await asyncio.sleep(1)
+    raise AgentError("broadcasts keep arriving, although no node sends any")
+
+
+async def _ask_counts(cluster: SoakCluster, names: list[str]) -> dict[str, dict[str, int]]:
+    await cluster.ask(names, "state")
+    return {name: _counts(cluster.tallies[name]) for name in names}
 
 
 def _counts(tally: Tally) -> dict[str, int]:
