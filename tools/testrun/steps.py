@@ -415,8 +415,8 @@ _LANES = {
     "compilers": "gate rust",
     "faults": "default-rig map-recipes deployment lab soak",
     "released": f"{_LAST} {_LAST}-rust",
-    # Neighbours starve a store with short leases, and a program under valgrind.
-    QUIET: "valgrind arbiter rig map-rig",
+    # Neighbours starve nodes and stores with short leases, and a program under valgrind.
+    QUIET: "fencing valgrind arbiter rig map-rig",
 }
 
 
@@ -577,6 +577,9 @@ _NIGHTLY = (
         ),
         _example("three_nodes go", "three_nodes-go", _GO_NEEDS),
         _example("three_nodes java", "three_nodes-java", (java(),)),
+    ),
+    *_part(
+        "fencing",
         *(
             Step(
                 f"a database fences the {name}",
