@@ -11,7 +11,7 @@ use super::arguments::check_lock;
 use super::lock_rules::LockRequest;
 use super::operation::{Action, Grant, Operation, Start, Step, Verdict, member_of};
 use super::registers::{Registers, Request, Response};
-use super::search::{LONGEST_POLL, PATIENCE, Search, SearchGoal};
+use super::search::{BLOCKED_POLL, LONGEST_POLL, PATIENCE, Search, SearchGoal};
 use super::task_rules::{TaskRequest, retry_delay};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::level::LogLevel;
@@ -420,7 +420,7 @@ impl RunCall {
                 self.status = RunStatus::Over(Ok(None));
             }
             Verdict::Reserved => self.due = self.search.wait_for_confirmation(io.now),
-            Verdict::Blocked(held) => self.due = io.now + held.min(LONGEST_POLL),
+            Verdict::Blocked(held) => self.due = io.now + held.min(BLOCKED_POLL),
             Verdict::Retriable(held) => {
                 self.search.aim_at(SearchGoal::Retry, io.now);
                 self.due = io.now + held.min(LONGEST_POLL);

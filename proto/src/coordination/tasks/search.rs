@@ -15,6 +15,9 @@ pub(super) const LONGEST_POLL: Duration = Duration::from_secs(1);
 /// The lower bound for the waiters of a lock that are told of their turn, and on Kubernetes, whose API server has
 /// other users.
 const FIRST_SLOW_POLL: Duration = Duration::from_millis(50);
+/// The interval for an occurrence that waits for another run. Schedules repeat after whole seconds, so a read
+/// each second could miss every gap between their runs.
+pub(super) const BLOCKED_POLL: Duration = Duration::from_millis(790);
 /// Time for which the application waits until the end of its run, or a missed occurrence, is recorded.
 pub(super) const PATIENCE: Duration = Duration::from_secs(2);
 /// Outage after which a call stops waiting for a retry, unless its grace period is longer.
