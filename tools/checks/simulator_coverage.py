@@ -19,6 +19,8 @@ from pathlib import Path
 TREE = Path(__file__).resolve().parents[2]
 SOURCES = TREE / "proto/src/coordination"
 OUTPUT = TREE / "build/coverage"
+# In the shared directory, cargo would replace the simulator that other steps run.
+TARGET = TREE / os.environ.get("CARGO_TARGET_DIR", "target") / "coverage"
 # The test programs, with the arguments that select their simulations.
 SIMULATIONS = {"world": (), "engine": ("machine::",)}
 LEAST_PERCENT = 90
@@ -62,7 +64,7 @@ def llvm_tools() -> Path:
 def build() -> dict[str, str]:
     """Return the path of each instrumented test program."""
     command = ["cargo", "test", "--locked", "--no-run", "--message-format=json-render-diagnostics"]
-    command += ["-p", "seafoam-sim", "-p", "seafoam-proto"]
+    command += ["-p", "seafoam-sim", "-p", "seafoam-proto", f"--target-dir={TARGET}"]
     command += [f"--test={name}" for name in SIMULATIONS]
     wrapper = str(Path(__file__).resolve().with_name("instrumented_rustc.sh"))
     messages = map(json.loads, output_of(*command, RUSTC_WORKSPACE_WRAPPER=wrapper).splitlines())
