@@ -422,7 +422,7 @@ _LANES = {
 
 def _part(name: str, *steps: Step) -> list[Step]:
     lane = next((lane for lane, parts in _LANES.items() if name in parts.split()), "languages")
-    timeout_s = (180 if lane in COMPUTING else 90) * MINUTE
+    timeout_s = (180 if lane in COMPUTING else 60) * MINUTE
     return [replace(step, part=name, lane=lane, timeout_s=timeout_s) for step in steps]
 
 
