@@ -534,7 +534,6 @@ _NIGHTLY = (
             after=(),
         ),
     ),
-    *_part("seeds", *map(_seeds, SCENARIOS)),
     *_part(
         "coverage",
         Step(
@@ -545,6 +544,8 @@ _NIGHTLY = (
             (*_SIMULATOR, "proto/tests/*"),
         ),
     ),
+    # After the coverage, which would leave a core idle at the end of the run.
+    *_part("seeds", *map(_seeds, SCENARIOS)),
     *_part(
         "gate",
         _target("instruction counts", "gate", _GATE, _VALGRIND),
