@@ -162,15 +162,21 @@ fn a_caller_that_crashes_with_all_votes_keeps_the_claim() {
 
 #[test]
 fn a_caller_that_leaves_returns_its_votes() {
-    let mut cluster = after_a_claim(true);
-    cluster.cut(&["d"], &["b", "c"]).unwrap();
-    let ticket = cluster.claim("d", "job").unwrap();
-    cluster.advance(millis(100));
-    cluster.leave("d").unwrap();
-    cluster.advance(seconds(1));
-    assert_eq!(cluster.claimed(ticket).unwrap().unwrap_err().code(), ErrorCode::Closed);
-    cluster.crash("b").unwrap();
-    assert_eq!(claim(&mut cluster, "e", "job"), Ok(true));
+    // The handover waits for 2 s, so the longer cuts end while the node announces its leave.
+    for cut in [0, 2100, 2300] {
+        let mut cluster = after_a_claim(true);
+        cluster.cut(&["d"], &["b", "c"]).unwrap();
+        let ticket = cluster.claim("d", "job").unwrap();
+        cluster.advance(millis(100));
+        cluster.cut(&["d"], &["a", "e"]).unwrap();
+        cluster.leave("d").unwrap();
+        cluster.advance(millis(cut));
+        cluster.heal();
+        cluster.advance(seconds(1));
+        assert_eq!(cluster.claimed(ticket).unwrap().unwrap_err().code(), ErrorCode::Closed);
+        cluster.crash("b").unwrap();
+        assert_eq!(claim(&mut cluster, "e", "job"), Ok(true), "{cut} ms");
+    }
 }
 
 /// Waits for a call that must fail, restores all nodes and links, and claims the name again.

@@ -329,6 +329,11 @@ impl Claims {
         }
     }
 
+    /// Sends the open reports a last time: the network may have healed since the handover gave up.
+    pub(crate) fn before_exit(&mut self, ctx: &mut Context, now: Time) {
+        self.calls.reports.transmit_all(&mut self.network.io(ctx, now));
+    }
+
     pub(crate) const fn is_leaving(&self) -> bool {
         self.keeper.kept.is_leaving
     }

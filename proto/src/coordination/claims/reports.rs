@@ -115,6 +115,12 @@ impl Reports {
         }
     }
 
+    pub(super) fn transmit_all(&mut self, io: &mut ClaimIo<'_>) {
+        for caller in self.0.keys().copied().collect::<Vec<_>>() {
+            self.transmit(io, caller);
+        }
+    }
+
     pub(super) fn on_acknowledged(&mut self, io: &mut ClaimIo<'_>, short_id: u32, bid: Bid) {
         let report = self.0.get_mut(&bid.caller);
         let Some(report) = report.filter(|report| report.attempt == bid.attempt) else { return };

@@ -135,6 +135,8 @@ impl Coordination {
         }
         if stays {
             ctx.timers.arm(now + HOLDERS_INTERVAL, MembershipTimer::Leave);
+        } else {
+            self.claims.before_exit(ctx, now);
         }
         self.stays_for_holders = stays;
         stays
