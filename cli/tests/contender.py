@@ -28,7 +28,8 @@ from functools import partial
 
 import seafoam
 
-KEYS = tuple(f"key-{number}" for number in range(24))
+# Enough for hashing to give each of four workers a key, in all but 4 of a million clusters.
+KEYS = tuple(f"key-{number}" for number in range(48))
 TICK_S = 0.01
 SHORT_TENURE_S = 0.03
 CLAIM_S = 0.5
