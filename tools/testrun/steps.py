@@ -413,10 +413,10 @@ _LAST = f"compat-{_RELEASES[-1]}"
 _LANES = {
     "simulations": "simulator seeds coverage map-histories models arbiter-model",
     "compilers": "gate rust",
-    "faults": "default-rig map-recipes deployment lab soak",
+    "faults": "map-recipes deployment lab soak",
     "released": f"{_LAST} {_LAST}-rust",
-    # Neighbours starve nodes and stores with short leases, and a program under valgrind.
-    QUIET: "fencing valgrind arbiter rig map-rig",
+    # Neighbours starve the rigs, nodes with short leases, and a program under valgrind.
+    QUIET: "fencing default-rig valgrind arbiter rig map-rig",
 }
 
 
