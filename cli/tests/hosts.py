@@ -157,7 +157,7 @@ def cut_off(hosts: Hosts, leader: str) -> None:
 
 
 def guard_killed(hosts: Hosts, leader: str) -> None:
-    """The guard is killed, so the member ends the command and resigns."""
+    """The guard is killed, and the member is not."""
     os.kill(hosts.guard(leader), signal.SIGKILL)
 
 

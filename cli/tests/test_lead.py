@@ -15,7 +15,7 @@ import time
 from pathlib import Path
 
 import pytest
-from hosts import HARMS, guard_killed, hosts, repair, resigned
+from hosts import HARMS, hosts, repair, resigned
 from program import PROGRAM, environment, errors_of, run, running
 
 from harness import Process, free_port, is_running, until
@@ -29,7 +29,7 @@ def test_the_command_runs_again_after_any_failure_of_the_leader(tmp_path: Path) 
             harm(made, leader)
             span = made.after(span.term)
             # A host that has resigned can be the only one that may lead.
-            assert span.host != leader or harm in (guard_killed, resigned), harm.__doc__
+            assert span.host != leader or harm is resigned, harm.__doc__
             repair(made, leader)
 
 
