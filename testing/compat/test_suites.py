@@ -5,7 +5,6 @@ They need everything that `make build` builds.
 
 from __future__ import annotations
 
-import os
 import shutil
 from pathlib import Path
 
@@ -152,12 +151,14 @@ def programs_of(folder: Path, pattern: str) -> list[str]:
 
 def made(release: Release, current: Path) -> dict[str, str]:
     """Return the variables of the makefiles: what to link with, and where to put programs."""
-    return {"LIBRARY_DIR": str(current), "CARGO_TARGET_DIR": str(release.folder / "made")}
+    target = str(release.folder / "made")
+    # With a given library, the profile only names the directory of the programs.
+    return {"LIBRARY_DIR": str(current), "CARGO_TARGET_DIR": target, "PROFILE": "release"}
 
 
 def out(release: Release, name: str) -> str:
     """Return the folder of a makefile's programs."""
-    return str(release.folder / "made" / name / os.environ.get("PROFILE", "release"))
+    return str(release.folder / "made" / name / "release")
 
 
 def test_every_test_that_is_left_out_exists(release: Release) -> None:
