@@ -19,7 +19,7 @@ BLOCK = r"(<!-- measured: {} -->\n).*?(<!-- end -->)"
 OURS = "seafoam"
 # Two of the libraries are called memberlist.
 FULL_NAMES = {"hashicorp": "hashicorp/memberlist", "memberlist": "memberlist (Rust)"}
-# The cluster size and the measures of the summary.
+# The cluster size and the measures of the summary. Cuts, pauses and quotas have their own table.
 BRIEF_NODES = 100
 BRIEF_KEYS = (
     "converge_s",
@@ -29,11 +29,6 @@ BRIEF_KEYS = (
     "silent_all_s",
     "false_deaths_20",
     "false_deaths_busy",
-    "cuts_with_death",
-    "false_deaths_pauses",
-    "kill_pauses_s",
-    "false_deaths_quota",
-    "kill_quota_s",
     "bytes_per_s",
     "cpu_s_per_minute",
     "cpu_spread_s_per_minute",
