@@ -44,7 +44,7 @@
  */
 
 /** Version of this header. `seafoam_version` returns the version of the library. */
-#define SEAFOAM_VERSION "0.4.0"
+#define SEAFOAM_VERSION "0.5.0"
 #define SEAFOAM_VERSION_MAJOR 0
 #define SEAFOAM_VERSION_MINOR 4
 #define SEAFOAM_VERSION_PATCH 0

@@ -283,6 +283,11 @@ _UNSTABLE = {
     ),
 }
 
+# No version promises that `defaults` rejects the number of a later one.
+_LATER_DEFAULTS: dict[str, tuple[str, ...]] = {
+    "proto/tests/engine/defaults.rs": ('resolve("0.4", "")', 'resolve("9.9", "")')
+}
+
 RELEASES = (
     Release(
         "0.1.0",
@@ -570,6 +575,7 @@ RELEASES = (
         "e82fdf1eba7520139625a8eec86bbf8e63a1558c",
         corrected=_OLD_RULES,
         adapted={
+            **_LATER_DEFAULTS,
             # Two tests need the default log level, which an earlier file has changed.
             "py/tests/test_log.py": (
                 "    yield\n",
@@ -593,6 +599,7 @@ RELEASES = (
             ),
         },
     ),
+    Release("0.4.0", "d1a975f543951192aa55f64034b22b08745692f6", adapted=_LATER_DEFAULTS),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.
 WITH_GROUPS = RELEASES[1:]

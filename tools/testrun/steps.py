@@ -396,7 +396,7 @@ _BENCHMARKS = bindings.TESTED.replace(
 )
 _WITH_KUBERNETES = ("servers of kubernetes", *_BINDINGS)
 _ON_KUBERNETES = "--lease 1 --deciders kubernetes"
-_RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1")
+_RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1", "d1a975f")
 # Those of the part `seeds`. The parts `simulator` and `map-histories` run the others.
 SCENARIOS = (
     *("swarm", "programs", "leaders", "workers", "claims", "members"),

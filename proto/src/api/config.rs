@@ -356,8 +356,8 @@ config_table! {
         "Admit only clients that can read a key of the cluster to the requests of the admin endpoint that send, change something or read payloads. Concerns an endpoint on loopback without `admin_token_file`.";
     #[later] arbiter_password_file: Option<String> = "", "SEAFOAM_ARBITER_PASSWORD_FILE", Accepts::Path, start, stands,
         "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart.";
-    #[later] defaults: String = FIRST_DEFAULTS, "SEAFOAM_DEFAULTS", Accepts::OneOf(&["0.2", "0.3"]), start, stands,
-        "The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one.";
+    #[later] defaults: String = FIRST_DEFAULTS, "SEAFOAM_DEFAULTS", Accepts::OneOf(&["0.2", "0.3", "0.4", "0.5"]), start, stands,
+        "The version whose defaults apply. Set it to the version that you run: `0.3`, `0.4` and `0.5` select the same, safer defaults, and reject setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one.";
 }
 
 /// Configuration of a cluster that is about to start.

@@ -54,5 +54,13 @@ fn warnings_become_errors_whose_fix_keeps_the_node_in_its_cluster() {
         );
     }
     assert!(resolve("0.3", "arbiter=None").is_err(), "templates write this for a missing value");
-    assert!(resolve("0.4", "").is_err());
+}
+
+#[test]
+fn later_versions_select_the_defaults_of_0_3() {
+    for version in ["0.3", "0.4", "0.5"] {
+        assert!(resolve(version, "name=a").unwrap().wait_for_name, "{version}");
+        assert!(resolve(version, "arbiter=").is_err(), "{version}");
+    }
+    assert!(resolve("0.6", "").is_err());
 }
