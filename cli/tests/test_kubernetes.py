@@ -190,7 +190,7 @@ def test_new_processes_share_the_write_budget(kubernetes: Kubernetes) -> None:
     with node(kubernetes.url(), "budget") as cluster:
         with pytest.raises(seafoam.SeafoamError, match="etcd") as caught:
             cluster.claim("job", timeout=2)
-        assert caught.value.code == "busy"
+        assert str(caught.value.code) == "busy"
     unlimited = claim("0.2")
     assert unlimited.startswith("ran")
     assert 'with defaults = "0.3"' in unlimited

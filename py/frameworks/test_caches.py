@@ -202,7 +202,7 @@ def run_job(cache: Cache, action: str) -> None:
         if "input" in action:
             assert until(lambda: "job" in _shared.shared()._groups()[GROUP])
         process.communicate("\n", timeout=3 * SECONDS)
-    assert until(lambda: _shared.shared().why("job").node.status == "dead")
+    assert until(lambda: str(_shared.shared().why("job").node.status) == "dead")
 
 
 # Safety test: never retried.

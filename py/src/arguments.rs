@@ -5,6 +5,10 @@ use pyo3::prelude::*;
 
 /// A bytes-like object or text.
 pub(crate) type Payload<'py> = Bound<'py, PyAny>;
+/// The value of a tag: text or a whole number.
+pub(crate) type TagValue<'py> = Bound<'py, PyAny>;
+/// A mapping of names to the values of tags.
+pub(crate) type TagsArgument<'py> = Bound<'py, pyo3::types::PyMapping>;
 /// A `Node`, or its name or address.
 pub(crate) type NodeArgument<'py> = Bound<'py, PyAny>;
 /// One node argument, or an iterable of them.

@@ -10,9 +10,11 @@ use pyo3::types::{PyDict, PyTuple, PyType};
 use seafoam::unstable::CacheLink;
 use seafoam::{Cluster, Error, ErrorCode, EventKind, EventOptions, Events, GroupOptions};
 
-use crate::arguments::{Kinds, NodeArgument, Payload, RankArgument, StatusArgument};
+use crate::arguments::{
+    Kinds, NodeArgument, Payload, RankArgument, StatusArgument, TagValue, TagsArgument,
+};
 use crate::caches::NativeCaches;
-use crate::config::{Tags, bytes_of, text, texts};
+use crate::config::{bytes_of, tag_text, tags_of, text, texts};
 use crate::error::{failure, raise};
 use crate::group::{NativeGroup, check_role};
 use crate::job::NativeJob;
@@ -428,8 +430,9 @@ impl ClusterBase {
     ///
     /// Raises `invalid_config` if the tag is not accepted, or if all tags together are too long
     /// (see `set_tags`). On failure, the tags are unchanged.
-    fn set_tag(&self, name: &str, value: &str) -> PyResult<()> {
-        self.call(|cluster| cluster.set_tag(name, value))
+    fn set_tag(&self, name: &str, value: &TagValue<'_>) -> PyResult<()> {
+        let value = tag_text(value)?;
+        self.call(|cluster| cluster.set_tag(name, &value))
     }
 
     /// Remove one tag of this node, if it has one with this name.
@@ -604,11 +607,11 @@ impl ClusterBase {
     /// Members receive a NodeEvent. Tags can take up to 512 bytes in the form `k=v,k=v`. A name
     /// must not be empty or contain `=` or a comma. A value must not contain a comma.
     ///
-    /// Note: `tags` is a dict of str to str.
+    /// Note: `tags` is a mapping. A value that is an int becomes text.
     ///
     /// Raises `invalid_config` if the tags are not accepted. On failure, the tags are unchanged.
-    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned map
-    fn set_tags(&self, tags: Tags) -> PyResult<()> {
+    fn set_tags(&self, tags: &TagsArgument<'_>) -> PyResult<()> {
+        let tags = tags_of(Some(tags))?;
         self.call(|cluster| cluster.set_tags(&tags))
     }
 
@@ -629,8 +632,8 @@ impl ClusterBase {
     ///
     /// Returns None if there is no such member.
     #[pyo3(signature = (key, tags = None))]
-    fn owner(&self, key: &Payload<'_>, tags: Option<Tags>) -> PyResult<Option<Node>> {
-        let (key, tags) = (bytes_of("key", key)?, tags.unwrap_or_default());
+    fn owner(&self, key: &Payload<'_>, tags: Option<&TagsArgument<'_>>) -> PyResult<Option<Node>> {
+        let (key, tags) = (bytes_of("key", key)?, tags_of(tags)?);
         Ok(self.call(|cluster| cluster.owner(&key, &tags))?.map(Node))
     }
 
@@ -639,8 +642,13 @@ impl ClusterBase {
     /// The list is shorter if there are not enough members. `owner` returns its first entry, and
     /// considers the tags in the same way.
     #[pyo3(signature = (key, count, tags = None))]
-    fn owners(&self, key: &Payload<'_>, count: usize, tags: Option<Tags>) -> PyResult<Vec<Node>> {
-        let (key, tags) = (bytes_of("key", key)?, tags.unwrap_or_default());
+    fn owners(
+        &self,
+        key: &Payload<'_>,
+        count: usize,
+        tags: Option<&TagsArgument<'_>>,
+    ) -> PyResult<Vec<Node>> {
+        let (key, tags) = (bytes_of("key", key)?, tags_of(tags)?);
         self.call(|cluster| cluster.owners(&key, count, &tags)).map(nodes)
     }
 

@@ -13,7 +13,7 @@ use seafoam::api::config::find;
 use seafoam::api::value::{Accepts, Setting};
 use seafoam::{ALL_CONFIG_KEYS, AllSettings, Config, limits};
 
-use crate::arguments::Payload;
+use crate::arguments::{Payload, TagValue, TagsArgument};
 use crate::error::{raise, refused};
 use crate::pending::timedelta_seconds;
 use crate::record::record;
@@ -218,6 +218,27 @@ fn no_word<T>(key: &str, value: &Bound<'_, PyAny>) -> PyResult<T> {
 
 /// Tags of a node.
 pub(crate) type Tags = BTreeMap<String, String>;
+
+/// Converts the value of a tag. Besides text, it accepts what the keyword argument `tags` does.
+pub(crate) fn tag_text(value: &TagValue<'_>) -> PyResult<String> {
+    if value.is_instance_of::<PyString>() {
+        return value.extract();
+    }
+    let text = || format!("a tag takes str or int, not {}", value.get_type());
+    known_word("tags", value)?.ok_or_else(|| PyTypeError::new_err(text()))
+}
+
+/// Converts an argument to tags. None stands for no tags.
+pub(crate) fn tags_of(given: Option<&TagsArgument<'_>>) -> PyResult<Tags> {
+    let mut tags = Tags::new();
+    if let Some(given) = given {
+        for item in given.items()? {
+            let (name, value) = item.extract()?;
+            tags.insert(name, tag_text(&value)?);
+        }
+    }
+    Ok(tags)
+}
 
 /// Returns the bytes of a payload or key. Accepts bytes-like objects, and text, which is encoded as
 /// UTF-8. Only mutable objects are copied.

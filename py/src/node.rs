@@ -4,6 +4,7 @@ use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use base64ct::{Base64, Encoding};
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{IntoPyDict, PyDict, PyString};
@@ -19,6 +20,9 @@ use crate::words::{Word, value};
 
 record! {
     /// Snapshot of a node in the table of members. It never changes.
+    ///
+    /// `==` compares all fields, including `age_millis`, so two snapshots of one member usually
+    /// differ. Use `name` or `identity` in sets and as the key of a dict, and `to_dict` for JSON.
     #[derive(PartialEq)]
     Node(Arc<seafoam::Node>) |this| {
         /// Name of the node, unique in the cluster: 1 to 253 bytes of `[A-Za-z0-9._:%\[\]-]`.
@@ -63,6 +67,24 @@ record! {
         #[getter]
         fn is_healthy(&self) -> bool {
             self.0.is_healthy()
+        }
+
+        /// Name and generation, which are equal in all snapshots of one process, and differ after a
+        /// restart.
+        #[getter]
+        fn identity(&self) -> (&str, u64) {
+            (&self.0.name, self.0.generation)
+        }
+
+        /// Return the fields as a new dict that `json.dumps` and web frameworks accept.
+        ///
+        /// As at the admin endpoint, `status` and `rank` are words, and `meta` is in base64.
+        fn to_dict<'py>(slf: &Bound<'py, Self>) -> PyResult<Bound<'py, PyDict>> {
+            let (plain, node) = (fields(slf.as_any())?, &slf.get().0);
+            plain.set_item("status", node.status.word())?;
+            plain.set_item("rank", node.rank.word())?;
+            plain.set_item("meta", Base64::encode_string(&node.meta()))?;
+            Ok(plain)
         }
 
         fn __hash__(&self) -> u64 {

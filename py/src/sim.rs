@@ -13,8 +13,8 @@ use seafoam::Config;
 use seafoam_sim::cluster::{Ticket, WorkQuery, describe};
 use seafoam_sim::{Cluster, Options};
 
-use crate::arguments::{Kinds, Payload, StatusArgument};
-use crate::config::{Tags, bytes_of, config, text, texts};
+use crate::arguments::{Kinds, Payload, StatusArgument, TagsArgument};
+use crate::config::{bytes_of, config, tags_of, text, texts};
 use crate::error::raise;
 use crate::event::{EventObject, of_cluster};
 use crate::node::{Lease, Node, Stats, Validity, Why, nodes, stats};
@@ -321,15 +321,14 @@ impl SimCluster {
         self.call(|cluster| cluster.healthy_nodes(node)).map(nodes)
     }
 
-    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned map
     fn owners(
         &self,
         node: &str,
         key: &Payload<'_>,
         count: usize,
-        tags: Tags,
+        tags: Option<&TagsArgument<'_>>,
     ) -> PyResult<Vec<Node>> {
-        let key = bytes_of("key", key)?;
+        let (key, tags) = (bytes_of("key", key)?, tags_of(tags)?);
         self.call(|cluster| cluster.owners(node, &key, count, &tags)).map(nodes)
     }
 

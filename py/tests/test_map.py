@@ -83,7 +83,7 @@ async def test_cancelled_and_concurrent_readers_of_a_watch_get_each_event_once()
     async with joined(2) as (first, second):
         rooms = first.map("rooms", copy=False, timeout=SECONDS)
         watch = second.map("rooms").watch()
-        assert (await anext(watch)).kind == "synced"
+        assert str((await anext(watch)).kind) == "synced"
         with pytest.raises(asyncio.TimeoutError):
             await asyncio.wait_for(anext(watch), 0.01)
         readers = asyncio.gather(anext(watch), anext(watch))

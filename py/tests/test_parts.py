@@ -80,5 +80,5 @@ def test_forget_returns_the_node() -> None:
     with joined_blocking(2) as (first, second):
         second.leave()
         assert until(lambda: len(first.healthy_nodes()) == 1)
-        assert first.forget("n1").status == "left"
+        assert str(first.forget("n1").status) == "left"
         assert first.node("n1") is None

@@ -56,7 +56,7 @@ def test_other_settings_are_refused(
     cluster = seafoam.shared(**config)
     with pytest.raises(seafoam.SeafoamValueError, match=message) as raised:
         seafoam.shared(**later)
-    assert raised.value.code == "invalid_config"
+    assert str(raised.value.code) == "invalid_config"
     assert seafoam.shared() is cluster
 
 

@@ -372,7 +372,7 @@ def test_all_members_forget_a_dead_one() -> None:
     with sim.Cluster(nodes=3) as cluster:
         cluster.crash("n2")
         cluster.advance(5)
-        assert cluster["n0"].forget("n2").status == "dead"
+        assert str(cluster["n0"].forget("n2").status) == "dead"
         cluster.run_until(lambda: cluster["n1"].node("n2") is None)
 
 

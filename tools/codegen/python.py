@@ -24,7 +24,7 @@ TYPES = {
     "text": "str",
     "list of text": "Collection[str] | str",
     "list of integer": "Collection[int] | str",
-    "map of text to text": "Mapping[str, str] | str",
+    "map of text to text": "Mapping[str, str | int] | str",
     "word": "IntEnum | str",
 }
 # Keys with the shape `text` that also take other types.

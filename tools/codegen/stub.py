@@ -16,8 +16,8 @@ _HEAD = f"""\
 # ruff: noqa
 # fmt: off
 import builtins
-from collections.abc import Iterable, Sequence
-from typing import Any, ClassVar, Final, final, type_check_only
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, ClassVar, Final, Literal, final, type_check_only
 
 from typing_extensions import Self, disjoint_base
 
@@ -60,6 +60,8 @@ _TYPES = {
     # Those of `arguments.rs`.
     "Payload": "Payload",
     "Kinds": "Kinds",
+    "TagValue": "str | int",
+    "TagsArgument": "Mapping[str, str | int]",
     "NodeArgument": "Node | str",
     "NodeArguments": "Iterable[Node | str] | Node",
     "DurationArgument": "Duration",
@@ -139,7 +141,9 @@ def _record(found: re.Match[str], *, is_event: bool) -> str:
     members = [f"__match_args__ = {tuple(field['name'] for field in fields)}\n"]
     if "fn __hash__" not in found["body"]:
         members += ["__hash__: ClassVar[None]  # type: ignore[assignment]\n"]
-    members += ["@property\ndef kind(self) -> EventKind: ...\n"] * is_event
+    if is_event:
+        kind = re.sub(r"\B(?=[A-Z])", "_", found["name"].removesuffix("Event")).upper()
+        members += [f"@property\ndef kind(self) -> Literal[EventKind.{kind}]: ...\n"]
     for field in fields:
         head = f"@property\ndef {field['name']}(self) -> {_type(field['result'])}:\n"
         members += [head + _docstring(field)]

@@ -55,6 +55,10 @@ _ARGUMENTS["node argument"] = {
     "pyo3": _Form("{0}: &NodeArgument<'_>", "&{0}", "let {0} = name_of({0})?;"),
     "python": _Form("{0}: Node | str"),
 }
+# Arguments for which one language accepts more than the shape, by call, argument and language.
+_WIDER = {
+    ("set_tag", "value", "pyo3"): _Form("{0}: &TagValue<'_>", "&{0}", "let {0} = tag_text({0})?;"),
+}
 # For each shape of a result: its type, and how the result of the function below becomes one.
 _RESULTS = {
     "nothing": {
@@ -138,7 +142,10 @@ class _Parts(NamedTuple):
 
 
 def _parts(call: Call, language: str, cased: Callable[[str], str] = str) -> _Parts:
-    forms = [(_ARGUMENTS[shape][language], cased(name)) for name, shape in call.arguments.items()]
+    forms = [
+        (_WIDER.get((call.name, name, language), _ARGUMENTS[shape][language]), cased(name))
+        for name, shape in call.arguments.items()
+    ]
     return _Parts(
         [form.declared.format(name) for form, name in forms],
         [form.converted.format(name) for form, name in forms],

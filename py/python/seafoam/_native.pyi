@@ -2,8 +2,8 @@
 # ruff: noqa
 # fmt: off
 import builtins
-from collections.abc import Iterable, Sequence
-from typing import Any, ClassVar, Final, final, type_check_only
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, ClassVar, Final, Literal, final, type_check_only
 
 from typing_extensions import Self, disjoint_base
 
@@ -171,7 +171,7 @@ class ClusterBase:
         ...
     def _transfer_leadership(self, node: Node | str) -> Pending:
         ...
-    def set_tag(self, name: str, value: str) -> None:
+    def set_tag(self, name: str, value: str | int) -> None:
         r"""Set one tag of this node and leave the others as they are.
 
         This lets several libraries of an application each have their own tags.
@@ -292,13 +292,13 @@ class ClusterBase:
 
         Note: The result is a dict of str to int.
         """
-    def set_tags(self, tags: dict[str, str]) -> None:
+    def set_tags(self, tags: Mapping[str, str | int]) -> None:
         r"""Replace the tags of this node, which all members see.
 
         Members receive a NodeEvent. Tags can take up to 512 bytes in the form `k=v,k=v`. A name
         must not be empty or contain `=` or a comma. A value must not contain a comma.
 
-        Note: `tags` is a dict of str to str.
+        Note: `tags` is a mapping. A value that is an int becomes text.
 
         Raises `invalid_config` if the tags are not accepted. On failure, the tags are unchanged.
         """
@@ -309,7 +309,7 @@ class ClusterBase:
 
         Raises `unknown_node`.
         """
-    def owner(self, key: Payload, tags: dict[str, str] | None = None) -> Node | None:
+    def owner(self, key: Payload, tags: Mapping[str, str | int] | None = None) -> Node | None:
         r"""Return the healthy member that owns a key, by rendezvous hashing.
 
         Nodes that see the same members get the same owner, in every language. Only members that
@@ -317,7 +317,11 @@ class ClusterBase:
 
         Returns None if there is no such member.
         """
-    def owners(self, key: Payload, count: int, tags: dict[str, str] | None = None) -> list[Node]:
+    def owners(
+        self,
+        key: Payload,
+        count: int,
+        tags: Mapping[str, str | int] | None = None) -> list[Node]:
         r"""Return the first `count` owners of a key, in order of preference.
 
         The list is shorter if there are not enough members. `owner` returns its first entry, and
@@ -385,7 +389,7 @@ class StatusEvent(Record):
     __match_args__ = ('node', 'status', 'previous', 'source')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.STATUS]: ...
     @property
     def node(self) -> Node:
         r"""The node right after the change."""
@@ -405,7 +409,7 @@ class BroadcastEvent(Record):
     __match_args__ = ('origin', 'index', 'label', 'bytes')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.BROADCAST]: ...
     @property
     def origin(self) -> Node:
         r"""The node that sent the broadcast."""
@@ -425,7 +429,7 @@ class MessageEvent(Record):
     __match_args__ = ('sender', 'bytes')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.MESSAGE]: ...
     @property
     def sender(self) -> Node:
         r"""The node that sent the message."""
@@ -439,7 +443,7 @@ class LeaderEvent(Record):
     __match_args__ = ('leader', 'term', 'scope')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.LEADER]: ...
     @property
     def leader(self) -> Node | None:
         r"""The leader, or None if it was lost."""
@@ -458,7 +462,7 @@ class ValidityEvent(Record):
     __match_args__ = ('state', 'basis', 'seen', 'needed', 'missing')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.VALIDITY]: ...
     @property
     def state(self) -> ValidityState:
         r"""State of the quorum: a `ValidityState`."""
@@ -481,7 +485,7 @@ class NodeEvent(Record):
     __match_args__ = ('node',)
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.NODE]: ...
     @property
     def node(self) -> Node:
         r"""The node after the change."""
@@ -492,7 +496,7 @@ class ConflictEvent(Record):
     __match_args__ = ('node', 'other_address')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.CONFLICT]: ...
     @property
     def node(self) -> Node:
         r"""The node with this name that this process knows."""
@@ -506,7 +510,7 @@ class LinkEvent(Record):
     __match_args__ = ('node', 'direction')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.LINK]: ...
     @property
     def node(self) -> Node:
         r"""The node at the other end."""
@@ -520,7 +524,7 @@ class MergedEvent(Record):
     __match_args__ = ('members',)
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.MERGED]: ...
     @property
     def members(self) -> int:
         r"""Number of members that returned."""
@@ -531,7 +535,7 @@ class DatacenterEvent(Record):
     __match_args__ = ('number', 'lost')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.DATACENTER]: ...
     @property
     def number(self) -> int:
         r"""Number of the datacenter, 0 to 254."""
@@ -545,7 +549,7 @@ class LaggedEvent(Record):
     __match_args__ = ('missed',)
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.LAGGED]: ...
     @property
     def missed(self) -> int:
         r"""Number of lost events since the last one that was read, or 0 if it is unknown because the
@@ -558,7 +562,7 @@ class ClosedEvent(Record):
     __match_args__ = ('error',)
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.CLOSED]: ...
     @property
     def error(self) -> str | None:
         r"""Reason (`code: message`) if the cluster closed by itself, or None."""
@@ -569,7 +573,7 @@ class MemberEvent(Record):
     __match_args__ = ('node', 'joined')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.MEMBER]: ...
     @property
     def node(self) -> Node:
         r"""The member of the group."""
@@ -583,7 +587,7 @@ class RequestEvent(Record):
     __match_args__ = ('sender', 'id', 'bytes')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.REQUEST]: ...
     @property
     def sender(self) -> Node:
         r"""The node that sent the request."""
@@ -600,7 +604,7 @@ class AnswerEvent(Record):
     __match_args__ = ('node', 'bytes', 'error')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.ANSWER]: ...
     @property
     def node(self) -> Node:
         r"""The member of the group."""
@@ -617,7 +621,7 @@ class StateEvent(Record):
     __match_args__ = ('node', 'id', 'wanted', 'bytes')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.STATE]: ...
     @property
     def node(self) -> Node | None:
         r"""The member whose state this is, or None if there is nothing to merge."""
@@ -637,7 +641,7 @@ class WorkEvent(Record):
     __match_args__ = ('id', 'added', 'removed')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.WORK]: ...
     @property
     def id(self) -> int:
         r"""Number that rises with each event. `reply` takes it to confirm the end of exclusive work."""
@@ -654,7 +658,7 @@ class SubjectMessageEvent(Record):
     __match_args__ = ('sender', 'subject', 'bytes')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.SUBJECT_MESSAGE]: ...
     @property
     def sender(self) -> Node:
         r"""The node that sent the message."""
@@ -671,7 +675,7 @@ class SubjectRequestEvent(Record):
     __match_args__ = ('sender', 'id', 'subject', 'bytes')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.SUBJECT_REQUEST]: ...
     @property
     def sender(self) -> Node:
         r"""The node that sent the request."""
@@ -691,7 +695,7 @@ class PresenceEvent(Record):
     __match_args__ = ('node', 'subject', 'key', 'value', 'joined')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
-    def kind(self) -> EventKind: ...
+    def kind(self) -> Literal[EventKind.PRESENCE]: ...
     @property
     def node(self) -> Node:
         r"""The member that announced the entry."""
@@ -1024,7 +1028,11 @@ class NativeMap:
 
 @final
 class Node(Record):
-    r"""Snapshot of a node in the table of members. It never changes."""
+    r"""Snapshot of a node in the table of members. It never changes.
+
+    `==` compares all fields, including `age_millis`, so two snapshots of one member usually
+    differ. Use `name` or `identity` in sets and as the key of a dict, and `to_dict` for JSON.
+    """
     __match_args__ = ('name', 'address', 'ip', 'port', 'status', 'rank', 'is_lighthouse', 'datacenter', 'generation', 'incarnation', 'ping_millis', 'age_millis', 'timestamp_millis', 'emit_counter', 'status_source', 'tags', 'meta')
     @property
     def name(self) -> str:
@@ -1086,6 +1094,16 @@ class Node(Record):
     @property
     def is_healthy(self) -> bool:
         r"""Whether the node is ALIVE or SUSPECTED."""
+    @property
+    def identity(self) -> tuple[str, int]:
+        r"""Name and generation, which are equal in all snapshots of one process, and differ after a
+        restart.
+        """
+    def to_dict(self) -> dict[str, Any]:
+        r"""Return the fields as a new dict that `json.dumps` and web frameworks accept.
+
+        As at the admin endpoint, `status` and `rank` are words, and `meta` is in base64.
+        """
     def __hash__(self) -> int:
         ...
     def __reduce__(self) -> tuple[Any, tuple[dict[str, Any]]]:
@@ -1413,7 +1431,12 @@ class SimCluster:
         ...
     def healthy_nodes(self, node: str) -> list[Node]:
         ...
-    def owners(self, node: str, key: Payload, count: int, tags: dict[str, str]) -> list[Node]:
+    def owners(
+        self,
+        node: str,
+        key: Payload,
+        count: int,
+        tags: Mapping[str, str | int] | None) -> list[Node]:
         ...
     def node(self, node: str, other: str) -> Node | None:
         ...

@@ -237,7 +237,7 @@ class Options(TypedDict, total=False):
 
     Environment: SEAFOAM_INSECURE. Default: false.
     """
-    tags: Mapping[str, str] | str | None
+    tags: Mapping[str, str | int] | str | None
     """Key and value pairs that all members see.
 
     Environment: SEAFOAM_TAGS.

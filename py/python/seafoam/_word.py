@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 from enum import IntEnum
+from typing import TYPE_CHECKING
 
 
 class Word(IntEnum):
     """An enumeration whose members print as words, and equal both their word and their number.
 
-    `status == "dead"` and `status in ("dead", "left")` work. A member has the hash of its number,
-    so look up `str(status)` in a set or dict of words.
+    `status == "dead"` and `status in ("dead", "left")` work. But a member has the hash of its
+    number, so a set of words does not contain it, and `json` writes the number. `str(status)` is
+    the plain word for both.
+
+    A strict type checker reports each comparison of a member with a text. Compare with members,
+    as in `status in {NodeStatus.DEAD, NodeStatus.LEFT}`, and it also finds misspellings.
     """
 
     def __str__(self) -> str:
@@ -20,17 +25,20 @@ class Word(IntEnum):
         """Format the word."""
         return format(str(self), spec)
 
-    def __eq__(self, other: object, /) -> bool:
-        """Compare with a word, a number or a member."""
-        return str(self) == other if isinstance(other, str) else int.__eq__(self, other)
+    # If mypy sees `__eq__`, it accepts `status in {"dead"}`, and `==` narrows no type.
+    if not TYPE_CHECKING:
 
-    def __ne__(self, other: object, /) -> bool:
-        """Compare with a word, a number or a member."""
-        return str(self) != other if isinstance(other, str) else int.__ne__(self, other)
+        def __eq__(self, other: object, /) -> bool:
+            """Compare with a word, a number or a member."""
+            return str(self) == other if isinstance(other, str) else int.__eq__(self, other)
 
-    def __hash__(self) -> int:
-        """Return the hash of the number."""
-        return int.__hash__(self)
+        def __ne__(self, other: object, /) -> bool:
+            """Compare with a word, a number or a member."""
+            return str(self) != other if isinstance(other, str) else int.__ne__(self, other)
+
+        def __hash__(self) -> int:
+            """Return the hash of the number."""
+            return int.__hash__(self)
 
     @classmethod
     def _missing_(cls, value: object) -> Word | None:

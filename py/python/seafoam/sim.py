@@ -404,19 +404,21 @@ class Member:
         """Return the nodes that are ALIVE or SUSPECTED, including this node, sorted by name."""
         return self._native.healthy_nodes(self.name)
 
-    def owner(self, key: Payload, tags: dict[str, str] | None = None) -> Node | None:
+    def owner(self, key: Payload, tags: Mapping[str, str | int] | None = None) -> Node | None:
         """Return the healthy member that owns `key`, from the point of view of this node.
 
         Only members that have all of `tags` are considered. Returns None if there is none.
         """
         return next(iter(self.owners(key, 1, tags)), None)
 
-    def owners(self, key: Payload, count: int, tags: dict[str, str] | None = None) -> list[Node]:
+    def owners(
+        self, key: Payload, count: int, tags: Mapping[str, str | int] | None = None
+    ) -> list[Node]:
         """Return the first `count` owners of `key`, in order of preference.
 
         Returns fewer if there are not enough members with all of `tags`.
         """
-        return self._native.owners(self.name, key, count, tags or {})
+        return self._native.owners(self.name, key, count, tags)
 
     def node(self, node: Member | Node | str) -> Node | None:
         """Return another node as this node sees it, or None if its table does not contain it."""
@@ -470,7 +472,7 @@ class Member:
         """
         self._native.set(self.name, key, value)
 
-    def set_tags(self, tags: Mapping[str, str]) -> None:
+    def set_tags(self, tags: Mapping[str, str | int]) -> None:
         """Replace the tags of this node. Raises `invalid_config`."""
         self._native.set(self.name, "tags", tags)
 
