@@ -46,10 +46,10 @@
 /** Version of this header. `seafoam_version` returns the version of the library. */
 #define SEAFOAM_VERSION "0.5.0"
 #define SEAFOAM_VERSION_MAJOR 0
-#define SEAFOAM_VERSION_MINOR 4
+#define SEAFOAM_VERSION_MINOR 5
 #define SEAFOAM_VERSION_PATCH 0
 /** A number that rises with the version: major * 1000000 + minor * 1000 + patch. */
-#define SEAFOAM_VERSION_NUMBER 4000
+#define SEAFOAM_VERSION_NUMBER 5000
 
 /**
  * Result of a call. Later versions may add values.
@@ -741,8 +741,8 @@ enum {
 #define SEAFOAM_DEFAULT_ARBITER_PASSWORD_FILE ""
 
 /**
- * The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one.
- * Takes one of 0.2, 0.3; fixed at start.
+ * The version whose defaults apply. Set it to the version that you run: `0.3`, `0.4` and `0.5` select the same, safer defaults, and reject setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one.
+ * Takes one of 0.2, 0.3, 0.4, 0.5; fixed at start.
  */
 #define SEAFOAM_KEY_DEFAULTS "defaults"
 #define SEAFOAM_ENV_DEFAULTS "SEAFOAM_DEFAULTS"
@@ -3443,6 +3443,15 @@ uint16_t seafoam_node_emit_counter(const seafoam_node *node);
  * Threads: any.
  */
 const char *seafoam_node_status_source(const seafoam_node *node);
+
+/**
+ * Returns the value of the tag with this name. Returns NULL if the node has no such tag, and if an
+ * argument is NULL.
+ *
+ * Ownership: borrowed, valid as long as `node`.
+ * Threads: any.
+ */
+const char *seafoam_node_tag(const seafoam_node *node, const char *name);
 
 /**
  * Returns the number of tags of a node, or 0 for NULL.

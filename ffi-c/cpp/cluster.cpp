@@ -91,11 +91,27 @@ static void calls_without_keys_or_a_leader_fail_or_are_empty() {
   CHECK(validity.seen.empty() && validity.missing.empty());
 }
 
+static void ready_needs_no_timeout() {
+  const Cluster a = start("ready", "a");
+  const Cluster b = start("ready", "b", a.local_node().address());
+  a.ready(2);
+  CHECK(a.healthy_nodes().size() == 2);
+  const auto one = a.group("pair"), other = b.group("pair");
+  one.ready(2);
+  CHECK(one.members().size() == 2);
+}
+
 static void one_tag_changes_and_the_others_stay() {
   const Cluster cluster = start("tags", "a");
   cluster.set_tags({{"role", "cache"}});
   cluster.set_tag("zone", "1");
   CHECK(cluster.get("tags") == "role=cache,zone=1");
+  const seafoam::Node node = cluster.local_node();
+  CHECK(node.tag("role") == "cache" && node.tag(std::string_view("zones", 4)) == "1");
+  CHECK(!node.tag("rol") && !node.tag(""));
+  const auto copy = cluster.local_node().tag("zone"); // outlives the temporary node
+  CHECK(copy == "1");
+  THROWS(invalid_config, "name", node.tag(std::string_view("role\0", 5)));
   cluster.remove_tag("role");
   CHECK(cluster.get("tags") == "zone=1");
   THROWS(invalid_config, "role=a,b", cluster.set_tag("role", "a,b"));
@@ -266,6 +282,7 @@ int main() {
   RUN(snapshots_are_values);
   RUN(errors_of_calls_have_their_codes);
   RUN(calls_without_keys_or_a_leader_fail_or_are_empty);
+  RUN(ready_needs_no_timeout);
   RUN(one_tag_changes_and_the_others_stay);
   RUN(empty_braces_are_an_empty_list_or_key);
   RUN(settings_change_at_run_time);

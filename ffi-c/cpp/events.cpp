@@ -34,6 +34,36 @@ static void an_event_has_only_the_fields_of_its_kind() {
   CHECK(Event(*broadcast).bytes().value() == payload); // a copy: the event is a temporary
 }
 
+static void an_event_converts_only_to_the_struct_of_its_kind() {
+  const Pair pair("typed");
+  Events events = everything(pair.a);
+  const auto first = events.next(check::deadline);
+  REQUIRE(first);
+  const auto status = first->as<seafoam::StatusEvent>();
+  REQUIRE(status);
+  CHECK(status->status == NodeStatus::alive && status->previous == NodeStatus::unknown);
+  CHECK(status->node.name() == first->node()->name() && status->source == first->source());
+  CHECK(!first->as<seafoam::NodeEvent>() && !first->as<seafoam::ClosedEvent>());
+
+  for (const std::string& payload : {std::string("with\0NUL", 8), std::string()}) {
+    const std::string label = pair.b.broadcast(payload);
+    std::optional<seafoam::BroadcastEvent> kept; // outlives its event
+    tells(events, [&](const Event& event) {
+      kept = event.as<seafoam::BroadcastEvent>();
+      return kept.has_value();
+    });
+    REQUIRE(kept);
+    CHECK(kept->bytes == payload && kept->label == label && kept->origin.name() == "b");
+  }
+
+  events.close();
+  std::optional<seafoam::ClosedEvent> closed;
+  for (const Event& event : events) {
+    closed = event.as<seafoam::ClosedEvent>();
+  }
+  CHECK(closed && !closed->error);
+}
+
 static void a_prepared_cluster_misses_nothing() {
   const Cluster a = start("prepared", "a");
   const Cluster b = Cluster::prepare(config("prepared", "b", a.local_node().address()));
@@ -195,6 +225,7 @@ int main() {
   RUN(a_prepared_cluster_misses_nothing);
   RUN(payloads_wait_for_the_first_subscription);
   RUN(an_event_has_only_the_fields_of_its_kind);
+  RUN(an_event_converts_only_to_the_struct_of_its_kind);
   RUN(an_event_outlives_its_stream_and_cluster);
   RUN(an_empty_payload_is_a_payload);
   RUN(a_timeout_is_no_error);

@@ -109,8 +109,8 @@ GROUP_EXTRA = {
 }
 JOB_EXTRA = {"on_leadership"}
 PROCESS_EXTRA = {"version_number", "flush_log"}
-NODE_EXTRA = {"is_healthy", "raw"}
-EVENT_EXTRA = {"kind", "raw"}
+NODE_EXTRA = {"is_healthy", "tag", "raw"}
+EVENT_EXTRA = {"kind", "as", "raw"}
 
 
 def same(expression: str, wanted: str) -> str:
@@ -184,6 +184,8 @@ def fields() -> Iterator[str]:
         for row in MANIFEST[f"{table}_fields"]:
             yield same(f"{kind}::{row['name']}", result(row["shape"]))
     for event in MANIFEST["event_kinds"]:
+        typed = f"seafoam::{event['name'].title().replace('_', '')}Event"
+        yield same(f"any<const Event&>().as<{typed}>()", f"std::optional<{typed}>")
         if event["name"] == "validity":
             assert event["fields"] == MANIFEST["validity_fields"], "one type for both"
             yield same("any<const Event&>().validity()", "std::optional<Validity>")

@@ -90,6 +90,19 @@ static void an_invalid_configuration_starts_no_node() {
   CHECK(copy.message() == error.message() && copy.code() == error.code());
 }
 
+// It runs first, because no other thread may read the environment meanwhile.
+static void a_default_cluster_is_configured_by_the_environment() {
+  const seafoam::Tags variables{{"SEAFOAM_NAME", "default"},
+                                {"SEAFOAM_LISTEN_PORT", "0"},
+                                {"SEAFOAM_MULTICAST_ENABLED", "false"},
+                                {"SEAFOAM_LOG_LEVEL", "warn"}};
+  for (const auto& [name, value] : variables) {
+    setenv(name.c_str(), value.c_str(), 1);
+  }
+  const seafoam::Cluster cluster;
+  CHECK(cluster.local_node().name() == "default");
+}
+
 static void the_process_is_described() {
   CHECK(seafoam::version() == SEAFOAM_VERSION);
   CHECK(seafoam::version_number() == SEAFOAM_VERSION_NUMBER);
@@ -142,6 +155,7 @@ static void a_logger_may_throw_and_may_not_replace_itself() {
 }
 
 int main() {
+  RUN(a_default_cluster_is_configured_by_the_environment);
   RUN(words_have_names);
   RUN(errors_name_key_value_and_accepted_values);
   RUN(every_kind_of_setter_takes_its_values);

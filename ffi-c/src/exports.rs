@@ -3449,6 +3449,22 @@ pub unsafe extern "C" fn seafoam_node_status_source(
     }) }
 }
 
+/// Returns the value of the tag with this name. Returns NULL if the node has no such tag, and if an
+/// argument is NULL.
+///
+/// Ownership: borrowed, valid as long as `node`.
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_node_tag(
+    node: *const seafoam_node,
+    name: *const c_char,
+) -> *const c_char {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::node::seafoam_node_tag(node.as_ref()?, abi::read_text(name, "name").ok()?)?.as_ptr())
+    }) }
+}
+
 /// Returns the number of tags of a node, or 0 for NULL.
 ///
 /// Threads: any.

@@ -66,12 +66,11 @@ impl seafoam_node {
         self.texts.get_or_init(Box::default)
     }
 
-    fn tag(&self, index: usize) -> Option<&(CString, CString)> {
-        let all = self.texts().tags.get_or_init(|| {
+    fn tags(&self) -> &[(CString, CString)] {
+        self.texts().tags.get_or_init(|| {
             let pairs = self.node.own_tags();
             pairs.map(|(name, value)| (c_string(name), c_string(value))).collect()
-        });
-        all.get(index)
+        })
     }
 }
 
@@ -202,6 +201,16 @@ pub(crate) fn seafoam_node_status_source(node: &seafoam_node) -> &CStr {
     node.texts().status_source.get_or_init(|| c_string(&node.node.status_source))
 }
 
+/// Returns the value of the tag with this name. Returns NULL if the node has no such tag, and if an
+/// argument is NULL.
+///
+/// Ownership: borrowed, valid as long as `node`.
+/// Threads: any.
+pub(crate) fn seafoam_node_tag<'a>(node: &'a seafoam_node, name: &str) -> Option<&'a CString> {
+    let found = node.tags().iter().find(|(each, _)| each.as_bytes() == name.as_bytes());
+    found.map(|(_, value)| value)
+}
+
 /// Returns the number of tags of a node, or 0 for NULL.
 ///
 /// Threads: any.
@@ -215,7 +224,7 @@ pub(crate) fn seafoam_node_tags_length(node: &seafoam_node) -> usize {
 /// Ownership: borrowed, valid as long as `node`.
 /// Threads: any.
 pub(crate) fn seafoam_node_tag_name(node: &seafoam_node, index: usize) -> Option<&CString> {
-    node.tag(index).map(|(name, _)| name)
+    node.tags().get(index).map(|(name, _)| name)
 }
 
 /// Returns the value of a tag by its index, which starts at 0. Tags are sorted by name. Returns
@@ -224,7 +233,7 @@ pub(crate) fn seafoam_node_tag_name(node: &seafoam_node, index: usize) -> Option
 /// Ownership: borrowed, valid as long as `node`.
 /// Threads: any.
 pub(crate) fn seafoam_node_tag_value(node: &seafoam_node, index: usize) -> Option<&CString> {
-    node.tag(index).map(|(_, value)| value)
+    node.tags().get(index).map(|(_, value)| value)
 }
 
 /// Creates another handle to the same snapshot, to keep a borrowed node. Returns NULL for NULL.

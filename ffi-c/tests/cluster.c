@@ -198,6 +198,23 @@ static void a_plain_cluster_has_no_keys(void) {
   seafoam_string_free(key);
 }
 
+static void a_tag_is_found_by_its_name(void) {
+  const char* const names[] = {"empty", "role", "roles"};
+  const char* const values[] = {"", "cache", "2"};
+  WORKS(seafoam_cluster_set_tags(cluster, names, values, 3, &error));
+  WORKS(seafoam_cluster_set_meta(cluster, "meta", 4, &error));
+  seafoam_node* node = local_node(cluster);
+  for (size_t i = 0; i < 3; i++) {
+    const char* value = seafoam_node_tag(node, names[i]);
+    CHECK(value != NULL && strcmp(value, values[i]) == 0);
+  }
+  CHECK(seafoam_node_tag(node, "rol") == NULL && seafoam_node_tag(node, "") == NULL);
+  CHECK(seafoam_node_tag(node, NULL) == NULL && seafoam_node_tag(node, "\xff") == NULL);
+  CHECK(seafoam_node_tag(node, "=") == NULL); /* the engine keeps the metadata under this name */
+  seafoam_node_free(node);
+  WORKS(seafoam_cluster_set_meta(cluster, "", 0, &error));
+}
+
 static void tags_metadata_and_messages_check_their_arguments(void) {
   static const char bytes[SEAFOAM_LIMIT_MESSAGE_BYTES + 1];
   const char* const names[] = {"role"};
@@ -409,6 +426,7 @@ int main(void) {
   RUN(update_node_status_refuses_numbers_out_of_range);
   RUN(results_are_empty_without_a_leader);
   RUN(a_plain_cluster_has_no_keys);
+  RUN(a_tag_is_found_by_its_name);
   RUN(tags_metadata_and_messages_check_their_arguments);
   RUN(the_accessors_of_a_join_check_their_index);
   RUN(broadcasts_check_their_pointers_and_lengths);

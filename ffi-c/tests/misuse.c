@@ -40,6 +40,7 @@ static void accessors_accept_null(void) {
   CHECK(seafoam_node_ping_millis(NULL) == SEAFOAM_PING_NO_DATA);
   CHECK(seafoam_node_age_millis(NULL) == 0 && seafoam_node_timestamp_millis(NULL) == 0);
   CHECK(seafoam_node_emit_counter(NULL) == 0 && seafoam_node_tags_length(NULL) == 0);
+  CHECK(seafoam_node_tag(NULL, "role") == NULL);
   CHECK(seafoam_node_tag_name(NULL, 0) == NULL && seafoam_node_tag_value(NULL, 0) == NULL);
   CHECK(seafoam_nodes_length(NULL) == 0 && seafoam_nodes_get(NULL, 0) == NULL);
   CHECK(seafoam_stats_length(NULL) == 0 && seafoam_stats_name(NULL, 0) == NULL);

@@ -37,6 +37,8 @@ public:
   /// node leaves.
   static constexpr Millis scope_leave{1000};
 
+  /// Starts a node that is configured by the environment variables `SEAFOAM_...` alone.
+  explicit Cluster() : Cluster(Config()) {}
   /// Starts a node, as `start(config)` does.
   explicit Cluster(const Config& config)
       : handle_(detail::obtain<Owned>(with_config<seafoam_cluster_start>, config.raw())) {}
@@ -102,7 +104,7 @@ public:
   void ready(std::uint32_t min_members, bool valid, Millis timeout) const {
     detail::must(seafoam_cluster_ready, raw(), min_members, valid, detail::millis(timeout));
   }
-  void ready(std::uint32_t min_members, Millis timeout) const {
+  void ready(std::uint32_t min_members, Millis timeout = Millis(30000)) const {
     ready(min_members, false, timeout);
   }
   /// Waits until this node has found the other members, or until it is clear that there are none.

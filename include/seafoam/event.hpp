@@ -12,8 +12,9 @@ using OwnedEvent = Handle<seafoam_event, seafoam_event_free>;
 
 } // namespace detail
 
-/// An event of the cluster. `kind` determines which functions return a value. All others return
-/// `nullopt`. Ignore kinds that you do not know, because later versions may add some.
+/// An event of the cluster. `as` converts it to the struct of its kind. The other functions read
+/// one field, and return `nullopt` for a kind without it. Ignore kinds that you do not know,
+/// because later versions may add some.
 ///
 /// An event never changes and can be read from any thread. Copies share it. After a move, the
 /// object is empty. Functions that return strings borrow them from the event. For a temporary
@@ -33,6 +34,16 @@ public:
 
   /// Returns the kind of the event.
   EventKind kind() const noexcept { return static_cast<EventKind>(seafoam_event_kind(raw())); }
+
+  /// Returns the fields of the event as a struct such as `StatusEvent`, or `nullopt` if the event
+  /// is of another kind. The struct has copies of the strings, so it can outlive the event.
+  ///
+  ///     if (const auto change = event.as<seafoam::StatusEvent>()) {
+  ///       std::cout << change->node.name() << " is " << change->status << '\n';
+  ///     }
+  template <class Typed> std::optional<Typed> as() const {
+    return kind() == Typed::kind ? std::optional(Typed(*this)) : std::nullopt;
+  }
 
   /// Returns the node of a status, node, conflict, link, member, answer or presence event, and of a
   /// state event if there is something to merge.

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <iterator>
 
-#include "event.hpp"
+#include "typed_events.hpp"
 
 namespace seafoam {
 

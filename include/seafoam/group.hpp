@@ -71,7 +71,7 @@ public:
   /// arrives or a `lagged` event follows.
   ///
   /// Throws `timeout`, with the number of members in the message.
-  void ready(std::uint32_t min_members, Millis timeout) const {
+  void ready(std::uint32_t min_members, Millis timeout = Millis(30000)) const {
     detail::must(seafoam_group_ready, raw(), std::size_t{min_members}, detail::millis(timeout));
   }
   /// Waits until this node has found the other members, or until it is clear that there are none.

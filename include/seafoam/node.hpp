@@ -89,6 +89,15 @@ public:
     }
     return tags;
   }
+  /// Returns the value of the tag with this name, or `nullopt` if the node has none. Throws
+  /// `invalid_config` if the name contains a NUL.
+  std::optional<std::string_view> tag(std::string_view name) const& {
+    const char* value = seafoam_node_tag(raw(), detail::Text("name", name).c_str());
+    return value == nullptr ? std::nullopt : std::optional<std::string_view>(value);
+  }
+  std::optional<std::string> tag(std::string_view name) const&& {
+    return std::optional<std::string>(tag(name));
+  }
   /// Returns the metadata that the node publishes: bytes of its program, or an empty string.
   std::string_view meta() const& noexcept {
     std::size_t length = 0;

@@ -1,8 +1,8 @@
-"""The C++ headers that follow from the manifest: words.hpp and settings.hpp."""
+"""The C++ headers that follow from the manifest: words, settings and the structs of events."""
 
 from __future__ import annotations
 
-from codegen.text import NOTICE, WIDTH, prefixed, wrap
+from codegen.text import NOTICE, WIDTH, pascal, prefixed, wrap
 from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources, Vocabulary
 
 HEAD = f"// SPDX-License-Identifier: Apache-2.0\n// {NOTICE}\n"
@@ -30,6 +30,13 @@ SHAPES = {
     "list of text": ("const detail::List&", "value.text()"),
     "list of integer": ("const std::vector<std::int64_t>&", "detail::joined(value)"),
     "map of text to text": ("const Tags&", "detail::joined(value)"),
+}
+# The type of a field of an event, by its shape. Other shapes are the name of their type.
+FIELDS = {
+    **{f"u{bits}": f"std::uint{bits}_t" for bits in (8, 32, 64)},
+    "text": "std::string",
+    "bytes": "std::string",
+    "list of text": "std::vector<std::string>",
 }
 
 
@@ -126,7 +133,40 @@ def settings(api: Row) -> str:
     return text + "\n}  // namespace seafoam\n\n#endif\n"
 
 
+def typed_event(row: Row) -> str:
+    """The struct of one kind of event. A function of `Event` reads each field."""
+    kind, name = row["name"], f"{pascal(row['name'])}Event"
+    shapes = {field["name"]: field["shape"] for field in row["fields"]}
+    if kind == "validity":
+        shapes = {"validity": "Validity"}
+    members, values = "", []
+    for field, shape in shapes.items():
+        required = shape.removesuffix(" or none")
+        held = "Error" if field == "error" else FIELDS.get(required, required)
+        members += comment(f"See `Event::{field}`.", "  ")
+        members += f"  {held if shape == required else f'std::optional<{held}>'} {field};\n"
+        # `Event::id` has no value for 0.
+        taken = ".value_or(0)" if field == "id" else ".value()" * (shape == required)
+        values.append(f"{field}(event.{field}(){taken})")
+    initializers = ",\n        ".join(values)
+    return (
+        f"{comment(row['doc'])}struct {name} {{\n"
+        f"  static constexpr EventKind kind = EventKind::{kind};\n{members}\n"
+        f"private:\n  friend class Event;\n  explicit {name}(const Event& event)\n"
+        f"      : {initializers} {{}}\n}};\n"
+    )
+
+
+def typed_events(api: Row) -> str:
+    """The results of `Event::as`."""
+    text = HEAD + "#ifndef SEAFOAM_TYPED_EVENTS_HPP\n#define SEAFOAM_TYPED_EVENTS_HPP\n\n"
+    text += '#include "event.hpp"\n\nnamespace seafoam {\n\n'
+    text += "\n".join(map(typed_event, api["event_kinds"]))
+    return text + "\n}  // namespace seafoam\n\n#endif\n"
+
+
 def write(sources: Sources) -> None:
-    """Write both headers."""
+    """Write the headers."""
+    sources.write("include/seafoam/typed_events.hpp", typed_events(sources.api))
     sources.write("include/seafoam/words.hpp", words(sources.api))
     sources.write("include/seafoam/settings.hpp", settings(sources.api))

@@ -17,7 +17,7 @@ from codegen.tree import Sources
 
 TARGET = "ffi-c/src/exports.rs"
 FUNCTION = re.compile(
-    r"(?P<comment>(?:^///.*\n)+)pub\(crate\) (?:unsafe )?fn (?P<name>seafoam_\w+)"
+    r"(?P<comment>(?:^///.*\n)+)pub\(crate\) (?:unsafe )?fn (?P<name>seafoam_\w+)(?:<'a>)?"
     r"\((?P<parameters>[^)]*)\)(?: -> (?P<result>.+))? \{\n(?P<body>(?:(?: .*)?\n)*)",
     re.MULTILINE,
 )
@@ -135,10 +135,12 @@ def _plain_result(result: str, call: str) -> tuple[str, str]:
 
 
 def _export(module: str, function: re.Match[str]) -> str:
-    name, result = function["name"], function["result"] or ""
+    # A lifetime says from which argument the result is borrowed. C has only the comment.
+    name, result = function["name"], (function["result"] or "").replace("'a ", "")
+    given = function["parameters"].replace("'a ", "")
     can_fail = result.startswith("Result<")
-    forms = _forms(function["parameters"], can_fail=can_fail)
-    parameters = declared(function["parameters"])
+    forms = _forms(given, can_fail=can_fail)
+    parameters = declared(given)
     call = f"crate::{module}::{name}({', '.join(form.argument for form in forms)})"
     if can_fail:
         parameters.append("error: *mut *mut seafoam_error")

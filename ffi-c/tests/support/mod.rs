@@ -261,6 +261,7 @@ pub const OWN: &[&str] = &[
     "seafoam_presence_free",
     "seafoam_validity_free",
     "seafoam_node_is_healthy",
+    "seafoam_node_tag",
     "seafoam_node_clone",
     "seafoam_node_free",
     "seafoam_nodes_length",
