@@ -263,12 +263,13 @@ function isSameNode(batch, at, last) {
 }
 
 function readNode(batch, at) {
+  const status = statuses[batch.i32(at + 68)]
   const node = {
     name: batch.text(at + 32),
     address: batch.text(at + 40),
     ip: readIp(batch, at + 84, batch.u8(at + 82)),
     port: batch.u16(at + 76),
-    status: statuses[batch.i32(at + 68)],
+    status,
     rank: ranks[batch.i32(at + 72)],
     isLighthouse: batch.u8(at + 81) !== 0,
     datacenter: batch.u8(at + 80),
@@ -281,6 +282,7 @@ function readNode(batch, at) {
     statusSource: batch.text(at + 48),
     tags: readTags(batch, at + 56),
     meta: readMeta(batch, at),
+    isHealthy: status === 'alive' || status === 'suspected',
   }
   return Object.freeze(node)
 }

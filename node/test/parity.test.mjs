@@ -29,6 +29,12 @@ function body(head) {
 const members = (head) => [...body(head).matchAll(/^ {2}(?:readonly )?(\w+)\??: /gm)].map((match) => match[1])
 const namesOf = (rows) => rows.map((row) => camel(row.name))
 
+/** The fields of each snapshot. What is a method of a node in other languages is a field here. */
+const snapshots = {
+  ...manifest,
+  node_fields: [...manifest.node_fields, { name: 'is_healthy', shape: 'bool' }],
+}
+
 const sorted = (names) => [...names].sort()
 
 const vocabularies = {
@@ -219,7 +225,7 @@ test('fields of snapshots are declared', () => {
     ['export interface Joined {', 'joined_fields'],
     ['export interface JoinFailure {', 'join_failure_fields'],
   ]) {
-    assert.deepEqual(members(head), namesOf(manifest[list]))
+    assert.deepEqual(members(head), namesOf(snapshots[list]))
   }
 })
 
@@ -310,6 +316,16 @@ testWithNode('a batch reuses the node of an earlier one only if they are equal',
   }
 })
 
+testWithNode('a node is healthy while it is alive or suspected', async (one) => {
+  const sample = Buffer.from(native.sampleEvents(handleOf(one)))
+  const isHealthy = ({ number }) => {
+    const batch = new Batch(new Block(sample))
+    sample.set(new Uint8Array(Int32Array.of(number).buffer), batch.nodesAt + 68)
+    return batch.nodeAt(0).isHealthy
+  }
+  assert.deepEqual(namesOf(manifest.node_statuses.filter(isHealthy)), ['alive', 'suspected'])
+})
+
 testWithNode('the values of the sample events', async (one) => {
   const batch = new Batch(new Block(native.sampleEvents(handleOf(one))))
   const events = Object.fromEntries(
@@ -345,7 +361,7 @@ testWithNode('the values of the sample events', async (one) => {
 })
 
 testWithNode('snapshots carry every field', async (one) => {
-  assertFields(one.localNode(), manifest.node_fields, 'node')
+  assertFields(one.localNode(), snapshots.node_fields, 'node')
   assertFields(one.validity(), manifest.validity_fields, 'validity')
   assertFields(one.why(one.localNode()), manifest.why_fields, 'why')
   assertFields(await one.broadcastWithReceipt('x'), manifest.receipt_fields, 'receipt')

@@ -7,6 +7,7 @@ import type { Config, LiveKey, Settings } from './config.js'
 import type {
   BroadcastEvent,
   CallbackHandle,
+  ClusterEvent,
   EventOf,
   EventOptions,
   EventStream,
@@ -61,7 +62,7 @@ export type StartConfig = Config & {
    * Without it, they are logged. An error that this function throws is an uncaught exception, so
    * `(error) => { throw error }` lets a test fail.
    */
-  onCallbackError?: ((error: unknown, event: Event) => unknown) | null | undefined
+  onCallbackError?: ((error: unknown, event: ClusterEvent) => unknown) | null | undefined
 }
 
 /** One line of the log of a cluster. */

@@ -55,6 +55,8 @@ export interface Node {
   readonly tags: Readonly<Record<string, string>>
   /** Metadata that the node publishes. Empty if it has none. */
   readonly meta: Buffer
+  /** Whether the node is alive or suspected, as those of `healthyNodes` are. */
+  readonly isHealthy: boolean
 }
 
 /** A node, given by its name, its address, or a snapshot. */

@@ -37,6 +37,11 @@ export const listening = Cluster.start({
   on: { message: (event) => event.bytes.length, status: (event) => event.previous, lagged: undefined },
 })
 
+/** The handler of errors gets an event of the cluster, not the global `Event`. */
+export const reporting = Cluster.start({
+  onCallbackError: (_, event) => event.type === 'status' && (event.node.isHealthy satisfies boolean),
+})
+
 /** Whatever may be left out may be undefined, as with options that are passed on. */
 async function unset(cluster: Cluster): Promise<void> {
   const timeoutMillis = undefined
