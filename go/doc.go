@@ -38,8 +38,8 @@
 // matches both [ErrTimeout] and context.DeadlineExceeded. Cancelling the context ends the wait at
 // once.
 //
-// These calls block a thread of the operating system while they wait: Start, Ready, Leave, Close,
-// PingNode, Send, Resign, TransferLeadership and Claim. Waiting for events does so only on Windows.
+// A call that waits for other members parks its goroutine, and needs no thread of the operating
+// system. Start and Close block a thread. Waiting for events does so only on Windows.
 //
 // # Threads
 //
@@ -52,6 +52,10 @@
 // The first call loads the engine, a shared library that released modules contain. The environment
 // variable SEAFOAM_LIBRARY can name another one. If there is none, Start returns an error that says what
 // to do.
+//
+// With CGO_ENABLED=0 on Linux, importing this package makes syscall.Setuid, Setgid and Setgroups
+// panic. Build an application that calls them with cgo, or require github.com/ebitengine/purego
+// v0.11.3 or later in its go.mod, which needs Go 1.25.
 //
 // # Lifetime
 //
