@@ -1,3 +1,4 @@
+# make sharded_cache      the main example in five languages, as one cluster under restarts and kills
 # make three_nodes-rust   three nodes in one process; also -c, -cpp, -python, -node, -go, -java
 # make hello              the greeting programs of all languages, as one cluster
 # make sharing            workers in all languages that share work (docs/reference/work.md)
@@ -25,7 +26,7 @@ export PROFILE
 says = @echo "build: $(1)"
 
 .PHONY: guides help hello sharing programs three_nodes-rust three_nodes-c three_nodes-cpp three_nodes-python three_nodes-node
-.PHONY: three_nodes-go engine programs-c programs-go three_nodes-java programs-java
+.PHONY: three_nodes-go engine programs-c programs-go three_nodes-java programs-java sharded_cache
 
 help:
 	@sed -n 's/^# //p' Makefile
@@ -39,6 +40,13 @@ sharing: programs
 
 NODE_MODULES ?= $(TOP)/node/node_modules
 SYNTAX := -fsyntax-only -Wall -Wextra -Werror -pedantic -I$(TOP)/include
+
+# Node finds the package of this tree only from a directory inside it.
+sharded_cache: programs-c programs-go
+	@$(MAKE) --no-print-directory -C cpp all BUILT=1
+	@$(NODE_MODULES)/.bin/tsc --strict --target es2023 --module nodenext --typeRoots $(NODE_MODULES)/@types \
+	  --types node --rootDir node --outDir $(TOP)/build/examples node/sharded_cache.mts
+	@$(PYTHON) mixed/shards.py
 
 guides:
 	@$(CC) -std=c11 $(SYNTAX) -Wno-unused-parameter c/guides.c

@@ -1,7 +1,7 @@
 # make run        builds and runs three_nodes
 # make valgrind   the same under memcheck: any error or leak fails
 # make loops      builds and runs the examples of event loops: poll, epoll, and libuv where it is installed
-# make all        builds three_nodes, hello and share_work into target/examples-c
+# make all        builds three_nodes, hello, share_work and sharded_cache into target/examples-c
 # LIBRARY_DIR=folder takes a library that was built elsewhere, PROFILE=debug the debug build.
 
 TOP := ../..
@@ -20,7 +20,7 @@ comma := ,
 
 .PHONY: all run loops valgrind library clean
 
-all: $(OUT)/three_nodes $(OUT)/hello $(OUT)/share_work
+all: $(OUT)/three_nodes $(OUT)/hello $(OUT)/share_work $(OUT)/sharded_cache
 
 run: $(OUT)/three_nodes
 	@$(OUT)/three_nodes

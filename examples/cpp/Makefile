@@ -1,5 +1,5 @@
 # make run        builds and runs three_nodes
-# make all        builds three_nodes and share_work into target/examples-cpp
+# make all        builds three_nodes, share_work and sharded_cache into target/examples-cpp
 # LIBRARY_DIR=folder takes a library that was built elsewhere, PROFILE=debug the debug build.
 
 TOP := ../..
@@ -15,7 +15,7 @@ HEADERS := $(wildcard $(TOP)/include/*.h $(TOP)/include/*.hpp $(TOP)/include/sea
 
 .PHONY: all run library clean
 
-all: $(OUT)/three_nodes $(OUT)/share_work
+all: $(OUT)/three_nodes $(OUT)/share_work $(OUT)/sharded_cache
 
 run: $(OUT)/three_nodes
 	@$(OUT)/three_nodes
