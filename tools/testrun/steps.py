@@ -572,6 +572,7 @@ _NIGHTLY = (
         _example("passages of the guides", "guides"),
         _page_example("service with axum", "axum"),
         _example("work is shared", "sharing"),
+        _example("sharded cache", "sharded_cache", (*_GO_NEEDS, _GXX)),
         *(
             _example(f"three_nodes {name}", f"three_nodes-{name}")
             for name in ("rust", "c", "cpp", "python", "node")
