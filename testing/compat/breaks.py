@@ -40,6 +40,12 @@ _NOT_CONSTRUCTED = "only the library constructs it: the arguments are private ob
 
 DIFFERENCES = (
     Difference(
+        "node",
+        "d1a975f",
+        ("seafoam.StartConfig.onCallbackError: is *",),
+        harmless="the function always received a `ClusterEvent`, never the global `Event`",
+    ),
+    Difference(
         "rust",
         "4a7dfba",
         ("seafoam::Settings: consists of *",),
