@@ -52,7 +52,9 @@ static void get(seafoam_cluster* cluster, const seafoam_node* self, const char* 
 static void execute(seafoam_cluster* cluster, const seafoam_node* self, const char* line) {
   char key[256];
   seafoam_error* error = NULL;
-  if (sscanf(line, "get %255s", key) == 1) {
+  if (strlen(line) >= sizeof key) {
+    fputs("a line takes up to 255 bytes\n", stderr);
+  } else if (sscanf(line, "get %255s", key) == 1) {
     get(cluster, self, key);
   } else if (sscanf(line, "invalidate %255s", key) == 1) {
     slot_of(key)->key[0] = '\0'; /* the sender does not receive its own broadcast */

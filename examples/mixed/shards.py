@@ -216,8 +216,8 @@ def duplicate(cache: Cache, language: Language) -> None:
     """Start a second process with the name of a shard. It must fail, and print the reason."""
     second = cache.start(language, SEAFOAM_LISTEN_PORT="0", SEAFOAM_LOG_LEVEL="off")
     code = second.process.wait(LONG_S)
-    (reason,) = second.errors().splitlines()
     assert code == 1, f"the second {second.name} exits with {code}"
+    (reason,) = second.errors().splitlines()
     assert language.name in reason and "name" in reason, reason  # noqa: PT018
 
 
