@@ -195,13 +195,14 @@ def test_reload_and_programs_on_events(agents: dict[str, Process], folder: Path)
 
     log = folder / "a.log"
     file = folder / "a.toml"
+    answer("tags", "drain=true")
     file.write_text(CONFIG.replace("north", "south").replace("= 500", "= 700"))
     agents["a"].send_signal(signal.SIGHUP)
     until(
         "a reload",
         lambda: "leader_lease_millis has changed, but needs a restart" in log.read_text(),
     )
-    until("the tags", lambda: answer("tags") == "role=api\nzone=south\n")
+    until("the tags", lambda: answer("tags") == "drain=true\nrole=api\nzone=south\n")
     file.write_text("\nlisten_port = none")
     agents["a"].send_signal(signal.SIGHUP)
     until("a refusal", lambda: f"not reloaded: {file}:2: " in log.read_text())

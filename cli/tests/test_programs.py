@@ -43,6 +43,20 @@ def test_no_event_is_skipped_while_programs_are_busy(made: Agents) -> None:
     until("all runs", lambda: made.log("north").count("ran\n") == 300)
 
 
+def test_the_programs_for_one_member_run_in_order(made: Agents) -> None:
+    gate = made.folder / "gate"
+    remove = f"sh -c 'echo removing; until [ -e {gate} ]; do sleep 0.05; done; echo removed'"
+    made.start("north", "--on", "left", remove, "--on", "alive", "sh -c 'echo added $SEAFOAM_NODE'")
+    options = {"listen_port": 0, "multicast_enabled": False}
+    for name in ("web", "web", "other"):
+        with blocking.Cluster(name=name, initial_hosts=[made.addresses["north"]], **options) as it:
+            it.ready(2)
+    made.await_log("north", "added other")  # another member does not wait
+    assert made.log("north").count("added web") == 1
+    gate.touch()
+    until("the addition", lambda: made.log("north").count("added web") == 2)
+
+
 @pytest.mark.parametrize("signals", [[signal.SIGTERM, signal.SIGINT], [signal.SIGKILL]], ids=str)
 def test_programs_end_with_the_agent(made: Agents, signals: list[signal.Signals]) -> None:
     agent = made.start("north", "--on", "alive", FAMILY.format("wait"))

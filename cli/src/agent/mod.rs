@@ -32,7 +32,8 @@ const ANY_PORT: &str = "127.0.0.1:0";
 #[derive(Args, Debug)]
 pub struct Agent {
     /// Run a program on these events, with the event as JSON on its standard input. EVENTS is a list
-    /// such as dead,left,leader; COMMAND is split into words, without a shell. Can be repeated
+    /// such as dead,left,leader; COMMAND is split into words, without a shell. Up to four programs
+    /// run concurrently, but those for the changes of one member run in order. Can be repeated
     #[arg(long, num_args = 2, value_names = ["EVENTS", "COMMAND"])]
     on: Vec<String>,
 

@@ -23,7 +23,8 @@ const WAITING_BYTES: usize = 64 << 20;
 /// Time for the remaining runs when the agent ends.
 const LAST_RUNS: Duration = Duration::from_secs(3);
 
-/// The programs that run on events. They start in the order of the events.
+/// The programs that run on events. They start in the order of the events, but a run about a member
+/// waits until the earlier runs about that member have ended.
 pub struct Reactions {
     all: Vec<Arc<Reaction>>,
     timeout: Duration,
@@ -31,7 +32,8 @@ pub struct Reactions {
     waiting_bytes: usize,
     /// Each task returns the process id of its program.
     running: JoinSet<u32>,
-    pids: Vec<u32>,
+    /// The process id of each running program, and its event.
+    programs: Vec<(u32, Arc<Event>)>,
     is_ending: watch::Sender<bool>,
     orphans: Orphans,
 }
@@ -46,7 +48,7 @@ impl Reactions {
             waiting: VecDeque::new(),
             waiting_bytes: 0,
             running: JoinSet::new(),
-            pids: Vec::new(),
+            programs: Vec::new(),
             is_ending: watch::Sender::new(false),
             orphans,
         })
@@ -76,10 +78,10 @@ impl Reactions {
     /// Waits until a child has ended, and starts the next programs. It can be cancelled.
     pub async fn tend(&mut self) {
         tokio::select! {
-            Some(Ok(pid)) = self.running.join_next() => self.pids.retain(|other| *other != pid),
+            Some(Ok(pid)) = self.running.join_next() => self.programs.retain(|(other, _)| *other != pid),
             () = self.orphans.changed() => {}
         }
-        Orphans::reap(&self.pids);
+        Orphans::reap(&self.programs.iter().map(|(pid, _)| *pid).collect::<Vec<_>>());
         self.start_waiting();
     }
 
@@ -102,9 +104,18 @@ impl Reactions {
         while self.running.join_next().await.is_some() {}
     }
 
+    /// Returns false while a program runs for another event about the same member. The programs of
+    /// one event can run concurrently.
+    fn may_start(&self, event: &Arc<Event>) -> bool {
+        let Some(name) = member_of(event) else { return true };
+        let mut running = self.programs.iter().map(|(_, other)| other);
+        running.all(|other| Arc::ptr_eq(other, event) || member_of(other) != Some(name))
+    }
+
     fn start_waiting(&mut self) {
         while self.running.len() < RUNNING
-            && let Some((reaction, event)) = self.waiting.pop_front()
+            && let Some(next) = self.waiting.iter().position(|(_, event)| self.may_start(event))
+            && let Some((reaction, event)) = self.waiting.remove(next)
         {
             self.waiting_bytes -= payload_bytes(&event);
             let name = reaction.command.join(" ");
@@ -118,7 +129,7 @@ impl Reactions {
             };
             let (pid, cancelled) =
                 (program.id(), cancelled(self.timeout, self.is_ending.subscribe()));
-            self.pids.push(pid);
+            self.programs.push((pid, event));
             self.running.spawn(async move {
                 if let Err(why) = program.finish(cancelled).await {
                     report(&why);
@@ -127,6 +138,12 @@ impl Reactions {
             });
         }
     }
+}
+
+/// Returns the name of the member whose state the event changes.
+fn member_of(event: &Event) -> Option<&str> {
+    let (Event::Status { node, .. } | Event::Node { node }) = event else { return None };
+    Some(&node.name)
 }
 
 fn payload_bytes(event: &Event) -> usize {

@@ -5,12 +5,16 @@ use std::collections::BTreeMap;
 use seafoam::api::lighthouses::LighthouseEntry;
 use seafoam::{ALL_CONFIG_KEYS, AllSettings, Cluster, ConfigKey, ErrorCode, LogLevel, log};
 
-/// The configured value of each key that took effect last.
-pub struct Applied(BTreeMap<&'static str, String>);
+/// The configuration that took effect last.
+pub struct Applied {
+    values: BTreeMap<&'static str, String>,
+    tags: BTreeMap<String, String>,
+}
 
 impl Applied {
     pub fn new(settings: &AllSettings) -> Self {
-        Self(ALL_CONFIG_KEYS.iter().map(|key| (key.name, value(settings, key))).collect())
+        let values = ALL_CONFIG_KEYS.iter().map(|key| (key.name, value(settings, key))).collect();
+        Self { values, tags: settings.tags.clone() }
     }
 
     /// Applies the keys that have changed in the configuration. Values that were changed at run
@@ -19,13 +23,29 @@ impl Applied {
     pub fn update(&mut self, cluster: &Cluster, settings: &AllSettings) {
         for key in ALL_CONFIG_KEYS {
             let text = value(settings, key);
-            if self.0.get(key.name) != Some(&text) && apply(cluster, key, &text) {
-                self.0.insert(key.name, text);
+            if self.values.get(key.name) == Some(&text) {
+                continue;
+            }
+            let merged = (key.name == "tags").then(|| self.merge_tags(cluster, settings, key));
+            if apply(cluster, key, merged.as_ref().unwrap_or(&text)) {
+                self.values.insert(key.name, text);
+                if merged.is_some() {
+                    self.tags.clone_from(&settings.tags);
+                }
             }
         }
         if settings.keys_file.is_some() {
             reload_keys(cluster);
         }
+    }
+
+    /// Returns the running tags with the changes of the configuration, as the value of the key.
+    fn merge_tags(&self, cluster: &Cluster, settings: &AllSettings, key: &ConfigKey) -> String {
+        let is_changed = |name: &String| self.tags.get(name) != settings.tags.get(name);
+        let mut merged = cluster.all_settings().unwrap_or_else(|_| settings.clone());
+        merged.tags.retain(|name, _| !is_changed(name));
+        merged.tags.extend(settings.tags.clone().into_iter().filter(|(name, _)| is_changed(name)));
+        value(&merged, key)
     }
 }
 
