@@ -87,7 +87,7 @@ enum Action {
     #[command(display_order = 7)]
     Ping(query::Ping),
 
-    /// Send a payload to all members
+    /// Send a payload to all other members
     #[command(display_order = 8)]
     Broadcast(query::Broadcast),
 

@@ -288,6 +288,13 @@ _LATER_DEFAULTS: dict[str, tuple[str, ...]] = {
     "proto/tests/engine/defaults.rs": ('resolve("0.4", "")', 'resolve("9.9", "")')
 }
 
+# No version promises that a command that succeeds writes no note to standard error.
+_WITHOUT_NOTES = (
+    "[done.stdout, done.stderr].concat()",
+    "[done.stdout, if done.status.success() { Vec::new() } else { done.stderr }].concat()",
+)
+_NOTES: dict[str, tuple[str, ...]] = {"cli/tests/command/groups.rs": _WITHOUT_NOTES}
+
 RELEASES = (
     Release(
         "0.1.0",
@@ -403,6 +410,7 @@ RELEASES = (
         },
         adapted={
             **_LEADERLESS,
+            "cli/tests/groups.rs": _WITHOUT_NOTES,
             # An answer of the admin endpoint can gain fields.
             "core/tests/net_admin.rs": ("NODE_FIELDS, &[])", 'NODE_FIELDS, &["about"])'),
             # The sentence for people had wrong grammar. It still begins with the status.
@@ -499,6 +507,7 @@ RELEASES = (
             "go/ending_test.go::TestAWaitWithADeadlineIsOneCall": "it calls a private function",
         },
         adapted={
+            **_NOTES,
             **_NAMED_CLUSTER,
             # The test that is left out must still compile.
             "go/ending_test.go": (
@@ -552,6 +561,7 @@ RELEASES = (
             ),
         },
         adapted={
+            **_NOTES,
             **_NAMED_CLUSTER,
             **_UNSTABLE,
             # The test removes the optional dependencies from its class path. There is a new one.
@@ -576,6 +586,7 @@ RELEASES = (
         corrected=_OLD_RULES,
         adapted={
             **_LATER_DEFAULTS,
+            **_NOTES,
             # Two tests need the default log level, which an earlier file has changed.
             "py/tests/test_log.py": (
                 "    yield\n",
@@ -599,7 +610,7 @@ RELEASES = (
             ),
         },
     ),
-    Release("0.4.0", "d1a975f543951192aa55f64034b22b08745692f6", adapted=_LATER_DEFAULTS),
+    Release("0.4.0", "d1a975f543951192aa55f64034b22b08745692f6", adapted=_LATER_DEFAULTS | _NOTES),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.
 WITH_GROUPS = RELEASES[1:]

@@ -28,6 +28,9 @@ use reload::Applied;
 /// Endpoint of an agent beside another node that has the usual one.
 const ANY_PORT: &str = "127.0.0.1:0";
 
+/// The default of the setting `program`, by which other commands tell an agent from an application.
+pub const PROGRAM: &str = "seafoam";
+
 /// Options of `seafoam agent`.
 #[derive(Args, Debug)]
 pub struct Agent {
@@ -111,6 +114,9 @@ impl Agent {
             || (lacks_spare && config.resolve()?.admin_address.is_none());
         if lacks_own {
             config.set(ENDPOINT_KEY, client::DEFAULT)?;
+        }
+        if !config.is_given("program") {
+            config.set("program", PROGRAM)?;
         }
         if lacks_own || lacks_spare {
             *spare_endpoint = Some(ANY_PORT.to_owned());

@@ -6,9 +6,10 @@ use std::time::Duration;
 use clap::Args;
 
 use super::seconds;
-use crate::client::{Receipt, Reply, Request, Target, encoded};
+use crate::agent;
+use crate::client::{Client, Receipt, Reply, Request, Target, encoded};
 use crate::outcome::{Failure, Outcome, yes_or_no};
-use crate::show::{Cell, Style, Table, print, printable, printable_payload};
+use crate::show::{Cell, Style, Table, complain, print, printable, printable_payload};
 use crate::stdio::Blocking;
 
 /// What to send: an argument, or standard input.
@@ -88,6 +89,18 @@ fn print_receipt(Receipt { confirmed, missing }: &Receipt) -> Outcome<()> {
     print(&text)
 }
 
+/// Names the member whose endpoint has sent a payload, because a sender does not receive its own. An
+/// agent has no application that could miss it.
+async fn note_sender(client: &Client) {
+    // The payload is sent, so an error here must not fail the command.
+    let config = client.config().await.unwrap_or_default();
+    if let Some(name) = config.get("name")
+        && config.get("program").is_none_or(|program| program != agent::PROGRAM)
+    {
+        complain(&format!("note: the member {name} has sent it, and does not receive it itself"));
+    }
+}
+
 impl Broadcast {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
@@ -97,6 +110,7 @@ impl Broadcast {
             .body(self.payload.read()?);
         let for_people = |it: &Receipt| self.receipt.map_or(Ok(()), |_| print_receipt(it));
         let receipt = client.show(request.takes(time), self.json, for_people).await?;
+        note_sender(&client).await;
         yes_or_no(receipt.missing.is_empty())
     }
 }
@@ -130,6 +144,7 @@ impl Publish {
             .query("subject", self.subject)
             .body(self.payload.read()?);
         let receipt = client.show(request, self.json, print_receipt).await?;
+        note_sender(&client).await;
         yes_or_no(receipt.missing.is_empty())
     }
 }
@@ -166,6 +181,7 @@ impl Ask {
                 .print_or("the group has no other members")
         };
         let replies = client.show(request, self.json, for_people).await?;
+        note_sender(&client).await;
         let is_complete = replies.iter().all(|reply| reply.error.is_none());
         yes_or_no(is_complete && !replies.is_empty())
     }

@@ -38,7 +38,9 @@ fn a_shell_lists_groups_and_asks_them() {
     let (code, names) = run(&north, &["members", "--group", "chat", "--only", "name"]);
     assert_eq!((code, &*names), (Some(0), "north\nsouth\n"));
     assert_eq!(run(&north, &["members", "--group", "other"]).0, Some(1));
-    let receipt = "1 of 1 members have confirmed it\n".to_owned();
+    let note = "note: the member north has sent it, and does not receive it itself\n";
+    assert_eq!(run(&north, &["broadcast", "hello"]), (Some(0), note.to_owned()));
+    let receipt = format!("1 of 1 members have confirmed it\n{note}");
     assert_eq!(run(&north, &["publish", "chat", "hello"]), (Some(0), receipt));
 
     let program = std::thread::spawn(move || {
@@ -55,7 +57,7 @@ fn a_shell_lists_groups_and_asks_them() {
         }
         other
     });
-    let answer = "MEMBER  ANSWER\nsouth   7 clients\n".to_owned();
+    let answer = format!("MEMBER  ANSWER\nsouth   7 clients\n{note}");
     assert_eq!(run(&north, &["ask", "chat", "load?"]), (Some(0), answer));
     let (code, refusal) = run(&north, &["ask", "chat", "what?"]);
     assert!(code == Some(1) && refusal.contains("no such question"), "{refusal}");
