@@ -46,7 +46,7 @@ pub(super) struct Host {
 #[derive(Default)]
 pub(super) struct Hosts {
     pub(super) all: Vec<Host>,
-    /// A message for each line of the file that is not an address.
+    /// A message for each line of the file that is not an address, and one if there are too many.
     pub(super) refused: Vec<String>,
 }
 
@@ -113,6 +113,13 @@ impl Seed {
                 (found.map(|(host, port)| format!("{host}:{port}")).collect(), Vec::new())
             }
         };
+        let mut refused: Vec<_> =
+            refused.iter().map(|why| format!("{why}; the line is left out")).collect();
+        if let (count, most) = (texts.len(), limits::INITIAL_HOSTS)
+            && count > most
+        {
+            refused.push(format!("it has {count} addresses, and only the first {most} are used"));
+        }
         let hosts = texts.iter().filter_map(|text| Host::parse(text, default_port));
         let is_qualified = matches!(self, Self::Service(_));
         let hosts = hosts.map(|host| Host { is_qualified, ..host });

@@ -237,11 +237,11 @@ impl SeedLog {
         Self { seed, is_ambiguous, listen, tries: 0, warned: false, refused: Vec::new() }
     }
 
-    /// Notes the lines of a file that are no addresses. The others are used.
+    /// Logs what is left out of a file or a service. The other addresses are used.
     fn refused(&mut self, refused: Vec<String>) {
         if refused != self.refused {
             for text in &refused {
-                logged!(Warn, "seed {}: {text}; the line is left out", self.seed);
+                logged!(Warn, "seed {}: {text}", self.seed);
             }
             self.refused = refused;
         }

@@ -266,3 +266,17 @@ fn a_join_that_ends_in_a_name_conflict_names_it() {
     let error = newer.join(&addresses, LONG).wait().unwrap_err();
     assert!(error.message().contains("twin"), "{error}");
 }
+
+#[test]
+fn the_addresses_that_a_long_file_has_too_many_are_reported() {
+    let nobody = format!("127.0.0.1:{}\n", free_ports(1)[0]);
+    let file = TempFile::new(&nobody.repeat(300));
+    let prepared = Cluster::prepare(config(&cluster_name()).initial_hosts([file.seed().as_str()]));
+    let (sender, lines) = std::sync::mpsc::channel();
+    prepared.set_logger(Some(Box::new(move |line| drop(sender.send(line.clone()))))).unwrap();
+    let cluster = prepared.start().wait().unwrap();
+    let mut lines = std::iter::from_fn(|| lines.recv_timeout(LONG).ok());
+    let line = lines.find(|line| line.text.contains("300 addresses, and only the first 256"));
+    assert_eq!(line.map(|line| line.level), Some(seafoam::LogLevel::Warn));
+    crash(cluster);
+}
