@@ -108,6 +108,7 @@ engine_ext! {
         fn bench_entry(now: Time) -> TableEntry;
         fn unreached_seeds() -> Option<&str>;
         fn has_sent_to_group() -> bool;
+        fn name_wait() -> Option<&str>;
         fn listed_members() -> std::result::Result<Vec<SocketAddr>, String>;
         fn is_namesake_at(address: SocketAddr) -> bool;
         fn voter_report(now: Time) -> Option<VoterReport>;

@@ -26,6 +26,8 @@ pub(crate) struct View {
     pub(crate) links: Links,
     /// When another node last refused this one, and the reason.
     pub(crate) refusal: Option<(Time, Arc<str>)>,
+    /// Why this node stays outside the cluster, if it waits for its name.
+    pub(crate) name_wait: Option<String>,
 }
 
 impl Default for View {
@@ -40,6 +42,7 @@ impl Default for View {
             leader: (None, 0, None),
             links: Links::default(),
             refusal: None,
+            name_wait: None,
         }
     }
 }

@@ -128,7 +128,7 @@ async fn follow_seed(search: PortSearch, text: String, mut is_first: bool) {
                 if Box::pin(contact(&search, &text, addresses)).await {
                     log.answered();
                     pause = LONGEST_PAUSE;
-                } else {
+                } else if shared.name_wait().is_none() {
                     log.unanswered(&shared.seeds, &all);
                 }
             }

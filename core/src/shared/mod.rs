@@ -382,14 +382,10 @@ impl Shared {
         self.check_holds();
         let has_arbiter = self.settings.read().arbiter.is_some();
         let seeds = || {
-            if has_arbiter {
+            if has_arbiter && self.name_wait().is_none() {
                 return "the arbiter lists no other member that responds, or has failed".to_owned();
             }
-            self.seeds.explain(
-                self.advertised(),
-                &self.healthy_addresses(),
-                self.search.has_announced(),
-            )
+            self.explain_seeds()
         };
         let mut met = Vec::new();
         let deliveries = self.waiters.check(self.now(), || self.readiness(), seeds, &mut met);

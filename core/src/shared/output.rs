@@ -129,6 +129,7 @@ impl Shared {
             notice = engine.poll_notice();
         }
         view.refusal = engine.refusal();
+        view.name_wait = engine.name_wait().map(str::to_owned); // the engine logs each change
         if output.changed {
             self.inboxes.count_members(|group| engine.group_others(group));
         }

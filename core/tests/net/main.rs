@@ -17,6 +17,7 @@ mod ciphers;
 mod cluster_log;
 mod descriptors;
 mod discovery;
+mod duplicate_name;
 mod environment;
 mod group_memory;
 mod groups;

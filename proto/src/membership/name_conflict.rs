@@ -9,7 +9,7 @@
 //!   other one asks. The other one then gives the name up.
 //!
 //! With `wait_for_name`, a joining node does not give up. It stays outside of the cluster, with an empty
-//! table, and asks the other process until that has ended.
+//! table, and asks the other process until that has ended. If that takes long, it reports the conflict.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -42,6 +42,8 @@ const INTRODUCTION: Duration = Duration::from_millis(500);
 
 /// Interval between two queries of a node that waits for its name.
 const WAIT_INTERVAL: Duration = Duration::from_millis(500);
+/// Time after which such a node reports the conflict. A predecessor that is shutting down exits sooner.
+const WAIT_PATIENCE: Duration = Duration::from_secs(5);
 /// Number of members by which such a node joins when the name is free.
 const WAITING_SEEDS: usize = 4;
 
@@ -87,6 +89,8 @@ impl OwnName {
 /// State of a node that waits for its name.
 struct NameWait {
     reason: Arc<str>,
+    /// When the conflict is reported, unless that has happened.
+    report_at: Option<Time>,
     /// Addresses of some members of the cluster.
     members: Vec<SocketAddr>,
 }
@@ -182,11 +186,29 @@ impl Membership {
 
     /// Returns why another process may have the name of this node.
     pub(crate) fn name_doubt(&self) -> Option<&Arc<str>> {
-        let waiting = self.own_name.waiting.as_ref().map(|waiting| &waiting.reason);
-        waiting.or(self.own_name.doubt.as_ref())
+        self.name_wait().or(self.own_name.doubt.as_ref())
     }
 
     // Waiting for the name.
+
+    /// Returns why this node stays outside the cluster, if it waits for its name.
+    pub(crate) fn name_wait(&self) -> Option<&Arc<str>> {
+        self.own_name.waiting.as_ref().map(|waiting| &waiting.reason)
+    }
+
+    /// Reports, once, that the process with this node's name still responds after [`WAIT_PATIENCE`].
+    fn report_waiting(&mut self, now: Time, other: SocketAddr) {
+        let Some(waiting) = &mut self.own_name.waiting else { return };
+        if waiting.report_at.take_if(|at| *at <= now).is_some() {
+            let text = format!(
+                "{}: until then it is outside the cluster, and sees no other member. Give each \
+                 process a name of its own, or none",
+                waiting.reason
+            );
+            self.ctx.warn(text);
+            self.emit_conflict(other);
+        }
+    }
 
     /// Applies the records of a table that have this node's name before all others, so that a node that
     /// must wait does not begin to probe members.
@@ -224,7 +246,8 @@ impl Membership {
             let reason =
                 format!("this node waits until the process at {other} frees the name {name}");
             self.ctx.info(reason.clone());
-            self.own_name.waiting = Some(NameWait { reason: reason.into(), members: Vec::new() });
+            let (reason, report_at) = (reason.into(), Some(now + WAIT_PATIENCE));
+            self.own_name.waiting = Some(NameWait { reason, report_at, members: Vec::new() });
             layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
         }
         self.ctx.timers.arm(now + WAIT_INTERVAL, MembershipTimer::Name);
@@ -343,10 +366,10 @@ impl Membership {
         }
         if let Some(rival) = self.own_name.asked_rival() {
             if rival.identity.short_id() == speaker {
-                if self.own_name.waiting.is_some() {
-                    return;
-                }
                 let (identity, address) = (rival.identity.clone(), rival.address);
+                if self.own_name.waiting.is_some() {
+                    return self.report_waiting(now, address);
+                }
                 self.close_question();
                 self.settle_name(layers, now, &identity, address, flags);
             } else if rival.address == to {
@@ -485,10 +508,14 @@ impl Membership {
         self.name_taken = true;
         layers.on_event(self, now, MembershipEvent::Withdrawn);
         self.ctx.stats.conflicts += 1;
+        self.emit_conflict(other);
+        self.ctx.notices.push_back(Notice::NameTaken { other, at_once });
+    }
+
+    fn emit_conflict(&mut self, other: SocketAddr) {
         if let Some(node) = self.ctx.node(SELF) {
             self.ctx.emit(Event::Conflict { node, other_address: other.to_string().into() });
         }
-        self.ctx.notices.push_back(Notice::NameTaken { other, at_once });
     }
 
     /// Returns whether this node must neither vote nor lead, because another process may have its name.

@@ -187,7 +187,15 @@ impl Shared {
     }
 
     /// Describes the state of each seed.
-    fn explain_seeds(&self) -> String {
+    /// Returns why this node stays outside the cluster, if another process has its name.
+    pub(crate) fn name_wait(&self) -> Option<String> {
+        self.view.read().name_wait.clone()
+    }
+
+    pub(crate) fn explain_seeds(&self) -> String {
+        if let Some(reason) = self.name_wait() {
+            return reason; // the seeds respond, but this node adds no members
+        }
         let healthy = self.healthy_addresses();
         self.seeds.explain(self.advertised(), &healthy, self.search.has_announced())
     }

@@ -101,7 +101,7 @@ impl Coordination {
     }
 
     pub(crate) fn update_machine(&mut self, membership: &mut Membership, now: Time) {
-        let is_staying = !membership.has_left() && !membership.name_taken;
+        let is_staying = !membership.has_left() && !membership.may_lack_name();
         let Some(machine) = self.machine.as_mut().filter(|it| it.has_slot()) else { return };
         let effects =
             machine.update(&mut membership.ctx, now, is_staying, self.work.permit_names());

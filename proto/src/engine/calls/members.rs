@@ -119,6 +119,11 @@ impl Engine {
         self.membership.move_to(now, address);
     }
 
+    /// Returns why this node stays outside the cluster, if it waits for its name.
+    pub(crate) fn name_wait(&self) -> Option<&str> {
+        self.membership.name_wait().map(|reason| &**reason)
+    }
+
     pub(crate) fn set_name_doubt(&mut self, now: Time, reason: Option<Arc<str>>) {
         self.with_layers(|membership, layers| membership.set_name_doubt(layers, now, reason));
     }

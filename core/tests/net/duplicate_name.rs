@@ -1,0 +1,37 @@
+//! A node that waits for its name reports that it is outside the cluster.
+
+use std::sync::mpsc;
+use std::time::Duration;
+
+use crate::net_support::{LONG, address, cluster_name, config, crash, ready, start, wait_for};
+use seafoam::{Cluster, Event, EventKind, EventOptions, LogLevel};
+
+#[test]
+fn it_warns_of_the_name_and_of_nothing_else() {
+    let name = cluster_name();
+    let seed = start(config(&name));
+    let twin = || config(&name).name("twin").initial_hosts([address(&seed).as_str()]);
+    let first = start(twin());
+    ready(&[&seed, &first], 2);
+
+    let prepared = Cluster::prepare(twin().wait_for_name(true));
+    let (sender, lines) = mpsc::channel();
+    prepared.set_logger(Some(Box::new(move |line| drop(sender.send(line.clone()))))).unwrap();
+    let events = prepared.events(EventOptions::default()).unwrap();
+    let second = prepared.start().wait().unwrap();
+    let (conflict, _) = wait_for(&events, "conflict", |it| it.kind() == EventKind::Conflict);
+    let Event::Conflict { other_address, .. } = &*conflict else { panic!("{conflict:?}") };
+    assert_eq!(**other_address, address(&first));
+
+    let reason = format!("the process at {} frees the name twin", address(&first));
+    let error = second.ready(2, false, Duration::ZERO).wait().unwrap_err();
+    assert!(error.message().contains(&reason) && !error.message().contains("keys"), "{error}");
+    let mut lines = std::iter::from_fn(|| lines.recv_timeout(LONG).ok());
+    let warning = lines.find(|line| line.level == LogLevel::Warn).unwrap().text;
+    assert!(warning.contains(&reason), "{warning}");
+
+    crash(first);
+    ready(&[&seed, &second], 2);
+    crash(second);
+    crash(seed);
+}
