@@ -168,6 +168,10 @@ func report(event engine.Event) {
 	case *engine.NodeEvent:
 		nodes.of(event.Node) // the node may have another address now
 	case *engine.LaggedEvent:
-		logf(LogWarn, "the listeners are too slow: %d broadcasts were dropped", event.Missed)
+		if event.Missed == 0 {
+			logf(LogWarn, "broadcasts may be missing, because this node or their sender was cut off")
+		} else {
+			logf(LogWarn, "%d broadcasts were dropped: the listeners are too slow, or the network lost them", event.Missed)
+		}
 	}
 }
