@@ -86,6 +86,10 @@ func (c *Cluster) OnBroadcast(call func(origin *Node, payload []byte)) (remove f
 // The function gets one event at a time, and can make any call of the cluster. The returned handle
 // removes the callback.
 //
+// The callbacks of a cluster get events in one order. If a callback misses events and has not
+// selected the LaggedEvent, each callback and subscription that has selected it gets one. Without
+// any, the loss is logged.
+//
 // Note: Without kinds, the function gets all events. It runs on a goroutine of its own, until
 // remove or Close. If it panics, the panic is logged or passed to the function of
 // [WithPanicHandler], and the function stays installed. The first function for broadcasts or
@@ -97,21 +101,37 @@ func (c *Cluster) OnBroadcast(call func(origin *Node, payload []byte)) (remove f
 //
 // Errors: ErrBusy if too many subscriptions and callbacks are open; ErrClosed.
 func (c *Cluster) OnEvent(call func(Event), kinds ...EventKind) (remove func(), err error) {
+	return c.OnEventWith(call, OnlyKinds(kinds...))
+}
+
+// OnEventWith works like [Cluster.OnEvent], and takes the options of [Cluster.Subscribe]. With
+// [Initial], the first calls describe the present state, including the local node.
+func (c *Cluster) OnEventWith(call func(Event), options ...EventOption) (remove func(), err error) {
 	if call == nil {
 		return func() {}, badArgument("call", "is nil")
 	}
-	events, err := c.Subscribe(OnlyKinds(kinds...))
+	events, err := c.subscribeCallback(options)
 	if err != nil {
 		return func() {}, err
 	}
-	return c.install(events, call, kinds)
+	return c.install(events, call, options)
+}
+
+// subscribeCallback opens a subscription whose reads keep the order among all callbacks.
+func (c *Cluster) subscribeCallback(options []EventOption) (*Subscription, error) {
+	events, err := c.Subscribe(options...)
+	if err == nil {
+		seafoamEventsFeedCallback.call(events.raw)
+	}
+	return events, err
 }
 
 // install calls a function for the events of a subscription, on a new goroutine.
-func (c *Cluster) install(events *Subscription, call func(Event), kinds []EventKind) (remove func(), err error) {
+func (c *Cluster) install(events *Subscription, call func(Event), options []EventOption) (remove func(), err error) {
 	// A subscription always receives lagged and closed events. The function receives only the kinds
 	// that it was installed for.
-	wants := func(kind EventKind) bool { return len(kinds) == 0 || slices.Contains(kinds, kind) }
+	kinds := chooseEvents(options).kinds
+	wants := func(kind EventKind) bool { return kinds == 0 || kinds&(1<<kind) != 0 }
 	installed := &callback{events: events, call: call, onPanic: c.callbacks.onPanic, ended: make(chan struct{})}
 	installed.getsStatus = wants(KindStatus)
 	if !c.callbacks.add(installed) {

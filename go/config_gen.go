@@ -251,7 +251,7 @@ var configKeys = []ConfigKey{
 	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, true, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600)."},
 	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, true, false, "Admit only clients that can read a key of the cluster to the requests of the admin endpoint that send, change something or read payloads. Concerns an endpoint on loopback without `admin_token_file`."},
 	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path", false, true, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
-	{"defaults", "SEAFOAM_DEFAULTS", "0.2", "one of 0.2, 0.3", false, true, false, "The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one."},
+	{"defaults", "SEAFOAM_DEFAULTS", "0.2", "one of 0.2, 0.3, 0.4, 0.5", false, true, false, "The version whose defaults apply. Set it to the version that you run: `0.3`, `0.4` and `0.5` select the same, safer defaults, and reject setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one."},
 }
 
 // WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters.
@@ -611,9 +611,9 @@ func WithArbiterPasswordFile(value string) Option {
 	return With("arbiter_password_file", value)
 }
 
-// WithDefaults sets defaults. The version whose defaults apply. 0.3 is recommended: it selects safer defaults, and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one.
+// WithDefaults sets defaults. The version whose defaults apply. Set it to the version that you run: 0.3, 0.4 and 0.5 select the same, safer defaults, and reject setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one.
 //
-// Takes one of 0.2, 0.3; 0.2 by default.
+// Takes one of 0.2, 0.3, 0.4, 0.5; 0.2 by default.
 func WithDefaults(value string) Option {
 	return With("defaults", value)
 }

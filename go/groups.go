@@ -76,7 +76,7 @@ func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	group.own(raw, func(raw uintptr) { seafoamGroupFree.call(raw) })
+	group.own(raw, func(raw uintptr) { seafoamGroupRelease.call(raw) })
 	if group.events, err = newSubscription(events); err != nil {
 		group.drop()
 		return nil, err
@@ -89,7 +89,7 @@ func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 // Name returns the name of the group.
 func (g *Group) Name() string { return g.name }
 
-// free leaves the group and releases the handle.
+// free releases the handle. The node leaves the group, unless it has presence entries there.
 func (g *Group) free() {
 	g.drop()
 	g.retire()

@@ -122,6 +122,7 @@ void seafoam_error_message(void);
 void seafoam_event_bytes(void);
 void seafoam_event_free(void);
 void seafoam_events_close(void);
+void seafoam_events_feed_callback(void);
 void seafoam_events_free(void);
 void seafoam_flat_borrow_events(void);
 void seafoam_flat_cache_flush_async(void);
@@ -160,7 +161,6 @@ void seafoam_group_announce_async(void);
 void seafoam_group_ask(void);
 void seafoam_group_count_failure(void);
 void seafoam_group_fence(void);
-void seafoam_group_free(void);
 void seafoam_group_leave(void);
 void seafoam_group_members(void);
 void seafoam_group_owner(void);
@@ -176,6 +176,7 @@ void seafoam_group_publish_to_within_async(void);
 void seafoam_group_publish_within_async(void);
 void seafoam_group_ready_async(void);
 void seafoam_group_refuse(void);
+void seafoam_group_release(void);
 void seafoam_group_reply(void);
 void seafoam_group_request_async(void);
 void seafoam_group_request_subject_async(void);
@@ -426,6 +427,7 @@ static const struct {
   {"seafoam_event_bytes", seafoam_event_bytes},
   {"seafoam_event_free", seafoam_event_free},
   {"seafoam_events_close", seafoam_events_close},
+  {"seafoam_events_feed_callback", seafoam_events_feed_callback},
   {"seafoam_events_free", seafoam_events_free},
   {"seafoam_flat_borrow_events", seafoam_flat_borrow_events},
   {"seafoam_flat_cache_flush_async", seafoam_flat_cache_flush_async},
@@ -464,7 +466,6 @@ static const struct {
   {"seafoam_group_ask", seafoam_group_ask},
   {"seafoam_group_count_failure", seafoam_group_count_failure},
   {"seafoam_group_fence", seafoam_group_fence},
-  {"seafoam_group_free", seafoam_group_free},
   {"seafoam_group_leave", seafoam_group_leave},
   {"seafoam_group_members", seafoam_group_members},
   {"seafoam_group_owner", seafoam_group_owner},
@@ -480,6 +481,7 @@ static const struct {
   {"seafoam_group_publish_within_async", seafoam_group_publish_within_async},
   {"seafoam_group_ready_async", seafoam_group_ready_async},
   {"seafoam_group_refuse", seafoam_group_refuse},
+  {"seafoam_group_release", seafoam_group_release},
   {"seafoam_group_reply", seafoam_group_reply},
   {"seafoam_group_request_async", seafoam_group_request_async},
   {"seafoam_group_request_subject_async", seafoam_group_request_subject_async},

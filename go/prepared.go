@@ -22,14 +22,20 @@ func WithSubscription(into **Subscription, options ...EventOption) Option {
 // after the node has started, possibly before Start returns, so use the cluster that the function
 // receives.
 func WithEventHandler(call func(cluster *Cluster, event Event), kinds ...EventKind) Option {
+	return WithCallback(call, OnlyKinds(kinds...))
+}
+
+// WithCallback works like [WithEventHandler], and takes the options of [Cluster.Subscribe], such as
+// [Initial].
+func WithCallback(call func(cluster *Cluster, event Event), options ...EventOption) Option {
 	if call == nil {
 		return Option{problem: badArgument("call", "is nil")}
 	}
 	return Option{subscribe: func(c *Cluster) (func(), error) {
-		events, err := c.Subscribe(OnlyKinds(kinds...))
+		events, err := c.subscribeCallback(options)
 		return func() {
 			// This fails only if the cluster was closed meanwhile. No event follows in that case.
-			_, _ = c.install(events, func(event Event) { call(c, event) }, kinds)
+			_, _ = c.install(events, func(event Event) { call(c, event) }, options)
 		}, err
 	}}
 }

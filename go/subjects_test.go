@@ -3,6 +3,7 @@ package seafoam_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"testing"
 
 	"seafoam.internal/seafoam"
@@ -70,4 +71,22 @@ func TestSubjectsAndKeysWithANulByteAreRejected(t *testing.T) {
 		failsWith(t, err, seafoam.ErrInvalidConfig)
 	}
 	must(t, group.PostSubject("room", nil))
+}
+
+func TestAPresenceEntryOutlivesTheHandleOfItsGroup(t *testing.T) {
+	cluster := start(t)
+	group, err := cluster.Group("directory")
+	must(t, err)
+	must(t, group.Announce(soon(t), "services", "api", nil))
+	// The second join succeeds when the finalizer has released the first handle.
+	ctx := soon(t)
+	for group = nil; group == nil && ctx.Err() == nil; group, _ = cluster.Group("directory") {
+		runtime.GC()
+	}
+	must(t, ctx.Err())
+	entries, err := group.Presence(ctx, "services")
+	must(t, err)
+	if len(entries) != 1 || entries[0].Key != "api" {
+		t.Fatalf("the entries are %v", entries)
+	}
 }

@@ -18,7 +18,15 @@ type eventOptions struct {
 	problem  error
 }
 
-// OnlyKinds selects events of these kinds. Lagged and closed events always arrive as well.
+func chooseEvents(options []EventOption) (chosen eventOptions) {
+	for _, option := range options {
+		option(&chosen)
+	}
+	return chosen
+}
+
+// OnlyKinds selects events of these kinds. A subscription also gets the lagged events for its own
+// losses, and the closed event.
 func OnlyKinds(kinds ...EventKind) EventOption {
 	return func(options *eventOptions) {
 		for _, kind := range kinds {
@@ -89,7 +97,7 @@ type waiter interface {
 
 // Subscribe opens a subscription to the events that follow.
 //
-// Every subscription also receives each LaggedEvent and the ClosedEvent.
+// Every subscription also receives a LaggedEvent for its own losses, and the ClosedEvent.
 //
 // The first subscription to broadcasts or messages also receives those that arrived earlier, until
 // 60 s after the start. To receive every event, subscribe before the start.
@@ -100,10 +108,7 @@ type waiter interface {
 // Errors: ErrInvalidConfig if the capacity is not 1 to 1,048,576; ErrBusy if 1024 subscriptions are
 // open; ErrClosed.
 func (c *Cluster) Subscribe(options ...EventOption) (*Subscription, error) {
-	var chosen eventOptions
-	for _, option := range options {
-		option(&chosen)
-	}
+	chosen := chooseEvents(options)
 	if chosen.problem != nil {
 		return nil, chosen.problem
 	}

@@ -2874,6 +2874,15 @@ void seafoam_group_leave(const seafoam_group *group);
 void seafoam_group_free(seafoam_group *group);
 
 /**
+ * Frees a group as `seafoam_group_free` does, but keeps the presence entries of this node. It is for the
+ * finalizers of other languages. If there are entries, the node stays in the group as a member that only
+ * sends, until a later join takes them over.
+ *
+ * Threads: any, but not while another call uses this group.
+ */
+void seafoam_group_release(seafoam_group *group);
+
+/**
  * Creates an encryption key: 32 random bytes in base64.
  *
  * Give the same key to all nodes, as `keys` or in a `keys_file`.
@@ -3962,11 +3971,11 @@ void seafoam_event_free(seafoam_event *event);
 /**
  * Opens a subscription to the events that follow.
  *
- * `kinds` selects the kinds of events, by default all. Every subscription also receives each
- * `SEAFOAM_EVENT_LAGGED` event and the `SEAFOAM_EVENT_CLOSED` event. `capacity` is the size of its
- * queue in events, by default `event_capacity`. With `initial`, the subscription begins with the
- * current members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the leader and the quorum, and
- * continues without a gap.
+ * `kinds` selects the kinds of events, by default all. Every subscription also receives a
+ * `SEAFOAM_EVENT_LAGGED` event for its own losses, and the `SEAFOAM_EVENT_CLOSED` event.
+ * `capacity` is the size of its queue in events, by default `event_capacity`. With `initial`, the
+ * subscription begins with the current members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the
+ * leader and the quorum, and continues without a gap.
  *
  * The first subscription to broadcasts or messages also receives those that arrived earlier, until
  * 60 s after the start. To receive every event, subscribe before the start.
@@ -4039,6 +4048,17 @@ seafoam_code seafoam_events_next_batch(seafoam_events *events,
  * is then -1.
  */
 seafoam_code seafoam_events_fd(seafoam_events *events, int *fd, seafoam_error **error);
+
+/**
+ * Declares that a callback with a thread of its own gets the events of this subscription. It is for the
+ * bindings of other languages, whose callbacks then keep the order of events and report their losses.
+ *
+ * One thread must read, and read again as soon as the callback has handled the events. A read can wait
+ * 100 ms for each other callback, even with a timeout of 0.
+ *
+ * Threads: any.
+ */
+void seafoam_events_feed_callback(seafoam_events *events);
 
 /**
  * Ends a subscription. Its readers receive the events that are still waiting, then a closed event,
@@ -4131,6 +4151,10 @@ seafoam_code seafoam_cluster_on_broadcast(const seafoam_cluster *cluster,
  * The function gets one event at a time, and can make any call of the cluster. The returned handle
  * removes the callback.
  *
+ * The callbacks of a cluster get events in one order. If a callback misses events and has not
+ * selected the `SEAFOAM_EVENT_LAGGED` event, each callback and subscription that has selected it
+ * gets one. Without any, the loss is logged.
+ *
  * Note: `kinds` is a set as in `seafoam_cluster_events`. Thread and ownership are those of
  * `seafoam_cluster_on_status`.
  *
@@ -4146,6 +4170,25 @@ seafoam_code seafoam_cluster_on_event(const seafoam_cluster *cluster,
                                       seafoam_drop drop,
                                       seafoam_callback **callback,
                                       seafoam_error **error);
+
+/**
+ * Calls a function for each event of the selected kinds, as `seafoam_cluster_on_event` does.
+ *
+ * With `initial`, the first calls describe the present state, as in `seafoam_cluster_events`. They
+ * include the local node.
+ *
+ * Threads: any.
+ *
+ * Errors: those of `seafoam_cluster_on_event`.
+ */
+seafoam_code seafoam_cluster_on_event_with(const seafoam_cluster *cluster,
+                                           uint32_t kinds,
+                                           bool initial,
+                                           seafoam_event_function function,
+                                           void *user_data,
+                                           seafoam_drop drop,
+                                           seafoam_callback **callback,
+                                           seafoam_error **error);
 
 /**
  * Removes a callback, or a pair of leadership callbacks, and frees the handle. Does nothing for

@@ -250,8 +250,8 @@ fn the_tables_list_every_public_method() {
         .split_once("impl Cluster {")
         .and_then(|(_, methods)| methods.split_once("    #[doc(hidden)]"))
         .expect("the methods for locks that all languages have");
-    // Only Rust has `settings` and `all_settings`, which return structs, `group_with`, `claim_with` and `map_with`, which take options, and
-    // `log_lines` and `settled_with`, for the bindings. `generate_key` belongs to the process.
+    // Only Rust has `settings` and `all_settings`, which return structs, `group_with`, `claim_with`, `map_with` and `on_event_with`, which take options, and
+    // `log_lines`, `settled_with` and `insert_initial`, for the bindings. `generate_key` belongs to the process.
     // `all_stats` is what the other languages return from `stats`.
     // Each language has its own form of `prepare` and of those after it.
     let beside = [
@@ -262,6 +262,8 @@ fn the_tables_list_every_public_method() {
         "group_with",
         "claim_with",
         "map_with",
+        "on_event_with",
+        "insert_initial",
         "log_lines",
         "generate_key",
         "prepare",
@@ -300,7 +302,8 @@ fn the_table_of_groups_lists_every_public_method() {
     // Other languages have optional arguments instead of these.
     let within = ["publish_within", "send_within", "publish_to", "post_to", "settled"];
     let beside = ["name", "events", "any_events", "ask_some", "publish_all"];
-    let for_bindings = ["leave_unconfirmed", "is_read_elsewhere", "request_event"];
+    let for_bindings =
+        ["leave_unconfirmed", "garbage_collected", "is_read_elsewhere", "request_event"];
     let of_subjects = [
         "publish_subject",
         "post_subject",

@@ -18,6 +18,8 @@ int main() {
       } else if (event.kind() == seafoam::EventKind::broadcast) {
         std::cout << event.origin()->name() << " says " << *event.bytes() << '\n';
         break;
+      } else if (event.kind() == seafoam::EventKind::closed && event.error()) {
+        throw *event.error();
       }
     }
   } catch (const seafoam::Error& error) {

@@ -1,5 +1,6 @@
 import java.time.Duration;
 import seafoam.BroadcastEvent;
+import seafoam.ClosedEvent;
 import seafoam.Seafoam;
 import seafoam.StatusEvent;
 
@@ -17,6 +18,8 @@ public class Hello {
         } else if (event instanceof BroadcastEvent broadcast) {
           System.out.println(broadcast.origin().name() + " says " + broadcast.text());
           return;
+        } else if (event instanceof ClosedEvent closed) {
+          throw closed.error().orElseThrow();
         }
       }
     }

@@ -10,6 +10,7 @@ try {
   cluster.broadcast('hello')
   for await (const event of events) {
     if (event.type === 'status') console.log(`${event.node.name} is ${event.status}`)
+    if (event.type === 'closed' && event.error) throw event.error
     if (event.type !== 'broadcast') continue
     console.log(`${event.origin.name} says ${event.bytes}`)
     break

@@ -8,6 +8,8 @@ async def main() -> None:
         async for event in cluster.events(initial=True):
             if isinstance(event, seafoam.StatusEvent):
                 print(event.node.name, event.status)
+            elif isinstance(event, seafoam.ClosedEvent) and event.error:
+                raise SystemExit(event.error)
 
 
 asyncio.run(main())

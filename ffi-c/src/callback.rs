@@ -120,6 +120,10 @@ pub(crate) fn seafoam_cluster_on_broadcast(
 /// The function gets one event at a time, and can make any call of the cluster. The returned handle
 /// removes the callback.
 ///
+/// The callbacks of a cluster get events in one order. If a callback misses events and has not
+/// selected the `SEAFOAM_EVENT_LAGGED` event, each callback and subscription that has selected it
+/// gets one. Without any, the loss is logged.
+///
 /// Note: `kinds` is a set as in `seafoam_cluster_events`. Thread and ownership are those of
 /// `seafoam_cluster_on_status`.
 ///
@@ -134,6 +138,25 @@ pub(crate) fn seafoam_cluster_on_event(
     user_data: UserData,
     callback: MaybeOut<*mut seafoam_callback>,
 ) -> Result<()> {
+    seafoam_cluster_on_event_with(cluster, kinds, false, function, user_data, callback)
+}
+
+/// Calls a function for each event of the selected kinds, as `seafoam_cluster_on_event` does.
+///
+/// With `initial`, the first calls describe the present state, as in `seafoam_cluster_events`. They
+/// include the local node.
+///
+/// Threads: any.
+///
+/// Errors: those of `seafoam_cluster_on_event`.
+pub(crate) fn seafoam_cluster_on_event_with(
+    cluster: &seafoam_cluster,
+    kinds: u32,
+    initial: bool,
+    function: seafoam_event_function,
+    user_data: UserData,
+    callback: MaybeOut<*mut seafoam_callback>,
+) -> Result<()> {
     let function = function.ok_or_else(no_function)?;
     let forward = move |event: &Event| {
         // SAFETY: the handle is dropped at the end of this call, before the event.
@@ -141,7 +164,7 @@ pub(crate) fn seafoam_cluster_on_event(
         // SAFETY: the caller provided the function and its data for this call.
         unsafe { function(user_data.pointer(), &raw const event) };
     };
-    let handle = cluster.on_event(EventKinds::from_bits(kinds), Box::new(forward))?;
+    let handle = cluster.on_event(EventKinds::from_bits(kinds), initial, Box::new(forward))?;
     installed(Installed::Events(handle), callback);
     Ok(())
 }

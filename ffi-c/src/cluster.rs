@@ -41,10 +41,15 @@ impl seafoam_cluster {
         }
     }
 
-    pub(crate) fn on_event(&self, kinds: EventKinds, call: Callback) -> Result<CallbackHandle> {
+    pub(crate) fn on_event(
+        &self,
+        kinds: EventKinds,
+        initial: bool,
+        call: Callback,
+    ) -> Result<CallbackHandle> {
         match self.running.get() {
-            Some(cluster) => cluster.on_event(kinds, call),
-            None => self.prepared.on_event(kinds, call),
+            Some(cluster) => cluster.on_event_with(kinds, initial, call),
+            None => self.prepared.on_event_with(kinds, initial, call),
         }
     }
 

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::task::{Wake, Waker};
 use std::time::Duration;
 
+use seafoam_core::unstable::OWN_THREAD;
 use seafoam_core::{AnyEvent, AnyEvents, Error, ErrorCode, EventKinds, EventOptions, Result};
 use seafoam_os::Signal;
 
@@ -190,11 +191,11 @@ impl seafoam_events {
 
 /// Opens a subscription to the events that follow.
 ///
-/// `kinds` selects the kinds of events, by default all. Every subscription also receives each
-/// `SEAFOAM_EVENT_LAGGED` event and the `SEAFOAM_EVENT_CLOSED` event. `capacity` is the size of its
-/// queue in events, by default `event_capacity`. With `initial`, the subscription begins with the
-/// current members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the leader and the quorum, and
-/// continues without a gap.
+/// `kinds` selects the kinds of events, by default all. Every subscription also receives a
+/// `SEAFOAM_EVENT_LAGGED` event for its own losses, and the `SEAFOAM_EVENT_CLOSED` event.
+/// `capacity` is the size of its queue in events, by default `event_capacity`. With `initial`, the
+/// subscription begins with the current members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the
+/// leader and the quorum, and continues without a gap.
 ///
 /// The first subscription to broadcasts or messages also receives those that arrived earlier, until
 /// 60 s after the start. To receive every event, subscribe before the start.
@@ -288,6 +289,17 @@ pub(crate) unsafe fn seafoam_events_next_batch(
 pub(crate) fn seafoam_events_fd(events: &NonConst<seafoam_events>, fd: Out<c_int>) -> Result<()> {
     fd.put(events.descriptor(Waker::wake)?);
     Ok(())
+}
+
+/// Declares that a callback with a thread of its own gets the events of this subscription. It is for the
+/// bindings of other languages, whose callbacks then keep the order of events and report their losses.
+///
+/// One thread must read, and read again as soon as the callback has handled the events. A read can wait
+/// 100 ms for each other callback, even with a timeout of 0.
+///
+/// Threads: any.
+pub(crate) fn seafoam_events_feed_callback(events: &NonConst<seafoam_events>) {
+    events.events.of_cluster().into_iter().for_each(|events| events.feed_callbacks(OWN_THREAD));
 }
 
 /// Ends a subscription. Its readers receive the events that are still waiting, then a closed event,

@@ -2558,6 +2558,21 @@ pub unsafe extern "C" fn seafoam_group_free(
     }) }
 }
 
+/// Frees a group as `seafoam_group_free` does, but keeps the presence entries of this node. It is for the
+/// finalizers of other languages. If there are entries, the node stays in the group as a member that only
+/// sends, until a later join takes them over.
+///
+/// Threads: any, but not while another call uses this group.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_release(
+    group: *mut seafoam_group,
+) {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::group::seafoam_group_release(abi::reclaim(group)?))
+    }) }
+}
+
 /// Creates an encryption key: 32 random bytes in base64.
 ///
 /// Give the same key to all nodes, as `keys` or in a `keys_file`.
@@ -4362,11 +4377,11 @@ pub unsafe extern "C" fn seafoam_event_free(
 
 /// Opens a subscription to the events that follow.
 ///
-/// `kinds` selects the kinds of events, by default all. Every subscription also receives each
-/// `SEAFOAM_EVENT_LAGGED` event and the `SEAFOAM_EVENT_CLOSED` event. `capacity` is the size of its
-/// queue in events, by default `event_capacity`. With `initial`, the subscription begins with the
-/// current members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the leader and the quorum, and
-/// continues without a gap.
+/// `kinds` selects the kinds of events, by default all. Every subscription also receives a
+/// `SEAFOAM_EVENT_LAGGED` event for its own losses, and the `SEAFOAM_EVENT_CLOSED` event.
+/// `capacity` is the size of its queue in events, by default `event_capacity`. With `initial`, the
+/// subscription begins with the current members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the
+/// leader and the quorum, and continues without a gap.
 ///
 /// The first subscription to broadcasts or messages also receives those that arrived earlier, until
 /// 60 s after the start. To receive every event, subscribe before the start.
@@ -4468,6 +4483,23 @@ pub unsafe extern "C" fn seafoam_events_fd(
     unsafe { abi::run_fallible(error, || {
         let fd = Out::new(fd).required("fd")?;
         crate::events::seafoam_events_fd(abi::borrow(events, "events")?, fd)
+    }) }
+}
+
+/// Declares that a callback with a thread of its own gets the events of this subscription. It is for the
+/// bindings of other languages, whose callbacks then keep the order of events and report their losses.
+///
+/// One thread must read, and read again as soon as the callback has handled the events. A read can wait
+/// 100 ms for each other callback, even with a timeout of 0.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_events_feed_callback(
+    events: *mut seafoam_events,
+) {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::events::seafoam_events_feed_callback(events.as_ref()?))
     }) }
 }
 
@@ -5212,6 +5244,10 @@ pub unsafe extern "C" fn seafoam_cluster_on_broadcast(
 /// The function gets one event at a time, and can make any call of the cluster. The returned handle
 /// removes the callback.
 ///
+/// The callbacks of a cluster get events in one order. If a callback misses events and has not
+/// selected the `SEAFOAM_EVENT_LAGGED` event, each callback and subscription that has selected it
+/// gets one. Without any, the loss is logged.
+///
 /// Note: `kinds` is a set as in `seafoam_cluster_events`. Thread and ownership are those of
 /// `seafoam_cluster_on_status`.
 ///
@@ -5234,6 +5270,33 @@ pub unsafe extern "C" fn seafoam_cluster_on_event(
         let user_data = UserData::new(user_data, drop);
         let callback = Out::new(callback);
         crate::callback::seafoam_cluster_on_event(abi::borrow(cluster, "cluster")?, kinds, function, user_data, callback)
+    }) }
+}
+
+/// Calls a function for each event of the selected kinds, as `seafoam_cluster_on_event` does.
+///
+/// With `initial`, the first calls describe the present state, as in `seafoam_cluster_events`. They
+/// include the local node.
+///
+/// Threads: any.
+///
+/// Errors: those of `seafoam_cluster_on_event`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_on_event_with(
+    cluster: *const seafoam_cluster,
+    kinds: u32,
+    initial: bool,
+    function: seafoam_event_function,
+    user_data: *mut c_void,
+    drop: seafoam_drop,
+    callback: *mut *mut seafoam_callback,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let user_data = UserData::new(user_data, drop);
+        let callback = Out::new(callback);
+        crate::callback::seafoam_cluster_on_event_with(abi::borrow(cluster, "cluster")?, kinds, initial, function, user_data, callback)
     }) }
 }
 

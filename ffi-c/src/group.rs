@@ -487,3 +487,12 @@ pub(crate) fn seafoam_group_leave(group: &Group) {
 pub(crate) fn seafoam_group_free(group: Box<seafoam_group>) {
     drop(group);
 }
+
+/// Frees a group as `seafoam_group_free` does, but keeps the presence entries of this node. It is for the
+/// finalizers of other languages. If there are entries, the node stays in the group as a member that only
+/// sends, until a later join takes them over.
+///
+/// Threads: any, but not while another call uses this group.
+pub(crate) fn seafoam_group_release(group: Box<seafoam_group>) {
+    drop(group.0.garbage_collected());
+}

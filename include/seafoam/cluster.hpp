@@ -538,10 +538,11 @@ public:
 
   /// Opens a subscription to the events that follow.
   ///
-  /// `kinds` selects the kinds of events, by default all. Every subscription also receives each
-  /// `lagged` event and the `closed` event. `capacity` is the size of its queue in events, by
-  /// default `event_capacity`. With `initial`, the subscription begins with the current members (as
-  /// changes from `unknown`), the leader and the quorum, and continues without a gap.
+  /// `kinds` selects the kinds of events, by default all. Every subscription also receives a
+  /// `lagged` event for its own losses, and the `closed` event. `capacity` is the size of its queue
+  /// in events, by default `event_capacity`. With `initial`, the subscription begins with the
+  /// current members (as changes from `unknown`), the leader and the quorum, and continues without
+  /// a gap.
   ///
   /// The first subscription to broadcasts or messages also receives those that arrived earlier,
   /// until 60 s after the start. To receive every event, subscribe before the start.
@@ -561,6 +562,10 @@ public:
   /// The function gets one event at a time, and can make any call of the cluster. The returned
   /// handle removes the callback.
   ///
+  /// The callbacks of a cluster get events in one order. If a callback misses events and has not
+  /// selected the `lagged` event, each callback and subscription that has selected it gets one.
+  /// Without any, the loss is logged.
+  ///
   /// Note: All callbacks of a cluster run one after the other on the same thread, each until its
   /// handle is destroyed or the cluster closes. If one throws, the exception is logged and the
   /// function stays installed. An empty function throws `invalid_config`.
@@ -568,6 +573,12 @@ public:
   /// Throws `busy` if too many subscriptions and callbacks are open.
   CallbackHandle on_event(EventKinds kinds, EventFunction callback) const {
     return install(seafoam_cluster_on_event, detail::call_event, std::move(callback), kinds.bits());
+  }
+  /// Calls a function for each event of the selected kinds, as `on_event` does. With `initial`, the
+  /// first calls describe the present state, as in `events`. They include the local node.
+  CallbackHandle on_event_with(EventKinds kinds, bool initial, EventFunction callback) const {
+    return install(seafoam_cluster_on_event_with, detail::call_event, std::move(callback),
+                   kinds.bits(), initial);
   }
   /// Calls a function at each change of a node's status.
   ///

@@ -364,10 +364,10 @@ public:
     return self().set("arbiter_password_file", value);
   }
 
-  /// The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and rejects
-  /// setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can
-  /// switch one by one.
-  /// Takes one of 0.2, 0.3; default `0.2`; fixed at start.
+  /// The version whose defaults apply. Set it to the version that you run: `0.3`, `0.4` and `0.5`
+  /// select the same, safer defaults, and reject setups that otherwise cause only a warning.
+  /// Explicit settings take precedence, and nodes can switch one by one.
+  /// Takes one of 0.2, 0.3, 0.4, 0.5; default `0.2`; fixed at start.
   Self& defaults(std::string_view value) {
     return self().set("defaults", value);
   }

@@ -419,10 +419,11 @@ class Cluster {
     return this.off(type, callback)
   }
 
-  onStatus(callback) {
+  onStatus(callback, options) {
     args.callback(callback)
     return this.#install(this.onStatus, {
       type: 'status',
+      initial: args.options(options, ['initial']).initial,
       call: (event) => callback(event.node, event.status, event),
     })
   }
@@ -436,9 +437,10 @@ class Cluster {
   }
 
   onEvent(callback, options) {
-    const { kinds } = args.options(options, ['kinds'])
-    const wanted = kinds === undefined ? null : new Set([...listed(kinds).map(kindOf), 'lagged', 'closed'])
-    return this.#install(this.onEvent, { kinds: wanted, call: args.callback(callback) })
+    const { kinds, initial } = args.options(options, ['kinds', 'initial'])
+    const selected = kinds === undefined ? null : listed(kinds).map(kindOf)
+    const wanted = selected && new Set([...selected, 'lagged', 'closed'])
+    return this.#install(this.onEvent, { selected, kinds: wanted, initial, call: args.callback(callback) })
   }
 
   stats() {
@@ -494,10 +496,13 @@ class Cluster {
     return this
   }
 
-  #install(from, entry) {
+  #install(from, { initial = false, ...fields }) {
+    const entry = completed(fields)
+    const insert = (feed) => this.#native.insertInitial(feed, { kinds: entry.selected ?? undefined })
+    const insertInitial = args.flag('initial', initial) ? insert : undefined
     return new CallbackHandle(
       this.#listeners,
-      run(from, () => this.#listeners.add(completed(entry))),
+      run(from, () => this.#listeners.add(entry, insertInitial)),
     )
   }
 
@@ -541,8 +546,8 @@ function reading(handle, logger, from) {
 function completed(entry) {
   const { type = null } = entry
   const status = statuses.includes(type) ? type : null
-  const { kinds = type === null ? null : new Set([status === null ? type : 'status']) } = entry
-  return { callback: null, once: false, removed: false, ...entry, type, status, kinds }
+  const { selected = [status === null ? type : 'status'], kinds = new Set(selected) } = entry
+  return { callback: null, once: false, removed: false, ...entry, type, status, selected, kinds }
 }
 
 /**

@@ -25,7 +25,7 @@ class Ending {
   #cluster
   #native
   #listeners
-  /** Weak references, because the program leaves a group by dropping it. */
+  /** Weak references, because the program leaves a group without presence entries by dropping it. */
   #groups = []
   #leaves = false
 

@@ -67,30 +67,40 @@ class Listeners {
 
   /** Installs a callback for a cluster that has not started yet. */
   prepare(entry) {
-    this.#native ??= this.#open([...entry.kinds])
-    this.#native.addKinds([...entry.kinds])
-    this.#entries.push(entry)
+    this.#native ??= this.#open([])
+    this.#setEntries([...this.#entries, entry])
   }
 
   /**
-   * Installs a callback. `type` is its type of event, and `kinds` is a set of types. Null means
-   * all.
+   * Installs a callback. `selected` lists the types of events that the application has named, and the
+   * set `kinds` has those that the callback receives. Null means all.
+   *
+   * With `insertInitial`, the callback begins with the present state. That function puts the state into
+   * the subscription, and returns the numbers of the earlier and of the inserted events.
    */
-  add(entry) {
-    const wanted = entry.kinds === null ? undefined : [...entry.kinds]
+  add(entry, insertInitial) {
     if (this.#native === null) {
-      this.#native = this.#open(wanted)
+      this.#native = this.#open([])
       listen(this.#native.token, () => this.#pump())
     }
     // The new callback must not receive earlier events. One call takes all of them, because events
     // can arrive faster than they are read.
-    this.#pull(ALL)
-    this.#entries = [...this.#entries, entry]
-    // The engine keeps messages and broadcasts that arrive before the first callback for them. This call
-    // delivers them.
-    this.#native.addKinds(wanted)
-    if (this.#runs.length > 0) this.#schedule()
+    const [earlier, initial] = insertInitial?.(this.#native) ?? [ALL, 0]
+    this.#pull(earlier)
+    this.#pull(initial, [entry])
+    this.#setEntries([...this.#entries, entry])
+    this.#schedule()
     return entry
+  }
+
+  /**
+   * The engine keeps messages and broadcasts that arrive before the first callback for them. This call
+   * delivers them.
+   */
+  #setEntries(entries) {
+    this.#entries = entries
+    const wantsAll = entries.some((entry) => entry.selected === null)
+    this.#native?.feedCallbacks(wantsAll ? undefined : entries.flatMap((entry) => entry.selected))
   }
 
   /** Whether a callback is installed. */
@@ -106,7 +116,7 @@ class Listeners {
 
   remove(entry) {
     entry.removed = true
-    this.#entries = this.#entries.filter((other) => other !== entry)
+    this.#setEntries(this.#entries.filter((other) => other !== entry))
     if (this.#entries.length === 0 && this.#onEnd === null) this.#stop()
   }
 
@@ -145,11 +155,11 @@ class Listeners {
   }
 
   /**
-   * Takes up to `most` waiting events for the current callbacks. Returns whether there were any.
+   * Takes up to `most` waiting events for these callbacks. Returns whether there were any.
    */
-  #pull(most) {
+  #pull(most, entries = this.#entries) {
     const batch = takeBatch(this.#native, most)
-    if (batch !== null) this.#runs.push({ batch, entries: this.#entries })
+    if (batch !== null) this.#runs.push({ batch, entries })
     return batch !== null
   }
 

@@ -364,7 +364,7 @@ impl NativeCluster {
     pub fn group(&self, name: String, shares_state: bool) -> Result<NativeGroup> {
         guard(|| {
             let group = self.cluster.group_with(&name, GroupOptions { shares_state })?;
-            Ok(NativeGroup { group, bell: Arc::clone(&self.bell) })
+            Ok(NativeGroup::new(group, &self.bell))
         })
     }
 
@@ -372,7 +372,7 @@ impl NativeCluster {
     pub fn group_with_all_subjects(&self, name: String) -> Result<NativeGroup> {
         guard(|| {
             let group = self.cluster.group_with_all_subjects(&name)?;
-            Ok(NativeGroup { group, bell: Arc::clone(&self.bell) })
+            Ok(NativeGroup::new(group, &self.bell))
         })
     }
 
@@ -380,7 +380,7 @@ impl NativeCluster {
     pub fn group_for_sending(&self, name: String) -> Result<NativeGroup> {
         guard(|| {
             let group = self.cluster.group_for_sending(&name)?;
-            Ok(NativeGroup { group, bell: Arc::clone(&self.bell) })
+            Ok(NativeGroup::new(group, &self.bell))
         })
     }
 
@@ -426,6 +426,21 @@ impl NativeCluster {
     #[napi]
     pub fn events(&self, arguments: EventArguments) -> Result<NativeEvents> {
         guard(|| Ok(NativeEvents::new(self.cluster.events(arguments.options()?)?, &self.bell)))
+    }
+
+    /// Puts the present state behind the events that `feed` has queued. Returns the numbers of both.
+    #[napi]
+    pub fn insert_initial(
+        &self,
+        feed: &NativeEvents,
+        arguments: EventArguments,
+    ) -> Result<Vec<u32>> {
+        guard(|| {
+            let kinds = arguments.options()?.kinds;
+            let counts = feed.of_cluster().map(|feed| self.cluster.insert_initial(feed, kinds));
+            let (earlier, initial) = counts.unwrap_or_default();
+            Ok(vec![earlier as u32, initial as u32])
+        })
     }
 
     /// The values in the order of the statistics table.

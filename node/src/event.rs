@@ -57,6 +57,10 @@ impl NativeEvents {
         events.set_wake(Some(Box::new(move || bell.mark(&marked))));
         Self { events: Some(events), source, batch: Vec::new() }
     }
+
+    pub fn of_cluster(&self) -> Option<&seafoam::Events> {
+        self.events.as_ref()?.of_cluster()
+    }
 }
 
 #[napi]
@@ -90,13 +94,15 @@ impl NativeEvents {
         })
     }
 
-    /// Adds kinds to those that the subscription was opened with, and the early payloads of these kinds.
+    /// Makes this the subscription of the callbacks, which select these kinds. It also gets the early
+    /// payloads of these kinds.
     #[napi]
-    pub fn add_kinds(&self, words: Option<Vec<String>>) -> Result<()> {
+    pub fn feed_callbacks(&self, words: Option<Vec<String>>) -> Result<()> {
         guard(|| {
             let kinds = kinds(words.as_deref())?;
-            if let Some(events) = &self.events {
-                events.add_kinds(kinds);
+            if let Some(events) = self.of_cluster() {
+                events.feed_callbacks(self.token() as usize + 1); // any but `OWN_THREAD`
+                events.set_kinds(kinds);
             }
             Ok(())
         })

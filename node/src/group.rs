@@ -22,6 +22,12 @@ pub struct NativeGroup {
     pub(crate) bell: Arc<Bell>,
 }
 
+impl NativeGroup {
+    pub fn new(group: Group, bell: &Arc<Bell>) -> Self {
+        Self { group: group.garbage_collected(), bell: Arc::clone(bell) }
+    }
+}
+
 #[napi]
 impl NativeGroup {
     #[napi]

@@ -87,6 +87,10 @@ test('an unreferenced subscription is collected, unless a reader waits for it', 
   assert.equal(await outputOf('collect.mjs', [], { flags: ['--expose-gc'] }), '40 opened, 20 left\n')
 })
 
+test('a presence entry outlives the handle of its group', async () => {
+  assert.equal(await outputOf('presence.mjs', [], { flags: ['--expose-gc'] }), 'api\n')
+})
+
 test('queued lines reach the logger at exit', async () => {
   assert.equal(await outputOf('logs.mjs'), 'info: line 0\ninfo: line 1\ninfo: line 2\n')
 })

@@ -692,10 +692,10 @@ export declare class Cluster {
   /**
    * Opens a subscription to the events that follow.
    *
-   * `kinds` selects the kinds of events, by default all. Every subscription also receives each
-   * `lagged` event and the `closed` event. `capacity` is the size of its queue in events, by
-   * default `eventCapacity`. With `initial`, the subscription begins with the current members (as
-   * changes from `unknown`), the leader and the quorum, and continues without a gap.
+   * `kinds` selects the kinds of events, by default all. Every subscription also receives a
+   * `lagged` event for its own losses, and the `closed` event. `capacity` is the size of its queue
+   * in events, by default `eventCapacity`. With `initial`, the subscription begins with the current
+   * members (as changes from `unknown`), the leader and the quorum, and continues without a gap.
    *
    * The first subscription to broadcasts or messages also receives those that arrived earlier,
    * until 60 s after the start. To receive every event, subscribe before the start.
@@ -750,7 +750,10 @@ export declare class Cluster {
    *
    * @throws {SeafoamError} `busy` if too many subscriptions and callbacks are open.
    */
-  onStatus(callback: (node: Node, status: NodeStatusWord, event: StatusEvent) => unknown): CallbackHandle
+  onStatus(
+    callback: (node: Node, status: NodeStatusWord, event: StatusEvent) => unknown,
+    options?: { initial?: boolean | undefined },
+  ): CallbackHandle
   /**
    * Calls a function for each broadcast of another member.
    *
@@ -763,7 +766,12 @@ export declare class Cluster {
    * Calls a function for each event of the selected kinds.
    *
    * The function gets one event at a time, and can make any call of the cluster. The returned
-   * handle removes the callback.
+   * handle removes the callback. With `initial`, the first calls describe the present state,
+   * including the local node, as in `events`.
+   *
+   * The callbacks of a cluster get events in one order. If a callback misses events and has not
+   * selected the `lagged` event, each callback and subscription that has selected it gets one.
+   * Without any, the loss is logged.
    *
    * Note: Without `kinds`, it gets all events. `lagged` and `closed` always arrive as well. If it
    * throws, the exception is logged and the function stays installed.
@@ -772,7 +780,7 @@ export declare class Cluster {
    */
   onEvent<Type extends EventKindWord = EventKindWord>(
     callback: (event: EventOf<Type | 'lagged' | 'closed'>) => unknown,
-    options?: { kinds?: Type | Iterable<Type> | undefined },
+    options?: { kinds?: Type | Iterable<Type> | undefined; initial?: boolean | undefined },
   ): CallbackHandle
 
   /**

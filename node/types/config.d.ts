@@ -107,7 +107,7 @@ export interface Settings {
   adminRequiresKey: boolean
   /** File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart. Environment: `SEAFOAM_ARBITER_PASSWORD_FILE`. Default: `not set`. Takes a path. */
   arbiterPasswordFile: string
-  /** The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one. Environment: `SEAFOAM_DEFAULTS`. Default: `0.2`. Takes one of 0.2, 0.3. */
+  /** The version whose defaults apply. Set it to the version that you run: `0.3`, `0.4` and `0.5` select the same, safer defaults, and reject setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one. Environment: `SEAFOAM_DEFAULTS`. Default: `0.2`. Takes one of 0.2, 0.3, 0.4, 0.5. */
   defaults: string
   // End of keys.
 }

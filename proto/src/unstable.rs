@@ -165,6 +165,7 @@ engine_ext! {
         fn restore_lock_term(stored: u64);
         fn group_frame_arriving(token: u64);
         fn end_work_wait(now: Time, group: u64, has_stopped: bool);
+        fn keep_presence(now: Time, group: u64) -> bool;
         fn cancel_call(now: Time, ticket: u64);
         fn become_ready(now: Time, group: Option<u64>, ticket: u64, timeout: Duration);
         fn subject_call(now: Time, group: u64, call: SubjectCall<'_>) -> Result<()>;

@@ -284,7 +284,11 @@ impl ClusterBase {
     #[staticmethod]
     fn _kinds(kinds: Option<&Kinds<'_>>) -> PyResult<Option<Vec<u8>>> {
         let wanted = event_kinds(kinds)?;
-        let kinds = kinds.map(|_| EventKind::ALL.iter().filter(|kind| wanted.contains(**kind)));
+        // Each set contains `lagged`, but it must stay known whether the application has selected it.
+        let is_selected = |kind: &&EventKind| {
+            wanted.contains(**kind) && (**kind != EventKind::Lagged || wanted.selects_lagged())
+        };
+        let kinds = kinds.map(|_| EventKind::ALL.iter().filter(is_selected));
         Ok(kinds.map(|kinds| kinds.map(|kind| kind.number()).collect()))
     }
 

@@ -91,6 +91,7 @@ pub(crate) struct NativeGroup {
 
 impl NativeGroup {
     pub(crate) fn new(group: seafoam::Group) -> Self {
+        let group = group.garbage_collected();
         Self { home: Home::here(), group, first_send: FirstSend::default() }
     }
 }

@@ -50,6 +50,8 @@ OWN_ARGUMENTS = {"start": {"config"}}
 # `reads` and `to` stand for calls of their own in Rust and C.
 MORE_ARGUMENTS = {
     "broadcast": {"receipt", "timeout"},
+    "on_event": {"initial"},
+    "on_status": {"initial"},
     "leadership": {"resign"},
     "group": {"reads"},
     "run_task": {"grace", "retries", "overlap", "lease"},

@@ -19,7 +19,7 @@ use seafoam_proto::unstable::EngineExt;
 use crate::api::node::META_TAG;
 use crate::api::value::Arg;
 use crate::cluster::handle::Handle;
-use crate::events::callbacks::{Callback, CallbackHandle, broadcast_call, status_call};
+use crate::events::callbacks::{Beginning, Callback, CallbackHandle, broadcast_call, status_call};
 use crate::events::{EventOptions, Events};
 use crate::log::{ClusterLogger, LogLines};
 use crate::shared::pending::Pending;
@@ -427,8 +427,8 @@ impl Cluster {
 impl Cluster {
     /// Opens a subscription to the events that follow.
     ///
-    /// Every subscription also receives each [`Lagged`](crate::Event::Lagged) event and the
-    /// [`Closed`](crate::Event::Closed) event.
+    /// Every subscription also receives a [`Lagged`](crate::Event::Lagged) event for its own
+    /// losses, and the [`Closed`](crate::Event::Closed) event.
     ///
     /// The first subscription to broadcasts or messages also receives those that arrived earlier,
     /// until 60 s after the start. To receive every event, subscribe before the start.
@@ -447,6 +447,10 @@ impl Cluster {
     /// The function gets one event at a time, and can make any call of the cluster. The returned
     /// handle removes the callback.
     ///
+    /// The callbacks of a cluster get events in one order. If a callback misses events and has not
+    /// selected the [`Lagged`](crate::Event::Lagged) event, each callback and subscription that has
+    /// selected it gets one. Without any, the loss is logged.
+    ///
     /// Note: All callbacks of a cluster run one after the other on the same thread, each until its
     /// handle is dropped. If one panics, the panic is logged and the callback stays installed.
     /// [`CallbackHandle::take_panic`] returns it.
@@ -454,8 +458,35 @@ impl Cluster {
     /// # Errors
     /// `busy` if too many subscriptions and callbacks are open; `closed`, `forked`.
     pub fn on_event(&self, kinds: EventKinds, callback: Callback) -> Result<CallbackHandle> {
+        self.on_event_with(kinds, false, callback)
+    }
+
+    /// Calls a function for each event of the selected kinds, as [`on_event`](Self::on_event) does.
+    ///
+    /// With `initial`, the first calls describe the present state, as with [`EventOptions::initial`].
+    /// They include the local node.
+    ///
+    /// # Errors
+    /// Those of [`on_event`](Self::on_event).
+    pub fn on_event_with(
+        &self,
+        kinds: EventKinds,
+        initial: bool,
+        callback: Callback,
+    ) -> Result<CallbackHandle> {
         self.shared.check()?;
-        self.shared.callbacks.add(kinds, callback, |options| self.shared.subscribe(options))
+        let insert = |feed: &Events, kinds| self.insert_initial(feed, kinds);
+        let beginning = if initial { Beginning::Present(&insert) } else { Beginning::Later };
+        self.shared.callbacks.add(kinds, beginning, callback, |it| self.shared.subscribe(it))
+    }
+
+    /// Puts the events about the present state behind those that `feed` has queued, and adds these
+    /// kinds to it. Returns the numbers of the earlier and of the inserted events. It is for a binding whose
+    /// callbacks share one subscription.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn insert_initial(&self, feed: &Events, kinds: EventKinds) -> (usize, usize) {
+        self.shared.insert_initial(feed, kinds)
     }
 
     /// Calls a function at each change of a node's status.

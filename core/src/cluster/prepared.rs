@@ -10,9 +10,10 @@ use seafoam_stores::unstable::StoreFactory;
 use crate::arbiter::{ArbiterKind, Store};
 use crate::cluster::Cluster;
 use crate::cluster::start::{Listeners, start};
-use crate::events::callbacks::{Callback, CallbackHandle, broadcast_call, status_call};
+use crate::events::callbacks::{Beginning, Callback, CallbackHandle, broadcast_call, status_call};
 use crate::events::{EventOptions, Events};
 use crate::log::{ClusterLogger, LogLines};
+use crate::shared::Outlets;
 use crate::shared::pending::Pending;
 use crate::{AllSettings, Config, EventKinds, Node, NodeStatus, Result};
 
@@ -95,9 +96,27 @@ impl Prepared {
     /// # Errors
     /// Those of [`events`](Self::events).
     pub fn on_event(&self, kinds: EventKinds, callback: Callback) -> Result<CallbackHandle> {
+        self.on_event_with(kinds, false, callback)
+    }
+
+    /// Installs a callback, as [`Cluster::on_event_with`] does.
+    ///
+    /// # Errors
+    /// Those of [`events`](Self::events).
+    pub fn on_event_with(
+        &self,
+        kinds: EventKinds,
+        initial: bool,
+        callback: Callback,
+    ) -> Result<CallbackHandle> {
         self.listeners.home.check()?;
-        let open = |options: &EventOptions| self.listeners.outlets.hub.prepare(options);
-        self.listeners.outlets.callbacks.add(kinds, callback, open)
+        let Outlets { hub, callbacks, .. } = &self.listeners.outlets;
+        let beginning = if initial { Beginning::Start } else { Beginning::Later };
+        let handle = callbacks.add(kinds, beginning, callback, |options| hub.prepare(options))?;
+        if initial {
+            hub.check_prepared()?; // otherwise the callback has come too late for that state
+        }
+        Ok(handle)
     }
 
     /// Installs a callback, as [`Cluster::on_status`] does.

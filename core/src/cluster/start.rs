@@ -10,7 +10,7 @@ use crate::arbiter::open::open_store;
 use crate::cluster::Cluster;
 use crate::cluster::handle::{Handle, Values};
 use crate::events::callbacks::Callbacks;
-use crate::log::ClusterLog;
+use crate::events::hub::Hub;
 use crate::membership::about;
 use crate::runtime::{Launch, Origins, StandIns, look_for_predecessor, prepare_settings};
 use crate::shared::pending::{Pending, pending};
@@ -27,9 +27,10 @@ pub(crate) struct Listeners {
 
 impl Listeners {
     pub(crate) fn new() -> Self {
-        let log = ClusterLog::new();
+        let hub = Arc::<Hub>::default();
+        let log = Arc::clone(&hub.log);
         let callbacks = Arc::new(Callbacks::new(Arc::clone(&log)));
-        Self { home: Home::here(), outlets: Outlets { hub: Arc::default(), callbacks, log } }
+        Self { home: Home::here(), outlets: Outlets { hub, callbacks, log } }
     }
 }
 

@@ -114,9 +114,14 @@ impl AnyEvents {
 
     /// Adds kinds to the subscription. A group always has all of its kinds.
     pub fn add_kinds(&self, kinds: EventKinds) {
-        if let Self::Cluster(events) = self {
-            events.add_kinds(kinds);
-        }
+        self.of_cluster().into_iter().for_each(|events| events.add_kinds(kinds));
+    }
+
+    /// Returns the subscription, unless these are the events of a group.
+    #[must_use]
+    pub fn of_cluster(&self) -> Option<&Events> {
+        let Self::Cluster(events) = self else { return None };
+        Some(events)
     }
 
     /// Returns whether events wait.

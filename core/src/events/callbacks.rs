@@ -2,6 +2,7 @@
 //! thread.
 
 use std::any::Any;
+use std::collections::VecDeque;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
+use crate::events::queue::EventType;
 use crate::events::{EventOptions, Events};
 use crate::log::{ClusterLog, logged};
 use crate::sync::Mutex;
@@ -49,6 +51,24 @@ const BATCH: usize = 256;
 /// Interval at which a removal checks whether the running call has returned.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
+/// The dispatcher of these callbacks. They share one subscription, so they never wait for a turn.
+const DISPATCHER: usize = 1;
+
+/// Puts the events about the present state behind those that a subscription has queued, and adds these
+/// kinds to it. Returns the numbers of the earlier and of the inserted events.
+pub(crate) type InsertInitial<'a> = &'a dyn Fn(&Events, EventKinds) -> (usize, usize);
+
+/// The first events of a callback.
+#[derive(Clone, Copy)]
+pub(crate) enum Beginning<'a> {
+    /// Those that follow.
+    Later,
+    /// The present state.
+    Present(InsertInitial<'a>),
+    /// The state with which the cluster will start.
+    Start,
+}
+
 /// All callbacks of one cluster.
 pub(crate) struct Callbacks {
     home: Home,
@@ -68,8 +88,24 @@ struct Entries {
     all: Vec<Arc<Entry>>,
     /// The subscription that feeds the callbacks. `None` if there are no callbacks.
     feed: Option<Arc<Events>>,
+    /// The next events of the feed that are not for all callbacks: their number, and who gets them.
+    runs: VecDeque<(usize, Vec<Arc<Entry>>)>,
+    /// The callbacks that begin with the state at the start. They are in `all` too.
+    await_start: Vec<Arc<Entry>>,
     /// Whether the cluster has closed, so that no callback will be called any more.
     over: bool,
+}
+
+impl Entries {
+    /// Gives one callback the present state, and only the other callbacks the events before that.
+    fn begin_with_present(&mut self, entry: &Arc<Entry>, insert: InsertInitial<'_>) {
+        let Some(feed) = &self.feed else { return };
+        let (earlier, initial) = insert(feed, entry.kinds);
+        let assigned: usize = self.runs.iter().map(|(count, _)| count).sum();
+        let others = self.all.iter().filter(|other| other.number != entry.number);
+        self.runs.push_back((earlier.saturating_sub(assigned), others.cloned().collect()));
+        self.runs.push_back((initial, vec![Arc::clone(entry)]));
+    }
 }
 
 struct Entry {
@@ -137,6 +173,7 @@ impl Callbacks {
     pub(crate) fn add(
         self: &Arc<Self>,
         kinds: EventKinds,
+        beginning: Beginning<'_>,
         call: Callback,
         open: impl FnOnce(&EventOptions) -> Result<Events>,
     ) -> Result<CallbackHandle> {
@@ -158,10 +195,10 @@ impl Callbacks {
                 format!("{} callbacks are installed, which is the limit", limits::SUBSCRIPTIONS),
             ));
         }
-        if let Some(feed) = &entries.feed {
-            feed.add_kinds(kinds);
-        } else {
-            let feed = Arc::new(open(&EventOptions { kinds, ..EventOptions::default() })?);
+        if entries.feed.is_none() {
+            let none = EventOptions { kinds: EventKinds::of(&[]), ..EventOptions::default() };
+            let feed = Arc::new(open(&none)?);
+            feed.feed_callbacks(DISPATCHER);
             // The thread of callbacks that were removed may still run. It switches to the new feed.
             if !self.running.load(Ordering::Acquire) {
                 let (all, feed) = (Arc::clone(self), Arc::clone(&feed));
@@ -169,11 +206,26 @@ impl Callbacks {
                 spawn_for_callbacks("seafoam-calls", run)?;
                 self.running.store(true, Ordering::Release);
             }
+            entries.runs.clear();
             entries.feed = Some(feed);
         }
+        match beginning {
+            Beginning::Present(insert) => entries.begin_with_present(&entry, insert),
+            Beginning::Start => entries.await_start.push(Arc::clone(&entry)),
+            Beginning::Later => {}
+        }
+        entries.feed.iter().for_each(|feed| feed.add_kinds(kinds));
         entries.all.push(Arc::clone(&entry));
         drop(entries);
         Ok(CallbackHandle { entry, all: Arc::clone(self), removes: true })
+    }
+
+    /// Gives the state at the start to the callbacks that have asked for it.
+    pub(crate) fn begin(&self, insert: InsertInitial<'_>) {
+        let mut entries = self.entries.lock();
+        for entry in std::mem::take(&mut entries.await_start) {
+            entries.begin_with_present(&entry, insert);
+        }
     }
 
     /// Runs the dispatch thread, from the first callback until the last one is removed or the
@@ -205,13 +257,17 @@ impl Callbacks {
     /// Calls the callbacks for each event until the feed ends or is replaced.
     fn call_all(&self, feed: &Arc<Events>) {
         let mut batch = Vec::with_capacity(BATCH);
-        while feed.drain_timeout(&mut batch, BATCH, limits::WAIT).is_ok() {
+        while feed.drain_timeout(&mut batch, 0, limits::WAIT).is_ok() {
+            // The read is under the lock, so that no callback is added between it and its receivers.
             let entries = {
-                let entries = self.entries.lock();
+                let mut entries = self.entries.lock();
                 if !entries.feed.as_ref().is_some_and(|own| Arc::ptr_eq(own, feed)) {
                     return;
                 }
-                entries.all.clone()
+                let (most, receivers) =
+                    entries.runs.pop_front().unwrap_or_else(|| (BATCH, entries.all.clone()));
+                let _ = feed.drain(&mut batch, most); // the next wait reports the end
+                receivers
             };
             match &*entries {
                 // A single callback, the usual case, is locked once for the whole batch.
@@ -262,9 +318,8 @@ impl Callbacks {
 
 impl Entry {
     fn wants(&self, event: &Event) -> bool {
-        // Broadcasts that this node has missed concern only callbacks that receive broadcasts.
-        let is_about_broadcasts = matches!(event, Event::Lagged { missed: 0 });
-        self.kinds.contains(if is_about_broadcasts { EventKind::Broadcast } else { event.kind() })
+        // An overflow of the shared queue concerns all callbacks.
+        event.is_wanted(self.kinds) || matches!(event, Event::Lagged { missed: 1.. })
     }
 
     fn call(&self, events: &[Arc<Event>], detached: &AtomicBool) {
@@ -341,6 +396,8 @@ impl Drop for CallbackHandle {
         let unused = {
             let mut entries = self.all.entries.lock();
             entries.all.retain(|entry| entry.number != number);
+            let kinds = entries.all.iter().fold(EventKinds::of(&[]), |all, it| all.and(it.kinds));
+            entries.feed.iter().for_each(|feed| feed.set_kinds(kinds));
             if entries.all.is_empty() { entries.feed.take() } else { None }
         };
         if let Some(feed) = unused {

@@ -6,11 +6,13 @@ pub(crate) mod early;
 pub(crate) mod hook;
 pub(crate) mod hub;
 pub(crate) mod queue;
+pub(crate) mod turns;
 pub(crate) mod wakeups;
 
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
@@ -26,7 +28,8 @@ use crate::{Event, EventKinds, Result};
 /// Options of a subscription.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EventOptions {
-    /// Kinds of events to receive. [`Event::Lagged`] and [`Event::Closed`] need not be listed.
+    /// Kinds of events to receive. [`Event::Closed`] need not be listed, nor [`Event::Lagged`] for
+    /// the losses of these kinds.
     pub kinds: EventKinds,
     /// Maximum number of queued events. `None` means `event_capacity`.
     pub capacity: Option<usize>,
@@ -75,7 +78,7 @@ impl<E: EventType> Events<E> {
         let mut inner = self.wait_for_event(timeout)?;
         let event = inner.next_event();
         self.queue.after_read(inner);
-        event
+        event.map_err(|_| self.hub.closed_error())
     }
 
     /// Like [`drain`](Self::drain), but blocks this thread for up to `timeout` if no event is
@@ -99,10 +102,18 @@ impl<E: EventType> Events<E> {
         most: usize,
         timeout: Duration,
     ) -> Result<usize> {
+        if self.queue.feeds_callbacks.load(Ordering::Relaxed) && most > 0 {
+            self.queue.home.check()?;
+            if !timeout.is_zero() {
+                self.hub.end_turn(&self.queue); // other callbacks must not wait meanwhile
+                drop(self.wait_for_event(timeout)?);
+            }
+            return self.hub.drain_in_turn(&self.queue, into, most);
+        }
         let mut inner = self.wait_for_event(timeout)?;
         let count = inner.drain(into, most);
         self.queue.after_read(inner);
-        count
+        count.map_err(|_| self.hub.closed_error())
     }
 
     /// Locks the queue once it has an event or has ended, or after the timeout.
@@ -176,10 +187,7 @@ impl<E: EventType> Events<E> {
         }
         let mut inner = self.queue.inner.lock();
         let before = std::mem::replace(&mut inner.wake, wake);
-        if !inner.is_empty() {
-            inner.woken = false;
-            self.queue.wake(&mut inner);
-        }
+        self.queue.wake_again(&mut inner);
         drop(inner);
         drop(before); // without the lock, because it is code of the program
     }
@@ -235,7 +243,27 @@ impl Events {
     /// for a first subscription, so it can serve listeners that are installed one after the other.
     pub fn add_kinds(&self, kinds: EventKinds) {
         if self.queue.home.is_here() {
-            self.hub.add_kinds(&self.queue, kinds);
+            self.hub.select(&self.queue, |before| before.and(kinds));
+        }
+    }
+
+    /// Replaces the kinds of this subscription, after one of its callbacks was removed.
+    #[doc(hidden)]
+    pub fn set_kinds(&self, kinds: EventKinds) {
+        if self.queue.home.is_here() {
+            self.hub.select(&self.queue, |_| kinds);
+        }
+    }
+
+    /// Declares that callbacks get these events, so that the cluster keeps their order and reports their
+    /// losses. `dispatcher` identifies the thread or event loop that calls them, or is `OWN_THREAD`.
+    ///
+    /// The reader must use [`drain`](Self::drain) or [`drain_timeout`](Self::drain_timeout), and call it
+    /// again as soon as it has handled the events.
+    #[doc(hidden)]
+    pub fn feed_callbacks(&self, dispatcher: usize) {
+        if self.queue.home.is_here() && !self.queue.feeds_callbacks.swap(true, Ordering::Relaxed) {
+            self.hub.add_reader(&self.queue, dispatcher);
         }
     }
 }

@@ -47,16 +47,18 @@ struct Names {
     node: Arc<str>,
 }
 
-impl ClusterLog {
-    pub(crate) fn new() -> Arc<Self> {
+impl Default for ClusterLog {
+    fn default() -> Self {
         let lines = Arc::new(Lines::new(|line| process().add(line.clone())));
         let mut all = ALL.get().lock();
         all.retain(|lines| lines.strong_count() > 0);
         all.push(Arc::downgrade(&lines));
         drop(all);
-        Arc::new(Self { home: Home::here(), names: Mutex::default(), lines })
+        Self { home: Home::here(), names: Mutex::default(), lines }
     }
+}
 
+impl ClusterLog {
     pub(crate) fn set_cluster(&self, name: &str) {
         *self.names.lock() = Names { cluster: name.into(), node: Arc::default() };
     }

@@ -1,6 +1,7 @@
 //! [`Group`]: members that exchange ordered messages, requests and answers.
 
 use std::fmt;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -91,6 +92,8 @@ pub(crate) struct Membership {
     shared: Arc<Handle>,
     id: u64,
     pub(crate) serving: OnceLock<Arc<Serving>>,
+    /// Whether a garbage collector drops the group, which the application does not mean as a leave.
+    is_collected: AtomicBool,
 }
 
 /// Options of a [`Group`].
@@ -177,8 +180,9 @@ impl Cluster {
             Ok((id, queue))
         })?;
         let events = Arc::new(Events { queue, hub: Arc::clone(&shared.hub) });
+        let (serving, is_collected) = Default::default();
         let membership =
-            Arc::new(Membership { shared: Arc::clone(shared), id, serving: OnceLock::new() });
+            Arc::new(Membership { shared: Arc::clone(shared), id, serving, is_collected });
         Ok(Group { membership, shared: Arc::clone(shared), id, name: name.into(), events })
     }
 }
@@ -573,6 +577,15 @@ impl Group {
         }); // this fails only if the cluster is closed
     }
 
+    /// Keeps the presence entries when the last clone is dropped. It is for languages in which the garbage
+    /// collector does that. A later join of the group takes the entries over.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn garbage_collected(self) -> Self {
+        self.membership.is_collected.store(true, Ordering::Relaxed);
+        self
+    }
+
     /// Returns whether the last read of events was on another thread, which is still running.
     #[doc(hidden)]
     #[must_use]
@@ -594,7 +607,11 @@ impl Drop for Membership {
             }
             self.shared.leaving.remove_group(self.id);
             let _ = self.shared.with_engine(|engine, now| {
-                engine.abandon_group(now, self.id);
+                if self.is_collected.load(Ordering::Relaxed) && engine.keep_presence(now, self.id) {
+                    self.shared.inboxes.publish(self.id, GroupEvent::Closed { error: None });
+                } else {
+                    engine.abandon_group(now, self.id);
+                }
                 Ok(())
             }); // this fails only if the cluster is closed
         }

@@ -37,7 +37,7 @@ use tokio::sync::{Notify, Semaphore};
 
 use crate::api::lighthouses::ValidityRule;
 use crate::events::callbacks::Callbacks;
-use crate::events::hub::Hub;
+use crate::events::hub::{Hub, closed};
 use crate::events::{EventOptions, Events};
 use crate::log::{ClusterLog, is_logged, logged};
 use crate::membership::view::View;
@@ -46,7 +46,7 @@ use crate::sync::{Mutex, RwLock};
 use crate::system::clock::Clock;
 use crate::system::executor::Tasks;
 use crate::system::fork::Home;
-use crate::{AllSettings, Error, ErrorCode, Node, Receipt, Result, Stats, limits};
+use crate::{AllSettings, Error, ErrorCode, EventKinds, Node, Receipt, Result, Stats, limits};
 use batching::Batching;
 use calls::{Call, Calls, Reply};
 use connections::GroupConnections;
@@ -187,6 +187,7 @@ impl Shared {
         let capacity = shared.settings.read().event_capacity as usize;
         let initial = shared.view.read().initial(shared.now());
         shared.hub.begin(capacity, &initial);
+        shared.callbacks.begin(&|feed, kinds| shared.insert_initial(feed, kinds));
         shared
     }
 
@@ -197,13 +198,7 @@ impl Shared {
         if !self.closed.load(Ordering::Acquire) {
             return Ok(());
         }
-        Err(match &*self.reason.lock() {
-            None => Error::closed(),
-            Some(reason) => Error::new(
-                ErrorCode::Closed,
-                format!("the cluster closed itself ({reason}): start a new one to continue"),
-            ),
-        })
+        Err(closed(self.reason.lock().as_ref()))
     }
 
     /// Returns the reason if the cluster closed itself.
@@ -478,6 +473,19 @@ impl Shared {
         let view = self.view.read();
         let initial = if options.initial { view.initial(self.now()) } else { Vec::new() };
         self.hub.subscribe(options, capacity, initial)
+    }
+
+    /// Implements [`InsertInitial`](crate::events::callbacks::InsertInitial).
+    pub(crate) fn insert_initial(&self, feed: &Events, kinds: EventKinds) -> (usize, usize) {
+        // No event is published while the view is locked.
+        let (view, mut events) = (self.view.read(), Vec::new());
+        let earlier = feed.drain(&mut events, usize::MAX).unwrap_or(0);
+        let present = view.initial(self.now()).into_iter();
+        events.extend(present.filter(|event| kinds.contains(event.kind())).map(Arc::new));
+        let initial = events.len() - earlier;
+        feed.queue.unread(events.into_iter());
+        feed.add_kinds(kinds);
+        (earlier, initial)
     }
 
     pub(crate) fn stats(&self) -> Stats {

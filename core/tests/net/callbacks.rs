@@ -277,3 +277,54 @@ fn closing_waits_for_a_callback_that_also_closes() {
         took
     });
 }
+
+#[test]
+fn only_the_callback_that_asks_for_it_begins_with_the_present_state() {
+    let (first, second) = pair();
+    let (sender, calls) = mpsc::channel();
+    let (release, gate) = mpsc::channel::<()>();
+    let recorder = |name: &'static str| {
+        let sender = sender.clone();
+        move |event: &Event| sender.send((name, event.kind())).unwrap_or_default()
+    };
+    let record = recorder("old");
+    let blocking = move |event: &Event| {
+        record(event);
+        let _ = gate.recv();
+    };
+    let kinds = EventKinds::of(&[EventKind::Status, EventKind::Message]);
+    let _old = first.on_event(kinds, Box::new(blocking)).unwrap();
+    let send = || second.send(&first.local_node().unwrap().name, b"x").wait().unwrap();
+    send();
+    assert_eq!(next(&calls), ("old", EventKind::Message));
+    send(); // it waits in the queue, and precedes the new callbacks
+    let _new = ["b", "c"].map(|name| first.on_event_with(kinds, true, Box::new(recorder(name))));
+    drop(release);
+    send();
+    let (status, message) = (EventKind::Status, EventKind::Message);
+    let present = [("b", status), ("b", status), ("c", status), ("c", status)];
+    let later = [("old", message), ("b", message), ("c", message)];
+    let expected = [&[("old", message)][..], &present, &later].concat();
+    assert_eq!(expected.iter().map(|_| next(&calls)).collect::<Vec<_>>(), expected);
+    crash(first);
+    crash(second);
+}
+
+#[test]
+fn a_callback_from_before_the_start_gets_the_local_node_only_with_initial() {
+    let prepared = Cluster::prepare(config(&cluster_name()));
+    let (sender, calls) = mpsc::channel();
+    let statuses = EventKinds::of(&[EventKind::Status]);
+    let _handles = [false, true].map(|initial| {
+        let sender = sender.clone();
+        let record = move |event: &Event| sender.send((initial, event.kind())).unwrap_or_default();
+        prepared.on_event_with(statuses, initial, Box::new(record)).unwrap()
+    });
+    let cluster = prepared.start().wait().unwrap();
+    let late = prepared.on_event_with(statuses, true, Box::new(|_| ()));
+    assert_eq!(late.unwrap_err().code(), ErrorCode::Busy);
+    crash(cluster);
+    let expected =
+        [(true, EventKind::Status), (false, EventKind::Closed), (true, EventKind::Closed)];
+    assert_eq!(expected.map(|_| next(&calls)), expected);
+}

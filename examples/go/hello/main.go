@@ -32,6 +32,8 @@ func run(ctx context.Context) error {
 		case *seafoam.BroadcastEvent:
 			fmt.Printf("%s says %s\n", event.Origin.Name, event.Bytes)
 			return nil
+		case *seafoam.ClosedEvent:
+			return event.Error
 		}
 	}
 	return ctx.Err()

@@ -436,6 +436,8 @@ super::define_methods! {
             initial.get(),
             &raw mut events,
             &raw mut error);
+    c"eventsFeedCallback" c"(J[J)J" (events: Long) []
+        => crate::exports::seafoam_events_feed_callback(events.get());
     c"eventsClose" c"(J[J)J" (events: Long) []
         => crate::exports::seafoam_events_close(events.get());
     c"eventsFree" c"(J[J)J" (events: Long) []

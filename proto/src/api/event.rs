@@ -345,23 +345,34 @@ pub struct EventKinds(u32);
 impl EventKinds {
     /// All kinds, including those that later versions add.
     pub const ALL: Self = Self(u32::MAX);
+    /// A bit that no kind has.
+    const SELECTS_LAGGED: u32 = 1 << 31;
 
     /// Creates a set of these kinds. It always includes [`EventKind::Lagged`] and
     /// [`EventKind::Closed`], so that a reader notices lost events and the end of the subscription.
     #[must_use]
     pub fn of(kinds: &[EventKind]) -> Self {
-        let always = [EventKind::Lagged, EventKind::Closed];
-        Self(kinds.iter().chain(&always).fold(0, |bits, kind| bits | Self::bit(*kind)))
+        Self::with_bits(kinds.iter().fold(0, |bits, kind| bits | Self::bit(*kind)))
     }
 
     /// Creates a set from a bit mask, in which bit n selects the kind with number n. 0 selects all
     /// kinds.
     #[must_use]
     pub fn from_bits(bits: u32) -> Self {
-        if bits == 0 {
-            return Self::ALL;
-        }
-        Self(bits | Self::bit(EventKind::Lagged) | Self::bit(EventKind::Closed))
+        if bits == 0 { Self::ALL } else { Self::with_bits(bits) }
+    }
+
+    const fn with_bits(bits: u32) -> Self {
+        let lagged = Self::bit(EventKind::Lagged);
+        let selected = if bits & lagged == 0 { 0 } else { Self::SELECTS_LAGGED };
+        Self(bits & !Self::SELECTS_LAGGED | selected | lagged | Self::bit(EventKind::Closed))
+    }
+
+    /// Returns whether [`EventKind::Lagged`] was selected, by its name or with all kinds. Only such a
+    /// listener is told of the losses of the node and of other callbacks.
+    #[must_use]
+    pub const fn selects_lagged(self) -> bool {
+        self.0 & Self::SELECTS_LAGGED != 0
     }
 
     /// Returns the union of both sets.

@@ -88,13 +88,28 @@ impl Engine {
 
     /// Leaves a group whose events nobody reads any more. Requests of other members are refused.
     pub fn abandon_group(&mut self, now: Time, group: u64) {
-        for id in self.messaging.groups.unanswered(GroupId(group)) {
-            let _ = self.reply(now, id, Err("its program has left the group")); // this cannot be too large
-        }
+        self.refuse_unanswered(now, group);
         self.with_group(now, GroupId(group), Group::read_to_end);
         self.leave_group(now, group);
         self.with_group(now, GroupId(group), Group::read_to_end);
         self.end_work_wait(now, group, true);
+    }
+
+    /// Stays in a group whose handle was garbage collected, if this node has presence entries there.
+    /// Otherwise returns false, and the caller must [abandon](Self::abandon_group) the group.
+    pub(crate) fn keep_presence(&mut self, now: Time, group: u64) -> bool {
+        let stays = self.with_group(now, GroupId(group), Group::become_orphan) == Some(true);
+        if stays {
+            self.refuse_unanswered(now, group);
+            self.publish_groups(now);
+        }
+        stays
+    }
+
+    fn refuse_unanswered(&mut self, now: Time, group: u64) {
+        for id in self.messaging.groups.unanswered(GroupId(group)) {
+            let _ = self.reply(now, id, Err("its program has left the group")); // this cannot be too large
+        }
     }
 
     fn group_ids(&self, is_meant: fn(&Group) -> bool) -> Vec<GroupId> {
@@ -185,8 +200,12 @@ impl Engine {
 
     /// Leaves the group with this name at once if the program has left it, so that it can join again.
     pub(super) fn finish_leaving(&mut self, now: Time, name: &str) {
-        let left =
-            self.messaging.groups.find(name).filter(|group| group.is_leaving()).map(Group::id);
+        let left = self
+            .messaging
+            .groups
+            .find(name)
+            .filter(|it| it.is_leaving() || it.is_orphan)
+            .map(Group::id);
         if let Some(group) = left {
             self.with_group(now, group, Group::skip_missing_reader);
             self.leave_group_now(now, group);

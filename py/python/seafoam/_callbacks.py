@@ -147,15 +147,15 @@ class EarlyCallbacks:
     start the cluster. If the start fails, the next start installs them again.
     """
 
-    def __init__(self, install: Callable[[CallbackHandle, bytes | None], None]) -> None:
+    def __init__(self, install: Callable[[CallbackHandle, bytes | None, bool], None]) -> None:
         """Store the function that subscribes a callback to events."""
         self._install = install
-        self._waiting: list[tuple[CallbackHandle, bytes | None]] = []
+        self._waiting: list[tuple[CallbackHandle, bytes | None, bool]] = []
         self._starts = 0
 
-    def add(self, handle: CallbackHandle, kinds: bytes | None) -> None:
+    def add(self, handle: CallbackHandle, kinds: bytes | None, initial: bool) -> None:
         """Store a callback until the cluster starts."""
-        self._waiting.append((handle, kinds))
+        self._waiting.append((handle, kinds, initial))
 
     def __enter__(self) -> None:
         """Install the callbacks, because the cluster is about to start."""
@@ -174,13 +174,13 @@ class EarlyCallbacks:
         if kind is None:
             self._begin()
             self._waiting.clear()
-        for handle, _kinds in self._waiting:
+        for handle, *_options in self._waiting:
             handle.suspend()
 
     def _begin(self) -> None:
-        for handle, kinds in self._waiting:
+        for handle, kinds, initial in self._waiting:
             if handle.is_waiting():
-                self._install(handle, kinds)
+                self._install(handle, kinds, initial)
 
 
 def plain_function(call: F) -> F:

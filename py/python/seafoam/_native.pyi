@@ -1589,6 +1589,10 @@ class Subscription:
         r"""Marks `token` as ready in the hub each time that events start to wait, or at once if events
         are waiting.
         """
+    def feed_callback(self, hub: WakeHub, token: int) -> None:
+        r"""Does the same as `wake` for the subscription of a callback. The callbacks of one hub then get
+        their events in order: `drain` returns none while another callback comes first.
+        """
     def has_events(self) -> bool:
         r"""Returns whether events are waiting."""
     def close(self) -> None:

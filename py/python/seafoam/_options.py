@@ -319,9 +319,9 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_ARBITER_PASSWORD_FILE.
     """
     defaults: str | None
-    """The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and
-    rejects setups that otherwise cause only a warning. Explicit settings take precedence, and
-    nodes can switch one by one.
+    """The version whose defaults apply. Set it to the version that you run: `0.3`, `0.4` and `0.5`
+    select the same, safer defaults, and reject setups that otherwise cause only a warning.
+    Explicit settings take precedence, and nodes can switch one by one.
 
     Environment: SEAFOAM_DEFAULTS. Default: 0.2.
     """

@@ -353,10 +353,11 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> Events:
         """Open a subscription to the events that follow.
 
-        `kinds` selects the kinds of events, by default all. Every subscription also receives each
-        LaggedEvent and the ClosedEvent. `capacity` is the size of its queue in events, by default
-        `event_capacity`. With `initial`, the subscription begins with the current members (as
-        changes from UNKNOWN), the leader and the quorum, and continues without a gap.
+        `kinds` selects the kinds of events, by default all. Every subscription also receives a
+        LaggedEvent for its own losses, and the ClosedEvent. `capacity` is the size of its queue in
+        events, by default `event_capacity`. With `initial`, the subscription begins with the
+        current members (as changes from UNKNOWN), the leader and the quorum, and continues without
+        a gap.
 
         The first subscription to broadcasts or messages also receives those that arrived earlier,
         until 60 s after the start. To receive every event, subscribe before the start.
@@ -371,12 +372,21 @@ class Cluster(OwnLogger, LiveSetters):
         return self._subscribe_blocking(kinds, capacity, initial, timeout)
 
     def on_event(
-        self, callback: Callable[[Event], object], kinds: Kinds | None = None
+        self,
+        callback: Callable[[Event], object],
+        kinds: Kinds | None = None,
+        *,
+        initial: bool = False,
     ) -> CallbackHandle:
         """Call a function for each event of the selected kinds.
 
         The function gets one event at a time, and can make any call of the cluster. The returned
-        handle removes the callback.
+        handle removes the callback. With `initial`, the first calls describe the present state,
+        including the local node, as in `events`.
+
+        The callbacks of a cluster get events in one order. If a callback misses events and has not
+        selected the LaggedEvent, each callback and subscription that has selected it gets one.
+        Without any, the loss is logged.
 
         Note: `callback(event)` runs on a thread that all callbacks share, from the start on. If it
         raises, the exception is logged or passed to the argument `on_callback_error` of the
@@ -387,14 +397,14 @@ class Cluster(OwnLogger, LiveSetters):
         _callbacks.plain_function(callback)
         handle = CallbackHandle(callback, self._on_callback_error())
         if self._is_started():
-            self._install(handle, kinds)
+            self._install(handle, kinds, initial)
         else:
             self._early = self._early or EarlyCallbacks(self._install)
-            self._early.add(handle, self._kinds(kinds))
+            self._early.add(handle, self._kinds(kinds), initial)
         return handle
 
-    def _install(self, handle: CallbackHandle, kinds: Kinds | None) -> None:
-        subscription = self._subscribe(kinds, None, False)
+    def _install(self, handle: CallbackHandle, kinds: Kinds | None, initial: bool) -> None:
+        subscription = self._subscribe(kinds, None, initial)
         with self._guard:
             if self._dispatcher is None:
                 self._dispatcher = _Dispatcher()
@@ -683,14 +693,16 @@ class Cluster(OwnLogger, LiveSetters):
         )
         return acquire(NativeRunner.lock(self, name, times, to_seconds("timeout", timeout)))
 
-    def on_status(self, callback: Callable[[Node, NodeStatus], object]) -> CallbackHandle:
+    def on_status(
+        self, callback: Callable[[Node, NodeStatus], object], *, initial: bool = False
+    ) -> CallbackHandle:
         """Call a function at each change of a node's status.
 
         The function gets the node and its new status. Otherwise it works like `on_event`.
 
         Raises `busy` if too many subscriptions and callbacks are open.
         """
-        return self.on_event(_callbacks.status_call(callback), _callbacks.STATUS)
+        return self.on_event(_callbacks.status_call(callback), _callbacks.STATUS, initial=initial)
 
     def on_broadcast(self, callback: Callable[[Node, bytes], object]) -> CallbackHandle:
         """Call a function for each broadcast of another member.
@@ -797,7 +809,7 @@ class _Dispatcher:
             self._handles[token] = handle
             if self._thread is None:
                 self._begin_thread(token)
-        subscription.wake(self._hub, token)
+        subscription.feed_callback(self._hub, token)
 
     def _begin_thread(self, token: int) -> None:
         thread = threading.Thread(target=self._run, name="seafoam-callbacks", daemon=True)

@@ -5,7 +5,7 @@ mod requests;
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::Waker;
 
 use crate::api::event::StateKey;
@@ -59,8 +59,10 @@ pub trait EventType: Sized + Send + Sync + 'static {
 impl EventType for Event {
     fn is_wanted(&self, kinds: EventKinds) -> bool {
         // The engine reports missed broadcasts. A queue adds its own losses when it is read.
-        let is_lagged = self.kind() == EventKind::Lagged;
-        kinds.contains(if is_lagged { EventKind::Broadcast } else { self.kind() })
+        if self.kind() == EventKind::Lagged {
+            return kinds.contains(EventKind::Broadcast) || kinds.selects_lagged();
+        }
+        kinds.contains(self.kind())
     }
 
     fn is_closed(&self) -> bool {
@@ -135,6 +137,8 @@ pub(crate) struct Queue<E = Event> {
     on_read: Option<OnRead>,
     /// Set if the events are the results of a call.
     pub(crate) canceller: Option<Canceller>,
+    /// Whether callbacks get the events. Each read then passes the hub.
+    pub(super) feeds_callbacks: AtomicBool,
     lost: Arc<AtomicU64>,
     pub(crate) inner: Mutex<Inner<E>>,
     pub(crate) arrived: Arc<Condvar>,
@@ -148,11 +152,11 @@ struct Queued<E> {
 }
 
 pub(crate) struct Inner<E = Event> {
-    kinds: EventKinds,
+    pub(crate) kinds: EventKinds,
     /// Maximum length of `ring`.
     capacity: usize,
     /// Events that a reader has put back. They are read before all others.
-    returned: VecDeque<Arc<E>>,
+    pub(super) returned: VecDeque<Arc<E>>,
     /// Events that are not states, such as broadcasts. Their numbers order them among the states.
     ring: VecDeque<Queued<E>>,
     ring_bytes: usize,
@@ -169,8 +173,9 @@ pub(crate) struct Inner<E = Event> {
     /// Length of `states` above which it is compacted. It grows with the number of keys, so that
     /// the amortised cost of an event is constant.
     compact_at: usize,
+    /// The number of the next event. The events of a cluster have their [turn](super::turns) instead.
     next: u64,
-    missed: u64,
+    pub(super) missed: u64,
     closed: Option<Arc<E>>,
     pub(crate) ended: bool,
     /// Whether the last event was reported to `on_read` as read.
@@ -251,6 +256,23 @@ impl<E> Inner<E> {
         self.wakers.drain(..).for_each(|waker| call_hook(|| waker.wake()));
         self.wake.iter().for_each(call_hook);
         true
+    }
+
+    /// Returns the turn of the next event. The last event and the report of an overflow have none.
+    pub(super) fn first_turn(&self) -> Option<u64> {
+        let state = self.states.front().map(|(number, ..)| *number);
+        self.ring.front().map(|queued| queued.number).into_iter().chain(state).min()
+    }
+
+    /// Returns how many events can be read before one of a later turn than `limit`.
+    pub(super) fn count_until(&self, limit: u64) -> usize {
+        let payloads = self.ring.partition_point(|queued| queued.number <= limit);
+        let states = self.states.partition_point(|(number, ..)| *number <= limit);
+        if payloads + states == self.ring.len() + self.states.len() {
+            return usize::MAX;
+        }
+        let lagged = usize::from(self.missed > 0 && payloads > 0);
+        self.returned.len() + lagged + payloads + states
     }
 
     /// Returns the cost of the events in `ring` and `batches`, as the engine counts it.
@@ -418,6 +440,7 @@ impl<E: EventType> Queue<E> {
             home: Home::here(),
             on_read: None,
             canceller: None,
+            feeds_callbacks: AtomicBool::new(false),
             lost,
             inner: Mutex::new(Inner::new(kinds, capacity)),
             arrived: Arc::default(),
@@ -458,11 +481,6 @@ impl<E: EventType> Queue<E> {
         (inner.capacity, inner.compact_at) = (capacity, capacity);
     }
 
-    pub(crate) fn add_kinds(&self, kinds: EventKinds) {
-        let mut inner = self.inner.lock();
-        inner.kinds = inner.kinds.and(kinds);
-    }
-
     /// Counts payloads that were dropped before they reached this queue.
     pub(crate) fn miss(&self, missed: u64) {
         if missed > 0 {
@@ -475,14 +493,21 @@ impl<E: EventType> Queue<E> {
 
     /// Puts events into the queue, and wakes readers once for all of them.
     pub(crate) fn push(&self, events: impl IntoIterator<Item = Arc<E>>) {
+        self.push_in_turn(events.into_iter().map(|event| (None, event)));
+    }
+
+    /// Does the same as [`push`](Self::push), with the turn of each event if it has one.
+    pub(super) fn push_in_turn(&self, events: impl IntoIterator<Item = (Option<u64>, Arc<E>)>) {
         let mut inner = self.inner.lock();
-        let before = inner.next;
-        for event in events {
+        let mut has_added = false;
+        for (turn, event) in events {
             if event.is_wanted(inner.kinds) && inner.closed.is_none() && !inner.ended {
+                inner.next = turn.unwrap_or(inner.next);
                 self.put(&mut inner, event);
+                has_added = true;
             }
         }
-        if inner.next != before {
+        if has_added {
             self.unlock_and_wake(inner);
         }
     }
@@ -553,9 +578,14 @@ impl<E: EventType> Queue<E> {
     pub(crate) fn unread(&self, events: impl DoubleEndedIterator<Item = Arc<E>>) {
         let mut inner = self.inner.lock();
         inner.unread(events);
+        self.wake_again(&mut inner);
+    }
+
+    /// Wakes the readers if events are queued, even if they were woken for these already.
+    pub(super) fn wake_again(&self, inner: &mut Inner<E>) {
         if !inner.is_empty() {
-            inner.woken = false; // readers may have found it empty meanwhile
-            self.wake(&mut inner);
+            inner.woken = false;
+            self.wake(inner);
         }
     }
 

@@ -62,7 +62,7 @@ impl Exchange {
         let kinds = EventKinds::of(&[EventKind::Merged]);
         let absences = cluster.events(EventOptions { kinds, ..EventOptions::default() })?;
         // Past the hub, which would hand over the early broadcasts that it keeps for the application.
-        absences.queue.add_kinds(EventKinds::of(&[EventKind::Broadcast]));
+        absences.queue.inner.lock().kinds = kinds.and(EventKinds::of(&[EventKind::Broadcast]));
         absences.set_wake(Some(Box::new(notifier(wake))));
         let search = cluster.settled(limits::WAIT);
         search.set_wake(Box::new(notifier(wake)));

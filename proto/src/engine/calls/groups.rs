@@ -13,7 +13,7 @@ use crate::membership::members::SELF;
 use crate::membership::merge::UpdateSource;
 use crate::membership::sync::first_message;
 use crate::messaging::groups::{
-    Audience, Group, Participation, SendCall, ask_self, check_payload, left,
+    Audience, Group, Participation, SendCall, SubjectCall, ask_self, check_payload, left,
 };
 use crate::messaging::transport::{
     FrameSink, GroupAction, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, is_opening,
@@ -49,8 +49,14 @@ impl Engine {
     }
 
     fn join_group_as(&mut self, now: Time, name: &str, how: Participation) -> Result<u64> {
+        let entries = self.messaging.groups.find(name).map(Group::orphaned_entries);
         self.finish_leaving(now, name);
         let id = self.with_groups(now, |groups, env| groups.join(env, name, how))?;
+        for (subject, key, value) in &entries.unwrap_or_default() {
+            // No call has the highest ticket, and the limits have accepted these entries before.
+            let announce = SubjectCall::Announce { subject, key, value, ticket: u64::MAX };
+            self.subject_call(now, id.0, announce)?;
+        }
         self.publish_groups(now);
         self.with_groups(now, |groups, env| groups.meet_members(env, id));
         self.messaging.renew_introductions(&mut self.membership, now);

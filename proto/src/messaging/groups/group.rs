@@ -122,6 +122,8 @@ pub(crate) struct Group {
     pub(super) id: GroupId,
     pub(super) name: Arc<str>,
     pub(super) only_sends: bool,
+    /// Whether the application has no handle any more, and the node stays for its presence entries.
+    pub(crate) is_orphan: bool,
     pub(super) peers: SortedMap<MemberId, Peer>,
     pub(super) published: SentMessages,
     pub(super) losses: Losses,

@@ -133,6 +133,23 @@ impl Subjects {
         Pattern::parse(pattern).map(|pattern| self.tables.presence.unwatch(pattern))
     }
 
+    /// Removes all subscriptions and watches.
+    pub(crate) fn stop_listening(&mut self) {
+        let items = self.log.after(0).map(|(_, change)| change.item.clone());
+        let items: Vec<_> = items.filter(|it| matches!(it, UpdateItem::Subscription(_))).collect();
+        items.into_iter().for_each(|item| self.log.append(TableChange { item, value: None }));
+        self.subscriptions = PatternSet::default();
+        self.tables.presence.unwatch_all();
+    }
+
+    /// Returns the presence entries of this node, with their values.
+    pub(crate) fn own_entries(&self) -> impl Iterator<Item = (&EntryName, &Arc<[u8]>)> {
+        self.log.after(0).filter_map(|(_, TableChange { item, value })| {
+            let UpdateItem::Entry(name) = item else { return None };
+            Some((name, value.as_ref()?))
+        })
+    }
+
     /// Returns the matching entries of one slice, and the position of the next slice unless this is the last one.
     pub(crate) fn list(
         &self,

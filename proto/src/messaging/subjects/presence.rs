@@ -289,6 +289,10 @@ impl Presence {
         self.new_watches.remove(pattern.text());
     }
 
+    pub(super) fn unwatch_all(&mut self) {
+        (self.watched, self.new_watches) = Default::default();
+    }
+
     /// Reports further existing entries for the new watches.
     pub(super) fn extend_watches(&mut self, slice: &mut Slice) {
         while let Some((text, from)) =

@@ -1055,6 +1055,15 @@ final class C {
     }
   }
 
+  static void eventsFeedCallback(Handle events) {
+    var raw = events.acquire();
+    try {
+      Jni.eventsFeedCallback(raw, null);
+    } finally {
+      events.release();
+    }
+  }
+
   static void eventsClose(Handle events) {
     var raw = events.acquire();
     try {

@@ -499,9 +499,10 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * The version whose defaults apply. <code>0.3</code> is recommended: it selects safer defaults,
-   * and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and
-   * nodes can switch one by one. Takes one of 0.2, 0.3. Default: <code>0.2</code>. Variable:
+   * The version whose defaults apply. Set it to the version that you run: <code>0.3</code>,
+   * <code>0.4</code> and <code>0.5</code> select the same, safer defaults, and reject setups that
+   * otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by
+   * one. Takes one of 0.2, 0.3, 0.4, 0.5. Default: <code>0.2</code>. Variable:
    * <code>SEAFOAM_DEFAULTS</code>.
    */
   public Config defaults(String value) {

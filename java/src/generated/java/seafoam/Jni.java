@@ -302,6 +302,8 @@ final class Jni {
       long initial,
       long[] stored);
 
+  static native long eventsFeedCallback(long events, long[] stored);
+
   static native long eventsClose(long events, long[] stored);
 
   static native long eventsFree(long events, long[] stored);

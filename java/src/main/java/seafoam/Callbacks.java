@@ -59,17 +59,19 @@ final class Callbacks {
     return callback;
   }
 
-  /** Calls a handler for the events of these kinds, or for all events if there is no kind. */
-  Registration onEvents(Cluster cluster, Handler<Event> handler, EventKind... kinds) {
+  /**
+   * Calls a handler for the events of the selected kinds, or for all events if there is no kind.
+   */
+  Registration onEvents(Cluster cluster, Handler<Event> handler, EventOptions options) {
     Objects.requireNonNull(handler, "handler");
-    var options = EventOptions.of(kinds);
     var events = cluster.events(options);
+    events.feedCallback();
     var wanted = options.kinds();
     return install(
         isRemoved -> {
           try (events) {
             for (var event : events) {
-              var isWanted = kinds.length == 0 || wanted.contains(event.kind());
+              var isWanted = wanted.isEmpty() || wanted.contains(event.kind());
               if (isWanted && !isRemoved.getAsBoolean()) {
                 call(handler, event);
               }

@@ -587,7 +587,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * Opens a subscription to the events that follow.
    *
    * <p>{@code kinds} selects the kinds of events, by default all. Every subscription also receives
-   * each {@link LaggedEvent} and the {@link ClosedEvent}.
+   * a {@link LaggedEvent} for its own losses, and the {@link ClosedEvent}.
    *
    * <p>The first subscription to broadcasts or messages also receives those that arrived earlier,
    * until 60 s after the start. To receive every event, subscribe before the start.
@@ -626,13 +626,26 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>The function gets one event at a time, and can make any call of the cluster. The returned
    * handle removes the callback.
    *
+   * <p>The callbacks of a cluster get events in one order. If a callback misses events and has not
+   * selected the {@link LaggedEvent}, each callback and subscription that has selected it gets one.
+   * Without any, the loss is logged.
+   *
    * <p>Note: Without kinds, it gets all events. It runs on a platform thread of its own. If it
    * throws, the exception is logged and the function stays installed.
    *
    * @throws SeafoamException {@code BUSY} if too many subscriptions and callbacks are open.
    */
   public Registration onEvent(Handler<Event> handler, EventKind... kinds) {
-    return callbacks.onEvents(this, handler, kinds);
+    return onEventWith(EventOptions.of(kinds), handler);
+  }
+
+  /**
+   * Works like {@link #onEvent}, with the options of a subscription. With {@link
+   * EventOptions#withInitial}, the first calls describe the present state, including the local
+   * node.
+   */
+  public Registration onEventWith(EventOptions options, Handler<Event> handler) {
+    return callbacks.onEvents(this, handler, options);
   }
 
   /**

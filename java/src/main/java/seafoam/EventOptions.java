@@ -7,7 +7,8 @@ import java.util.Set;
 /**
  * The options of a subscription, such as {@code EventOptions.of(EventKind.STATUS).withInitial()}.
  *
- * @param kinds the kinds to receive, or none for all. Lagged and closed events always arrive
+ * @param kinds the kinds to receive, or none for all. A subscription also gets the lagged events
+ *     for its own losses, and the closed event
  * @param capacity the number of events that can wait. The default is {@code event_capacity}
  * @param initial whether the subscription begins with the current members (as status events from
  *     {@code UNKNOWN}), the leader and the validity. Later events follow without a gap

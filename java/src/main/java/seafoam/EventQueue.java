@@ -49,6 +49,10 @@ final class EventQueue {
     handle = new Handle(pointer, "the subscription", C::eventsFree);
   }
 
+  void feedCallback() {
+    C.eventsFeedCallback(handle);
+  }
+
   /** Returns the next event, or null after the timeout. Fails with CLOSED after the last one. */
   Event read(long timeoutNanos, Recovery recovery) throws InterruptedException {
     if (Thread.interrupted()) {

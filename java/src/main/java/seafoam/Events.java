@@ -62,6 +62,11 @@ public final class Events implements Iterable<Event>, AutoCloseable {
     return Optional.ofNullable(read(TimeUnit.NANOSECONDS.convert(timeout)));
   }
 
+  /** Makes the reads keep the order among all callbacks of the cluster. */
+  void feedCallback() {
+    queue.feedCallback();
+  }
+
   /** Returns the threads that have received work events. */
   Workers workers() {
     return workers;

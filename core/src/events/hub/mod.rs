@@ -1,12 +1,19 @@
 //! Distributes the events of one cluster to its subscriptions.
 
+mod readers;
+#[cfg(test)]
+mod tests;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
 
 use crate::events::early::Early;
 use crate::events::queue::Queue;
+use crate::events::turns::Turns;
 use crate::events::{EventOptions, Events};
-use crate::sync::Mutex;
+use crate::log::ClusterLog;
+use crate::sync::{Condvar, Mutex};
 use crate::{Error, ErrorCode, Event, EventKinds, Result, limits};
 
 #[derive(Default)]
@@ -20,7 +27,12 @@ struct Queues {
     /// Recycled events, whose memory the next events reuse.
     reusable: Vec<Arc<Event>>,
     /// The events that are being published. The field keeps its allocation between calls.
-    batch: Vec<Arc<Event>>,
+    batch: Vec<(Option<u64>, Arc<Event>)>,
+    turns: Turns,
+    /// When a loss of a callback was last logged.
+    warned_at: Option<Instant>,
+    /// Why the cluster has closed itself.
+    reason: Option<Error>,
 }
 
 /// Stage in the life of the cluster.
@@ -36,7 +48,10 @@ enum Stage {
 /// All subscriptions of one cluster.
 #[derive(Default)]
 pub(crate) struct Hub {
+    pub(crate) log: Arc<ClusterLog>,
     queues: Mutex<Queues>,
+    /// Notified when a callback may have become the next one.
+    turn_ended: Condvar,
     /// Events that readers have recycled. The publisher takes them when `reusable` is empty.
     recycled: Mutex<Vec<Arc<Event>>>,
     lost: Arc<AtomicU64>,
@@ -49,7 +64,7 @@ impl Hub {
         match queues.stage {
             Stage::Prepared => queues.stage = Stage::Starting,
             Stage::Starting | Stage::Running => return Err(started()),
-            Stage::Closed => return Err(Error::closed()),
+            Stage::Closed => return Err(closed(queues.reason.as_ref())),
         }
         Ok(())
     }
@@ -92,7 +107,7 @@ impl Hub {
         for (queue, options) in std::mem::take(&mut queues.prepared) {
             queue.set_capacity(options.capacity.unwrap_or(capacity));
             let first = if options.initial { initial } else { &[] };
-            queues.open(queue, options.kinds, first.iter().cloned());
+            queues.open(queue, first.iter().cloned());
         }
     }
 
@@ -108,7 +123,7 @@ impl Hub {
         let queue = self.queue(options, capacity)?;
         let mut queues = self.queues.lock();
         queues.check_room()?;
-        queues.open(Arc::clone(&queue), options.kinds, initial);
+        queues.open(Arc::clone(&queue), initial);
         drop(queues);
         Ok(Events { queue, hub: Arc::clone(self) })
     }
@@ -129,17 +144,20 @@ impl Hub {
         Ok(Arc::new(Queue::new(options.kinds, capacity, Arc::clone(&self.lost))))
     }
 
-    /// Adds kinds to a subscription, which also gets the payloads that waited for them.
-    pub(crate) fn add_kinds(&self, queue: &Arc<Queue>, kinds: EventKinds) {
+    /// Changes the kinds of a subscription, which also gets the payloads that waited for them.
+    pub(crate) fn select(&self, queue: &Arc<Queue>, change: impl FnOnce(EventKinds) -> EventKinds) {
         let mut queues = self.queues.lock();
-        let is_own = |other: &Arc<Queue>| Arc::ptr_eq(other, queue);
-        if let Some((_, options)) = queues.prepared.iter_mut().find(|(other, _)| is_own(other)) {
-            options.kinds = options.kinds.and(kinds);
+        let mut inner = queue.inner.lock();
+        inner.kinds = change(inner.kinds);
+        drop(inner);
+        if queues.open.iter().any(|other| Arc::ptr_eq(other, queue)) {
+            queues.hand_over(queue);
         }
-        queue.add_kinds(kinds);
-        if queues.open.iter().any(is_own) {
-            queues.hand_over(queue, kinds);
-        }
+    }
+
+    /// Fails with `busy` if the cluster runs.
+    pub(crate) fn check_prepared(&self) -> Result<()> {
+        if self.queues.lock().stage == Stage::Running { Err(started()) } else { Ok(()) }
     }
 
     /// Drops the payloads that still wait for a first subscription.
@@ -152,29 +170,34 @@ impl Hub {
     /// Publishes events in order. Each subscription is locked and woken once.
     pub(crate) fn publish(&self, events: impl IntoIterator<Item = Event>) {
         let mut queues = self.queues.lock();
-        let Queues { open, early, reusable, batch, .. } = &mut *queues;
+        let Queues { open, early, reusable, batch, turns, .. } = &mut *queues;
         if open.is_empty() {
             let Some(early) = early else { return }; // no subscription will want the events
             if early.is_expired() {
                 return events.into_iter().for_each(|event| early.miss(event.kind()));
             }
         }
+        let mut has_loss = false;
         for event in events {
+            has_loss |= matches!(event, Event::Lagged { .. });
             if reusable.is_empty() {
                 std::mem::swap(reusable, &mut *self.recycled.lock());
             }
-            batch.push(allocate(reusable.pop(), event));
+            batch.push((Some(turns.next(&event)), allocate(reusable.pop(), event)));
         }
         if let Some(early) = early {
-            batch.iter().for_each(|event| early.keep(event));
+            batch.iter().for_each(|(_, event)| early.keep(event));
         }
         // The last queue, often the only one, takes the events without a change of their reference
         // counts.
         let Some((last, others)) = open.split_last() else { return batch.clear() };
         for queue in others {
-            queue.push(batch.iter().cloned());
+            queue.push_in_turn(batch.iter().cloned());
         }
-        last.push(batch.drain(..));
+        last.push_in_turn(batch.drain(..));
+        if has_loss {
+            self.log.mark(|| queues.note_missed_broadcasts());
+        }
     }
 
     /// Returns the number of recycled events.
@@ -198,9 +221,9 @@ impl Hub {
 
     /// Ends every subscription with `Closed`. No subscription can be opened afterwards.
     pub(crate) fn close(&self, error: Option<Error>) {
-        let event = Arc::new(Event::Closed { error: error.map(Arc::new) });
+        let event = Arc::new(Event::Closed { error: error.clone().map(Arc::new) });
         let mut queues = self.queues.lock();
-        queues.stage = Stage::Closed;
+        (queues.stage, queues.reason) = (Stage::Closed, error);
         queues.early = None;
         let prepared = std::mem::take(&mut queues.prepared).into_iter().map(|(queue, _)| queue);
         for queue in queues.open.drain(..).chain(prepared) {
@@ -208,13 +231,20 @@ impl Hub {
         }
     }
 
+    /// Returns the error of a read after the last event.
+    pub(crate) fn closed_error(&self) -> Error {
+        closed(self.queues.lock().reason.as_ref())
+    }
+
     /// Removes a queue. Does nothing for those of groups, which the hub does not have.
-    pub(crate) fn remove<E>(&self, queue: &Arc<Queue<E>>) {
-        let own = Arc::as_ptr(queue).cast::<()>();
-        let is_other = |other: &Arc<Queue>| Arc::as_ptr(other).cast::<()>() != own;
+    pub(crate) fn remove<E>(&self, queue: &Queue<E>) {
         let mut queues = self.queues.lock();
-        queues.open.retain(is_other);
-        queues.prepared.retain(|(other, _)| is_other(other));
+        queues.open.retain(|other| !is_same(other, queue));
+        queues.prepared.retain(|(other, _)| !is_same(other, queue));
+        if let Some(own) = queues.reader(queue) {
+            self.wake_others(&queues, own);
+            queues.turns.readers.remove(own);
+        }
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -230,7 +260,7 @@ impl Queues {
     /// Fails if the cluster was closed or has too many subscriptions.
     fn check_room(&self) -> Result<()> {
         if self.stage == Stage::Closed {
-            return Err(Error::closed());
+            return Err(closed(self.reason.as_ref()));
         }
         if self.open.len() + self.prepared.len() < limits::SUBSCRIPTIONS {
             return Ok(());
@@ -239,27 +269,38 @@ impl Queues {
         Err(Error::new(ErrorCode::Busy, text))
     }
 
-    fn open(
-        &mut self,
-        queue: Arc<Queue>,
-        kinds: EventKinds,
-        initial: impl IntoIterator<Item = Event>,
-    ) {
-        queue.push(initial.into_iter().map(Arc::new));
-        self.hand_over(&queue, kinds);
+    fn open(&mut self, queue: Arc<Queue>, initial: impl IntoIterator<Item = Event>) {
+        self.give(&queue, initial.into_iter().map(Arc::new));
+        self.hand_over(&queue);
         self.open.push(queue);
     }
 
-    /// Moves the payloads of these kinds that were kept for a first subscription into `queue`.
-    fn hand_over(&mut self, queue: &Queue, kinds: EventKinds) {
+    /// Puts events into one queue only.
+    fn give(&mut self, queue: &Queue, events: impl IntoIterator<Item = Arc<Event>>) {
+        queue.push_in_turn(events.into_iter().map(|event| (Some(self.turns.next(&event)), event)));
+    }
+
+    /// Moves the payloads of its kinds that were kept for a first subscription into `queue`.
+    fn hand_over(&mut self, queue: &Queue) {
         let Some(early) = &mut self.early else { return };
-        let (missed, waiting) = early.claim(kinds);
-        queue.miss(missed);
-        queue.push(waiting);
+        let (missed, waiting) = early.claim(queue.inner.lock().kinds);
         if early.is_done() {
             self.early = None;
         }
+        queue.miss(missed);
+        self.give(queue, waiting);
     }
+}
+
+fn is_same<E>(queue: &Queue, other: &Queue<E>) -> bool {
+    std::ptr::addr_eq(queue, other)
+}
+
+/// Returns the error `closed`, with the reason if the cluster has closed itself.
+pub(crate) fn closed(reason: Option<&Error>) -> Error {
+    let Some(reason) = reason else { return Error::closed() };
+    let text = format!("the cluster closed itself ({reason}): start a new one to continue");
+    Error::new(ErrorCode::Closed, text)
 }
 
 fn started() -> Error {
