@@ -373,6 +373,14 @@ _HOSTS = (
         _BINDINGS,
     ),
     Step("go", "bindings", _make("go", "check"), go, _GO, _BINDINGS, needs=_GO_NEEDS),
+    Step(
+        "each way of listening",
+        "network",
+        "pytest testing/scenarios/listening",
+        pytest,
+        (*_EXAMPLES, "testing/scenarios/listening/*"),
+        _WITH_JAR,
+    ),
     _page_example("one cluster of the README", "readme"),
     replace(_page_example("output of the guide", "guide"), covers=(*_EXAMPLES, *_PAGES)),
 )
