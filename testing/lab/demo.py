@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import asyncio
 import contextlib
+import resource
 import signal
 import sys
 import tempfile
@@ -30,6 +31,7 @@ LEASE_MILLIS = 1000
 DEADLINE_S = 90.0
 HEAL_S = 15.0
 PAUSE_S = 1.5  # makes each leader visible in the timeline
+DESCRIPTORS = 1024  # the relay takes two for each connection, and macOS allows 256 by default
 
 
 class Demo(Cluster):
@@ -228,6 +230,7 @@ def main(argv: Sequence[str]) -> int:
             f"--languages {arguments.languages}: choose three or more of those that "
             f"`make demo` has built: {', '.join(built)}"
         )
+    _raise_descriptor_limit()
     with tempfile.TemporaryDirectory(prefix="seafoam-demo-") as folder:
         demo = Demo(console, Path(folder), spoken, arguments.verbose)
         try:
@@ -238,6 +241,13 @@ def main(argv: Sequence[str]) -> int:
     if arguments.json is not None:
         demo.history.write(arguments.json)
     return _conclude(console, demo)
+
+
+def _raise_descriptor_limit() -> None:
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    wanted = DESCRIPTORS if hard == resource.RLIM_INFINITY else min(DESCRIPTORS, hard)
+    if soft < wanted:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
 async def _run(demo: Demo) -> None:
