@@ -2,25 +2,29 @@
 
 use crate::net_support::{
     LONG, address, cluster_name, config, crash, events, eventually, free_ports, join,
-    ran_in_own_process, ready, start, wait_for,
+    ran_in_own_process, ready, start, wait_for, wait_status,
 };
 use seafoam::{Cluster, ErrorCode, Event, EventKind, EventKinds, NodeStatus};
 
 #[test]
 fn a_new_node_cannot_take_the_name_of_a_running_one() {
     let name = cluster_name();
-    let bystander = start(config(&name));
-    let seed = address(&bystander);
-    let twin = || start(config(&name).name("twin").initial_hosts([seed.as_str()]));
+    // A new node takes the name of a process that misses the timeout of a ping.
+    let patient = || config(&name).min_ping_time_millis(60_000_u32);
+    let bystander = start(patient());
+    let (seed, observed) = (address(&bystander), events(&bystander));
+    let twin = || start(patient().name("twin").initial_hosts([seed.as_str()]));
     let first = twin();
+    wait_status(&observed, "twin", NodeStatus::Alive);
     ready(&[&bystander, &first], 2);
-    let observed = events(&bystander);
     for _ in 0..3 {
         let second = twin();
         let error = second.ready(9, false, LONG).wait().unwrap_err();
-        assert_eq!(error.code(), ErrorCode::Conflict, "{error}");
-        for part in ["twin", &*address(&first), "uses the name of this one", "another name"] {
-            assert!(error.message().contains(part), "{error}");
+        // If the node has closed before the call, its error `closed` quotes the conflict.
+        for part in
+            ["conflict: ", "twin", &address(&first), "uses the name of this one", "another name"]
+        {
+            assert!(error.to_string().contains(part), "{error}");
         }
         let error = second.all_nodes().unwrap_err();
         assert_eq!(error.code(), ErrorCode::Closed);

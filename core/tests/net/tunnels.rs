@@ -3,24 +3,27 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
-use std::time::Duration;
 
 use seafoam::{Cluster, Config, Event, NodeStatus, generate_key};
 
 use crate::net_support::{
     LONG, address, cluster_name, config, crash, events, eventually, free_ports, ping, ready, start,
-    wait_for, wait_status, within,
+    wait_for, wait_status,
 };
 
-/// Copies about 1.6 MB per second.
-fn copy_slowly(mut from: &TcpStream, mut to: &TcpStream) {
-    let mut buffer = vec![0; 16 << 10];
-    while let Ok(count @ 1..) = from.read(&mut buffer)
-        && to.write_all(&buffer[..count]).is_ok()
-    {
-        thread::sleep(Duration::from_micros(count as u64 * 5 / 8));
+/// Number of bytes after which the proxy stalls one direction of a connection forever.
+const CARRIED_BYTES: u64 = 1 << 20;
+/// What the proxy then reports instead of the first bytes of a connection.
+const STALLED: [u8; 11] = *b"has stalled";
+
+fn copy(from: &TcpStream, mut to: &TcpStream, reports: &Sender<[u8; 11]>) {
+    if let Ok(CARRIED_BYTES) = std::io::copy(&mut from.take(CARRIED_BYTES), &mut to) {
+        let _ = reports.send(STALLED);
+        loop {
+            thread::park();
+        }
     }
     let _ = to.shutdown(Shutdown::Write);
 }
@@ -48,8 +51,8 @@ fn behind_proxy(config: &Config) -> (Cluster, Receiver<[u8; 11]>) {
                 outer.set_nodelay(true).and(inner.set_nodelay(true))?;
                 inner.write_all(&first)?;
                 thread::scope(|scope| {
-                    scope.spawn(|| copy_slowly(&inner, &outer));
-                    copy_slowly(&outer, &inner);
+                    scope.spawn(|| copy(&inner, &outer, &sender));
+                    copy(&outer, &inner, &sender);
                 });
                 Ok(())
             });
@@ -107,15 +110,18 @@ fn a_declined_member_dials_again() {
 
 #[test]
 fn pings_overtake_a_long_message() {
-    let (nodes, _) = two(&tls_only());
+    let config = tls_only().min_ping_time_millis(60_000_u32);
+    let (first, of_first) = behind_proxy(&config);
+    let (second, of_second) = behind_proxy(&config.initial_hosts(vec![address(&first)]));
+    let (nodes, reports) = ([first, second], [of_first, of_second]);
     let groups = nodes.each_ref().map(|node| node.group("files").unwrap());
     groups[1].ready(2, LONG).wait().unwrap();
     groups[1].publish_within(&[1; 5000], LONG).wait().unwrap(); // opens the connection
     let sent = groups[1].publish_within(&vec![1; 32 << 20], LONG);
-    within(Duration::from_millis(150), || {
-        let times = (0..200).map(|_| ping(&nodes[1], &address(&nodes[0])));
-        Duration::from_secs_f64(times.fold(0.0, f64::max) / 1000.0)
+    eventually("the message has stalled", || {
+        reports.iter().flat_map(Receiver::try_iter).any(|report| report == STALLED)
     });
+    nodes[1].ping_node(&address(&nodes[0])).wait().unwrap();
     assert!(sent.try_take().is_none(), "the message is still under way");
     nodes.into_iter().for_each(crash);
 }
