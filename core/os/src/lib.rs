@@ -14,7 +14,7 @@ use std::process::Command;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use socket2::Socket;
+use socket2::{Domain, Socket, Type};
 
 mod files;
 mod named;
@@ -426,6 +426,25 @@ pub fn prepare_listener(socket: &Socket) -> io::Result<()> {
     system::prepare_listener(socket)
 }
 
+/// Checks that no TCP socket listens on all addresses with the port of `address`. Call it before a
+/// listener is bound there.
+///
+/// With `SO_REUSEADDR`, macOS reports a conflict only between equal addresses (xnu, `in_pcbbind`). A
+/// listener on 127.0.0.1 would then take the local connections of another application.
+///
+/// # Errors
+/// The port is in use.
+pub fn check_wildcard(mut address: SocketAddr) -> io::Result<()> {
+    if cfg!(target_vendor = "apple") {
+        address.set_ip(if address.is_ipv4() { [0; 4].into() } else { [0_u8; 16].into() });
+        let probe = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
+        let _ = probe.set_only_v6(true); // fails for IPv4
+        prepare_listener(&probe)?;
+        probe.bind(&address.into())?;
+    }
+    Ok(())
+}
+
 /// Prepares a UDP socket for multicast before it is bound. All nodes of a machine can bind the same
 /// port. The socket receives only packets to groups that it has joined, if the system supports this
 /// (Linux does since version 4.20 for IPv6). By default, Linux delivers packets to every group that
@@ -437,11 +456,12 @@ pub fn prepare_multicast(socket: &Socket) -> io::Result<()> {
     system::prepare_multicast(socket)
 }
 
-/// Returns the address to which a socket binds to receive packets to a multicast group. This is the
-/// group itself, which keeps other packets away, or 0.0.0.0 on Windows, which does not allow that.
+/// Returns the address to which a socket binds to exchange packets with a multicast group. On Linux
+/// this is the group itself, which keeps other packets away. Elsewhere it is 0.0.0.0: Windows does not
+/// allow the group, and macOS would use it as the source and fail each send (xnu, `udp_output`).
 #[must_use]
 pub fn multicast_bind_ip(group: Ipv4Addr) -> Ipv4Addr {
-    system::multicast_bind_ip(group)
+    if cfg!(target_os = "linux") { group } else { Ipv4Addr::UNSPECIFIED }
 }
 
 /// Lets the system choose the local port of an outgoing TCP connection when it connects and not when

@@ -3,7 +3,7 @@
 use std::ffi::c_int;
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
@@ -262,7 +262,8 @@ pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
 }
 
 fn is_unsupported(error: &io::Error) -> bool {
-    let codes = [libc::EINVAL, libc::EBADF, libc::ENOSYS, libc::EOPNOTSUPP];
+    // The last two differ on macOS.
+    let codes = [libc::EINVAL, libc::EBADF, libc::ENOSYS, libc::EOPNOTSUPP, libc::ENOTSUP];
     error.raw_os_error().is_some_and(|code| codes.contains(&code))
 }
 
@@ -273,10 +274,6 @@ pub(crate) fn prepare_udp(_: &Socket) -> io::Result<()> {
 
 pub(crate) fn prepare_listener(socket: &Socket) -> io::Result<()> {
     socket.set_reuse_address(true)
-}
-
-pub(crate) fn multicast_bind_ip(group: Ipv4Addr) -> Ipv4Addr {
-    group
 }
 
 #[allow(clippy::unnecessary_wraps, reason = "the function can fail on Windows")]
@@ -398,6 +395,7 @@ mod tests {
     #[test]
     fn a_failed_disk_is_not_an_unsupported_operation() {
         assert!(is_unsupported(&io::Error::from_raw_os_error(libc::EINVAL)));
+        assert!(is_unsupported(&io::Error::from_raw_os_error(libc::ENOTSUP)));
         assert!(!is_unsupported(&io::Error::from_raw_os_error(libc::EIO)));
     }
 }

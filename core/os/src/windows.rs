@@ -406,10 +406,6 @@ pub(crate) fn prepare_multicast(socket: &Socket) -> io::Result<()> {
     socket.set_reuse_address(true)
 }
 
-pub(crate) fn multicast_bind_ip(_: Ipv4Addr) -> Ipv4Addr {
-    Ipv4Addr::UNSPECIFIED
-}
-
 pub(crate) fn choose_port_at_connect(socket: &Socket) -> io::Result<()> {
     set_option(socket, WinSock::SO_REUSE_UNICASTPORT)
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
-use seafoam_os::{Inherited, LocalListener, inherited};
+use seafoam_os::{Inherited, LocalListener, check_wildcard, inherited};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 
@@ -100,6 +100,7 @@ fn key_refused(address: &str, error: &io::Error, advice: &str) -> Error {
 }
 
 fn bind_tcp(address: SocketAddr) -> io::Result<Listener> {
+    check_wildcard(address)?;
     let listener = std::net::TcpListener::bind(address)?;
     listener.set_nonblocking(true)?;
     let address = listener.local_addr()?;

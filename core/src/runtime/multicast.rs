@@ -1,21 +1,27 @@
 //! Discovery through multicast: sends announcements to a group and receives those of others.
+//!
+//! If the system rejects or drops them, the nodes of one machine must still meet, or each would get the
+//! same lock. A node whose announcement does not come back from the group therefore takes one of a few
+//! UDP ports on loopback, and sends its announcements to all of them. It does not search the ports on
+//! which nodes listen: it would join nodes that have turned multicast off, and disturb other clusters.
 
 use std::future::poll_fn;
 use std::io;
-use std::net::{IpAddr, Ipv6Addr, SocketAddr, SocketAddrV6};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
 use seafoam_os::{multicast_bind_ip, prepare_multicast};
+use seafoam_proto::hash;
 use socket2::{Protocol, SockRef, Socket, Type};
 use tokio::io::ReadBuf;
 use tokio::net::UdpSocket;
 use tokio::sync::Notify;
 
-use super::udp::{CloseOnFork, new_socket};
+use super::udp::{CloseOnFork, bind_udp, new_socket};
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::sync::Mutex;
@@ -24,13 +30,13 @@ use crate::{Settings, limits};
 
 /// Time after which the group is joined again on interfaces that have refused it.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
+/// Time in which a node receives its own announcement from a group that works.
+const ECHO_WAIT: Duration = Duration::from_millis(50);
+/// Number of ports on loopback that replace the group. Further nodes can only send to them.
+const LOCAL_PORTS: u16 = 32;
 
 /// The number of an interface and one of its addresses.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Interface {
-    number: u32,
-    ip: IpAddr,
-}
+type Interface = (u32, IpAddr);
 
 /// The multicast sockets of one node.
 pub(super) struct Multicast {
@@ -40,6 +46,12 @@ pub(super) struct Multicast {
     /// memberships on interfaces that are gone, and they count towards its limit.
     memberships: Mutex<Arc<Memberships>>,
     replaced: Notify,
+    /// Whether any datagram has arrived.
+    has_received: AtomicBool,
+    /// The socket on loopback, once the group has failed.
+    local: OnceLock<CloseOnFork<UdpSocket>>,
+    /// The group as text. It precedes each announcement on loopback, where two groups can share a port.
+    label: String,
     warned: AtomicBool,
 }
 
@@ -58,10 +70,10 @@ struct Memberships {
 impl Memberships {
     fn new(group: SocketAddr, found: Vec<Interface>) -> Self {
         let mut new = Self::default();
-        for interface in &found {
-            match new.join(group, *interface) {
-                Ok(()) => new.joined.push(*interface),
-                Err(error) => new.refusal = Some((interface.ip, error, Instant::now())),
+        for &interface @ (_, ip) in &found {
+            match new.join(group, interface) {
+                Ok(()) => new.joined.push(interface),
+                Err(error) => new.refusal = Some((ip, error, Instant::now())),
             }
         }
         Self { found, ..new }
@@ -78,7 +90,12 @@ impl Memberships {
         }
         let socket = new_socket(group.ip(), Type::DGRAM, Protocol::UDP)?;
         prepare_multicast(&socket)?;
-        socket.bind(&bind_address(group).into())?;
+        let ip = match group.ip() {
+            IpAddr::V4(group) => multicast_bind_ip(group).into(),
+            // A link-local group would need one socket per interface.
+            IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
+        };
+        socket.bind(&SocketAddr::new(ip, group.port()).into())?;
         join_on(&socket, group.ip(), interface)?;
         self.sockets.push(CloseOnFork::new(UdpSocket::from_std(socket.into())?));
         Ok(())
@@ -86,14 +103,18 @@ impl Memberships {
 }
 
 impl Multicast {
-    /// Joins the group. If that fails, a warning is logged and the node runs without multicast.
+    /// Joins the group. If that fails, a warning is logged and the node finds only those of its machine.
     /// [`follow_host`](Self::follow_host) joins on interfaces that appear later.
     pub(super) fn join(settings: &Settings, advertised: IpAddr) -> Self {
+        let group = SocketAddr::new(settings.multicast_group(), settings.multicast_port);
         let multicast = Self {
-            group: SocketAddr::new(settings.multicast_group(), settings.multicast_port),
+            group,
             listen: settings.listen_ip,
             memberships: Mutex::default(),
             replaced: Notify::new(),
+            has_received: AtomicBool::new(false),
+            local: OnceLock::new(),
+            label: group.to_string(),
             warned: AtomicBool::new(false),
         };
         if !multicast.update(advertised) {
@@ -114,8 +135,6 @@ impl Multicast {
     /// Returns whether the group was joined on a new interface.
     fn update(&self, advertised: IpAddr) -> bool {
         let (old, found) = (self.current(), interfaces_of(self.listen, advertised));
-        let found: Vec<_> =
-            found.into_iter().map(|(number, ip)| Interface { number, ip }).collect();
         let retries = old.refusal.as_ref().is_some_and(|(.., at)| at.elapsed() >= RETRY_AFTER);
         if old.found == found && !retries {
             return false;
@@ -136,16 +155,22 @@ impl Multicast {
 
     fn warn_once(&self, error: &io::Error) {
         if !self.warned.swap(true, Ordering::Relaxed) {
-            warn(self.group, error);
+            logged!(
+                Warn,
+                "no multicast on {}: {error}; other machines are found only through initial_hosts \
+                 (set multicast_enabled to false to avoid this line)",
+                self.group
+            );
         }
     }
 
-    /// Sends an announcement on every interface. If all of them fail, one warning is logged.
+    /// Sends an announcement on every interface, and on loopback if the group does not work. If all
+    /// interfaces fail, one warning is logged.
     pub(super) async fn announce(&self, shared: &Shared, bytes: &[u8]) {
         let memberships = self.current();
-        let Some(socket) = memberships.sockets.first() else { return };
         let (mut sent, mut refused) = (false, None);
         for interface in &memberships.joined {
+            let Some(socket) = memberships.sockets.first() else { break };
             match self.send_on(socket, *interface, bytes).await {
                 Ok(()) => sent = true,
                 Err(error) => refused = Some(error),
@@ -153,29 +178,46 @@ impl Multicast {
         }
         if sent {
             shared.counters.multicast_sent.one();
+            tokio::time::sleep(ECHO_WAIT).await;
         } else if let Some(error) = refused {
             self.warn_once(&error);
         }
+        if !sent || !self.has_received.load(Ordering::Relaxed) || self.local.get().is_some() {
+            self.announce_locally(shared, bytes).await;
+        }
+    }
+
+    /// Sends an announcement to the ports on loopback. It takes one of them first, so that of two nodes
+    /// that start together, at least one receives the announcement of the other.
+    async fn announce_locally(&self, shared: &Shared, bytes: &[u8]) -> Option<()> {
+        let ports = local_ports(&self.label, &shared.settings.read().cluster_name);
+        if self.local.get().is_none() {
+            let bind = |port| bind_udp((Ipv4Addr::LOCALHOST, port).into()).ok();
+            let socket = ports.clone().chain([0]).find_map(bind)?;
+            self.local.set(CloseOnFork::new(UdpSocket::from_std(socket.into()).ok()?)).ok()?;
+            self.replaced.notify_one();
+        }
+        let datagram = [self.label.as_bytes(), bytes].concat();
+        for port in ports {
+            // Most of these ports are closed.
+            let _ = self.local.get()?.send_to(&datagram, (Ipv4Addr::LOCALHOST, port)).await;
+        }
+        Some(())
     }
 
     async fn send_on(
         &self,
         socket: &UdpSocket,
-        Interface { number, ip }: Interface,
+        (number, ip): Interface,
         bytes: &[u8],
     ) -> io::Result<()> {
-        let options = SockRef::from(socket);
-        let to = match (self.group.ip(), ip) {
-            (IpAddr::V6(group), _) => {
-                options.set_multicast_if_v6(number)?;
-                SocketAddrV6::new(group, self.group.port(), 0, number).into()
-            }
-            (IpAddr::V4(_), IpAddr::V4(ip)) => {
-                options.set_multicast_if_v4(&ip)?;
-                self.group
-            }
-            (IpAddr::V4(_), IpAddr::V6(_)) => return Err(io::ErrorKind::InvalidInput.into()),
-        };
+        let (options, mut to) = (SockRef::from(socket), self.group);
+        if let SocketAddr::V6(to) = &mut to {
+            options.set_multicast_if_v6(number)?;
+            to.set_scope_id(number);
+        } else if let IpAddr::V4(ip) = ip {
+            options.set_multicast_if_v4(&ip)?;
+        }
         socket.send_to(bytes, to).await.map(drop)
     }
 
@@ -194,7 +236,10 @@ impl Multicast {
                 shared.counters.multicast_ignored.one();
                 continue;
             }
-            shared.feed(|engine, now| engine.handle_announcement(now, plain(from), bytes.filled()));
+            self.has_received.store(true, Ordering::Relaxed);
+            let bytes = bytes.filled();
+            let bytes = bytes.strip_prefix(self.label.as_bytes()).unwrap_or(bytes);
+            shared.feed(|engine, now| engine.handle_announcement(now, plain(from), bytes));
         }
     }
 
@@ -207,7 +252,8 @@ impl Multicast {
             if replaced.as_mut().poll(context).is_ready() {
                 return Poll::Ready(None);
             }
-            for socket in memberships.sockets.iter().cycle().skip(turn % count.max(1)).take(count) {
+            let sockets = memberships.sockets.iter().cycle().skip(turn % count.max(1)).take(count);
+            for socket in sockets.chain(self.local.get()) {
                 if let Poll::Ready(from) = socket.poll_recv_from(context, bytes) {
                     return Poll::Ready(from.ok());
                 }
@@ -218,24 +264,16 @@ impl Multicast {
     }
 }
 
-fn warn(group: SocketAddr, error: &io::Error) {
-    logged!(
-        Warn,
-        "no multicast on {group}: {error}; members are found only through initial_hosts (set \
-         multicast_enabled to false to avoid this line)"
-    );
+/// Returns the ports on loopback that replace a group for one cluster. All versions must agree on them.
+///
+/// They are in 61440-65535, where IANA assigns none (RFC 6335, section 6) and Linux by default chooses
+/// none. They lie apart, because Windows reserves blocks of ports.
+fn local_ports(label: &str, cluster: &str) -> impl Iterator<Item = u16> + Clone + use<> {
+    let first = hash::score(label.as_bytes(), cluster) as u16;
+    (0..LOCAL_PORTS).map(move |turn| first.wrapping_add(turn * 127) | 0xF000)
 }
 
-fn bind_address(group: SocketAddr) -> SocketAddr {
-    let ip = match group.ip() {
-        IpAddr::V4(group) => multicast_bind_ip(group).into(),
-        // A link-local group would need one socket per interface.
-        IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
-    };
-    SocketAddr::new(ip, group.port())
-}
-
-fn join_on(socket: &Socket, group: IpAddr, Interface { number, ip }: Interface) -> io::Result<()> {
+fn join_on(socket: &Socket, group: IpAddr, (number, ip): Interface) -> io::Result<()> {
     match (group, ip) {
         (IpAddr::V4(group), IpAddr::V4(ip)) => socket.join_multicast_v4(&group, &ip),
         (IpAddr::V6(group), _) => socket.join_multicast_v6(&group, number),
@@ -248,16 +286,23 @@ fn join_on(socket: &Socket, group: IpAddr, Interface { number, ip }: Interface) 
 mod tests {
     use super::*;
 
+    #[test]
+    fn the_ports_on_loopback_are_the_same_in_all_versions() {
+        let ports = Vec::from_iter(local_ports("224.0.0.0:9998", "seafoam"));
+        assert_eq!(ports[..2], [64_125, 64_252]);
+        assert_eq!(std::collections::BTreeSet::from_iter(ports).len(), 32);
+    }
+
     /// A second membership on one interface fails on a socket, as one beyond its limit does.
     #[test]
     fn a_membership_that_a_socket_refuses_gets_another_socket() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build();
         let runtime = runtime.expect("a runtime");
         let _entered = runtime.enter();
-        let loopback = Interface { number: 1, ip: [127, 0, 0, 1].into() };
-        let missing = Interface { number: 99, ip: [203, 0, 113, 1].into() };
+        let loopback = (1, [127, 0, 0, 1].into());
+        let missing = (99, [203, 0, 113, 1].into());
         let made = Memberships::new(([224, 0, 0, 0], 0).into(), vec![loopback, missing, loopback]);
         assert_eq!((made.sockets.len(), made.joined), (2, vec![loopback, loopback]));
-        assert_eq!(made.refusal.map(|(ip, ..)| ip), Some(missing.ip));
+        assert_eq!(made.refusal.map(|(ip, ..)| ip), Some(missing.1));
     }
 }

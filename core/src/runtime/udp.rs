@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 
 use seafoam_os::{
-    Alarm, Datagrams, Descriptor, Inherited, inherited, is_exhausted, is_port_in_use,
-    prepare_listener, prepare_udp,
+    Alarm, Datagrams, Descriptor, Inherited, check_wildcard, inherited, is_exhausted,
+    is_port_in_use, prepare_listener, prepare_udp,
 };
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
@@ -156,7 +156,7 @@ fn bind_at(ip: IpAddr, port: u16, scope: &Scope) -> Result<Sockets> {
 
 fn bind_any(ip: IpAddr, scope: &Scope) -> Result<Sockets> {
     let address = |port: u16| scoped(SocketAddr::new(ip, port), scope);
-    let mut last = None;
+    let mut last = io::ErrorKind::AddrInUse.into();
     for _ in 0..PORT_TRIES {
         let bound = bind_udp(address(0)).and_then(|udp| {
             let port = udp.local_addr()?.as_socket().map_or(0, |bound| bound.port());
@@ -164,12 +164,13 @@ fn bind_any(ip: IpAddr, scope: &Scope) -> Result<Sockets> {
         });
         match bound.and_then(|(udp, tcp)| assemble(udp, tcp, scope)) {
             Ok(sockets) => return Ok(sockets),
-            Err(error) if is_port_in_use(&error) => last = Some(error),
-            Err(error) => return Err(refused(&error, ip, 0, "UDP and TCP")),
+            Err(error) => last = error,
+        }
+        if !is_port_in_use(&last) {
+            break;
         }
     }
-    let error = last.unwrap_or_else(|| io::ErrorKind::AddrInUse.into());
-    Err(refused(&error, ip, 0, "UDP and TCP"))
+    Err(refused(&last, ip, 0, "UDP and TCP"))
 }
 
 fn assemble(udp: Socket, tcp: Socket, scope: &Scope) -> io::Result<Sockets> {
@@ -195,7 +196,7 @@ pub(super) fn new_socket(ip: IpAddr, kind: Type, protocol: Protocol) -> io::Resu
     Ok(socket)
 }
 
-fn bind_udp(address: SocketAddr) -> io::Result<Socket> {
+pub(super) fn bind_udp(address: SocketAddr) -> io::Result<Socket> {
     let socket = new_socket(address.ip(), Type::DGRAM, Protocol::UDP)?;
     // Smaller buffers are acceptable, because lost datagrams are sent again.
     let _ = socket.set_recv_buffer_size(BUFFER_BYTES);
@@ -207,6 +208,7 @@ fn bind_udp(address: SocketAddr) -> io::Result<Socket> {
 
 fn bind_tcp(address: SocketAddr) -> io::Result<Socket> {
     let socket = new_socket(address.ip(), Type::STREAM, Protocol::TCP)?;
+    check_wildcard(address)?;
     prepare_listener(&socket)?;
     socket.bind(&address.into())?;
     socket.listen(BACKLOG)?;

@@ -35,7 +35,7 @@ fn on(listen: IpAddr, port: u16, cluster: &str) -> Config {
         .multicast_port(port)
 }
 
-/// Checks that two nodes find each other. Returns the reason if the network refuses multicast.
+/// Checks that two nodes find each other. Returns the reason if they had to do so without multicast.
 fn find(listen: &str, group: &str) -> Result<(), String> {
     let listen: IpAddr = listen.parse().unwrap();
     let port = crate::net_support::free_ports(1)[0];
@@ -49,7 +49,9 @@ fn find(listen: &str, group: &str) -> Result<(), String> {
     if let [refusal, ..] = refusals(&group).as_slice() {
         assert_eq!(first.stats().unwrap().multicast_sent, 0);
         assert_eq!(refusals(&group).len(), 1, "one warning, not one for each try");
-        crash(first);
+        let second = start(on(listen, port, &name));
+        ready(&[&first, &second], 2);
+        [first, second].into_iter().for_each(crash);
         return Err(refusal.clone());
     }
     let (second, foreign) =
@@ -70,9 +72,7 @@ fn nodes_find_each_other_by_multicast_in_ipv4() {
         return;
     }
     listen_to_the_log();
-    if let Err(refusal) = find("127.0.0.1", "224.0.0.0") {
-        return skip(&refusal);
-    }
+    find("127.0.0.1", "224.0.0.0").expect("loopback carries multicast");
     // The interval can be changed at run time: the node then announces itself repeatedly.
     let alone = start(on("127.0.0.1".parse().unwrap(), 9998, &cluster_name()));
     eventually("it is announced once", || sent(&alone) == 1);

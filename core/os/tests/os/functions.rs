@@ -356,6 +356,25 @@ fn a_listener_takes_the_port_of_an_earlier_one_at_once() {
 }
 
 #[test]
+#[cfg(unix)]
+fn a_listener_on_loopback_cannot_take_the_port_of_one_on_all_addresses() {
+    let other = TcpListener::bind("0.0.0.0:0").unwrap();
+    let (socket, address) = (tcp(), loopback(other.local_addr().unwrap().port()));
+    prepare_listener(&socket).unwrap();
+    let bound = seafoam_os::check_wildcard(address).and_then(|()| socket.bind(&address.into()));
+    assert_eq!(bound.unwrap_err().kind(), io::ErrorKind::AddrInUse);
+}
+
+#[test]
+fn a_socket_for_multicast_can_send_to_its_group() {
+    let (group, socket) = (Ipv4Addr::new(239, 255, 77, 1), udp());
+    prepare_multicast(&socket).unwrap();
+    socket.bind(&SocketAddr::from((multicast_bind_ip(group), 0)).into()).unwrap();
+    socket.set_multicast_if_v4(&Ipv4Addr::LOCALHOST).unwrap();
+    socket.send_to(&[1], &SocketAddr::from((group, port_of(&socket))).into()).unwrap();
+}
+
+#[test]
 fn sockets_for_multicast_share_a_port() {
     let group = Ipv4Addr::new(239, 255, 77, 1);
     let bind = |port: u16| {

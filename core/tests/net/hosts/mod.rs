@@ -184,6 +184,62 @@ fn multicast_finds_a_node_that_started_before_its_network() {
     }
 }
 
+/// Checks that nodes of the machine `host` meet exactly those that multicast would have reached.
+fn meet_without_multicast(net: &Network, listen_ip: &str, restrict: fn(Role) -> Role) {
+    let start = |own: &[(&str, &str)]| {
+        let common = [MULTICAST, ("listen_ip", listen_ip), ("listen_port", "9999-10030")];
+        let node = net.start("host", &restrict(Role::node(&[&common, own].concat())));
+        node.state();
+        node
+    };
+    let others = [
+        ("multicast_enabled", "false"),
+        ("cluster_name", "other"),
+        // This group has the same ports on loopback as the default one.
+        ("multicast_port", "17911"),
+    ];
+    let others = others.map(|setting| start(&[setting]));
+    let [first, second, third] = [start(&[]), start(&[]), start(&[("listen_port", "0")])];
+    for node in [&first, &second, &third] {
+        node.meets(3);
+    }
+    drop(first);
+    let late = start(&[("listen_port", "0")]);
+    let name = third.state().name;
+    late.until(|state| state.node(&name).is_some());
+    for other in &others {
+        let state = other.state();
+        assert_eq!(state.nodes.len(), 1, "{state:?}");
+        assert_eq!(
+            state.warnings(&[]),
+            state.warnings(&["no multicast on"]) + state.warnings(&["insecure"]),
+            "{state:?}"
+        );
+    }
+}
+
+#[test]
+fn nodes_of_one_machine_meet_if_they_cannot_join_the_group() {
+    let Some(net) = Network::new() else { return };
+    meet_without_multicast(&net, "127.0.0.1", Role::without_joining);
+}
+
+#[test]
+fn nodes_of_one_machine_meet_if_they_cannot_send_to_the_group() {
+    let Some(net) = Network::new() else { return };
+    meet_without_multicast(&net, "127.0.0.1", Role::without_sending);
+}
+
+#[test]
+fn nodes_of_one_machine_meet_if_its_firewall_drops_multicast() {
+    let Some(net) = Network::new() else { return };
+    net.card("host", Some("10.0.0.1/24"));
+    if !net.filter_input("host", "ip daddr 224.0.0.0/4 drop") {
+        return crate::net_support::skip("needs nft");
+    }
+    meet_without_multicast(&net, "0.0.0.0", |role| role);
+}
+
 #[test]
 fn a_start_without_netlink_finds_the_address_by_its_route() {
     let Some(net) = Network::new() else { return };

@@ -75,9 +75,14 @@ impl Network {
     /// Makes a machine refuse the first connections to the default port, as a load balancer does for a backend that
     /// has exited. Returns false if `nft` is missing.
     pub fn refuse_first(&self, machine: &str, connections: u32) -> bool {
+        let first = format!("tcp dport 9999 tcp flags syn numgen inc mod 1000 < {connections}");
+        self.filter_input(machine, &format!("{first} reject with tcp reset"))
+    }
+
+    /// Adds a rule for incoming packets to a machine's firewall. Returns false if `nft` is missing.
+    pub fn filter_input(&self, machine: &str, rule: &str) -> bool {
         let rules = format!(
-            "add table ip t; add chain ip t in {{ type filter hook input priority 0; }}; add rule ip t in \
-             tcp dport 9999 tcp flags syn numgen inc mod 1000 < {connections} reject with tcp reset"
+            "add table ip t; add chain ip t in {{ type filter hook input priority 0; }}; add rule ip t in {rule}"
         );
         let arguments = ["netns", "exec", &self.namespace(machine), "nft", &rules];
         Command::new("ip").args(arguments).status().is_ok_and(|status| status.success())

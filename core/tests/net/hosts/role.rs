@@ -66,6 +66,16 @@ impl Role {
         self.and("refuse multicast_all", "", "")
     }
 
+    /// Refuses to join a multicast group of IPv4, as a sandbox may.
+    pub fn without_joining(self) -> Self {
+        self.and("refuse joining", "", "")
+    }
+
+    /// Refuses to choose an interface for multicast in IPv4, so that each send fails.
+    pub fn without_sending(self) -> Self {
+        self.and("refuse sending", "", "")
+    }
+
     fn and(mut self, verb: &str, first: &str, second: &str) -> Self {
         self.0.push([verb, first, second].map(str::to_owned));
         self
@@ -91,6 +101,14 @@ pub fn play_if_assigned() {
             "refuse multicast_all" => {
                 let option = [(1, libc::IPPROTO_IPV6), (2, libc::IPV6_MULTICAST_ALL)];
                 refuse(libc::SYS_setsockopt, &option, libc::ENOPROTOOPT);
+            }
+            "refuse joining" => {
+                let option = [(1, libc::IPPROTO_IP), (2, libc::IP_ADD_MEMBERSHIP)];
+                refuse(libc::SYS_setsockopt, &option, libc::ENODEV);
+            }
+            "refuse sending" => {
+                let option = [(1, libc::IPPROTO_IP), (2, libc::IP_MULTICAST_IF)];
+                refuse(libc::SYS_setsockopt, &option, libc::EADDRNOTAVAIL);
             }
             "serve names" => serve_names(),
             "hold ports" => hold_ports(),
