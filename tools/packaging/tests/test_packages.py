@@ -355,6 +355,22 @@ def test_functions_of_the_header_are_found() -> None:
     assert not any(name.endswith("_fn") for name in names)
 
 
+@pytest.mark.parametrize("offset", [4096, 4100])
+def test_a_misaligned_library_for_macos_is_rejected(
+    offset: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    binary = SimpleNamespace(
+        libraries=[SimpleNamespace(name="@rpath/libseafoam.0.dylib")],
+        exported_functions=[SimpleNamespace(name=name) for name in binaries.functions()],
+        build_version=SimpleNamespace(minos=binaries.MACOS.split(".")),
+        symbol_command=SimpleNamespace(strings_offset=offset),
+        code_signature=None,
+    )
+    monkeypatch.setitem(sys.modules, "lief", SimpleNamespace(parse=lambda _: binary))
+    found = list(binaries.problems(choose(["macos-x64"])[0], tmp_path, ["shared"]))
+    assert ["misaligned" in each for each in found] == ([True] if offset == 4100 else [])
+
+
 @pytest.mark.parametrize("needed", [["libc.so.6"], ["libc.so.6", "libgcc_s.so.1"]])
 def test_only_libraries_use_the_unwinder_of_the_system(
     needed: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
