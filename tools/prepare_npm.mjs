@@ -1,5 +1,6 @@
 // Compiles the addon and the command when npm installs the repository, by a git URL or as a directory. npm runs
-// this as the `prepare` script of the package in the root, and then packs the files that it lists.
+// this as the `prepare` script of the package in the root, and then packs the files that it lists. Yarn 2 and
+// later run only `prepack`. `npm pack` runs both, and the second run compiles nothing.
 
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'

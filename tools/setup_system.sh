@@ -27,6 +27,11 @@ if ! "${PYTHON:-python3}" -c 'import sys; sys.exit(sys.version_info < (3, 10))';
   echo "setup: found $("${PYTHON:-python3}" --version), but 3.10 or later is needed" >&2
   exit 1
 fi
+"${PYTHON:-python3}" "$(dirname "${BASH_SOURCE[0]}")/rust_version.py"
+if ! node --eval 'process.exit(Number(parseInt(process.versions.node) < 20))'; then
+  echo "setup: found Node $(node --version), but 20 or later is needed" >&2
+  exit 1
+fi
 if [[ ${1:-} == --needed-only ]]; then
   exit 0
 fi

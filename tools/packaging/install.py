@@ -45,6 +45,8 @@ def libraries(names: tuple[str, ...]) -> Path:
     # Root often has no cargo, and installs what another user has built.
     has_cargo = subprocess.call("cargo --version >/dev/null 2>&1", shell=True, cwd=TREE) == 0
     if not given and has_cargo:
+        if subprocess.call([sys.executable, TREE / "tools" / "rust_version.py"]) != 0:
+            sys.exit(1)
         build = ["cargo", "build", "--locked", "--profile", profile, "-p", "seafoam-ffi"]
         build.append("--message-format=json-render-diagnostics")
         cargo = subprocess.run(build, cwd=TREE, stdout=subprocess.PIPE, check=False)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import subprocess
@@ -9,6 +10,7 @@ import sys
 from pathlib import Path
 
 import pytest
+import tomllib
 
 TREE = Path(__file__).resolve().parents[2]
 HOOKS = "import build_backend; print(build_backend.get_requires_for_build_wheel())"
@@ -45,6 +47,33 @@ def test_the_error_says_what_to_install(
     assert "https://rustup.rs" in done.stderr
 
 
+@pytest.mark.parametrize("target", ["install", "system"])
+def test_make_names_an_old_toolchain_before_it_compiles(tmp_path: Path, target: str) -> None:
+    (tmp_path / "cargo").write_text(f'#!/bin/sh\necho "$1" >>{tmp_path}/calls\necho cargo 1.63.0\n')
+    (tmp_path / "cargo").chmod(0o755)
+    environment = {**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}"}
+    command = ["make", target, f"PREFIX={tmp_path}"]
+    done = subprocess.run(
+        command, cwd=TREE, env=environment, capture_output=True, text=True, check=False
+    )
+    assert done.returncode != 0
+    assert "this is cargo 1.63.0. Compiling seafoam needs Rust" in done.stderr
+    assert set((tmp_path / "calls").read_text().split()) == {"--version"}
+
+
+def test_only_macos_gets_a_run_path_from_pkg_config(tmp_path: Path) -> None:
+    for name in ("libseafoam.a", "libseafoam.so", "libseafoam.dylib"):
+        (tmp_path / name).touch()
+    for system in ("linux", "darwin"):
+        main = f"import install, sys; sys.platform = {system!r}; install.main([])"
+        env = {"LIBRARY_DIR": str(tmp_path), "PREFIX": str(tmp_path / system)}
+        subprocess.run(
+            [sys.executable, "-c", main], cwd=TREE / "tools/packaging", env=env, check=True
+        )
+        flags = (tmp_path / system / "lib/pkgconfig/seafoam.pc").read_text()
+        assert ("-lseafoam -Wl,-rpath,${libdir}\n" in flags) == (system == "darwin")
+
+
 @pytest.mark.parametrize("installer", [*INSTALLERS, "make"])
 def test_a_wrong_profile_is_named_before_anything_is_built(tmp_path: Path, installer: str) -> None:
     command, folder = INSTALLERS.get(installer, (["make", "install", f"PREFIX={tmp_path}"], TREE))
@@ -71,3 +100,15 @@ def test_a_user_without_cargo_installs_no_outdated_library(tmp_path: Path) -> No
     os.utime(built / "libseafoam.a", (0, 0))
     done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
     assert (done.returncode, "older than its sources" in done.stderr) == (1, True)
+
+
+def test_yarn_compiles_and_packs_what_npm_does() -> None:
+    package = json.loads((TREE / "package.json").read_text())
+    assert package["scripts"]["prepack"] == package["scripts"]["prepare"]
+    # Yarn 4 leaves out the contents of a directory that is listed without a pattern.
+    assert [name for name in package["files"] if (TREE / name).is_dir()] == []
+
+
+def test_uv_builds_again_after_a_new_commit() -> None:
+    project = tomllib.loads((TREE / "py" / "pyproject.toml").read_text())
+    assert {"git": {"commit": True}} in project["tool"]["uv"]["cache-keys"]
