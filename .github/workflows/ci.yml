@@ -72,6 +72,9 @@ jobs:
           python-version: "3.13"
       - name: Engine and runtime
         run: cargo test --locked --no-fail-fast -p seafoam-proto -p seafoam
+      - name: System calls
+        if: success() || failure()
+        run: "cargo test --locked -p seafoam-os --test os -- --test-threads=1 functions::"
       - name: Python
         if: success() || failure()
         run: |

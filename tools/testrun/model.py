@@ -105,8 +105,8 @@ class Step:
     needs: tuple[Need, ...] = ()
     """What the machine may lack. The step is then skipped."""
     env: Mapping[str, str] = field(default_factory=dict)
-    timeout_s: float = 30 * MINUTE
-    """A build shares the processor with all other lanes, so it can take most of a run."""
+    silence_s: float = 30 * MINUTE
+    """The step fails after this time without output, which counts less on a busy machine."""
     part: str = EACH_PUSH
     """The part of `make nightly` that runs the step, with SLOW_TESTS=1."""
     for_releases: bool = False
@@ -166,3 +166,4 @@ class Result:
     skips: Mapping[str, int] = field(default_factory=dict)
     """The number of skipped tests for each reason."""
     processor_s: float = 0.0
+    stalled: bool = False

@@ -129,7 +129,7 @@ class Run:
             if not need.met(self._env):
                 return _skipped(step, need.reason)
         result = self._command(step, shlex.split(step.command))
-        if result.outcome is Outcome.FAILED and result.seconds < step.timeout_s:
+        if result.outcome is Outcome.FAILED and not result.stalled:
             result = self._repeat_flaky(step, result)
         return _with_notes(result, notes.read(self._logs / step.notes_name))
 
@@ -165,14 +165,14 @@ class Run:
             cwd=self._tree,
             env=env,
             log=log,
-            timeout_s=step.timeout_s,
+            silence_s=step.silence_s,
             stop=self._stop,
             niceness=step.niceness,
         )
         output = log.read_text(errors="replace")
         counts, reason = judge(step.reads, ended.status, output)
-        if ended.timed_out:
-            reason = f"timed out after {step.timeout_s:.0f} s"
+        if ended.stalled:
+            reason = f"no progress for {step.silence_s:.0f} s"
             if not counts.failed:
                 counts += Counts(failed=1)
         skips = notes.printed_reasons(output)
@@ -180,7 +180,7 @@ class Run:
             return _skipped(step, "; ".join(skips))  # its exit code says only that nothing failed
         outcome = Outcome.FAILED if counts.failed else Outcome.PASSED
         result = Result(step, outcome, counts, ended.seconds, reason, skips=skips)
-        return replace(result, processor_s=ended.processor_s)
+        return replace(result, processor_s=ended.processor_s, stalled=ended.stalled)
 
 
 def _skipped(step: Step, reason: str) -> Result:

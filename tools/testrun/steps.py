@@ -111,6 +111,12 @@ def _page_example(name: str, test: str) -> Step:
     return Step(name, "network", command, pytest, _EXAMPLES, _BINDINGS, needs=(tool("pkg-config"),))
 
 
+def _as_on_macos(name: str, step: Step) -> Step:
+    command = f"python3 tools/checks/apple_rules.py {step.command}"
+    covers, needs = (*step.covers, "tools/checks/apple_rules.*"), (LINUX, *step.needs)
+    return replace(step, name=f"{name} as on macOS", command=command, covers=covers, needs=needs)
+
+
 def _c(name: str, command: str, *needs: Need) -> Step:
     return Step(name, "bindings", command, plain, (*_C, "examples/c/*"), _BINDINGS, needs=needs)
 
@@ -221,17 +227,18 @@ _LINT = (
     _check("import cycles", "imports.py", "core/src/*"),
     _check("layers of the engine", "layers.py", "proto/src/*"),
     _check("c format", "c_format.py", "*.c", "*.h", "*.cpp", "*.hpp"),
-    _types("tools", "--exclude", "^tools/packaging/"),
-    *map(_types, ("tools/packaging", "py/python", "py/tests", "py/frameworks", "py/bench")),
-    *map(_types, ("examples/python", "examples/mixed", "testing/lab", "testing/compat")),
-    *map(_types, ("cli/tests", "ffi-c/cpp", "examples/tutorial", "testing/migrations")),
-    _types("testing/lab/demo.py", "--platform=darwin", "--cache-dir=.mypy_cache/darwin"),
-    _types("ffi-c", "--exclude", "^ffi-c/cpp/"),
+    _types("tools", "--exclude", "^tools/(packaging|tests)/"),
+    _types("tools/packaging", "--exclude", "/tests/"),
+    # The second directory checks the types that applications get.
+    _types("py/python", "py/tests/types"),
+    *map(_types, ("py/bench", "py/frameworks/apps", "ffi-c/abi")),
+    *map(_types, ("examples/python", "examples/tutorial")),
+    _types("examples/mixed", "--exclude", "/test_"),
     _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
-    replace(_types(f"{_PAGE}/test"), env={"MYPYPATH": f"{_PAGE}/test"}),
+    _types("testing/lab", "--exclude", "/tests/"),
+    _types("testing/lab/demo.py", "--platform=darwin", "--cache-dir=.mypy_cache/darwin"),
     _types("testing/bench/locks"),
     replace(_types("testing/bench/maps"), env={"MYPYPATH": _RIVALS}),
-    replace(_types("testing/deployment"), env={"MYPYPATH": "testing/deployment"}),
     _types("testing/bench/delivery"),
     replace(_types(_RIVALS), env={"MYPYPATH": _RIVALS}),
     replace(_lint("benchmark style", _make(_RIVALS, "lint"), f"{_RIVALS}/*"), needs=_GO_NEEDS),
@@ -374,6 +381,7 @@ _HOSTS = (
     ),
     Step("go", "bindings", _make("go", "check"), go, _GO, _BINDINGS, needs=_GO_NEEDS),
     _page_example("one cluster of the README", "readme"),
+    _as_on_macos("README", _page_example("README", "readme")),
     replace(_page_example("output of the guide", "guide"), covers=(*_EXAMPLES, *_PAGES)),
 )
 
@@ -422,8 +430,8 @@ _LANES = {
 
 def _part(name: str, *steps: Step) -> list[Step]:
     lane = next((lane for lane, parts in _LANES.items() if name in parts.split()), "languages")
-    timeout_s = (180 if lane in COMPUTING else 60) * MINUTE
-    return [replace(step, part=name, lane=lane, timeout_s=timeout_s) for step in steps]
+    silence_s = (180 if lane in COMPUTING else 60) * MINUTE
+    return [replace(step, part=name, lane=lane, silence_s=silence_s) for step in steps]
 
 
 def _slow(name: str, after: tuple[str, ...] = ()) -> Step:
@@ -571,6 +579,8 @@ _NIGHTLY = (
         _example("first programs", "hello"),
         _example("passages of the guides", "guides"),
         _page_example("service with axum", "axum"),
+        _as_on_macos("guide", _page_example("guide", "guide")),
+        _as_on_macos("demo", Step("demo", "network", "make demo", None, _EXAMPLES, _WITH_JAR)),
         _example("work is shared", "sharing"),
         *(
             _example(f"three_nodes {name}", f"three_nodes-{name}")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import math
 import os
 import re
 import shlex
@@ -16,10 +17,11 @@ from dataclasses import replace
 from fnmatch import fnmatchcase
 from itertools import pairwise
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from sources import Tree
-from testrun import cli, notes
+from testrun import cli, process
 from testrun.counts import Reader, plain
 from testrun.model import Need, Step, go_since, tool
 from testrun.steps import STEPS
@@ -154,7 +156,7 @@ def test_linters_have_a_lower_priority_than_tests_and_builds(run: Run, tmp_path:
     # The runner lowers the priority after the start.
     lowered = f"import os\nwhile os.nice(0) < 5: os.sched_yield()\n{code}"
     timed = replace(step("b", code), room="network")
-    run(replace(step("a", lowered, timeout_s=20), room="lint"), timed)
+    run(replace(step("a", lowered, silence_s=20), room="lint"), timed)
     assert replace(timed, room="builds").niceness == 0
     logs = [tmp_path / "build" / "test-logs" / name for name in ("lint-a.log", "network-b.log")]
     lint, test = (int(log.read_text().splitlines()[-2]) for log in logs)
@@ -216,7 +218,7 @@ def test_run_in_which_all_is_skipped_proves_nothing(run: Run) -> None:
     assert last(output) == "1 passed, 1 failed, 1 skipped"
 
 
-def test_deadline_reaches_children_of_the_command(run: Run, tmp_path: Path) -> None:
+def test_a_stalled_step_is_stopped_with_its_children(run: Run, tmp_path: Path) -> None:
     mark = tmp_path / "child.pid"
     code = (
         "import subprocess, sys, pathlib;"
@@ -224,29 +226,65 @@ def test_deadline_reaches_children_of_the_command(run: Run, tmp_path: Path) -> N
         f"pathlib.Path({str(mark)!r}).write_text(str(child.pid));"
         "print('7 passed, 0 failed', flush=True); child.wait()"
     )
-    status, output = overdue(run, code)
+    status, output = overdue(run, tmp_path, code)
     assert (status, last(output)) == (1, "7 passed, 1 failed")
-    assert re.search("timed out after (3|30) s", output)
+    assert "no progress for 1 s" in output
     assert ends(int(mark.read_text()))
 
 
-def test_deadline_counts_even_if_the_command_then_ends_well(run: Run) -> None:
+def test_a_stall_counts_even_if_the_command_then_ends_well(run: Run, tmp_path: Path) -> None:
     code = (
         "import signal, sys, time;"
         "signal.signal(signal.SIGTERM, lambda *_: sys.exit(0));"
         "print('7 passed, 0 failed', flush=True); time.sleep(600)"
     )
-    status, output = overdue(run, code)
+    status, output = overdue(run, tmp_path, code)
     assert (status, last(output)) == (1, "7 passed, 1 failed")
 
 
-def overdue(run: Run, code: str) -> tuple[int, str]:
-    """Run a step that never ends. Retry with more time if it had not yet printed its summary."""
-    ended = run(step("a", code, timeout_s=3.0))
-    if "7 passed" in ended[1]:
-        return ended
-    notes.write(notes.RETRIED, os.environ["PYTEST_CURRENT_TEST"], "Python needed 3 s to start")
-    return run(step("a", code, timeout_s=30.0))
+def test_only_silence_on_an_idle_machine_counts_in_full() -> None:
+    silence = process.Silence(0.0)
+    assert silence.update(100.0, 0, load_per_core=0.2) == 100.0
+    assert silence.update(200.0, 0, load_per_core=10.0) == 110.0
+    assert silence.update(9000.0, 1, load_per_core=1.0) == 0.0
+    assert silence.update(9001.0, 1, load_per_core=1.0) == 1.0
+    assert silence.update(9002.0, process.MOST_LOG_BYTES + 1, load_per_core=1.0) == 2.0
+
+
+def test_a_step_that_prints_outlasts_its_limit(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # Each look of the runner takes a simulated minute, in which the command prints.
+    log, looks = tmp_path / "log", []
+
+    def clock() -> float:
+        looks.append(None)
+        with log.open("a") as file:
+            file.write(".")
+        if len(looks) == 10:
+            (tmp_path / "done").touch()
+        return 60.0 * len(looks)
+
+    monkeypatch.setattr(process, "time", SimpleNamespace(monotonic=clock))
+    monkeypatch.setattr(process, "load_per_core", lambda: 0.0)
+    command = ["sh", "-c", "until [ -e done ]; do sleep 0.05; done"]
+    ended = process.run(
+        command, cwd=tmp_path, env=os.environ, log=log, silence_s=90, stop=threading.Event()
+    )
+    assert (ended.status, ended.stalled) == (0, False)
+    assert ended.seconds > 90
+
+
+def overdue(run: Run, tree: Path, code: str) -> tuple[int, str]:
+    """Run a step that never ends. Its time begins to count when it has printed its summary."""
+    log = tree / "build" / "test-logs" / "unit-a.log"
+
+    def load() -> float:
+        return 1.0 if log.read_text().endswith("0 failed\n") else math.inf
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(process, "load_per_core", load)
+        return run(step("a", code, silence_s=1.0))
 
 
 def ends(pid: int, within_s: float = 20.0) -> bool:

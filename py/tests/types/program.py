@@ -1,0 +1,40 @@
+"""The types that an application gets. mypy reads this file, and nothing runs it.
+
+A line with `type: ignore` is a mistake that the types must reject: mypy reports an unused comment.
+"""
+
+from __future__ import annotations
+
+import seafoam
+from seafoam import blocking
+from typing_extensions import assert_type
+
+
+async def with_asyncio() -> None:
+    async with seafoam.Cluster(cluster_name="shop", listen_port=0) as cluster:
+        assert_type(cluster, seafoam.Cluster)
+        assert_type(cluster.local_node().name, str)
+        assert_type(await cluster.ready(2), None)
+        assert_type(cluster.all_nodes()[0], seafoam.Node)
+        async for event in cluster.events(initial=True):
+            if isinstance(event, seafoam.StatusEvent):
+                assert_type(event.node, seafoam.Node)
+            if isinstance(event, seafoam.BroadcastEvent):
+                assert_type(event.bytes, bytes)
+        cluster.ready(2)  # type: ignore[unused-coroutine]
+        cluster.broadcast(1)  # type: ignore[call-overload]
+    seafoam.Cluster(listen_prot=0)  # type: ignore[call-arg]
+    seafoam.Cluster(multicast_enabled=[])  # type: ignore[arg-type]
+
+
+def with_threads() -> None:
+    with blocking.Cluster(cluster_name="shop") as cluster:
+        assert_type(cluster, blocking.Cluster)
+        assert_type(cluster.ready(2), None)
+        assert_type(cluster.local_node(), seafoam.Node)
+        for event in cluster.events():
+            if isinstance(event, seafoam.StatusEvent):
+                assert_type(event.node, seafoam.Node)
+        cluster.ready("two")  # type: ignore[arg-type]
+        cluster.local_node().name = "other"  # type: ignore[misc]
+    blocking.Cluster(listen_prot=0)  # type: ignore[call-arg]
