@@ -9,7 +9,7 @@ import { groupings, label } from './grouping.js'
 import { tally } from './health.js'
 import { MemberList } from './members.js'
 import { Model } from './model.js'
-import { httpSource, setToken } from './source.js'
+import { httpSource } from './source.js'
 import { writeSummary } from './summary.js'
 import { shareStreams } from './tabs.js'
 import { startTheme } from './theme.js'
@@ -57,7 +57,7 @@ const connection = new Connection(source, {
   connectivity(next) {
     if (next.state === 'live' && connectivity.state !== 'live') readConfig()
     connectivity = next
-    if (next.state === 'no token') askToken(next.reason)
+    if (next.state === 'no token') dialogs.token(next.reason)
     schedule()
   },
   begin: () => model.heard.clear(),
@@ -182,14 +182,6 @@ function open(name) {
   else members.focus(before)
 }
 
-/** @param {string} reason */
-function askToken(reason) {
-  dialogs.token(reason, (token) => {
-    setToken(token)
-    connection.retry()
-  })
-}
-
 /** Reads the health after a change. Changes during a request share the next one. */
 async function readHealth() {
   isHealthStale = true
@@ -242,7 +234,7 @@ async function refresh() {
 byId('menu').addEventListener('click', ({ target }) => {
   const { name } = /** @type {HTMLButtonElement} */ (target)
   byId('menu').hidePopover()
-  if (name) dialogs[/** @type {'broadcast' | 'tags' | 'keys' | 'resign' | 'work'} */ (name)]()
+  if (name) dialogs[/** @type {'broadcast' | 'tags' | 'keys' | 'resign' | 'work' | 'token'} */ (name)]()
 })
 byId('menu').addEventListener('beforetoggle', () => {
   byId('menu').querySelector('[name=resign]')?.toggleAttribute('disabled', !model.leads)
@@ -277,9 +269,7 @@ addEventListener('popstate', () => {
   filter = readFilter(location.search)
   follow()
 })
-byId('retry').addEventListener('click', () =>
-  connectivity.state === 'no token' ? askToken(connectivity.reason) : connection.retry(),
-)
+byId('retry').addEventListener('click', () => connection.retry())
 addEventListener('online', () => connection.retry())
 startTheme(byId('theme'))
 follow()

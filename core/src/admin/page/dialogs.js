@@ -2,7 +2,7 @@
 
 import { button, h, setText, whileBusy } from './dom.js'
 import { tally } from './health.js'
-import { AnswerError } from './source.js'
+import { AnswerError, setToken } from './source.js'
 import { count, list, tagList } from './words.js'
 import { showWork } from './work.js'
 
@@ -66,14 +66,8 @@ export class Dialogs {
     }
     field.addEventListener('input', measure)
     measure()
-    this.#ask(
-      title,
-      `${receivers} will receive this text.`,
-      `Send to ${receivers}`,
-      () => send(field.value),
-      field,
-      size,
-    )
+    const effect = `${receivers} will receive this text.`
+    this.#ask(title, effect, `Send to ${receivers}`, () => send(field.value), field, size)
   }
 
   broadcast() {
@@ -127,13 +121,8 @@ export class Dialogs {
     const field = h('textarea', { rows: 6, 'aria-label': 'Tags', spellcheck: 'false' })
     field.value = tagList(old).join('\n')
     const explanation = `All members see the tags of ${this.model.local}. Write one in each line, as name=value.`
-    this.#ask(
-      'Edit tags',
-      explanation,
-      'Save',
-      async () => this.source.actions.tag(tagChanges(old, field.value)),
-      field,
-    )
+    const save = async () => this.source.actions.tag(tagChanges(old, field.value))
+    this.#ask('Edit tags', explanation, 'Save', save, field)
   }
 
   async keys() {
@@ -146,21 +135,15 @@ export class Dialogs {
     const list = rows.map(({ id, seals }) =>
       h('li', {}, h('code', {}, id), seals ? ' encrypts and decrypts' : ' decrypts'),
     )
-    this.#ask(
-      'Keys',
-      keys instanceof Error ? keys.message : explanation,
-      '',
-      async () => {},
-      h('ul', {}, ...list),
-    )
+    const text = keys instanceof Error ? keys.message : explanation
+    this.#ask('Keys', text, '', async () => {}, h('ul', {}, ...list))
   }
 
   work() {
     showWork(this.dialog, this.source)
   }
 
-  /** Asks for the token of the endpoint. @param {string} reason @param {(token: string) => void} use */
-  token(reason, use) {
+  token(reason = 'Actions and payloads can need a token.') {
     const field = h('input', {
       type: 'password',
       required: true,
@@ -169,7 +152,11 @@ export class Dialogs {
       'aria-label': 'Token',
     })
     const explanation = `${reason} It is in admin_token_file, or "seafoam keys token" prints it. This tab keeps it until you close it.`
-    this.#ask('Token', explanation, 'Continue', async () => use(field.value.trim()), field)
+    const use = async () => {
+      setToken(field.value.trim())
+      location.reload()
+    }
+    this.#ask('Token', explanation, 'Continue', use, field)
   }
 }
 

@@ -3,6 +3,8 @@
 const ANSWER_MILLIS = 15_000
 /** The endpoint sends a comment every 10 s, so a silent stream is broken. */
 const SILENCE_MILLIS = 25_000
+/** The kinds without payloads, which need no key. */
+const PUBLIC = '&kinds=status,node,validity,leader,conflict,link,merged,datacenter,lagged,closed'
 
 /** The endpoint refused a request. */
 export class AnswerError extends Error {
@@ -50,15 +52,14 @@ export function httpSource(base) {
     const headers = { 'X-Requested-With': 'seafoam', ...(token && { Authorization: `Bearer ${token}` }) }
     const answer = await fetch(base + path, { cache: 'no-store', headers, ...options })
     if (answer.ok) return answer
-    if (answer.status === 401)
-      throw new AnswerError(401, token ? 'The token is wrong.' : 'This node asks for its token.')
+    if (answer.status === 401) {
+      const reason = token ? 'The token is wrong.' : 'This node asks for its token.'
+      throw new AnswerError(401, options.method ? `${reason} Enter it under Actions.` : reason)
+    }
     const body = await answer.json().catch(() => null)
     /** @type {string} */
     const said = body?.error?.message || `the endpoint answered ${answer.status}`
-    throw new AnswerError(
-      answer.status,
-      `${said.charAt(0).toUpperCase()}${said.slice(1).replace(/\.?$/, '.')}`,
-    )
+    throw new AnswerError(answer.status, said.charAt(0).toUpperCase() + said.slice(1).replace(/\.?$/, '.'))
   }
   /** @type {(path: string, options?: RequestInit) => Promise<any>} */
   const json = async (path, options) =>
@@ -88,8 +89,9 @@ export function httpSource(base) {
       const stop = () => silence.abort(new Error('The event stream was silent for too long.'))
       this.stop = stop
       let timer = setTimeout(stop, SILENCE_MILLIS)
+      const open = (kinds = '') => ask(`events?initial=true${kinds}`, { signal: silence.signal })
       try {
-        const answer = await ask('events?initial=true', { signal: silence.signal })
+        const answer = await open().catch((it) => (it.status === 401 ? open(PUBLIC) : Promise.reject(it)))
         opened()
         const parse = streamParser(report)
         const reader = answer.body?.pipeThrough(new TextDecoderStream()).getReader()

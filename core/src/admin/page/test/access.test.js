@@ -43,7 +43,7 @@ test('requests carry the token, names are encoded, and errors keep their message
     (error) =>
       error instanceof AnswerError &&
       error.status === 401 &&
-      error.message === 'This node asks for its token.',
+      error.message === 'This node asks for its token. Enter it under Actions.',
   )
   setToken('s3cret')
   await assert.rejects(source.actions.ping('gone'), { message: 'No such node.' })

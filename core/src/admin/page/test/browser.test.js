@@ -1,9 +1,11 @@
 // The page in a browser, with the mock or with real nodes. See endpoint.js.
 
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { createRequire } from 'node:module'
 import test, { after, afterEach, before, beforeEach } from 'node:test'
 import { chromium as executablePath, QUIET, startEndpoint, startMock } from './endpoint.js'
+import { PROGRAM, startNodes } from './nodes.js'
 
 // The tools of JavaScript are installed in one place, for all of the project.
 const require = createRequire(new URL('../../../../../node/package.json', import.meta.url))
@@ -18,6 +20,7 @@ const isReal = process.env.SEAFOAM_PAGE === 'nodes'
 const needsMock = skip || (isReal && 'runs only with the mock endpoint, in the step `page`')
 // With real nodes, each push runs only the tests of reading, writing and the token.
 const isLeftOut = isReal && process.env.SLOW_TESTS !== '1'
+const needsNodes = skip || (!isReal && 'runs only with real nodes')
 const slowIfReal = skip || (isLeftOut && 'slow; runs with SLOW_TESTS=1')
 
 /** @type {import('./endpoint.js').Endpoint} */
@@ -176,6 +179,35 @@ test('nothing works without the token', { skip }, async () => {
   await page.reload()
   await heading('A token is required').waitFor()
   assert.equal(await page.locator('.row').count(), 0)
+})
+
+test('with a key, reading needs no token, and sending does', { skip: needsNodes }, async (t) => {
+  const key = 'ab'.repeat(32)
+  const nodes = await startNodes(key)
+  t.after(nodes.stop)
+  await open(nodes.url, '')
+  await nodes.kill()
+  await row(nodes.victim).filter({ hasText: 'dead' }).waitFor()
+  assert.equal(await page.locator('dialog[open]').count(), 0)
+
+  const broadcast = async () => {
+    await click('Actions')
+    await click('Broadcast')
+    await field('Text').fill('hello')
+    await click(/Send to/)
+  }
+  await broadcast()
+  await page.getByText('Enter it under Actions.').waitFor()
+  await click('Close')
+  const words = ['keys', 'token', '--admin', new URL(nodes.url).host]
+  const token = execFileSync(PROGRAM, words, { env: { SEAFOAM_KEYS: key }, encoding: 'utf8' })
+  await click('Actions')
+  await click('Enter token')
+  await field('Token').fill(token.trim())
+  await Promise.all([page.waitForEvent('load'), click('Continue')])
+  await page.locator('body[data-state=live]').waitFor()
+  await broadcast()
+  await page.getByText('Confirmed by 1 member.').waitFor()
 })
 
 test('the list works by keyboard', { skip: slowIfReal }, async () => {

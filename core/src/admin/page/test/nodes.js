@@ -17,9 +17,10 @@ const START_MILLIS = 60_000
 
 /**
  * Starts three nodes that elect a leader. The page is that of the first, and the last can be killed.
- * @type {() => Promise<import('./endpoint.js').Endpoint>}
+ * With a key, they have the settings for production instead of a token file.
+ * @type {(key?: string) => Promise<import('./endpoint.js').Endpoint>}
  */
-export async function startNodes() {
+export async function startNodes(key) {
   const folder = mkdtempSync(join(tmpdir(), 'seafoam-page-'))
   const file = join(folder, 'token')
   writeFileSync(file, TOKEN, { mode: 0o600 })
@@ -37,7 +38,7 @@ export async function startNodes() {
       'multicast-enabled': false,
       lighthouses: voters,
       'admin-address': address,
-      ...(index === 0 && { 'admin-token-file': file }),
+      ...(key ? { keys: key, defaults: '0.5' } : index === 0 && { 'admin-token-file': file }),
     }
     const words = Object.entries(options).map(([key, value]) => `--${key}=${value}`)
     return spawn(PROGRAM, ['agent', ...words], { env: Object.fromEntries(own), stdio: 'ignore' })
