@@ -74,17 +74,17 @@ def run(program: Path, *words: str) -> tuple[int, str]:
 
 def accepted(program: Path, *command: str) -> Iterator[str]:
     """Yield all commands, each with its options and the words that these take."""
-    code, text = run(program, *command, "--help")
+    code, text = run(program, "help", *command)
     assert code == 0, command
     name = " ".join(["seafoam", *command])
     for option, value in re.findall(r"^ +(?:-\w, )?(--[\w-]+)( <)?", text, re.MULTILINE):
         yield f"{name} {option}{' VALUE' if value else ''}"
     for words in re.findall(r"\[possible values: ([^]]*)\]", text):
         yield from (f"{name}: {word}" for word in words.split(", "))
-    listed = re.search(r"^Commands:\n(.*?)\n\n", text, re.MULTILINE | re.DOTALL)
-    for inner in re.findall(r"^  (\w+)", listed[1], re.MULTILINE) if listed else ():
-        yield f"{name} {inner}"
-        if inner != "help":
+    listed = re.findall(r"^(?:C|\w+ c)ommands:\n((?:  .*\n)+)", text, re.MULTILINE)
+    for inner in re.findall(r"^  (\w+)", "".join(listed), re.MULTILINE):
+        if inner != "help":  # this function calls it
+            yield f"{name} {inner}"
             yield from accepted(program, *command, inner)
 
 

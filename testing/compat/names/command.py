@@ -19,10 +19,10 @@ def facts(program: Path, *subcommand: str) -> set[Fact]:
     """Return the facts about a subcommand and about those that it has."""
     name = " ".join(("seafoam", *subcommand))
     # Without variables, the help shows no values of this machine.
-    text = subprocess.check_output([program, *subcommand, "--help"], text=True, env={})
+    text = subprocess.check_output([program, "help", *subcommand], text=True, env={})
     found = {(name, "command"), *_options(name, text)}
-    listed = re.search(r"^Commands:\n((?:  .*\n)+)", text, re.MULTILINE)
-    for word in re.findall(r"^  ([\w-]+)", listed[1] if listed else "", re.MULTILINE):
+    listed = re.findall(r"^(?:C|\w+ c)ommands:\n((?:  .*\n)+)", text, re.MULTILINE)
+    for word in re.findall(r"^  ([\w-]+)", "".join(listed), re.MULTILINE):
         if word != "help":
             found |= facts(program, *subcommand, word)
     return found
