@@ -6,6 +6,7 @@ mod client;
 mod config;
 mod doctor;
 mod guest;
+mod help;
 mod incident;
 mod input;
 #[cfg(unix)]
@@ -32,13 +33,13 @@ mod tripwire;
 
 use std::ffi::OsString;
 
-use clap::{Parser, Subcommand};
+use clap::{FromArgMatches, Parser, Subcommand};
 
 use outcome::{Failure, Outcome, REFUSED, USAGE};
 
 /// Cluster membership, messaging and coordination from the command line
 #[derive(Parser)]
-#[command(name = "seafoam", version, max_term_width = 100, after_help = manual::EXIT_CODES)]
+#[command(name = "seafoam", version, max_term_width = 100, after_long_help = manual::EXIT_CODES)]
 struct CommandLine {
     #[command(subcommand)]
     action: Action,
@@ -47,152 +48,126 @@ struct CommandLine {
 #[derive(Subcommand)]
 enum Action {
     /// Run a member of the cluster as a service
-    #[command(after_help = manual::AGENT, display_order = 1)]
+    #[command(after_help = manual::AGENT)]
     Agent(Box<agent::Agent>),
 
     /// Run a command on the one host that leads
     #[cfg(unix)]
-    #[command(after_help = manual::LEAD, display_order = 2)]
+    #[command(after_long_help = manual::LEAD)]
     Lead(Box<lead::Lead>),
 
     /// Run a command or a scheduled task on one host only
-    #[command(after_help = once::HELP, display_order = 2)]
+    #[command(after_long_help = once::HELP)]
     Once(Box<once::Once>),
 
     /// Report in one line whether the cluster is healthy
-    #[command(after_help = manual::STATUS, display_order = 0)]
+    #[command(after_help = manual::STATUS)]
     Status(incident::Status),
 
     /// List the members
-    #[command(display_order = 3)]
     Members(incident::Members),
 
     /// Show the members, and update the table when they change
-    #[command(display_order = 4)]
     Watch(incident::Watch),
 
     /// Print each event as it happens
-    #[command(display_order = 5)]
     Events(query::Events),
 
     /// Explain why members are suspected or dead
-    #[command(display_order = 6)]
     Why(incident::Why),
 
     /// Remove dead members from the tables of all members
-    #[command(display_order = 7)]
     Forget(incident::Forget),
 
     /// Measure the round-trip time to a member
-    #[command(display_order = 7)]
     Ping(query::Ping),
 
     /// Send a payload to all members
-    #[command(display_order = 8)]
     Broadcast(query::Broadcast),
 
     /// Send a payload to one member
-    #[command(display_order = 9)]
     Send(query::Send),
 
     /// Show the groups of the cluster
-    #[command(display_order = 10)]
     Groups(query::Query),
 
-    /// Show who works on which keys and jobs, and why some have no worker
-    #[command(after_help = manual::WORK, display_order = 10)]
+    /// Show who runs each job and work key, or why nobody does
+    #[command(after_help = manual::WORK)]
     Work(query::Work),
 
-    /// Show the last run of each scheduled task, and fail if one is failing
-    #[command(display_order = 10)]
+    /// Show the last run of each task, and fail if one is failing
+    #[command(after_help = manual::TASKS)]
     Tasks(query::Tasks),
 
     /// Show the locks with their holders and ages, or release one
-    #[command(display_order = 10)]
     Locks(query::Locks),
 
-    /// Show the size and the copies of each shared map, and fail if one is not available
-    #[command(display_order = 10)]
+    /// Show the state of each map, and fail if one is not available
     Maps(query::Query),
 
     /// Read or change the entries of a shared map
-    #[command(after_help = map::HELP, display_order = 10)]
+    #[command(after_help = map::HELP)]
     Map(Box<map::MapCommand>),
 
     /// Count the claims, or look up or release one
-    #[command(display_order = 10)]
     Claims(query::Claims),
 
-    /// Send a payload to the other members of a group, or to the subscribers of a subject
-    #[command(display_order = 11)]
+    /// Send a payload to the other members of a group, or to a subject
     Publish(query::Publish),
 
-    /// Ask the other members of a group
-    #[command(display_order = 12)]
+    /// Send a request to all other members of a group
     Ask(query::Ask),
 
-    /// Send a request to one subscriber of a subject, and print its response
-    #[command(display_order = 12)]
+    /// Send a request to one subscriber of a subject
     Request(query::SubjectRequest),
 
     /// Print the messages that are sent to subjects
-    #[command(after_help = format!("{}\n\n{}", manual::GUEST, manual::SUBSCRIBE), display_order = 12)]
+    #[command(after_help = format!("{}\n\n{}", manual::GUEST, manual::SUBSCRIBE))]
     Subscribe(Box<subjects::Subscribe>),
 
     /// List or watch the presence entries of a group
-    #[command(display_order = 12)]
     Presence(query::Presence),
 
     /// Keep a presence entry until this command ends
-    #[command(after_help = manual::GUEST, display_order = 12)]
+    #[command(after_help = manual::GUEST)]
     Announce(Box<subjects::Announce>),
 
     /// Show or change the tags of the node
-    #[command(display_order = 13)]
     Tags(query::Tags),
 
     /// Show who leads
-    #[command(display_order = 14)]
     Leader(query::Leader),
 
     /// Give up the lead, or hand it over
-    #[command(display_order = 15)]
     Resign(query::Resign),
 
-    /// Show, add, remove or replace the voters
-    #[command(after_help = manual::VOTERS, display_order = 15)]
+    /// Show, add, remove or replace the voters (lighthouses)
+    #[command(after_help = manual::VOTERS)]
     Voters(query::Voters),
 
     /// Show or change the keys that encrypt the traffic
-    #[command(display_order = 16)]
     Keys(query::Keys),
 
     /// Leave the cluster
-    #[command(display_order = 17)]
     Leave(query::Leave),
 
     /// Test whether the node on this host can reach the others
-    #[command(after_help = manual::DOCTOR, display_order = 18)]
+    #[command(after_help = manual::DOCTOR)]
     Doctor(Box<doctor::Doctor>),
 
-    /// Print the SQL that creates the arbiter's table in PostgreSQL, for your migrations
-    #[command(display_order = 18)]
+    /// Print the SQL that creates the arbiter's tables in PostgreSQL
     Sql(sql::Sql),
 
-    /// Show or change the format in which PostgreSQL stores the claims, tasks and locks
-    #[command(display_order = 18)]
+    /// Show or change how PostgreSQL stores claims, tasks and locks
     Store(Box<store::Store>),
 
-    /// Play with a simulated cluster in the browser: kill nodes, cut the network, and watch
-    #[command(display_order = 19)]
+    /// Try crashes and partitions on a simulated cluster in the browser
     Play(play::Play),
 
     /// Print completions for a shell
-    #[command(display_order = 20)]
     Completions(manual::Completions),
 
-    /// Print the manual page of this program or of one command, in the format of man
-    #[command(display_order = 21)]
+    /// Print the man page of this program or of one command
     Manual(manual::Manual),
 }
 
@@ -265,7 +240,8 @@ fn run(words: Vec<OsString>) -> Outcome {
     if words.get(1).is_some_and(|word| word == lead::GUARD) {
         return lead::Guard::parse_from(&words[1..]).run();
     }
-    let action = match CommandLine::try_parse_from(with_target_last(words)) {
+    let matches = help::program().try_get_matches_from(with_target_last(words));
+    let action = match matches.and_then(|matches| CommandLine::from_arg_matches(&matches)) {
         Ok(line) => line.action,
         Err(error) if error.use_stderr() => {
             show::complain(&error.to_string());

@@ -4,14 +4,14 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, CommandFactory};
+use clap::Args;
 use clap_complete::Shell;
 
-use crate::CommandLine;
+use crate::help;
 use crate::outcome::{Failure, Outcome};
 use crate::show::write;
 
-/// Shown below the help of the program.
+/// Shown below the full help of the program.
 pub const EXIT_CODES: &str = "\
 --admin and --token-file name the node to ask, before or after the command.
 
@@ -24,8 +24,8 @@ Exit codes:
 
 /// Shown below the help of `agent`.
 pub const AGENT: &str = "\
---help lists an option for each configuration key. An option takes precedence over the \
-environment, the environment over the file, and the file over the default.
+An option takes precedence over the environment, the environment over the file, and the file over \
+the default.
 
 Signals: SIGTERM and SIGINT leave the cluster. SIGHUP reads the file and the keys again.
 
@@ -39,8 +39,8 @@ the free port that it takes.";
 
 /// Shown below the help of `subscribe` and `announce`.
 pub const GUEST: &str = "\
-This command starts a member, so it needs the configuration of the cluster, including its key; \
---help lists an option for each configuration key. The file of a running node works: the member \
+This command starts a member, so it needs the configuration of the cluster, including its key. \
+The file of a running node works: the member \
 takes its own name and a free port, which a firewall must allow, and has no tags, state_dir or \
 endpoint. It never leads. A line on standard error reports when it is ready. SIGINT, SIGTERM and \
 SIGHUP make it leave.";
@@ -50,7 +50,7 @@ pub const SUBSCRIBE: &str = "\
 The member only observes: it gets no requests and owns no keys of the group. Messages that it does \
 not print in time apply backpressure to their senders, as with any subscriber.";
 
-/// Shown below the help of `lead`.
+/// Shown below the full help of `lead`.
 #[cfg(unix)]
 pub const LEAD: &str = "\
 The command starts when this host becomes the leader. If the lead is lost, it gets SIGTERM, and \
@@ -97,6 +97,9 @@ Reasons in JSON why there is no worker:
 
 The exit code is 1 if a key or job has no known worker, or if there is no work.";
 
+/// Shown below the help of `tasks`.
+pub const TASKS: &str = "SUCCEEDED and MISSED show scheduled times, and STARTED the actual one.";
+
 /// Shown below the help of `voters`.
 pub const VOTERS: &str = "\
 Any member accepts a change and forwards it to the leader. All voters need a state_dir, and a new \
@@ -116,8 +119,8 @@ Exit codes: 0 ok, 1 a warning or a problem, 2 wrong usage, 3 no node responds";
 /// Shown below the help of `doctor`.
 pub const DOCTOR: &str = "\
 If a node runs here and has an endpoint, the checks use its settings, and it sends the pings from \
-its own port. Otherwise give the configuration of the node: the same options, environment or file \
-(--help lists them). A member named doctor-... then joins for some seconds, which the others see.
+its own port. Otherwise give the configuration of the node: the same options, environment or file. \
+A member named doctor-... then joins for some seconds, which the others see.
 
 If a running node has counted dropped packets or failed lookups, the doctor watches these counters \
 for up to 12 s. Only a counter that still rises is a problem.
@@ -133,7 +136,7 @@ pub struct Completions {
 impl Completions {
     pub fn run(self) -> Outcome {
         let mut text = Vec::new();
-        clap_complete::generate(self.shell, &mut CommandLine::command(), "seafoam", &mut text);
+        clap_complete::generate(self.shell, &mut help::program(), "seafoam", &mut text);
         write(&text)?;
         Ok(0)
     }
@@ -153,7 +156,7 @@ pub struct Manual {
 impl Manual {
     pub fn run(self) -> Outcome {
         // The pages describe the commands, so `help` needs none.
-        let mut program = CommandLine::command().disable_help_subcommand(true);
+        let mut program = help::program().disable_help_subcommand(true);
         program.build();
         if let Some(folder) = self.all {
             let written = clap_mangen::generate_to(program, &folder);
@@ -180,8 +183,11 @@ mod tests {
 
     #[test]
     fn no_paragraph_of_the_help_has_its_own_line_breaks() {
-        let program = CommandLine::command();
-        for help in program.get_subcommands().filter_map(clap::Command::get_after_help) {
+        let program = help::program();
+        let texts = program
+            .get_subcommands()
+            .flat_map(|it| [it.get_after_help(), it.get_after_long_help()]);
+        for help in texts.flatten() {
             for paragraph in help.to_string().split("\n\n") {
                 let is_table_row = |line: &str| line.starts_with("  ");
                 assert!(paragraph.lines().skip(1).all(is_table_row), "{paragraph}");

@@ -20,11 +20,7 @@ This command starts a member, so it needs the configuration of the cluster, incl
 file of a running node works. It never creates a map, and never becomes its backup.
 
 It exits with 1 only if there is no entry or the condition is not met, and with 4 if the map is \
-not available.
-
-Examples:
-  seafoam map --config app.toml limits list user:
-  seafoam map flags set checkout off --ttl 600";
+not available.";
 
 /// Options of `seafoam map`.
 #[derive(Args, Debug)]

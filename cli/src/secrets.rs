@@ -21,11 +21,11 @@ const VARIABLES: [&str; 5] = [
 pub struct Secrets {
     /// Remove SEAFOAM_KEYS, SEAFOAM_KEYS_FILE, SEAFOAM_ADMIN_TOKEN_FILE, SEAFOAM_ARBITER and
     /// SEAFOAM_ARBITER_PASSWORD_FILE from the environment of the command. It runs as the same user, so
-    /// it can still read what this process can. `--defaults 0.3` implies this
+    /// it can still read what this process can. The recommended --defaults imply this
     #[arg(long)]
     hide_keys: bool,
 
-    /// Keep those variables even with `--defaults 0.3`, for a command that uses seafoam itself
+    /// Keep those variables even with the recommended --defaults, for a command that uses seafoam itself
     #[arg(long, conflicts_with = "hide_keys")]
     pass_keys: bool,
 

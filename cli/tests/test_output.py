@@ -160,7 +160,7 @@ def is_full(pipe: int) -> bool:
 
 # Safety test: never retried.
 def test_a_full_pipe_that_does_not_block_loses_nothing() -> None:
-    for words in (["completions", "bash"], ["agent", "--help"]):
+    for words in (["completions", "bash"], ["help", "agent"]):
         reader, writer = os.pipe()
         fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)
         os.set_blocking(writer, False)

@@ -44,7 +44,7 @@ const fn is_list(key: &ConfigKey) -> bool {
 
 fn argument(key: &'static ConfigKey) -> Arg {
     let mut about = format!("{} Takes {}", key.doc, key.accepts);
-    if !key.default.is_empty() {
+    if !key.default.is_empty() && !key.doc.contains("Default:") {
         about = format!("{about} [default: {}]", key.default);
     }
     if key.secret {
@@ -53,7 +53,7 @@ fn argument(key: &'static ConfigKey) -> Arg {
     let argument = Arg::new(key.name)
         .long(option(key))
         .value_name("VALUE")
-        .help_heading("Configuration keys (docs/reference/configuration.md)")
+        .help_heading("Settings (docs/reference/configuration.md)")
         .hide_short_help(true)
         .help(format!("{about} [env: {}]", key.environment))
         .action(if is_list(key) { ArgAction::Append } else { ArgAction::Set });

@@ -25,7 +25,8 @@ pub const ENDPOINT_KEY: &str = "admin_address";
 /// Where the configuration comes from. It can be read again while the node runs.
 #[derive(Args, Debug)]
 pub struct Source {
-    /// TOML file with configuration keys, such as `listen_port = 9999`
+    /// TOML file with the settings of the cluster, such as `listen_port = 9999`. Each setting is also
+    /// an option and a variable: --listen-port, SEAFOAM_LISTEN_PORT
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
 

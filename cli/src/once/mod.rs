@@ -26,7 +26,7 @@ use crate::signals::PassedOn;
 use own_member::OwnMember;
 use task::{Attempts, Task, TaskFlags};
 
-/// Shown below the help.
+/// Shown below the full help.
 pub const HELP: &str = "\
 The command runs at most once for each NAME: if it fails, or its host crashes, no other host \
 retries it. Put the date into the name, as in nightly-$(date +%F).
@@ -37,8 +37,7 @@ SIGTERM, and SIGKILL before another host can start. --task always starts a membe
 configuration of the cluster.
 
 The node at --admin claims the name, or else a node of the configured cluster at the default \
-address. If there is none, this command starts a member; --help lists an option for each \
-configuration key.
+address. If there is none, this command starts a member.
 
 That member stores claims in state_dir, by default ~/.local/state/seafoam. Give each host one \
 directory for all users and its agent, or a voter forgets votes. Across hosts, voters or another \
@@ -92,14 +91,15 @@ pub struct Once {
     secrets: Secrets,
 
     #[command(flatten)]
-    task: TaskFlags,
-
-    #[command(flatten)]
     source: Source,
 
     /// Command to run, and its arguments
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
+
+    // Last, because its heading would apply to the arguments after it.
+    #[command(flatten)]
+    task: TaskFlags,
 }
 
 /// What to claim, and until when.
