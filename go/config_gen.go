@@ -201,25 +201,25 @@ const (
 
 var configKeys = []ConfigKey{
 	{"cluster_name", "SEAFOAM_CLUSTER_NAME", "seafoam", "a text of 1 to 255 bytes", false, true, false, "Name of the cluster, part of every packet. A node ignores packets of other clusters."},
-	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, true, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`."},
-	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, true, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. On loopback, the default is that range, or any free port if it is full."},
+	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, true, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`."},
+	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, true, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise `9999`."},
 	{"advertise_address", "SEAFOAM_ADVERTISE_ADDRESS", "", "host:port, ip:port or [ipv6]:port, or only the host", false, true, false, "The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address."},
 	{"name", "SEAFOAM_NAME", "", "1 to 253 bytes of A-Z a-z 0-9 . _ : % [ ] -", false, true, false, "Name of this node, unique in the cluster. Default: the advertised address."},
 	{"heartbeat_millis", "SEAFOAM_HEARTBEAT_MILLIS", "500", "a whole number from 10 to 60000", true, true, false, "Probe interval of the failure detector, in milliseconds."},
 	{"initial_hosts", "SEAFOAM_INITIAL_HOSTS", "", "a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port, srv:name, file:path", false, true, false, "Members to join by: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt."},
 	{"max_broadcast_bytes", "SEAFOAM_MAX_BROADCAST_BYTES", "256", "a whole number from 0 to 1024", true, true, false, "Longest broadcast payload that this node sends, in bytes. With keys and the default `max_datagram_bytes`, at most 972."},
 	{"max_datagram_bytes", "SEAFOAM_MAX_DATAGRAM_BYTES", "1200", "a whole number from 508 to 65000", false, true, false, "Largest UDP payload that this node sends, in bytes."},
-	{"udp", "SEAFOAM_UDP", "true", "true or false", false, true, false, "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast. All members then need version 0.3.0."},
-	{"multicast_enabled", "SEAFOAM_MULTICAST_ENABLED", "true", "true or false", false, true, false, "Announce this node by multicast at start, and listen for announcements of others."},
+	{"udp", "SEAFOAM_UDP", "true", "true or false", false, true, false, "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast."},
+	{"multicast_enabled", "SEAFOAM_MULTICAST_ENABLED", "true", "true or false", false, true, false, "Announce this node by multicast at start, and listen for announcements of others. Default: `true`, or `false` with an `arbiter`."},
 	{"multicast_announce_interval_seconds", "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL", "0", "a whole number from 0 to 86400", true, true, false, "Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member."},
-	{"multicast_address", "SEAFOAM_MULTICAST_ADDRESS", "", "an IPv4 or IPv6 multicast address", false, true, false, "Multicast group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`. Announcements do not leave the subnet, whatever the group."},
+	{"multicast_address", "SEAFOAM_MULTICAST_ADDRESS", "", "an IPv4 or IPv6 multicast address", false, true, false, "Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`."},
 	{"multicast_port", "SEAFOAM_MULTICAST_PORT", "9998", "a whole number from 1 to 65535", false, true, false, "UDP port of multicast announcements."},
 	{"ping_history_frontload_millis", "SEAFOAM_PING_HISTORY_FRONTLOAD", "200", "a whole number from 0 to 60000", true, true, false, "Round-trip time that is assumed before there are measurements, in milliseconds. 0 restores the default."},
 	{"min_ping_time_millis", "SEAFOAM_MIN_PING_TIME", "150", "a whole number from 1 to 60000", true, true, false, "Lower bound of the timeout of a ping, in milliseconds."},
 	{"datacenter", "SEAFOAM_DATACENTER", "255", "a whole number from 0 to 255", false, true, false, "Datacenter of this node. 255 means none."},
 	{"is_lighthouse", "SEAFOAM_IS_LIGHTHOUSE", "false", "true or false", false, true, false, "Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is set."},
 	{"lighthouses", "SEAFOAM_LIGHTHOUSES", "", "a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted", true, true, false, "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs."},
-	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, true, "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown. A store changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`."},
+	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, true, "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown."},
 	{"peers_enabled", "SEAFOAM_PEERS_ENABLED", "true", "true or false", false, true, false, "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`."},
 	{"validity_rule", "SEAFOAM_VALIDITY_RULE", "majority", "majority, all, any, or a number from 1 to 15", false, true, false, "Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum."},
 	{"fallback", "SEAFOAM_FALLBACK", "false", "true or false", false, true, false, "Membership only: no quorum and no leader."},
@@ -227,31 +227,31 @@ var configKeys = []ConfigKey{
 	{"leader_scope", "SEAFOAM_LEADER_SCOPE", "global", "one of global, datacenter", false, true, false, "Elect one leader for the whole cluster, or one for each datacenter."},
 	{"leader_priority", "SEAFOAM_LEADER_PRIORITY", "0", "a whole number from 0 to 255", true, true, false, "Candidates with a higher priority campaign first."},
 	{"prefer_datacenters", "SEAFOAM_PREFER_DATACENTERS", "", "a comma list of whole numbers from 0 to 254", false, true, false, "Datacenters in which the leader should run, in order of preference. Does not affect safety."},
-	{"leader_lease_millis", "SEAFOAM_LEADER_LEASE_MILLIS", "3000", "a whole number from 500 to 600000", false, true, false, "Duration of a leader's lease without renewal, in milliseconds."},
+	{"leader_lease_millis", "SEAFOAM_LEADER_LEASE_MILLIS", "3000", "a whole number from 500 to 600000", false, true, false, "Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes."},
 	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, true, false, "With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value."},
 	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, true, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only."},
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, true, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
-	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, true, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims."},
+	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, true, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`."},
 	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, true, false, "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node."},
 	{"keys", "SEAFOAM_KEYS", "", "32-byte keys in base64 or hexadecimal with commas between", false, true, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, true, false, "File with one key per line, instead of `keys`. Only its owner may be able to read it (mode 0600)."},
-	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its keys. 0 means no limit."},
+	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit."},
 	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, true, false, "Allow listening on non-loopback addresses without a key."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, true, false, "Key and value pairs that all members see."},
 	{"meta", "SEAFOAM_META", "", "a text of 0 to 512 bytes", false, true, false, "Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later."},
 	{"program", "SEAFOAM_PROGRAM", "", "a text of 1 to 128 bytes", false, true, false, "Name and version of this application, as the admin endpoint and the command show it. Default: the name of the executable."},
 	{"event_capacity", "SEAFOAM_EVENT_CAPACITY", "1024", "a whole number from 1 to 1048576", false, true, false, "Number of events that wait for a slow reader, per subscription."},
-	{"suspicion_floor_millis", "SEAFOAM_SUSPICION_FLOOR", "", "a whole number from 50 to 600000", false, true, false, "Shortest time between the suspicion of a member and its death, in milliseconds. Default by `profile`: fast 1200, patient 3000, one_second 600."},
-	{"hung_patience_millis", "SEAFOAM_HUNG_PATIENCE", "", "a whole number from 50 to 600000", false, true, false, "Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default by `profile`: fast and one_second 10000, patient 15000."},
+	{"suspicion_floor_millis", "SEAFOAM_SUSPICION_FLOOR", "", "a whole number from 50 to 600000", false, true, false, "Shortest time between the suspicion of a member and its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second."},
+	{"hung_patience_millis", "SEAFOAM_HUNG_PATIENCE", "", "a whole number from 50 to 600000", false, true, false, "Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient."},
 	{"max_members", "SEAFOAM_MAX_MEMBERS", "16384", "a whole number from 2 to 16384", false, true, false, "Maximum number of nodes in the table, including the local node."},
-	{"forget_dead_after_seconds", "SEAFOAM_FORGET_DEAD_AFTER", "0", "a whole number from 0 to 31536000", false, true, false, "Time after which a DEAD member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length."},
+	{"forget_dead_after_seconds", "SEAFOAM_FORGET_DEAD_AFTER", "0", "a whole number from 0 to 31536000", false, true, false, "Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`."},
 	{"log_level", "SEAFOAM_LOG_LEVEL", "info", "one of all, trace, debug, info, warn, error, fatal, off", true, true, false, "Threshold of the log. It applies to the whole process: the last cluster that sets it wins."},
 	{"profile", "SEAFOAM_PROFILE", "fast", "one of fast, patient, one_second", false, true, false, "Set of defaults for the timing of the failure detector."},
 	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, true, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390` its first free port; `admin_address` then returns the address in use."},
 	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, true, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600)."},
-	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, true, false, "Admit only clients that can read a key of the cluster to the requests of the admin endpoint that send, change something or read payloads. Concerns an endpoint on loopback without `admin_token_file`."},
+	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, true, false, "Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`."},
 	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path", false, true, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
-	{"defaults", "SEAFOAM_DEFAULTS", "0.2", "one of 0.2, 0.3", false, true, false, "The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one."},
+	{"defaults", "SEAFOAM_DEFAULTS", "0.2", "one of 0.2, 0.3, 0.4, 0.5", false, true, false, "The version whose defaults apply. Set it to the version that you run. That selects the recommended defaults, which reject unsafe setups instead of warning. Explicit settings take precedence, and nodes can switch one by one."},
 }
 
 // WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters.
@@ -261,16 +261,16 @@ func WithClusterName(value string) Option {
 	return With("cluster_name", value)
 }
 
-// WithListenIP sets listen_ip. IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or insecure.
+// WithListenIP sets listen_ip. IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or insecure. Default: 127.0.0.1, or 0.0.0.0 with a store as arbiter.
 //
-// Takes an IPv4 or IPv6 address; 127.0.0.1 by default.
+// Takes an IPv4 or IPv6 address.
 func WithListenIP(value string) Option {
 	return With("listen_ip", value)
 }
 
-// WithListenPort sets listen_port. UDP and TCP port to listen on. A range such as 9999-10030 means its first free port, and 0 any free port. On loopback, the default is that range, or any free port if it is full.
+// WithListenPort sets listen_port. UDP and TCP port to listen on. A range such as 9999-10030 means its first free port, and 0 any free port. Default: 9999-10030 on loopback or with an arbiter, or any free port if that is full; otherwise 9999.
 //
-// Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030; 9999 by default.
+// Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030.
 func WithListenPort(value int) Option {
 	return With("listen_port", strconv.Itoa(value))
 }
@@ -317,16 +317,16 @@ func WithMaxDatagramBytes(value int) Option {
 	return With("max_datagram_bytes", strconv.Itoa(value))
 }
 
-// WithUdp sets udp. Use UDP where it passes, and TCP elsewhere. With false, this node uses only TCP, with keys only TLS, and no multicast. All members then need version 0.3.0.
+// WithUdp sets udp. Use UDP where it passes, and TCP elsewhere. With false, this node uses only TCP, with keys only TLS, and no multicast.
 //
 // Takes true or false; true by default.
 func WithUdp(value bool) Option {
 	return With("udp", strconv.FormatBool(value))
 }
 
-// WithMulticastEnabled sets multicast_enabled. Announce this node by multicast at start, and listen for announcements of others.
+// WithMulticastEnabled sets multicast_enabled. Announce this node by multicast at start, and listen for announcements of others. Default: true, or false with an arbiter.
 //
-// Takes true or false; true by default.
+// Takes true or false.
 func WithMulticastEnabled(value bool) Option {
 	return With("multicast_enabled", strconv.FormatBool(value))
 }
@@ -338,7 +338,7 @@ func WithMulticastAnnounceIntervalSeconds(value int) Option {
 	return With("multicast_announce_interval_seconds", strconv.Itoa(value))
 }
 
-// WithMulticastAddress sets multicast_address. Multicast group. Default: 224.0.0.0 or ff02::1, by the family of listen_ip. Announcements do not leave the subnet, whatever the group.
+// WithMulticastAddress sets multicast_address. Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0 or ff02::1, by the family of listen_ip.
 //
 // Takes an IPv4 or IPv6 multicast address.
 func WithMulticastAddress(value string) Option {
@@ -387,7 +387,7 @@ func WithLighthouses(values ...string) Option {
 	return With("lighthouses", joinTexts(values))
 }
 
-// WithArbiter sets arbiter. The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, kubernetes, or in-process for tests. none states that having no store is intended. Only its kind is ever shown. A store changes the defaults of listen_ip, listen_port, multicast_enabled, leader_lease_millis and forget_dead_after_seconds.
+// WithArbiter sets arbiter. The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, kubernetes, or in-process for tests. none states that having no store is intended. Only its kind is ever shown.
 //
 // Takes a text of 1 to 8192 bytes.
 func WithArbiter(value string) Option {
@@ -443,9 +443,9 @@ func WithPreferDatacenters(values ...int) Option {
 	return With("prefer_datacenters", joinNumbers(values))
 }
 
-// WithLeaderLeaseMillis sets leader_lease_millis. Duration of a leader's lease without renewal, in milliseconds.
+// WithLeaderLeaseMillis sets leader_lease_millis. Duration of a leader's lease without renewal, in milliseconds. Default: 3000; 5000 with PostgreSQL, 10000 with Kubernetes.
 //
-// Takes a whole number from 500 to 600000; 3000 by default.
+// Takes a whole number from 500 to 600000.
 func WithLeaderLeaseMillis(value int) Option {
 	return With("leader_lease_millis", strconv.Itoa(value))
 }
@@ -471,9 +471,9 @@ func WithLastWillAwaitsChildren(value bool) Option {
 	return With("last_will_awaits_children", strconv.FormatBool(value))
 }
 
-// WithWaitForName sets wait_for_name. If a running member has this node's name at the start, wait until it has exited instead of closing with conflict. Until then, this node is not a member and does not vote, lead or decide claims.
+// WithWaitForName sets wait_for_name. If a running member has this node's name at the start, wait until it has exited instead of closing with conflict. Until then, this node is not a member and does not vote, lead or decide claims. Default: true with a name and the recommended defaults, except for a sole voter; otherwise false.
 //
-// Takes true or false; false by default.
+// Takes true or false.
 func WithWaitForName(value bool) Option {
 	return With("wait_for_name", strconv.FormatBool(value))
 }
@@ -499,7 +499,7 @@ func WithKeysFile(value string) Option {
 	return With("keys_file", value)
 }
 
-// WithWorkTimeoutMillis sets work_timeout_millis. Time that the application has to stop its work before an exclusive key, a job or, after leave, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its keys. 0 means no limit.
+// WithWorkTimeoutMillis sets work_timeout_millis. Time that the application has to stop its work before an exclusive key, a job or, after leave, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.
 //
 // Takes a whole number from 0 to 86400000; 20000 by default.
 func WithWorkTimeoutMillis(value int) Option {
@@ -541,14 +541,14 @@ func WithEventCapacity(value int) Option {
 	return With("event_capacity", strconv.Itoa(value))
 }
 
-// WithSuspicionFloorMillis sets suspicion_floor_millis. Shortest time between the suspicion of a member and its death, in milliseconds. Default by profile: fast 1200, patient 3000, one_second 600.
+// WithSuspicionFloorMillis sets suspicion_floor_millis. Shortest time between the suspicion of a member and its death, in milliseconds. Default: 1200; 3000 with the profile patient, 600 with one_second.
 //
 // Takes a whole number from 50 to 600000.
 func WithSuspicionFloorMillis(value int) Option {
 	return With("suspicion_floor_millis", strconv.Itoa(value))
 }
 
-// WithHungPatienceMillis sets hung_patience_millis. Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default by profile: fast and one_second 10000, patient 15000.
+// WithHungPatienceMillis sets hung_patience_millis. Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default: 10000; 15000 with the profile patient.
 //
 // Takes a whole number from 50 to 600000.
 func WithHungPatienceMillis(value int) Option {
@@ -562,9 +562,9 @@ func WithMaxMembers(value int) Option {
 	return With("max_members", strconv.Itoa(value))
 }
 
-// WithForgetDeadAfterSeconds sets forget_dead_after_seconds. Time after which a DEAD member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length.
+// WithForgetDeadAfterSeconds sets forget_dead_after_seconds. Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: 600 with a store as arbiter; 86400 with seeds or voters and the recommended defaults; otherwise 0.
 //
-// Takes a whole number from 0 to 31536000; 0 by default.
+// Takes a whole number from 0 to 31536000.
 func WithForgetDeadAfterSeconds(value int) Option {
 	return With("forget_dead_after_seconds", strconv.Itoa(value))
 }
@@ -597,9 +597,9 @@ func WithAdminTokenFile(value string) Option {
 	return With("admin_token_file", value)
 }
 
-// WithAdminRequiresKey sets admin_requires_key. Admit only clients that can read a key of the cluster to the requests of the admin endpoint that send, change something or read payloads. Concerns an endpoint on loopback without admin_token_file.
+// WithAdminRequiresKey sets admin_requires_key. Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without admin_token_file. Default: true with a key and the recommended defaults; otherwise false.
 //
-// Takes true or false; false by default.
+// Takes true or false.
 func WithAdminRequiresKey(value bool) Option {
 	return With("admin_requires_key", strconv.FormatBool(value))
 }
@@ -611,9 +611,9 @@ func WithArbiterPasswordFile(value string) Option {
 	return With("arbiter_password_file", value)
 }
 
-// WithDefaults sets defaults. The version whose defaults apply. 0.3 is recommended: it selects safer defaults, and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one.
+// WithDefaults sets defaults. The version whose defaults apply. Set it to the version that you run. That selects the recommended defaults, which reject unsafe setups instead of warning. Explicit settings take precedence, and nodes can switch one by one.
 //
-// Takes one of 0.2, 0.3; 0.2 by default.
+// Takes one of 0.2, 0.3, 0.4, 0.5; 0.2 by default.
 func WithDefaults(value string) Option {
 	return With("defaults", value)
 }

@@ -46,10 +46,10 @@
 /** Version of this header. `seafoam_version` returns the version of the library. */
 #define SEAFOAM_VERSION "0.5.0"
 #define SEAFOAM_VERSION_MAJOR 0
-#define SEAFOAM_VERSION_MINOR 4
+#define SEAFOAM_VERSION_MINOR 5
 #define SEAFOAM_VERSION_PATCH 0
 /** A number that rises with the version: major * 1000000 + minor * 1000 + patch. */
-#define SEAFOAM_VERSION_NUMBER 4000
+#define SEAFOAM_VERSION_NUMBER 5000
 
 /**
  * Result of a call. Later versions may add values.
@@ -341,7 +341,7 @@ enum {
 #define SEAFOAM_DEFAULT_CLUSTER_NAME "seafoam"
 
 /**
- * IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`.
+ * IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`.
  * Takes an IPv4 or IPv6 address; fixed at start.
  */
 #define SEAFOAM_KEY_LISTEN_IP "listen_ip"
@@ -349,7 +349,7 @@ enum {
 #define SEAFOAM_DEFAULT_LISTEN_IP "127.0.0.1"
 
 /**
- * UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. On loopback, the default is that range, or any free port if it is full.
+ * UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise `9999`.
  * Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030; fixed at start.
  */
 #define SEAFOAM_KEY_LISTEN_PORT "listen_port"
@@ -405,7 +405,7 @@ enum {
 #define SEAFOAM_DEFAULT_MAX_DATAGRAM_BYTES "1200"
 
 /**
- * Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast. All members then need version 0.3.0.
+ * Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_UDP "udp"
@@ -413,7 +413,7 @@ enum {
 #define SEAFOAM_DEFAULT_UDP "true"
 
 /**
- * Announce this node by multicast at start, and listen for announcements of others.
+ * Announce this node by multicast at start, and listen for announcements of others. Default: `true`, or `false` with an `arbiter`.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_MULTICAST_ENABLED "multicast_enabled"
@@ -429,7 +429,7 @@ enum {
 #define SEAFOAM_DEFAULT_MULTICAST_ANNOUNCE_INTERVAL_SECONDS "0"
 
 /**
- * Multicast group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`. Announcements do not leave the subnet, whatever the group.
+ * Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`.
  * Takes an IPv4 or IPv6 multicast address; fixed at start.
  */
 #define SEAFOAM_KEY_MULTICAST_ADDRESS "multicast_address"
@@ -485,7 +485,7 @@ enum {
 #define SEAFOAM_DEFAULT_LIGHTHOUSES ""
 
 /**
- * The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown. A store changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`.
+ * The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown.
  * Takes a text of 1 to 8192 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_ARBITER "arbiter"
@@ -549,7 +549,7 @@ enum {
 #define SEAFOAM_DEFAULT_PREFER_DATACENTERS ""
 
 /**
- * Duration of a leader's lease without renewal, in milliseconds.
+ * Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes.
  * Takes a whole number from 500 to 600000; fixed at start.
  */
 #define SEAFOAM_KEY_LEADER_LEASE_MILLIS "leader_lease_millis"
@@ -581,7 +581,7 @@ enum {
 #define SEAFOAM_DEFAULT_LAST_WILL_AWAITS_CHILDREN "false"
 
 /**
- * If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims.
+ * If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_WAIT_FOR_NAME "wait_for_name"
@@ -613,7 +613,7 @@ enum {
 #define SEAFOAM_DEFAULT_KEYS_FILE ""
 
 /**
- * Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its keys. 0 means no limit.
+ * Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.
  * Takes a whole number from 0 to 86400000; fixed at start.
  */
 #define SEAFOAM_KEY_WORK_TIMEOUT_MILLIS "work_timeout_millis"
@@ -661,7 +661,7 @@ enum {
 #define SEAFOAM_DEFAULT_EVENT_CAPACITY "1024"
 
 /**
- * Shortest time between the suspicion of a member and its death, in milliseconds. Default by `profile`: fast 1200, patient 3000, one_second 600.
+ * Shortest time between the suspicion of a member and its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second.
  * Takes a whole number from 50 to 600000; fixed at start.
  */
 #define SEAFOAM_KEY_SUSPICION_FLOOR_MILLIS "suspicion_floor_millis"
@@ -669,7 +669,7 @@ enum {
 #define SEAFOAM_DEFAULT_SUSPICION_FLOOR_MILLIS ""
 
 /**
- * Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default by `profile`: fast and one_second 10000, patient 15000.
+ * Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient.
  * Takes a whole number from 50 to 600000; fixed at start.
  */
 #define SEAFOAM_KEY_HUNG_PATIENCE_MILLIS "hung_patience_millis"
@@ -685,7 +685,7 @@ enum {
 #define SEAFOAM_DEFAULT_MAX_MEMBERS "16384"
 
 /**
- * Time after which a DEAD member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length.
+ * Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`.
  * Takes a whole number from 0 to 31536000; fixed at start.
  */
 #define SEAFOAM_KEY_FORGET_DEAD_AFTER_SECONDS "forget_dead_after_seconds"
@@ -725,7 +725,7 @@ enum {
 #define SEAFOAM_DEFAULT_ADMIN_TOKEN_FILE ""
 
 /**
- * Admit only clients that can read a key of the cluster to the requests of the admin endpoint that send, change something or read payloads. Concerns an endpoint on loopback without `admin_token_file`.
+ * Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_ADMIN_REQUIRES_KEY "admin_requires_key"
@@ -741,8 +741,8 @@ enum {
 #define SEAFOAM_DEFAULT_ARBITER_PASSWORD_FILE ""
 
 /**
- * The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one.
- * Takes one of 0.2, 0.3; fixed at start.
+ * The version whose defaults apply. Set it to the version that you run. That selects the recommended defaults, which reject unsafe setups instead of warning. Explicit settings take precedence, and nodes can switch one by one.
+ * Takes one of 0.2, 0.3, 0.4, 0.5; fixed at start.
  */
 #define SEAFOAM_KEY_DEFAULTS "defaults"
 #define SEAFOAM_ENV_DEFAULTS "SEAFOAM_DEFAULTS"

@@ -18,28 +18,30 @@ public:
   }
 
   /// IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`.
-  /// Takes an IPv4 or IPv6 address; default `127.0.0.1`; fixed at start.
+  /// Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`.
+  /// Takes an IPv4 or IPv6 address; fixed at start.
   Self& listen_ip(std::string_view value) {
     return self().set("listen_ip", value);
   }
 
   /// UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0
-  /// any free port. On loopback, the default is that range, or any free port if it is full.
-  /// Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030;
-  /// default `9999`; fixed at start.
+  /// any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if
+  /// that is full; otherwise `9999`.
+  /// Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030; fixed
+  /// at start.
   Self& listen_port(std::int64_t value) {
     return self().set("listen_port", std::to_string(value));
   }
 
   /// The `host:port` that other members use to reach this node. Without a port, the port that the
   /// node listens on. Default: the listen address.
-  /// Takes host:port, ip:port or [ipv6]:port, or only the host; no default; fixed at start.
+  /// Takes host:port, ip:port or [ipv6]:port, or only the host; fixed at start.
   Self& advertise_address(std::string_view value) {
     return self().set("advertise_address", value);
   }
 
   /// Name of this node, unique in the cluster. Default: the advertised address.
-  /// Takes 1 to 253 bytes of A-Z a-z 0-9 . _ : % [ ] -; no default; fixed at start.
+  /// Takes 1 to 253 bytes of A-Z a-z 0-9 . _ : % [ ] -; fixed at start.
   Self& name(std::string_view value) {
     return self().set("name", value);
   }
@@ -54,7 +56,7 @@ public:
   /// `file:PATH` for a file with one address per line. Names and files are read again at each
   /// attempt.
   /// Takes a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port, srv:name,
-  /// file:path; no default; fixed at start.
+  /// file:path; fixed at start.
   Self& initial_hosts(const detail::List& value) {
     return self().set("initial_hosts", value.text());
   }
@@ -73,14 +75,15 @@ public:
   }
 
   /// Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys
-  /// only TLS, and no multicast. All members then need version 0.3.0.
+  /// only TLS, and no multicast.
   /// Takes true or false; default `true`; fixed at start.
   Self& udp(detail::Flag value) {
     return self().set("udp", value.text());
   }
 
-  /// Announce this node by multicast at start, and listen for announcements of others.
-  /// Takes true or false; default `true`; fixed at start.
+  /// Announce this node by multicast at start, and listen for announcements of others. Default:
+  /// `true`, or `false` with an `arbiter`.
+  /// Takes true or false; fixed at start.
   Self& multicast_enabled(detail::Flag value) {
     return self().set("multicast_enabled", value.text());
   }
@@ -92,9 +95,9 @@ public:
     return self().set("multicast_announce_interval_seconds", std::to_string(value));
   }
 
-  /// Multicast group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`. Announcements do
-  /// not leave the subnet, whatever the group.
-  /// Takes an IPv4 or IPv6 multicast address; no default; fixed at start.
+  /// Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0
+  /// or ff02::1, by the family of `listen_ip`.
+  /// Takes an IPv4 or IPv6 multicast address; fixed at start.
   Self& multicast_address(std::string_view value) {
     return self().set("multicast_address", value);
   }
@@ -135,17 +138,15 @@ public:
   /// `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while
   /// the cluster runs.
   /// Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once,
-  /// @datacenter behind it where wanted; no default; can be changed while the cluster runs.
+  /// @datacenter behind it where wanted; can be changed while the cluster runs.
   Self& lighthouses(const detail::List& value) {
     return self().set("lighthouses", value.text());
   }
 
   /// The store that decides leaders, jobs and claims instead of voters, and by which nodes find
   /// each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none`
-  /// states that having no store is intended. Only its kind is ever shown. A store changes the
-  /// defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and
-  /// `forget_dead_after_seconds`.
-  /// Takes a text of 1 to 8192 bytes; no default; fixed at start.
+  /// states that having no store is intended. Only its kind is ever shown.
+  /// Takes a text of 1 to 8192 bytes; fixed at start.
   Self& arbiter(std::string_view value) {
     return self().set("arbiter", value);
   }
@@ -190,13 +191,14 @@ public:
   }
 
   /// Datacenters in which the leader should run, in order of preference. Does not affect safety.
-  /// Takes a comma list of whole numbers from 0 to 254; no default; fixed at start.
+  /// Takes a comma list of whole numbers from 0 to 254; fixed at start.
   Self& prefer_datacenters(const std::vector<std::int64_t>& value) {
     return self().set("prefer_datacenters", detail::joined(value));
   }
 
-  /// Duration of a leader's lease without renewal, in milliseconds.
-  /// Takes a whole number from 500 to 600000; default `3000`; fixed at start.
+  /// Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with
+  /// PostgreSQL, `10000` with Kubernetes.
+  /// Takes a whole number from 500 to 600000; fixed at start.
   Self& leader_lease_millis(std::int64_t value) {
     return self().set("leader_lease_millis", std::to_string(value));
   }
@@ -225,36 +227,37 @@ public:
 
   /// If a running member has this node's name at the start, wait until it has exited instead of
   /// closing with `conflict`. Until then, this node is not a member and does not vote, lead or
-  /// decide claims.
-  /// Takes true or false; default `false`; fixed at start.
+  /// decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole
+  /// voter; otherwise `false`.
+  /// Takes true or false; fixed at start.
   Self& wait_for_name(detail::Flag value) {
     return self().set("wait_for_name", value.text());
   }
 
   /// Directory for what must survive a restart: addresses of members, the voter list, terms,
   /// claims, tasks and locks. Not shared with another node.
-  /// Takes a path; no default; fixed at start.
+  /// Takes a path; fixed at start.
   Self& state_dir(std::string_view value) {
     return self().set("state_dir", value);
   }
 
   /// Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with
   /// the first one and decrypts with all. Never shown.
-  /// Takes 32-byte keys in base64 or hexadecimal with commas between; no default; fixed at start.
+  /// Takes 32-byte keys in base64 or hexadecimal with commas between; fixed at start.
   Self& keys(const detail::List& value) {
     return self().set("keys", value.text());
   }
 
   /// File with one key per line, instead of `keys`. Only its owner may be able to read it (mode
   /// 0600).
-  /// Takes a path; no default; fixed at start.
+  /// Takes a path; fixed at start.
   Self& keys_file(std::string_view value) {
     return self().set("keys_file", value);
   }
 
   /// Time that the application has to stop its work before an exclusive key, a job or, after
   /// `leave`, the lead moves regardless, in milliseconds. An application that reads no events for
-  /// this long also loses its keys. 0 means no limit.
+  /// this long also loses its shared and exclusive keys. 0 means no limit.
   /// Takes a whole number from 0 to 86400000; default `20000`; fixed at start.
   Self& work_timeout_millis(std::int64_t value) {
     return self().set("work_timeout_millis", std::to_string(value));
@@ -267,22 +270,22 @@ public:
   }
 
   /// Key and value pairs that all members see.
-  /// Takes key=value pairs with commas between, 512 bytes at most; no default; can be changed while
-  /// the cluster runs.
+  /// Takes key=value pairs with commas between, 512 bytes at most; can be changed while the cluster
+  /// runs.
   Self& tags(const Tags& value) {
     return self().set("tags", detail::joined(value));
   }
 
   /// Metadata of this node at its start, which all members see: bytes in code, text elsewhere.
   /// `set_meta` changes it later.
-  /// Takes a text of 0 to 512 bytes; no default; fixed at start.
+  /// Takes a text of 0 to 512 bytes; fixed at start.
   Self& meta(std::string_view value) {
     return self().set("meta", value);
   }
 
   /// Name and version of this application, as the admin endpoint and the command show it. Default:
   /// the name of the executable.
-  /// Takes a text of 1 to 128 bytes; no default; fixed at start.
+  /// Takes a text of 1 to 128 bytes; fixed at start.
   Self& program(std::string_view value) {
     return self().set("program", value);
   }
@@ -293,16 +296,16 @@ public:
     return self().set("event_capacity", std::to_string(value));
   }
 
-  /// Shortest time between the suspicion of a member and its death, in milliseconds. Default by
-  /// `profile`: fast 1200, patient 3000, one_second 600.
-  /// Takes a whole number from 50 to 600000; no default; fixed at start.
+  /// Shortest time between the suspicion of a member and its death, in milliseconds. Default:
+  /// `1200`; `3000` with the `profile` patient, `600` with one_second.
+  /// Takes a whole number from 50 to 600000; fixed at start.
   Self& suspicion_floor_millis(std::int64_t value) {
     return self().set("suspicion_floor_millis", std::to_string(value));
   }
 
   /// Time between suspicion and death for a process that is paused while its host still accepts
-  /// connections, in milliseconds. Default by `profile`: fast and one_second 10000, patient 15000.
-  /// Takes a whole number from 50 to 600000; no default; fixed at start.
+  /// connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient.
+  /// Takes a whole number from 50 to 600000; fixed at start.
   Self& hung_patience_millis(std::int64_t value) {
     return self().set("hung_patience_millis", std::to_string(value));
   }
@@ -313,9 +316,10 @@ public:
     return self().set("max_members", std::to_string(value));
   }
 
-  /// Time after which a DEAD member is removed from the table, in seconds. 0 keeps it, so that a
-  /// member returns after a network partition of any length.
-  /// Takes a whole number from 0 to 31536000; default `0`; fixed at start.
+  /// Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a
+  /// member returns after a network partition of any length. Default: `600` with a store as
+  /// `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`.
+  /// Takes a whole number from 0 to 31536000; fixed at start.
   Self& forget_dead_after_seconds(std::int64_t value) {
     return self().set("forget_dead_after_seconds", std::to_string(value));
   }
@@ -337,37 +341,37 @@ public:
   /// page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390`
   /// its first free port; `admin_address` then returns the address in use.
   /// Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64
-  /// ports such as 7373-7390; no default; fixed at start.
+  /// ports such as 7373-7390; fixed at start.
   Self& admin_address(std::string_view value) {
     return self().set("admin_address", value);
   }
 
   /// File with the token that clients of the admin endpoint must send. Required beyond loopback.
   /// Only its owner may be able to read it (mode 0600).
-  /// Takes a path; no default; fixed at start.
+  /// Takes a path; fixed at start.
   Self& admin_token_file(std::string_view value) {
     return self().set("admin_token_file", value);
   }
 
-  /// Admit only clients that can read a key of the cluster to the requests of the admin endpoint
-  /// that send, change something or read payloads. Concerns an endpoint on loopback without
-  /// `admin_token_file`.
-  /// Takes true or false; default `false`; fixed at start.
+  /// Require a key of the cluster for requests to the admin endpoint that send, change something or
+  /// read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true`
+  /// with a key and the recommended `defaults`; otherwise `false`.
+  /// Takes true or false; fixed at start.
   Self& admin_requires_key(detail::Flag value) {
     return self().set("admin_requires_key", value.text());
   }
 
   /// File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each
   /// login, so the password can change without a restart.
-  /// Takes a path; no default; fixed at start.
+  /// Takes a path; fixed at start.
   Self& arbiter_password_file(std::string_view value) {
     return self().set("arbiter_password_file", value);
   }
 
-  /// The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and rejects
-  /// setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can
-  /// switch one by one.
-  /// Takes one of 0.2, 0.3; default `0.2`; fixed at start.
+  /// The version whose defaults apply. Set it to the version that you run. That selects the
+  /// recommended defaults, which reject unsafe setups instead of warning. Explicit settings take
+  /// precedence, and nodes can switch one by one.
+  /// Takes one of 0.2, 0.3, 0.4, 0.5; default `0.2`; fixed at start.
   Self& defaults(std::string_view value) {
     return self().set("defaults", value);
   }
@@ -421,7 +425,7 @@ public:
   /// `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while
   /// the cluster runs.
   /// Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once,
-  /// @datacenter behind it where wanted; no default; can be changed while the cluster runs.
+  /// @datacenter behind it where wanted; can be changed while the cluster runs.
   void set_lighthouses(const detail::List& value) const {
     self().set("lighthouses", value.text());
   }

@@ -77,9 +77,12 @@ def _code(text: object) -> str:
 
 
 def _keys(keys: Iterable[Row]) -> Iterator[tuple[str, ...]]:
-    yield "key", "default", "meaning"
+    yield "setting", "default", "meaning"
     for key in keys:
-        yield _code(key["name"]) + ("†" if key["live"] else ""), _code(key["default"]), key["doc"]
+        # A default that depends on other keys is the end of the key's text.
+        doc, _, default = key["doc"].partition(" Default: ")
+        name = _code(key["name"]) + ("†" if key["live"] else "")
+        yield name, default.removesuffix(".") or _code(key["default"]), doc
 
 
 def _first_keys(api: Row) -> Iterator[tuple[str, ...]]:

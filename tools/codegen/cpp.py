@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from codegen.text import NOTICE, WIDTH, prefixed, wrap
-from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources, Vocabulary
+from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources, Vocabulary, plain_default
 
 HEAD = f"// SPDX-License-Identifier: Apache-2.0\n// {NOTICE}\n"
 
@@ -93,9 +93,9 @@ def setter(row: Row, prefix: str, result: str, tail: str) -> str:
         kind, text = WORD_KEYS[name], "seafoam::name(value)"
     else:
         kind, text = SHAPES[row["shape"]]
-    default = f"default `{row['default']}`" if row["default"] else "no default"
+    default = f"default `{plain_default(row)}`; " if plain_default(row) else ""
     when = "can be changed while the cluster runs" if row["live"] else "fixed at start"
-    doc = comment(f"{row['doc']}\nTakes {row['accepts']}; {default}; {when}.", "  ")
+    doc = comment(f"{row['doc']}\nTakes {row['accepts']}; {default}{when}.", "  ")
     back = "" if result == "void" else "return "
     body = f'self().set("{name}", {text});'
     return f"{doc}  {result} {prefix}{name}({kind} value){tail} {{\n    {back}{body}\n  }}\n"

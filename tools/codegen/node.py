@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 from codegen.text import NOTICE, camel, with_region
-from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources
+from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources, plain_default
 
 _FORMATTER_WIDTH = 110
 _TYPES = {
@@ -41,8 +41,9 @@ def _vocabulary(rows: list[Row], name: str, doc: str) -> str:
 
 
 def _setting(key: Row) -> str:
-    name, default = key["name"], key["default"] or "not set"
-    doc = f"{key['doc']} Environment: `{key['environment']}`. Default: `{default}`."
+    name = key["name"]
+    default = f" Default: `{key['default']}`." if plain_default(key) else ""
+    doc = f"{key['doc']} Environment: `{key['environment']}`.{default}"
     kind = f"{WORD_KEYS[name]}Word" if name in WORD_KEYS else _TYPES[key["shape"]]
     return _member(f"{doc} Takes {key['accepts']}.", camel(name), kind)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 
 from codegen.text import NOTICE, pascal, with_region
-from codegen.tree import VOCABULARIES, Row, Sources
+from codegen.tree import VOCABULARIES, Row, Sources, plain_default
 
 PACKAGE = "py/python/seafoam"
 # The arguments that are no configuration keys.
@@ -95,7 +95,7 @@ def options(api: Row) -> str:
         "",
     ]
     for key in keys:
-        default = f" Default: {key['default']}." if key["default"] else ""
+        default = f" Default: {key['default']}." if plain_default(key) else ""
         about = f"Environment: {key['environment']}.{default}"
         kind = KEY_TYPES.get(key["name"], _type_of(key))
         lines += [f"    {key['name']}: {kind} | None", *docstring(key["doc"], about)]

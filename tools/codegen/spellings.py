@@ -244,15 +244,16 @@ class Python(Spelling):
         return name.upper() if kind == "status" else self.code(name)
 
     def summary(self, function: Function, text: str) -> str:
-        """Use the imperative, for the first verb and for verbs that follow "and"."""
-        verbs = {call.summary.split()[0].lower() for call in self.calls.values()} | {"releases"}
+        """Use the imperative, for the first verb and for verbs that follow "and" or "or"."""
+        verbs = {call.summary.split()[0].lower() for call in self.calls.values()}
+        verbs |= {"holds", "leaves", "releases", "replaces", "yields"}
 
         def imperative(found: re.Match[str]) -> str:
             is_verb = found[0].lower() in verbs
             return re.sub("ies$", "y", found[0]).removesuffix("s") if is_verb else found[0]
 
         main, which, clause = text.partition(", which ")  # the verbs of a clause have their subject
-        return re.sub(r"(?:^|(?<= and ))\w+", imperative, main) + which + clause
+        return re.sub(r"(?:^|(?<= and )|(?<= or ))\w+", imperative, main) + which + clause
 
     def timeout(self) -> str:
         return "{timeout} is in seconds; None waits without a limit."

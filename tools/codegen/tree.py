@@ -18,6 +18,11 @@ class SourceError(Exception):
     """A source is wrong in a way that only its author can correct."""
 
 
+def plain_default(key: Row) -> str:
+    """Return the default of a configuration key, unless the key's own text states it."""
+    return "" if " Default: " in key["doc"] else str(key["default"])
+
+
 class Vocabulary(NamedTuple):
     """An enumeration: its table in the manifest, its type, and its description."""
 

@@ -37,8 +37,8 @@ pub struct ConfigKey {
     pub name: &'static str,
     /// Name of its environment variable.
     pub environment: &'static str,
-    /// Default value as text. Empty if the key is not set by default, or if its default depends on
-    /// other keys.
+    /// Default value as text, if no other key is set. Empty if the key is not set by default, or if
+    /// its default is derived from other keys.
     pub default: &'static str,
     /// Accepted values.
     pub accepts: Accepts,
@@ -48,7 +48,7 @@ pub struct ConfigKey {
     pub available: bool,
     /// Whether the value is secret, and therefore never shown.
     pub secret: bool,
-    /// One sentence that says what the key does.
+    /// What the key does. If the default depends on other keys, the text ends with `Default: ...`.
     pub doc: &'static str,
     /// Converts a text to its canonical form. Returns `None` if the value is not accepted.
     canonical: fn(&str, &Accepts) -> Option<String>,
@@ -257,9 +257,9 @@ config_table! {
     cluster_name: String = "seafoam", "SEAFOAM_CLUSTER_NAME", Accepts::Bytes(1, limits::CLUSTER_NAME_BYTES), start, stands,
         "Name of the cluster, part of every packet. A node ignores packets of other clusters.";
     listen_ip: IpAddr = "127.0.0.1", "SEAFOAM_LISTEN_IP", Accepts::Ip, start, stands,
-        "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`.";
+        "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`.";
     listen_port: RangeInclusive<u16> as u16 = "9999", "SEAFOAM_LISTEN_PORT", Accepts::Ports(limits::LISTEN_PORTS), start, stands,
-        "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. On loopback, the default is that range, or any free port if it is full.";
+        "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise `9999`.";
     advertise_address: Option<String> = "", "SEAFOAM_ADVERTISE_ADDRESS", Accepts::HostPort, start, stands,
         "The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address.";
     name: Option<String> = "", "SEAFOAM_NAME", Accepts::NodeName, start, stands,
@@ -273,13 +273,13 @@ config_table! {
     max_datagram_bytes: u32 = "1200", "SEAFOAM_MAX_DATAGRAM_BYTES", Accepts::Range(508, limits::DATAGRAM_BYTES as u64), start, stands,
         "Largest UDP payload that this node sends, in bytes.";
     #[later] udp: bool = "true", "SEAFOAM_UDP", Accepts::Bool, start, stands,
-        "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast. All members then need version 0.3.0.";
+        "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast.";
     multicast_enabled: bool = "true", "SEAFOAM_MULTICAST_ENABLED", Accepts::Bool, start, stands,
-        "Announce this node by multicast at start, and listen for announcements of others.";
+        "Announce this node by multicast at start, and listen for announcements of others. Default: `true`, or `false` with an `arbiter`.";
     multicast_announce_interval_seconds: u32 = "0", "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL", Accepts::Range(0, 86_400), live, stands,
         "Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member.";
     multicast_address: Option<IpAddr> = "", "SEAFOAM_MULTICAST_ADDRESS", Accepts::MulticastIp, start, stands,
-        "Multicast group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`. Announcements do not leave the subnet, whatever the group.";
+        "Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`.";
     multicast_port: u16 = "9998", "SEAFOAM_MULTICAST_PORT", Accepts::Range(1, 65_535), start, stands,
         "UDP port of multicast announcements.";
     ping_history_frontload_millis: u32 = "200", "SEAFOAM_PING_HISTORY_FRONTLOAD", Accepts::Range(0, 60_000), live, stands,
@@ -293,7 +293,7 @@ config_table! {
     lighthouses: Vec<String> = "", "SEAFOAM_LIGHTHOUSES", Accepts::Lighthouses(limits::LIGHTHOUSES), live, stands,
         "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs.";
     #[later] arbiter: Option<ArbiterAddress> = "", "SEAFOAM_ARBITER", Accepts::Bytes(1, arbiter::MAX_BYTES), start, secret,
-        "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown. A store changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`.";
+        "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown.";
     #[later] peers_enabled: bool = "true", "SEAFOAM_PEERS_ENABLED", Accepts::Bool, start, stands,
         "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`.";
     validity_rule: String = "majority", "SEAFOAM_VALIDITY_RULE", Accepts::Rule, start, stands,
@@ -309,7 +309,7 @@ config_table! {
     prefer_datacenters: Vec<u8> = "", "SEAFOAM_PREFER_DATACENTERS", Accepts::Datacenters, start, stands,
         "Datacenters in which the leader should run, in order of preference. Does not affect safety.";
     leader_lease_millis: u32 = "3000", "SEAFOAM_LEADER_LEASE_MILLIS", Accepts::Range(500, 600_000), start, stands,
-        "Duration of a leader's lease without renewal, in milliseconds.";
+        "Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes.";
     #[later] job_leases: bool = "false", "SEAFOAM_JOB_LEASES", Accepts::Bool, start, stands,
         "With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value.";
     last_will: bool = "true", "SEAFOAM_LAST_WILL", Accepts::Bool, start, stands,
@@ -317,7 +317,7 @@ config_table! {
     last_will_awaits_children: bool = "false", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", Accepts::Bool, start, stands,
         "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this.";
     #[later] wait_for_name: bool = "false", "SEAFOAM_WAIT_FOR_NAME", Accepts::Bool, start, stands,
-        "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims.";
+        "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`.";
     state_dir: Option<String> = "", "SEAFOAM_STATE_DIR", Accepts::Path, start, stands,
         "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node.";
     keys: KeyList = "", "SEAFOAM_KEYS", Accepts::Keys, start, secret,
@@ -325,7 +325,7 @@ config_table! {
     keys_file: Option<String> = "", "SEAFOAM_KEYS_FILE", Accepts::Path, start, stands,
         "File with one key per line, instead of `keys`. Only its owner may be able to read it (mode 0600).";
     work_timeout_millis: u32 = "20000", "SEAFOAM_WORK_TIMEOUT_MILLIS", Accepts::Range(0, 86_400_000), start, stands,
-        "Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its keys. 0 means no limit.";
+        "Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.";
     insecure: bool = "false", "SEAFOAM_INSECURE", Accepts::Bool, start, stands,
         "Allow listening on non-loopback addresses without a key.";
     tags: BTreeMap<String, String> = "", "SEAFOAM_TAGS", Accepts::Tags(limits::TAGS_BYTES), live, stands,
@@ -337,13 +337,13 @@ config_table! {
     event_capacity: u32 = "1024", "SEAFOAM_EVENT_CAPACITY", Accepts::Range(*limits::EVENT_CAPACITY.start() as u64, *limits::EVENT_CAPACITY.end() as u64), start, stands,
         "Number of events that wait for a slow reader, per subscription.";
     suspicion_floor_millis: Option<u64> = "", "SEAFOAM_SUSPICION_FLOOR", Accepts::Range(50, 600_000), start, stands,
-        "Shortest time between the suspicion of a member and its death, in milliseconds. Default by `profile`: fast 1200, patient 3000, one_second 600.";
+        "Shortest time between the suspicion of a member and its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second.";
     hung_patience_millis: Option<u64> = "", "SEAFOAM_HUNG_PATIENCE", Accepts::Range(50, 600_000), start, stands,
-        "Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default by `profile`: fast and one_second 10000, patient 15000.";
+        "Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient.";
     max_members: u32 = "16384", "SEAFOAM_MAX_MEMBERS", Accepts::Range(2, 16_384), start, stands,
         "Maximum number of nodes in the table, including the local node.";
     forget_dead_after_seconds: u32 = "0", "SEAFOAM_FORGET_DEAD_AFTER", Accepts::Range(0, 31_536_000), start, stands,
-        "Time after which a DEAD member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length.";
+        "Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`.";
     log_level: LogLevel = "info", "SEAFOAM_LOG_LEVEL", Accepts::OneOf(&["all", "trace", "debug", "info", "warn", "error", "fatal", "off"]), live, stands,
         "Threshold of the log. It applies to the whole process: the last cluster that sets it wins.";
     profile: Profile = "fast", "SEAFOAM_PROFILE", Accepts::OneOf(&["fast", "patient", "one_second"]), start, stands,
@@ -353,11 +353,11 @@ config_table! {
     admin_token_file: Option<String> = "", "SEAFOAM_ADMIN_TOKEN_FILE", Accepts::Path, start, stands,
         "File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600).";
     #[later] admin_requires_key: bool = "false", "SEAFOAM_ADMIN_REQUIRES_KEY", Accepts::Bool, start, stands,
-        "Admit only clients that can read a key of the cluster to the requests of the admin endpoint that send, change something or read payloads. Concerns an endpoint on loopback without `admin_token_file`.";
+        "Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`.";
     #[later] arbiter_password_file: Option<String> = "", "SEAFOAM_ARBITER_PASSWORD_FILE", Accepts::Path, start, stands,
         "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart.";
     #[later] defaults: String = FIRST_DEFAULTS, "SEAFOAM_DEFAULTS", Accepts::OneOf(&["0.2", "0.3", "0.4", "0.5"]), start, stands,
-        "The version whose defaults apply. Set it to the version that you run: `0.3`, `0.4` and `0.5` select the same, safer defaults, and reject setups that otherwise cause only a warning. Explicit settings take precedence, and nodes can switch one by one.";
+        "The version whose defaults apply. Set it to the version that you run. That selects the recommended defaults, which reject unsafe setups instead of warning. Explicit settings take precedence, and nodes can switch one by one.";
 }
 
 /// Configuration of a cluster that is about to start.

@@ -509,7 +509,7 @@ class Cluster(OwnLogger, LiveSetters):
         at_least: Duration = 0.0,
         at_most: Duration | None = None,
     ) -> Locking:
-        """Wait for a lock, and holds it while a block of code runs.
+        """Wait for a lock, and hold it while a block of code runs.
 
         The block runs only with the lock. If the lock is lost, the block is told to stop, and the
         call fails even if the block has completed. Waiting nodes take turns, so no caller starves.

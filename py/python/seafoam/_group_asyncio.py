@@ -179,7 +179,7 @@ class Group(GroupCalls):
     async def ask(
         self, bytes: Payload, timeout: Duration | None = 5.0
     ) -> AsyncIterator[AnswerEvent]:
-        """Send a request to all other members, and yields their responses.
+        """Send a request to all other members, and yield their responses.
 
         There is one AnswerEvent for each member. It has an error if the member dies, leaves,
         rejects the request, or does not respond in time.
@@ -233,7 +233,7 @@ class Group(GroupCalls):
         return response
 
     async def announce(self, subject: str, key: str, value: Payload = b"") -> None:
-        """Add a presence entry of this node under a subject, or replaces its value.
+        """Add a presence entry of this node under a subject, or replace its value.
 
         The entry vanishes when this node leaves the group or dies, and returns when a partition
         heals. The call waits for the other members as `subscribe` does.

@@ -29,14 +29,16 @@ class Options(TypedDict, total=False):
     """
     listen_ip: IPv4Address | IPv6Address | str | None
     """IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`.
+    Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`.
 
-    Environment: SEAFOAM_LISTEN_IP. Default: 127.0.0.1.
+    Environment: SEAFOAM_LISTEN_IP.
     """
     listen_port: int | str | None
     """UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0
-    any free port. On loopback, the default is that range, or any free port if it is full.
+    any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if
+    that is full; otherwise `9999`.
 
-    Environment: SEAFOAM_LISTEN_PORT. Default: 9999.
+    Environment: SEAFOAM_LISTEN_PORT.
     """
     advertise_address: str | None
     """The `host:port` that other members use to reach this node. Without a port, the port that the
@@ -74,14 +76,15 @@ class Options(TypedDict, total=False):
     """
     udp: bool | str | None
     """Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys
-    only TLS, and no multicast. All members then need version 0.3.0.
+    only TLS, and no multicast.
 
     Environment: SEAFOAM_UDP. Default: true.
     """
     multicast_enabled: bool | str | None
-    """Announce this node by multicast at start, and listen for announcements of others.
+    """Announce this node by multicast at start, and listen for announcements of others. Default:
+    `true`, or `false` with an `arbiter`.
 
-    Environment: SEAFOAM_MULTICAST_ENABLED. Default: true.
+    Environment: SEAFOAM_MULTICAST_ENABLED.
     """
     multicast_announce_interval_seconds: int | timedelta | str | None
     """Interval between multicast announcements, in seconds. 0 announces this node at start, and
@@ -90,8 +93,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL. Default: 0.
     """
     multicast_address: IPv4Address | IPv6Address | str | None
-    """Multicast group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`. Announcements
-    do not leave the subnet, whatever the group.
+    """Multicast group. Announcements do not leave the subnet, whatever the group. Default:
+    224.0.0.0 or ff02::1, by the family of `listen_ip`.
 
     Environment: SEAFOAM_MULTICAST_ADDRESS.
     """
@@ -132,9 +135,7 @@ class Options(TypedDict, total=False):
     arbiter: str | None
     """The store that decides leaders, jobs and claims instead of voters, and by which nodes find
     each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none`
-    states that having no store is intended. Only its kind is ever shown. A store changes the
-    defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and
-    `forget_dead_after_seconds`.
+    states that having no store is intended. Only its kind is ever shown.
 
     Environment: SEAFOAM_ARBITER.
     """
@@ -177,9 +178,10 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_PREFER_DATACENTERS.
     """
     leader_lease_millis: int | timedelta | str | None
-    """Duration of a leader's lease without renewal, in milliseconds.
+    """Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with
+    PostgreSQL, `10000` with Kubernetes.
 
-    Environment: SEAFOAM_LEADER_LEASE_MILLIS. Default: 3000.
+    Environment: SEAFOAM_LEADER_LEASE_MILLIS.
     """
     job_leases: bool | str | None
     """With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of
@@ -203,9 +205,10 @@ class Options(TypedDict, total=False):
     wait_for_name: bool | str | None
     """If a running member has this node's name at the start, wait until it has exited instead of
     closing with `conflict`. Until then, this node is not a member and does not vote, lead or
-    decide claims.
+    decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a
+    sole voter; otherwise `false`.
 
-    Environment: SEAFOAM_WAIT_FOR_NAME. Default: false.
+    Environment: SEAFOAM_WAIT_FOR_NAME.
     """
     state_dir: PathLike[str] | str | None
     """Directory for what must survive a restart: addresses of members, the voter list, terms,
@@ -228,7 +231,7 @@ class Options(TypedDict, total=False):
     work_timeout_millis: int | timedelta | str | None
     """Time that the application has to stop its work before an exclusive key, a job or, after
     `leave`, the lead moves regardless, in milliseconds. An application that reads no events for
-    this long also loses its keys. 0 means no limit.
+    this long also loses its shared and exclusive keys. 0 means no limit.
 
     Environment: SEAFOAM_WORK_TIMEOUT_MILLIS. Default: 20000.
     """
@@ -260,14 +263,14 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_EVENT_CAPACITY. Default: 1024.
     """
     suspicion_floor_millis: int | timedelta | str | None
-    """Shortest time between the suspicion of a member and its death, in milliseconds. Default by
-    `profile`: fast 1200, patient 3000, one_second 600.
+    """Shortest time between the suspicion of a member and its death, in milliseconds. Default:
+    `1200`; `3000` with the `profile` patient, `600` with one_second.
 
     Environment: SEAFOAM_SUSPICION_FLOOR.
     """
     hung_patience_millis: int | timedelta | str | None
     """Time between suspicion and death for a process that is paused while its host still accepts
-    connections, in milliseconds. Default by `profile`: fast and one_second 10000, patient 15000.
+    connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient.
 
     Environment: SEAFOAM_HUNG_PATIENCE.
     """
@@ -277,10 +280,11 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_MAX_MEMBERS. Default: 16384.
     """
     forget_dead_after_seconds: int | timedelta | str | None
-    """Time after which a DEAD member is removed from the table, in seconds. 0 keeps it, so that a
-    member returns after a network partition of any length.
+    """Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a
+    member returns after a network partition of any length. Default: `600` with a store as
+    `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`.
 
-    Environment: SEAFOAM_FORGET_DEAD_AFTER. Default: 0.
+    Environment: SEAFOAM_FORGET_DEAD_AFTER.
     """
     log_level: IntEnum | str | None
     """Threshold of the log. It applies to the whole process: the last cluster that sets it wins.
@@ -306,11 +310,11 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_ADMIN_TOKEN_FILE.
     """
     admin_requires_key: bool | str | None
-    """Admit only clients that can read a key of the cluster to the requests of the admin endpoint
-    that send, change something or read payloads. Concerns an endpoint on loopback without
-    `admin_token_file`.
+    """Require a key of the cluster for requests to the admin endpoint that send, change something
+    or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default:
+    `true` with a key and the recommended `defaults`; otherwise `false`.
 
-    Environment: SEAFOAM_ADMIN_REQUIRES_KEY. Default: false.
+    Environment: SEAFOAM_ADMIN_REQUIRES_KEY.
     """
     arbiter_password_file: str | None
     """File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each
@@ -319,9 +323,9 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_ARBITER_PASSWORD_FILE.
     """
     defaults: str | None
-    """The version whose defaults apply. `0.3` is recommended: it selects safer defaults, and
-    rejects setups that otherwise cause only a warning. Explicit settings take precedence, and
-    nodes can switch one by one.
+    """The version whose defaults apply. Set it to the version that you run. That selects the
+    recommended defaults, which reject unsafe setups instead of warning. Explicit settings take
+    precedence, and nodes can switch one by one.
 
     Environment: SEAFOAM_DEFAULTS. Default: 0.2.
     """

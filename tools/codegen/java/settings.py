@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from codegen.java.source import javadoc
 from codegen.text import camel, pascal
-from codegen.tree import WORD_KEYS, Row
+from codegen.tree import WORD_KEYS, Row, plain_default
 
 # The types that a method takes, and how each value becomes the text of the key.
 _FORMS = {
@@ -40,7 +40,7 @@ def _methods(key: Row, result: str, name: str, doc: str) -> Iterator[str]:
 
 
 def _described(key: Row) -> str:
-    default = f" Default: `{key['default']}`." if key["default"] else ""
+    default = f" Default: `{key['default']}`." if plain_default(key) else ""
     return f"{key['doc']} Takes {key['accepts']}.{default} Variable: `{key['environment']}`."
 
 

@@ -22,8 +22,8 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or
-   * <code>insecure</code>. Takes an IPv4 or IPv6 address. Default: <code>127.0.0.1</code>.
-   * Variable: <code>SEAFOAM_LISTEN_IP</code>.
+   * <code>insecure</code>. Default: <code>127.0.0.1</code>, or <code>0.0.0.0</code> with a store as
+   * <code>arbiter</code>. Takes an IPv4 or IPv6 address. Variable: <code>SEAFOAM_LISTEN_IP</code>.
    */
   public Config listenIp(String value) {
     return set("listen_ip", value);
@@ -31,9 +31,10 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * UDP and TCP port to listen on. A range such as <code>9999-10030</code> means its first free
-   * port, and 0 any free port. On loopback, the default is that range, or any free port if it is
-   * full. Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030.
-   * Default: <code>9999</code>. Variable: <code>SEAFOAM_LISTEN_PORT</code>.
+   * port, and 0 any free port. Default: <code>9999-10030</code> on loopback or with an
+   * <code>arbiter</code>, or any free port if that is full; otherwise <code>9999</code>. Takes a
+   * whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030. Variable:
+   * <code>SEAFOAM_LISTEN_PORT</code>.
    */
   public Config listenPort(int value) {
     return set("listen_port", Integer.toString(value));
@@ -103,16 +104,17 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Use UDP where it passes, and TCP elsewhere. With <code>false</code>, this node uses only TCP,
-   * with keys only TLS, and no multicast. All members then need version 0.3.0. Takes true or false.
-   * Default: <code>true</code>. Variable: <code>SEAFOAM_UDP</code>.
+   * with keys only TLS, and no multicast. Takes true or false. Default: <code>true</code>.
+   * Variable: <code>SEAFOAM_UDP</code>.
    */
   public Config udp(boolean value) {
     return set("udp", Boolean.toString(value));
   }
 
   /**
-   * Announce this node by multicast at start, and listen for announcements of others. Takes true or
-   * false. Default: <code>true</code>. Variable: <code>SEAFOAM_MULTICAST_ENABLED</code>.
+   * Announce this node by multicast at start, and listen for announcements of others. Default:
+   * <code>true</code>, or <code>false</code> with an <code>arbiter</code>. Takes true or false.
+   * Variable: <code>SEAFOAM_MULTICAST_ENABLED</code>.
    */
   public Config multicastEnabled(boolean value) {
     return set("multicast_enabled", Boolean.toString(value));
@@ -128,9 +130,9 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Multicast group. Default: 224.0.0.0 or ff02::1, by the family of <code>listen_ip</code>.
-   * Announcements do not leave the subnet, whatever the group. Takes an IPv4 or IPv6 multicast
-   * address. Variable: <code>SEAFOAM_MULTICAST_ADDRESS</code>.
+   * Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0
+   * or ff02::1, by the family of <code>listen_ip</code>. Takes an IPv4 or IPv6 multicast address.
+   * Variable: <code>SEAFOAM_MULTICAST_ADDRESS</code>.
    */
   public Config multicastAddress(String value) {
     return set("multicast_address", value);
@@ -204,10 +206,7 @@ abstract sealed class ConfigKeys permits Config {
    * The store that decides leaders, jobs and claims instead of voters, and by which nodes find each
    * other: the URL of a PostgreSQL database, <code>kubernetes</code>, or <code>in-process</code>
    * for tests. <code>none</code> states that having no store is intended. Only its kind is ever
-   * shown. A store changes the defaults of <code>listen_ip</code>, <code>listen_port</code>,
-   * <code>multicast_enabled</code>, <code>leader_lease_millis</code> and
-   * <code>forget_dead_after_seconds</code>. Takes a text of 1 to 8192 bytes. Variable:
-   * <code>SEAFOAM_ARBITER</code>.
+   * shown. Takes a text of 1 to 8192 bytes. Variable: <code>SEAFOAM_ARBITER</code>.
    */
   public Config arbiter(String value) {
     return set("arbiter", value);
@@ -274,8 +273,9 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Duration of a leader's lease without renewal, in milliseconds. Takes a whole number from 500 to
-   * 600000. Default: <code>3000</code>. Variable: <code>SEAFOAM_LEADER_LEASE_MILLIS</code>.
+   * Duration of a leader's lease without renewal, in milliseconds. Default: <code>3000</code>;
+   * <code>5000</code> with PostgreSQL, <code>10000</code> with Kubernetes. Takes a whole number
+   * from 500 to 600000. Variable: <code>SEAFOAM_LEADER_LEASE_MILLIS</code>.
    */
   public Config leaderLeaseMillis(int value) {
     return set("leader_lease_millis", Integer.toString(value));
@@ -312,8 +312,9 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * If a running member has this node's name at the start, wait until it has exited instead of
    * closing with <code>conflict</code>. Until then, this node is not a member and does not vote,
-   * lead or decide claims. Takes true or false. Default: <code>false</code>. Variable:
-   * <code>SEAFOAM_WAIT_FOR_NAME</code>.
+   * lead or decide claims. Default: <code>true</code> with a <code>name</code> and the recommended
+   * <code>defaults</code>, except for a sole voter; otherwise <code>false</code>. Takes true or
+   * false. Variable: <code>SEAFOAM_WAIT_FOR_NAME</code>.
    */
   public Config waitForName(boolean value) {
     return set("wait_for_name", Boolean.toString(value));
@@ -357,8 +358,9 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * Time that the application has to stop its work before an exclusive key, a job or, after
    * <code>leave</code>, the lead moves regardless, in milliseconds. An application that reads no
-   * events for this long also loses its keys. 0 means no limit. Takes a whole number from 0 to
-   * 86400000. Default: <code>20000</code>. Variable: <code>SEAFOAM_WORK_TIMEOUT_MILLIS</code>.
+   * events for this long also loses its shared and exclusive keys. 0 means no limit. Takes a whole
+   * number from 0 to 86400000. Default: <code>20000</code>. Variable:
+   * <code>SEAFOAM_WORK_TIMEOUT_MILLIS</code>.
    */
   public Config workTimeoutMillis(int value) {
     return set("work_timeout_millis", Integer.toString(value));
@@ -407,9 +409,10 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Shortest time between the suspicion of a member and its death, in milliseconds. Default by
-   * <code>profile</code>: fast 1200, patient 3000, one_second 600. Takes a whole number from 50 to
-   * 600000. Variable: <code>SEAFOAM_SUSPICION_FLOOR</code>.
+   * Shortest time between the suspicion of a member and its death, in milliseconds. Default:
+   * <code>1200</code>; <code>3000</code> with the <code>profile</code> patient, <code>600</code>
+   * with one_second. Takes a whole number from 50 to 600000. Variable:
+   * <code>SEAFOAM_SUSPICION_FLOOR</code>.
    */
   public Config suspicionFloorMillis(int value) {
     return set("suspicion_floor_millis", Integer.toString(value));
@@ -417,8 +420,8 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Time between suspicion and death for a process that is paused while its host still accepts
-   * connections, in milliseconds. Default by <code>profile</code>: fast and one_second 10000,
-   * patient 15000. Takes a whole number from 50 to 600000. Variable:
+   * connections, in milliseconds. Default: <code>10000</code>; <code>15000</code> with the
+   * <code>profile</code> patient. Takes a whole number from 50 to 600000. Variable:
    * <code>SEAFOAM_HUNG_PATIENCE</code>.
    */
   public Config hungPatienceMillis(int value) {
@@ -434,9 +437,11 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Time after which a DEAD member is removed from the table, in seconds. 0 keeps it, so that a
-   * member returns after a network partition of any length. Takes a whole number from 0 to
-   * 31536000. Default: <code>0</code>. Variable: <code>SEAFOAM_FORGET_DEAD_AFTER</code>.
+   * Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a
+   * member returns after a network partition of any length. Default: <code>600</code> with a store
+   * as <code>arbiter</code>; <code>86400</code> with seeds or voters and the recommended
+   * <code>defaults</code>; otherwise <code>0</code>. Takes a whole number from 0 to 31536000.
+   * Variable: <code>SEAFOAM_FORGET_DEAD_AFTER</code>.
    */
   public Config forgetDeadAfterSeconds(int value) {
     return set("forget_dead_after_seconds", Integer.toString(value));
@@ -480,10 +485,10 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Admit only clients that can read a key of the cluster to the requests of the admin endpoint
-   * that send, change something or read payloads. Concerns an endpoint on loopback without
-   * <code>admin_token_file</code>. Takes true or false. Default: <code>false</code>. Variable:
-   * <code>SEAFOAM_ADMIN_REQUIRES_KEY</code>.
+   * Require a key of the cluster for requests to the admin endpoint that send, change something or
+   * read payloads. Applies to an endpoint on loopback without <code>admin_token_file</code>.
+   * Default: <code>true</code> with a key and the recommended <code>defaults</code>; otherwise
+   * <code>false</code>. Takes true or false. Variable: <code>SEAFOAM_ADMIN_REQUIRES_KEY</code>.
    */
   public Config adminRequiresKey(boolean value) {
     return set("admin_requires_key", Boolean.toString(value));
@@ -499,10 +504,10 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * The version whose defaults apply. <code>0.3</code> is recommended: it selects safer defaults,
-   * and rejects setups that otherwise cause only a warning. Explicit settings take precedence, and
-   * nodes can switch one by one. Takes one of 0.2, 0.3. Default: <code>0.2</code>. Variable:
-   * <code>SEAFOAM_DEFAULTS</code>.
+   * The version whose defaults apply. Set it to the version that you run. That selects the
+   * recommended defaults, which reject unsafe setups instead of warning. Explicit settings take
+   * precedence, and nodes can switch one by one. Takes one of 0.2, 0.3, 0.4, 0.5. Default:
+   * <code>0.2</code>. Variable: <code>SEAFOAM_DEFAULTS</code>.
    */
   public Config defaults(String value) {
     return set("defaults", value);
