@@ -1,4 +1,5 @@
 import asyncio
+import contextlib
 
 import seafoam
 
@@ -10,4 +11,5 @@ async def main() -> None:
                 print(event.node.name, event.status)
 
 
-asyncio.run(main())
+with contextlib.suppress(KeyboardInterrupt):
+    asyncio.run(main())
