@@ -107,7 +107,7 @@ def _example(name: str, target: str, needs: tuple[Need, ...] = ()) -> Step:
 
 
 def _page_example(name: str, test: str) -> Step:
-    command = f"pytest examples/mixed/test_pages.py::test_{test}"
+    command = f"pytest examples/mixed/test_pages.py -k test_{test}"
     return Step(name, "network", command, pytest, _EXAMPLES, _BINDINGS, needs=(tool("pkg-config"),))
 
 
