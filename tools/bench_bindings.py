@@ -103,7 +103,7 @@ def table(lines: list[dict[str, Any]], day: str) -> str:
     """Write the block between the markers."""
     head = ("figure", "median of five runs")
     loads = [line["load"] for line in lines]
-    text = f"Measured on {day}; load average {min(loads)} to {max(loads)} on "
+    text = f"Measured on {day}; load average at most {max(loads)} on "
     text += f"{os.cpu_count()} cores.\n\n"
     for row in (head, ("---",) * len(head), *rows(lines)):
         text += f"| {' | '.join(row)} |\n"

@@ -109,7 +109,7 @@ def write_summary(tables: dict[tuple[str, str], Table]) -> None:
     text = (
         f"`make bench-rivals ARGS='{' '.join(sys.argv[1:])}'` on {time.strftime('%Y-%m-%d')}, "
         f"on {os.cpu_count()} cores ({model[1] if model else os.uname().machine}).\n"
-        f"Other programs took {min(shares):.0%} to {max(shares):.0%} of the processor time.\n"
+        f"Other programs took less than {int(max(shares) * 100) + 1}% of the processor time.\n"
         "Only the last column is encrypted. Times are delays, or processor time per sent message.\n"
     )
     for layout, title in LAYOUTS.items():

@@ -81,15 +81,12 @@ def _head(record: Record, found: Sequence[str]) -> list[str]:
         f"{minutes:.0f} minutes, seed {record.seed}, {record.about.get('nodes', '?')} nodes in "
         f"{record.about.get('languages', '?')}; load of the machine {load:.1f} (median).",
         "",
-        f"**{verdict(found)}{':' if found else '.'}**",
-        "",
-        *(f"- {each}" for each in found[:40]),
-        *([""] if found else []),
+        *([f"**{verdict(found)}:**", "", *(f"- {it}" for it in found[:40]), ""] if found else []),
     ]
 
 
 def summary(record: Record, found: Sequence[str]) -> str:
-    """Return the verdict and the main figures, for the documentation."""
+    """Return the failures and the main figures, for the documentation."""
     memory = [it.last / it.first - 1 for it in growths(record) if it.what.startswith("RSS")]
     slowest = max((each.seconds for each in record.recoveries), default=0.0)
     arrived = sum(each.heard + each.got for each in record.calms)
@@ -105,7 +102,8 @@ def summary(record: Record, found: Sequence[str]) -> str:
 def markdown(record: Record, found: Sequence[str]) -> str:
     """Return the whole report."""
     sections = (f"### {table.title}\n\n{table.markdown()}" for table in tables(record))
-    return "\n".join([*_head(record, found), *sections])
+    passed = [] if found else [f"**{verdict(found)}.**", ""]
+    return "\n".join([*_head(record, found), *passed, *sections])
 
 
 def verdict(found: Sequence[str]) -> str:
