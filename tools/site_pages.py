@@ -3,7 +3,8 @@
 
 The Markdown in the repository is written for code hosts. For the site, links to other files point
 to the repository, headings keep the anchors that code hosts give them, and the sections between
-`<!-- tabs -->` and `<!-- end of tabs -->` become tabs.
+`<!-- tabs -->` and `<!-- end of tabs -->` become tabs. Pages with diagrams load Mermaid from the
+site itself, so that readers' browsers contact no other host.
 """
 
 from __future__ import annotations
@@ -11,7 +12,9 @@ from __future__ import annotations
 import posixpath
 import re
 import shutil
+import subprocess
 import sys
+import tarfile
 import textwrap
 from collections import Counter
 from collections.abc import Callable, Collection
@@ -27,6 +30,8 @@ from references import LANGUAGES  # noqa: E402
 CONFIG = TREE / "docs" / "site.toml"
 OUT = TREE / "build" / "site"
 HOME = "README.md"
+_MERMAID_VERSION = "11.6.0"
+_MERMAID = "docs/mermaid.min.js"
 _IMAGES = (".svg", ".png")
 _TABS = re.compile(r"^<!-- tabs -->\n(.*?)^<!-- end of tabs -->$", re.MULTILINE | re.DOTALL)
 _COMMENT = re.compile(r"<!--.*?-->", re.DOTALL)
@@ -113,6 +118,27 @@ def without_comments(text: str) -> str:
     return _outside(CODE, _COMMENT.pattern, lambda _: "", text)
 
 
+def with_diagrams(text: str, page: str) -> str:
+    """Return a page that loads Mermaid if it has a diagram. The theme then draws it."""
+    if "```mermaid" not in text:
+        return text
+    script = posixpath.relpath(_MERMAID, posixpath.dirname(page) or ".")
+    return f'{text}\n<script src="{script}"></script>\n'
+
+
+def mermaid() -> bytes:
+    """Return the script of Mermaid. The first call downloads its package."""
+    package = TREE / ".tools" / f"mermaid-{_MERMAID_VERSION}.tgz"
+    if not package.exists():
+        package.parent.mkdir(exist_ok=True)
+        words = ["npm", "pack", "--silent", f"mermaid@{_MERMAID_VERSION}"]
+        subprocess.run(words, cwd=package.parent, stdout=subprocess.DEVNULL, check=True)
+    with tarfile.open(package) as archive:
+        script = archive.extractfile("package/dist/mermaid.min.js")
+        assert script
+        return script.read()
+
+
 def main() -> None:
     """Write the pages, their assets and the configuration."""
     config = CONFIG.read_text(encoding="utf-8")
@@ -130,9 +156,10 @@ def main() -> None:
         text, shown = with_links((TREE / page).read_text(encoding="utf-8"), page, pages, repository)
         assets |= shown
         text = without_comments(with_references(with_tabs(text)))
-        target(page).write_text(with_anchors(text), encoding="utf-8")
+        target(page).write_text(with_diagrams(with_anchors(text), page), encoding="utf-8")
     for asset in assets:
         shutil.copy(TREE / asset, target(asset))
+    target(_MERMAID).write_bytes(mermaid())
     (OUT / "zensical.toml").write_text(config, encoding="utf-8")
     if "repository" in names.placeholders():
         print(f"{names.FILE} names no repository yet, so links to source files lead nowhere")

@@ -38,3 +38,11 @@ def test_the_reference_links_to_that_of_each_language() -> None:
         (TREE / "docs/reference/calls.md").read_text(encoding="utf-8")
     )
     assert '<a href="../../references/rust/index.html">Rust</a>.' in text
+
+
+def test_only_pages_with_a_diagram_load_mermaid() -> None:
+    text = site_pages.with_diagrams(
+        "```mermaid\nflowchart LR\n```\n", "docs/internals/architecture.md"
+    )
+    assert text.endswith('<script src="../mermaid.min.js"></script>\n')
+    assert site_pages.with_diagrams("text\n", "README.md") == "text\n"
