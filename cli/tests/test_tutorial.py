@@ -31,7 +31,7 @@ EXAMPLE = TOP / "examples" / "tutorial"
 PAGE = (TOP / "docs/guide/tutorial.md").read_text()
 SERVICE = yaml.safe_load((EXAMPLE / "compose.yaml").read_text())["services"]["billing"]
 # Other tests build and install the package.
-PREPARATION = ("rm -f dist", "python3 -m venv", "cd examples/tutorial")
+PREPARATION = ("rm -f dist", "python3 -m venv", "cd ", "unset SEAFOAM_KEYS")
 
 
 def parse_invoice(process: str, line: str) -> Win | None:

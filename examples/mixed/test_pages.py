@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import signal
 import subprocess
 import sys
@@ -22,7 +21,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "testing" / "lab"))
 from bindings import LINTING, TESTED  # the path above makes these importable
 from checks.projects import LANGUAGES, TREE
 
-from harness import Process, clean_environment, free_port
+import reader
+from harness import Process, clean_environment
 
 Start = Callable[[str, list[str], Path], Process]
 DEADLINE_S = 60
@@ -63,37 +63,37 @@ def test_readme(start: Start, tmp_path: Path) -> None:
         _expect(member, {"js dead"})
 
 
+def test_readme_job(start: Start) -> None:
+    """One process has the job and sends messages. After its crash, the other one has the job."""
+    command = [sys.executable, "-u", "ticker.py"]
+    first = start("first", command, TREE / "examples" / "python")
+    _expect(first, {"this process has the job"})
+    second = start("second", command, TREE / "examples" / "python")
+    assert second.read_line() == "first tick"
+    first.kill()
+    _expect(second, {"this process has the job"})
+
+
 @pytest.mark.skipif(sys.platform != "linux", reason="needs GNU env")
-@pytest.mark.parametrize("page", ["members", "broadcasts", "leader", "messages", "work", "map"])
-def test_guide(page: str) -> None:
-    """Adjacent `console` blocks are terminals, and each prints its lines. `^C` interrupts one."""
-    text = (TREE / "docs" / "guide" / f"{page}.md").read_text()
-    scenes = re.findall(r"(?:```console\n[^`]*```\s*)+", text)
-    assert scenes
-    for scene in scenes:
-        common = {**clean_environment(), "SEAFOAM_DEFAULTS": "0.3", "SEAFOAM_ARBITER": "none"}
-        common["SEAFOAM_CLUSTER_NAME"] = uuid.uuid4().hex
-        ports = {port: str(free_port()) for port in ("9999", "10000", "10001")}
-        with ExitStack() as stack:
-            terminals: dict[Process, list[str]] = {}
-            for block in re.findall(r"console\n([^`]*)", scene):
-                for port, free in ports.items():
-                    block = re.sub(rf"\b{port}\b", free, block)
-                own = {"SEAFOAM_LISTEN_PORT": "0" if terminals else ports["9999"]}
-                own |= re.findall(r"(SEAFOAM_\w+)=(\S+)", block)
-                (file,) = re.findall(r"python3 (\S+)", block)
-                command = ["env", "--default-signal=INT", sys.executable, "-u", file]
-                process = Process(command, cwd=TREE / "examples" / "python", env=common | own)
-                stack.enter_context(process)
-                lines = [line for line in block.splitlines() if not line.startswith("$")]
-                terminals[process] = lines
-                # The next terminal starts when this one has printed what it can print alone.
-                for _ in range(2 if page in ("work", "map") and len(terminals) == 1 else 1):
-                    lines.remove(process.read_line())
-            for process in sorted(terminals, key=lambda it: "^C" not in terminals[it]):
-                _expect(process, set(terminals[process]) - {"^C"})
-                if "^C" in terminals[process]:
-                    process.send_signal(signal.SIGINT)
+def test_guide(tmp_path: Path) -> None:
+    """The whole guide works if a reader types it in order, into one pair of terminals."""
+    with reader.two_terminals(tmp_path) as terminals:
+        pages = dict(reader.pages())
+        for name, text in pages.items():
+            print(name)
+            reader.follow(terminals, name, text)
+    assert set(pages) == {path.name for path in reader.GUIDE.iterdir()}
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs GNU env")
+def test_guide_control(tmp_path: Path) -> None:
+    """The reader notices a variable that an earlier page has left set."""
+    pages = dict(reader.pages())
+    with reader.two_terminals(tmp_path) as terminals:
+        reader.follow(terminals, "members.md", pages["members.md"])
+        reader.follow(terminals, "control", "```sh\nexport SEAFOAM_PEERS_ENABLED=false\n```")
+        with pytest.raises(AssertionError, match="Traceback"):
+            reader.follow(terminals, "messages.md", pages["messages.md"])
 
 
 def _visit(url: str) -> str:

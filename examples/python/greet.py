@@ -1,6 +1,7 @@
 """Greets the other members every two seconds. Start it in two terminals."""
 
 import asyncio
+import contextlib
 
 import seafoam
 
@@ -16,4 +17,5 @@ async def main() -> None:
             await asyncio.sleep(2)
 
 
-asyncio.run(main())
+with contextlib.suppress(KeyboardInterrupt):
+    asyncio.run(main())

@@ -1,6 +1,7 @@
 """Prints the validity of the cluster, and its leader."""
 
 import asyncio
+import contextlib
 
 import seafoam
 
@@ -15,4 +16,5 @@ async def main() -> None:
                 print("leader:", event.leader.name if event.leader else "none")
 
 
-asyncio.run(main())
+with contextlib.suppress(KeyboardInterrupt):
+    asyncio.run(main())

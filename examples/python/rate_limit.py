@@ -1,6 +1,7 @@
 """Allows three requests per minute, in all processes together. Start it in two terminals."""
 
 import asyncio
+import contextlib
 
 import seafoam
 
@@ -16,4 +17,5 @@ async def main() -> None:
         await asyncio.Event().wait()
 
 
-asyncio.run(main())
+with contextlib.suppress(KeyboardInterrupt):
+    asyncio.run(main())

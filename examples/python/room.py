@@ -1,6 +1,7 @@
 """Enters a chat room and greets the others. Start it in several terminals."""
 
 import asyncio
+import contextlib
 
 import seafoam
 
@@ -25,4 +26,5 @@ async def main() -> None:
         await chat.serve(subject_message=on_message, presence=on_presence)
 
 
-asyncio.run(main())
+with contextlib.suppress(KeyboardInterrupt):
+    asyncio.run(main())
