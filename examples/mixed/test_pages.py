@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -11,9 +12,11 @@ import uuid
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
+from typing import Any
 from urllib.request import urlopen
 
 import pytest
+from seafoam.blocking import Cluster
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "testing" / "lab"))
@@ -22,7 +25,7 @@ from bindings import LINTING, TESTED  # the path above makes these importable
 from checks.projects import LANGUAGES, TREE
 
 import reader
-from harness import Process, clean_environment
+from harness import Process, clean_environment, free_port
 
 Start = Callable[[str, list[str], Path], Process]
 DEADLINE_S = 60
@@ -94,6 +97,28 @@ def test_guide_control(tmp_path: Path) -> None:
         reader.follow(terminals, "control", "```sh\nexport SEAFOAM_PEERS_ENABLED=false\n```")
         with pytest.raises(AssertionError, match="Traceback"):
             reader.follow(terminals, "messages.md", pages["messages.md"])
+
+
+def test_guide_settings_have_the_defaults_of_the_table(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The reference shows the values of a node with the recommended defaults."""
+    for variable in os.environ.keys() - clean_environment().keys():
+        monkeypatch.delenv(variable)
+    given: dict[str, Any] = {
+        "defaults": "0.5",
+        "cluster_name": uuid.uuid4().hex,
+        "name": "a",
+        "keys": "ab" * 32,
+        "listen_port": 0,
+        "initial_hosts": [f"127.0.0.1:{free_port()}"],
+    }
+    page = (TREE / "docs" / "reference" / "configuration.md").read_text(encoding="utf-8")
+    tables = "".join(re.findall(r"<!-- table: .*?<!-- end -->", page, re.DOTALL))
+    shown = dict(re.findall(r"^\| `(\w+)`†? \| (`.*?) \|", tables, re.MULTILINE))
+    assert "wait_for_name" in shown
+    with Cluster(**given) as cluster:
+        for name in shown.keys() - given.keys():
+            value = cluster.get(name)
+            assert not value or f"`{value}`" in shown[name], name
 
 
 def _visit(url: str) -> str:
