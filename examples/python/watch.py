@@ -1,4 +1,5 @@
 import asyncio
+import contextlib
 
 import seafoam
 
@@ -12,4 +13,5 @@ async def main() -> None:
                 raise SystemExit(event.error)
 
 
-asyncio.run(main())
+with contextlib.suppress(KeyboardInterrupt):
+    asyncio.run(main())
