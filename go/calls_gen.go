@@ -43,7 +43,7 @@ func (c *Cluster) AddNode(address string) (*Node, error) {
 // RemoveNode removes a node from this node's member table only, and returns it.
 //
 // Gossip about the removed process does not bring it back, but a packet from the process itself
-// does.
+// does. The call causes no event, so a list that the application builds from events keeps the node.
 //
 // The argument node is a name or an address.
 //
@@ -96,8 +96,8 @@ func (c *Cluster) TouchNode(node string) error {
 // majority of the voters has confirmed the resignation, so that another node can be elected
 // immediately.
 //
-// The lead moves when the leader's work has stopped. That work has 1 s with the default lease, or
-// 2 s on Kubernetes. With the defaults of version 0.3, it has work_timeout_millis.
+// The lead moves when the leader's work has stopped. With the recommended defaults, that work has
+// work_timeout_millis. Otherwise it has 1 s with the default lease, or 2 s on Kubernetes.
 //
 // Errors: ErrNotLeader, ErrClosed, the context's error.
 func (c *Cluster) Resign(ctx context.Context) error {

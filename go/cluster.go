@@ -95,8 +95,8 @@ func freeCluster(raw uintptr) {
 
 // Ready waits until the cluster has minMembers healthy members, including this node.
 //
-// The call then waits up to 1 s until the members know this node. From its return, each broadcast
-// arrives or a LaggedEvent follows.
+// The call then waits up to 1 s until the members know this node. After the call has returned, each
+// broadcast arrives or a LaggedEvent follows.
 //
 // Note: Without a deadline in ctx, Ready waits without a limit. [Cluster.ReadyValid] also waits for
 // a quorum, and [Cluster.Settled] needs no number.
@@ -162,8 +162,8 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 //	defer cluster.Close()
 //	defer cluster.Leave(context.WithoutCancel(ctx))
 //
-// Errors: ErrTimeout if too few members acknowledged in time, or, with defaults 0.3, if members
-// lack messages of a group: the node has left nevertheless; ErrClosed, the context's error.
+// Errors: ErrTimeout if too few members acknowledged in time, or, with the recommended defaults, if
+// members lack messages of a group: the node has left nevertheless; ErrClosed, the context's error.
 func (c *Cluster) Leave(ctx context.Context) error {
 	// The timeout of the first call decides how long the groups can finish.
 	timeout := timeoutOf(ctx, leaveTimeout)

@@ -108,8 +108,8 @@ func (g *Group) Members() ([]*Node, error) {
 // If the group shares state and has other members, the call also waits until this application has
 // merged the state of one.
 //
-// The call then waits up to 1 s until the members know this one. From its return, each message
-// arrives or a LaggedEvent follows.
+// The call then waits up to 1 s until the members know this one. After the call has returned, each
+// message arrives or a LaggedEvent follows.
 //
 // Errors: ErrTimeout, with the number of members in the message; ErrClosed, the context's error.
 func (g *Group) Ready(ctx context.Context, minMembers int) error {
@@ -180,8 +180,8 @@ func (g *Group) Post(payload []byte) error {
 // is none. Send copies the payload.
 //
 // Errors: ErrUnknownNode if the node is not a member of the group; ErrTimeout if the member has
-// died or left; ErrTimeout if this node cannot reach the member for 10 s and defaults is 0.3,
-// although it can still get the message; ErrNotAvailable if the member only sends;
+// died or left; ErrTimeout if this node cannot reach the member for 10 s and has the recommended
+// defaults, although it can still get the message; ErrNotAvailable if the member only sends;
 // ErrPayloadTooLarge; ErrBusy if the send queue for the member is full (64 MiB); ErrClosed, the
 // context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
@@ -261,9 +261,9 @@ func (g *Group) Reply(id uint64, payload []byte) error {
 // The sender of a request gets ErrNotAvailable with the reason. An exchange of state is retried
 // later.
 //
-// With the id of a WorkEvent, another event removes all keys of this application, and other members
-// get them. The application takes part again after a pause of 5 s, which doubles with each further
-// failure, up to a minute.
+// With the id of a WorkEvent, the application gives up all its keys: a further such event removes
+// them, and other members get them. The application takes part again after a pause of 5 s, which
+// doubles with each further failure, up to a minute.
 //
 // Errors: ErrClosed.
 func (g *Group) Refuse(id uint64, reason string) error {

@@ -1450,8 +1450,8 @@ seafoam_code seafoam_cluster_start_prepared(const seafoam_cluster *cluster, seaf
  *
  * With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
  *
- * The call then waits up to 1 s until the members know this node. From its return, each broadcast
- * arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+ * The call then waits up to 1 s until the members know this node. After the call has returned,
+ * each broadcast arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -1504,9 +1504,9 @@ seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
  *
  * Threads: any.
  *
- * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with `defaults` 0.3, if
- * members lack messages of a group: the node has left nevertheless; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with the recommended
+ * `defaults`, if members lack messages of a group: the node has left nevertheless;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
                                    int64_t timeout_millis,
@@ -1701,8 +1701,8 @@ seafoam_code seafoam_cluster_lease(const seafoam_cluster *cluster,
  * majority of the voters has confirmed the resignation, so that another node can be elected
  * immediately.
  *
- * The lead moves when the leader's work has stopped. That work has 1 s with the default lease, or
- * 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
+ * The lead moves when the leader's work has stopped. With the recommended `defaults`, that work
+ * has `work_timeout_millis`. Otherwise it has 1 s with the default lease, or 2 s on Kubernetes.
  *
  * Threads: any.
  *
@@ -1900,7 +1900,8 @@ seafoam_code seafoam_cluster_add_node(const seafoam_cluster *cluster,
  * Removes a node from this node's member table only, and returns it.
  *
  * Gossip about the removed process does not bring it back, but a packet from the process itself
- * does.
+ * does. The call causes no event, so a list that the application builds from events keeps the
+ * node.
  *
  * The argument `node` is a name or an address.
  *
@@ -2467,8 +2468,8 @@ seafoam_code seafoam_group_members(const seafoam_group *group,
  * If the group shares state and has other members, the call also waits until this application has
  * merged the state of one.
  *
- * The call then waits up to 1 s until the members know this one. From its return, each message
- * arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+ * The call then waits up to 1 s until the members know this one. After the call has returned, each
+ * message arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -2636,9 +2637,9 @@ seafoam_code seafoam_group_post_to(const seafoam_group *group,
  *
  * Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
  * the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 10 s and
- * `defaults` is 0.3, although it can still get the message; `SEAFOAM_NOT_AVAILABLE` if the member
- * only sends; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is full
- * (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * has the recommended `defaults`, although it can still get the message; `SEAFOAM_NOT_AVAILABLE`
+ * if the member only sends; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the
+ * member is full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_send(const seafoam_group *group,
                                 const char *node,
@@ -2738,9 +2739,9 @@ seafoam_code seafoam_group_reply(const seafoam_group *group,
  * The sender of a request gets `SEAFOAM_NOT_AVAILABLE` with the reason. An exchange of state is
  * retried later.
  *
- * With the id of a `SEAFOAM_EVENT_WORK` event, another event removes all keys of this application,
- * and other members get them. The application takes part again after a pause of 5 s, which doubles
- * with each further failure, up to a minute.
+ * With the id of a `SEAFOAM_EVENT_WORK` event, the application gives up all its keys: a further
+ * such event removes them, and other members get them. The application takes part again after a
+ * pause of 5 s, which doubles with each further failure, up to a minute.
  *
  * Threads: any.
  *

@@ -139,8 +139,8 @@ pub(crate) fn seafoam_cluster_start_prepared(cluster: &seafoam_cluster) -> Resul
 ///
 /// With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
 ///
-/// The call then waits up to 1 s until the members know this node. From its return, each broadcast
-/// arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+/// The call then waits up to 1 s until the members know this node. After the call has returned,
+/// each broadcast arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -194,9 +194,9 @@ pub(crate) fn seafoam_cluster_settled(cluster: &Cluster, timeout: Duration) -> R
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with `defaults` 0.3, if
-/// members lack messages of a group: the node has left nevertheless; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with the recommended
+/// `defaults`, if members lack messages of a group: the node has left nevertheless;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Result<()> {
     let call = cluster.leave(timeout);
     call.wait()

@@ -91,8 +91,8 @@ pub(crate) fn seafoam_group_members(group: &Group, members: Out<*mut seafoam_nod
 /// If the group shares state and has other members, the call also waits until this application has
 /// merged the state of one.
 ///
-/// The call then waits up to 1 s until the members know this one. From its return, each message
-/// arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+/// The call then waits up to 1 s until the members know this one. After the call has returned, each
+/// message arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -260,9 +260,9 @@ pub(crate) fn seafoam_group_post_to(
 ///
 /// Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
 /// the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 10 s and
-/// `defaults` is 0.3, although it can still get the message; `SEAFOAM_NOT_AVAILABLE` if the member
-/// only sends; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is full
-/// (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// has the recommended `defaults`, although it can still get the message; `SEAFOAM_NOT_AVAILABLE`
+/// if the member only sends; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the
+/// member is full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_send(group: &Group, node: &str, bytes: &[u8]) -> Result<()> {
     let call = group.send(node, bytes);
     call.wait()
@@ -359,9 +359,9 @@ pub(crate) fn seafoam_group_reply(group: &Group, id: u64, bytes: &[u8]) -> Resul
 /// The sender of a request gets `SEAFOAM_NOT_AVAILABLE` with the reason. An exchange of state is
 /// retried later.
 ///
-/// With the id of a `SEAFOAM_EVENT_WORK` event, another event removes all keys of this application,
-/// and other members get them. The application takes part again after a pause of 5 s, which doubles
-/// with each further failure, up to a minute.
+/// With the id of a `SEAFOAM_EVENT_WORK` event, the application gives up all its keys: a further
+/// such event removes them, and other members get them. The application takes part again after a
+/// pause of 5 s, which doubles with each further failure, up to a minute.
 ///
 /// Threads: any.
 ///

@@ -101,8 +101,8 @@ pub(crate) fn seafoam_cluster_lease(
 /// majority of the voters has confirmed the resignation, so that another node can be elected
 /// immediately.
 ///
-/// The lead moves when the leader's work has stopped. That work has 1 s with the default lease, or
-/// 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
+/// The lead moves when the leader's work has stopped. With the recommended `defaults`, that work
+/// has `work_timeout_millis`. Otherwise it has 1 s with the default lease, or 2 s on Kubernetes.
 ///
 /// Threads: any.
 ///

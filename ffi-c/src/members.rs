@@ -96,7 +96,8 @@ pub(crate) fn seafoam_cluster_add_node(
 /// Removes a node from this node's member table only, and returns it.
 ///
 /// Gossip about the removed process does not bring it back, but a packet from the process itself
-/// does.
+/// does. The call causes no event, so a list that the application builds from events keeps the
+/// node.
 ///
 /// The argument `node` is a name or an address.
 ///

@@ -95,8 +95,8 @@ public:
   ///
   /// With `valid`, the call also waits until this node has a quorum (see `is_valid`).
   ///
-  /// The call then waits up to 1 s until the members know this node. From its return, each
-  /// broadcast arrives or a `lagged` event follows.
+  /// The call then waits up to 1 s until the members know this node. After the call has returned,
+  /// each broadcast arrives or a `lagged` event follows.
   ///
   /// Throws `timeout`, with the number of members, the missing voters and the state of each seed in
   /// the message; `not_valid`, immediately, if `valid` is set and the configuration does not allow
@@ -130,8 +130,8 @@ public:
   /// if no other member is reachable. It is safe to call it again. Read-only calls work until
   /// `close`.
   ///
-  /// Throws `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if members
-  /// lack messages of a group: the node has left nevertheless.
+  /// Throws `timeout` if too few members acknowledged in time, or, with the recommended `defaults`,
+  /// if members lack messages of a group: the node has left nevertheless.
   void leave(Millis timeout = Millis(5000)) const {
     detail::must(seafoam_cluster_leave, raw(), detail::millis(timeout));
   }
@@ -194,7 +194,8 @@ public:
   /// Removes a node from this node's member table only, and returns it.
   ///
   /// Gossip about the removed process does not bring it back, but a packet from the process itself
-  /// does.
+  /// does. The call causes no event, so a list that the application builds from events keeps the
+  /// node.
   ///
   /// The argument `node` is a name, an address or a `Node`.
   ///
@@ -246,8 +247,8 @@ public:
   /// majority of the voters has confirmed the resignation, so that another node can be elected
   /// immediately.
   ///
-  /// The lead moves when the leader's work has stopped. That work has 1 s with the default lease,
-  /// or 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
+  /// The lead moves when the leader's work has stopped. With the recommended `defaults`, that work
+  /// has `work_timeout_millis`. Otherwise it has 1 s with the default lease, or 2 s on Kubernetes.
   ///
   /// Throws `not_leader`.
   void resign() const {

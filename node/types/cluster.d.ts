@@ -153,8 +153,8 @@ export declare class Cluster {
    *
    * With `valid`, the call also waits until this node has a quorum (see `isValid`).
    *
-   * The call then waits up to 1 s until the members know this node. From its return, each broadcast
-   * arrives or a `lagged` event follows.
+   * The call then waits up to 1 s until the members know this node. After the call has returned,
+   * each broadcast arrives or a `lagged` event follows.
    *
    * Note: Without `minMembers` and `valid`, it waits until the other members are found or it is
    * clear that there are none, for 3 s after the start at most. This form also resolves at the
@@ -186,8 +186,8 @@ export declare class Cluster {
    * if no other member is reachable. It is safe to call it again. Read-only calls work until
    * `close`.
    *
-   * @throws {SeafoamError} `timeout` if too few members acknowledged in time, or, with `defaults`
-   * 0.3, if members lack messages of a group: the node has left nevertheless.
+   * @throws {SeafoamError} `timeout` if too few members acknowledged in time, or, with the
+   * recommended `defaults`, if members lack messages of a group: the node has left nevertheless.
    */
   leave(options?: LeaveOptions): Promise<void>
 
@@ -258,7 +258,8 @@ export declare class Cluster {
    * Removes a node from this node's member table only, and returns it.
    *
    * Gossip about the removed process does not bring it back, but a packet from the process itself
-   * does.
+   * does. The call causes no event, so a list that the application builds from events keeps the
+   * node.
    *
    * The argument `node` is a name, an address or a `Node`.
    *
@@ -306,8 +307,8 @@ export declare class Cluster {
    * majority of the voters has confirmed the resignation, so that another node can be elected
    * immediately.
    *
-   * The lead moves when the leader's work has stopped. That work has 1 s with the default lease, or
-   * 2 s on Kubernetes. With the defaults of version 0.3, it has `workTimeoutMillis`.
+   * The lead moves when the leader's work has stopped. With the recommended `defaults`, that work
+   * has `workTimeoutMillis`. Otherwise it has 1 s with the default lease, or 2 s on Kubernetes.
    *
    * @throws {SeafoamError} `not_leader`.
    */

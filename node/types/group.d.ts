@@ -118,8 +118,8 @@ export interface Group {
    * If the group shares state and has other members, the call also waits until this application has
    * merged the state of one.
    *
-   * The call then waits up to 1 s until the members know this one. From its return, each message
-   * arrives or a `lagged` event follows.
+   * The call then waits up to 1 s until the members know this one. After the call has returned,
+   * each message arrives or a `lagged` event follows.
    *
    * @throws {SeafoamError} `timeout`, with the number of members in the message.
    */
@@ -176,10 +176,10 @@ export interface Group {
    * The argument `node` is a name, an address or a `Node`.
    *
    * @throws {SeafoamError} `unknown_node` if the node is not a member of the group; `timeout` if
-   * the member has died or left; `timeout` if this node cannot reach the member for 10 s and
-   * `defaults` is 0.3, although it can still get the message; `timeout` if its queue stays full for
-   * `timeoutMillis`, although it can still get the message; `not_available` if the member only
-   * sends; `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
+   * the member has died or left; `timeout` if this node cannot reach the member for 10 s and has
+   * the recommended `defaults`, although it can still get the message; `timeout` if its queue stays
+   * full for `timeoutMillis`, although it can still get the message; `not_available` if the member
+   * only sends; `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
    */
   send(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<void>
   /**
@@ -305,9 +305,9 @@ export interface Group {
    * The sender of a request gets `not_available` with the reason. An exchange of state is retried
    * later.
    *
-   * With the id of a `work` event, another event removes all keys of this application, and other
-   * members get them. The application takes part again after a pause of 5 s, which doubles with
-   * each further failure, up to a minute.
+   * With the id of a `work` event, the application gives up all its keys: a further such event
+   * removes them, and other members get them. The application takes part again after a pause of
+   * 5 s, which doubles with each further failure, up to a minute.
    */
   refuse(id: number, reason: string): void
   /**

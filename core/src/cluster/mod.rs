@@ -52,8 +52,8 @@ impl Cluster {
     /// With `valid`, the call also waits until this node has a quorum (see
     /// [`is_valid`](Self::is_valid)).
     ///
-    /// The call then waits up to 1 s until the members know this node. From its return, each
-    /// broadcast arrives or a [`Lagged`](crate::Event::Lagged) event follows.
+    /// The call then waits up to 1 s until the members know this node. After the call has returned,
+    /// each broadcast arrives or a [`Lagged`](crate::Event::Lagged) event follows.
     ///
     /// Note: [`settled`](Self::settled) waits without a number.
     ///
@@ -99,8 +99,8 @@ impl Cluster {
     /// calls work until [`close`](Self::close).
     ///
     /// # Errors
-    /// `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if members lack
-    /// messages of a group: the node has left nevertheless; `closed`, `forked`.
+    /// `timeout` if too few members acknowledged in time, or, with the recommended `defaults`, if
+    /// members lack messages of a group: the node has left nevertheless; `closed`, `forked`.
     pub fn leave(&self, timeout: Duration) -> Pending<()> {
         self.shared.leave(timeout, true)
     }
@@ -275,7 +275,8 @@ impl Cluster {
     /// Removes a node from this node's member table only, and returns it.
     ///
     /// Gossip about the removed process does not bring it back, but a packet from the process
-    /// itself does.
+    /// itself does. The call causes no event, so a list that the application builds from events
+    /// keeps the node.
     ///
     /// The argument `node` is a name or an address.
     ///

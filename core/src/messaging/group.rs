@@ -207,8 +207,8 @@ impl Group {
     /// If the group shares state and has other members, the call also waits until this application
     /// has merged the state of one.
     ///
-    /// The call then waits up to 1 s until the members know this one. From its return, each message
-    /// arrives or a [`Lagged`](crate::GroupEvent::Lagged) event follows.
+    /// The call then waits up to 1 s until the members know this one. After the call has returned,
+    /// each message arrives or a [`Lagged`](crate::GroupEvent::Lagged) event follows.
     ///
     /// # Errors
     /// `timeout`, with the number of members in the message; `closed`, `forked`.
@@ -339,8 +339,8 @@ impl Group {
     ///
     /// # Errors
     /// `unknown_node` if the node is not a member of the group; `timeout` if the member has died or
-    /// left; `timeout` if this node cannot reach the member for 10 s and `defaults` is 0.3,
-    /// although it can still get the message; `not_available` if the member only sends;
+    /// left; `timeout` if this node cannot reach the member for 10 s and has the recommended
+    /// `defaults`, although it can still get the message; `not_available` if the member only sends;
     /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB); `closed`,
     /// `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
@@ -448,9 +448,9 @@ impl Group {
     /// The sender of a request gets `not_available` with the reason. An exchange of state is
     /// retried later.
     ///
-    /// With the id of a [`Work`](crate::GroupEvent::Work) event, another event removes all keys of
-    /// this application, and other members get them. The application takes part again after a pause
-    /// of 5 s, which doubles with each further failure, up to a minute.
+    /// With the id of a [`Work`](crate::GroupEvent::Work) event, the application gives up all its
+    /// keys: a further such event removes them, and other members get them. The application takes
+    /// part again after a pause of 5 s, which doubles with each further failure, up to a minute.
     ///
     /// # Errors
     /// `closed`, `forked`.

@@ -39,7 +39,7 @@ pub struct TaskOptions {
     /// What happens while an earlier run is in progress. Default: [`Overlap::Wait`].
     pub overlap: Overlap,
     /// Lease of a run: 1 s to 1 h. A longer one outlasts longer outages, and delays the next run after a crash.
-    /// Default: `leader_lease_millis`, and 85 s more with `defaults = "0.3"` and an arbiter or voters.
+    /// Default: `leader_lease_millis`, and 85 s more with the recommended `defaults` and an arbiter or voters.
     pub lease: Option<Duration>,
 }
 

@@ -169,8 +169,8 @@ class Cluster(OwnLogger, LiveSetters):
 
         With `valid`, the call also waits until this node has a quorum (see `is_valid`).
 
-        The call then waits up to 1 s until the members know this node. From its return, each
-        broadcast arrives or a LaggedEvent follows.
+        The call then waits up to 1 s until the members know this node. After the call has returned,
+        each broadcast arrives or a LaggedEvent follows.
 
         `timeout` is in seconds; None waits without a limit.
 
@@ -199,8 +199,8 @@ class Cluster(OwnLogger, LiveSetters):
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if
-        members lack messages of a group: the node has left nevertheless.
+        Raises `timeout` if too few members acknowledged in time, or, with the recommended
+        `defaults`, if members lack messages of a group: the node has left nevertheless.
         """
         timeout = to_seconds("timeout", timeout)
         self._work.before_leave()
@@ -267,8 +267,9 @@ class Cluster(OwnLogger, LiveSetters):
         a majority of the voters has confirmed the resignation, so that another node can be elected
         immediately.
 
-        The lead moves when the leader's work has stopped. That work has 1 s with the default lease,
-        or 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
+        The lead moves when the leader's work has stopped. With the recommended `defaults`, that
+        work has `work_timeout_millis`. Otherwise it has 1 s with the default lease, or 2 s on
+        Kubernetes.
 
         Raises `not_leader`.
         """

@@ -52,9 +52,9 @@ class GroupCalls:
         The sender of a request gets `not_available` with the reason. An exchange of state is
         retried later.
 
-        With the id of a WorkEvent, another event removes all keys of this application, and other
-        members get them. The application takes part again after a pause of 5 s, which doubles with
-        each further failure, up to a minute.
+        With the id of a WorkEvent, the application gives up all its keys: a further such event
+        removes them, and other members get them. The application takes part again after a pause of
+        5 s, which doubles with each further failure, up to a minute.
         """
         self._native.refuse(id, reason)
 

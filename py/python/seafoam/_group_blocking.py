@@ -164,8 +164,8 @@ class Group(GroupCalls):
         If the group shares state and has other members, the call also waits until this application
         has merged the state of one.
 
-        The call then waits up to 1 s until the members know this one. From its return, each message
-        arrives or a LaggedEvent follows.
+        The call then waits up to 1 s until the members know this one. After the call has returned,
+        each message arrives or a LaggedEvent follows.
 
         `timeout` is in seconds; None waits without a limit.
 
@@ -217,10 +217,10 @@ class Group(GroupCalls):
         Note: `timeout` is in seconds.
 
         Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
-        died or left; `timeout` if this node cannot reach the member for 10 s and `defaults` is 0.3,
-        although it can still get the message; `timeout` if its queue stays full for `timeout`,
-        although it can still get the message; `not_available` if the member only sends;
-        `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
+        died or left; `timeout` if this node cannot reach the member for 10 s and has the
+        recommended `defaults`, although it can still get the message; `timeout` if its queue stays
+        full for `timeout`, although it can still get the message; `not_available` if the member
+        only sends; `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
         """
         timeout = to_seconds("timeout", timeout)
         self._native.send(node, bytes, timeout).wait()

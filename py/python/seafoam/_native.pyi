@@ -142,7 +142,8 @@ class ClusterBase:
         r"""Remove a node from this node's member table only, and return it.
 
         Gossip about the removed process does not bring it back, but a packet from the process
-        itself does.
+        itself does. The call causes no event, so a list that the application builds from events
+        keeps the node.
 
         The argument `node` is a name, an address or a Node.
 

@@ -44,7 +44,8 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    * Removes a node from this node's member table only, and returns it.
    *
    * <p>Gossip about the removed process does not bring it back, but a packet from the process
-   * itself does.
+   * itself does. The call causes no event, so a list that the application builds from events keeps
+   * the node.
    *
    * <p>The argument {@code node} is a name or an address.
    *
@@ -112,8 +113,9 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    * a majority of the voters has confirmed the resignation, so that another node can be elected
    * immediately.
    *
-   * <p>The lead moves when the leader's work has stopped. That work has 1 s with the default lease,
-   * or 2 s on Kubernetes. With the defaults of version 0.3, it has {@code work_timeout_millis}.
+   * <p>The lead moves when the leader's work has stopped. With the recommended {@code defaults},
+   * that work has {@code work_timeout_millis}. Otherwise it has 1 s with the default lease, or 2 s
+   * on Kubernetes.
    *
    * @throws SeafoamException {@code NOT_LEADER}.
    */

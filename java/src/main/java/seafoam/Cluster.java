@@ -75,8 +75,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Waits until the cluster has {@code minMembers} healthy members, including this node.
    *
-   * <p>The call then waits up to 1 s until the members know this node. From its return, each
-   * broadcast arrives or a {@link LaggedEvent} follows.
+   * <p>The call then waits up to 1 s until the members know this node. After the call has returned,
+   * each broadcast arrives or a {@link LaggedEvent} follows.
    *
    * @throws SeafoamException {@code TIMEOUT}, with the number of members, the missing voters and
    *     the state of each seed in the message.
@@ -155,8 +155,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * announcement, or if no other member is reachable. It is safe to call it again. Read-only calls
    * work until {@link #close}.
    *
-   * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged in time, or, with
-   *     {@code defaults} 0.3, if members lack messages of a group: the node has left nevertheless.
+   * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged in time, or, with the
+   *     recommended {@code defaults}, if members lack messages of a group: the node has left
+   *     nevertheless.
    */
   public void leave(Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);

@@ -73,8 +73,8 @@ public final class Group implements AutoCloseable {
    * <p>If the group shares state and has other members, the call also waits until this application
    * has merged the state of one.
    *
-   * <p>The call then waits up to 1 s until the members know this one. From its return, each message
-   * arrives or a {@link LaggedEvent} follows.
+   * <p>The call then waits up to 1 s until the members know this one. After the call has returned,
+   * each message arrives or a {@link LaggedEvent} follows.
    *
    * @throws SeafoamException {@code TIMEOUT}, with the number of members in the message.
    */
@@ -259,9 +259,9 @@ public final class Group implements AutoCloseable {
    *
    * @throws SeafoamException {@code UNKNOWN_NODE} if the node is not a member of the group; {@code
    *     TIMEOUT} if the member has died or left; {@code TIMEOUT} if this node cannot reach the
-   *     member for 10 s and {@code defaults} is 0.3, although it can still get the message; {@code
-   *     NOT_AVAILABLE} if the member only sends; {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the
-   *     send queue for the member is full (64 MiB).
+   *     member for 10 s and has the recommended {@code defaults}, although it can still get the
+   *     message; {@code NOT_AVAILABLE} if the member only sends; {@code PAYLOAD_TOO_LARGE}; {@code
+   *     BUSY} if the send queue for the member is full (64 MiB).
    */
   public void send(String node, byte[] bytes) throws InterruptedException {
     sending(node, bytes).to(node).get();
@@ -677,9 +677,9 @@ public final class Group implements AutoCloseable {
    * <p>The sender of a request gets {@code NOT_AVAILABLE} with the reason. An exchange of state is
    * retried later.
    *
-   * <p>With the id of a {@link WorkEvent}, another event removes all keys of this application, and
-   * other members get them. The application takes part again after a pause of 5 s, which doubles
-   * with each further failure, up to a minute.
+   * <p>With the id of a {@link WorkEvent}, the application gives up all its keys: a further such
+   * event removes them, and other members get them. The application takes part again after a pause
+   * of 5 s, which doubles with each further failure, up to a minute.
    */
   public void refuse(long id, String reason) {
     C.groupRefuse(handle, id, reason);
