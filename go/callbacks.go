@@ -86,9 +86,9 @@ func (c *Cluster) OnBroadcast(call func(origin *Node, payload []byte)) (remove f
 // The function gets one event at a time, and can make any call of the cluster. The returned handle
 // removes the callback.
 //
-// The callbacks of a cluster get events in one order. If a callback misses events and has not
-// selected the LaggedEvent, each callback and subscription that has selected it gets one. Without
-// any, the loss is logged.
+// The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
+// events and has not selected the LaggedEvent, each callback and subscription that has selected it
+// gets one. Without any, the loss is logged.
 //
 // Note: Without kinds, the function gets all events. It runs on a goroutine of its own, until
 // remove or Close. If it panics, the panic is logged or passed to the function of

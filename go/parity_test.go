@@ -17,7 +17,7 @@ import (
 )
 
 // What Go adds to the calls of every language.
-var ownCalls = []string{"Members", "NumMembers", "ReadyValid", "Settled", "Subscribe"}
+var ownCalls = []string{"Members", "NumMembers", "OnEventWith", "ReadyValid", "Settled", "Subscribe"}
 
 // Names that Go takes for something else.
 var otherNames = map[string]string{"LogLevel": "GetLogLevel"}
@@ -157,7 +157,7 @@ func TestEveryConfigurationKey(t *testing.T) {
 
 func TestEveryConfigurationKeyHasAnOption(t *testing.T) {
 	functions, _ := declared(t)
-	expected := []string{"With", "WithEventHandler", "WithListenPorts", "WithLogger", "WithPanicHandler", "WithSubscription", "WithoutEnvironment"}
+	expected := []string{"With", "WithCallback", "WithEventHandler", "WithListenPorts", "WithLogger", "WithPanicHandler", "WithSubscription", "WithoutEnvironment"}
 	for _, row := range table[[]keyRow](t, "config_keys") {
 		expected = append(expected, "With"+pascal(row.Name))
 	}

@@ -7,7 +7,6 @@ pub use crate::admin::wording::{count, list};
 pub use crate::arbiter::open::check_arbiter;
 #[cfg(feature = "postgres")]
 pub use crate::arbiter::postgres::{convert_store, with_driver};
-pub use crate::events::turns::OWN_THREAD;
 pub use crate::events::wakeups::wake_soon;
 pub use crate::messaging::caches::{CacheLink, Invalidation};
 pub use crate::messaging::serve::{Concurrency, Dispatcher, Handled, serve_on_threads};

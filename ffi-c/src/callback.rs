@@ -120,9 +120,9 @@ pub(crate) fn seafoam_cluster_on_broadcast(
 /// The function gets one event at a time, and can make any call of the cluster. The returned handle
 /// removes the callback.
 ///
-/// The callbacks of a cluster get events in one order. If a callback misses events and has not
-/// selected the `SEAFOAM_EVENT_LAGGED` event, each callback and subscription that has selected it
-/// gets one. Without any, the loss is logged.
+/// The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
+/// events and has not selected the `SEAFOAM_EVENT_LAGGED` event, each callback and subscription
+/// that has selected it gets one. Without any, the loss is logged.
 ///
 /// Note: `kinds` is a set as in `seafoam_cluster_events`. Thread and ownership are those of
 /// `seafoam_cluster_on_status`.

@@ -8,7 +8,6 @@ use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::task::{Wake, Waker};
 use std::time::Duration;
 
-use seafoam_core::unstable::OWN_THREAD;
 use seafoam_core::{AnyEvent, AnyEvents, Error, ErrorCode, EventKinds, EventOptions, Result};
 use seafoam_os::Signal;
 
@@ -299,7 +298,7 @@ pub(crate) fn seafoam_events_fd(events: &NonConst<seafoam_events>, fd: Out<c_int
 ///
 /// Threads: any.
 pub(crate) fn seafoam_events_feed_callback(events: &NonConst<seafoam_events>) {
-    events.events.of_cluster().into_iter().for_each(|events| events.feed_callbacks(OWN_THREAD));
+    events.events.of_cluster().into_iter().for_each(|events| events.feed_callbacks(true));
 }
 
 /// Ends a subscription. Its readers receive the events that are still waiting, then a closed event,

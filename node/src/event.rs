@@ -101,7 +101,7 @@ impl NativeEvents {
         guard(|| {
             let kinds = kinds(words.as_deref())?;
             if let Some(events) = self.of_cluster() {
-                events.feed_callbacks(self.token() as usize + 1); // any but `OWN_THREAD`
+                events.feed_callbacks(false);
                 events.set_kinds(kinds);
             }
             Ok(())

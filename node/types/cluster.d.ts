@@ -770,9 +770,9 @@ export declare class Cluster {
    * handle removes the callback. With `initial`, the first calls describe the present state,
    * including the local node, as in `events`.
    *
-   * The callbacks of a cluster get events in one order. If a callback misses events and has not
-   * selected the `lagged` event, each callback and subscription that has selected it gets one.
-   * Without any, the loss is logged.
+   * The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
+   * events and has not selected the `lagged` event, each callback and subscription that has
+   * selected it gets one. Without any, the loss is logged.
    *
    * Note: Without `kinds`, it gets all events. `lagged` and `closed` always arrive as well. If it
    * throws, the exception is logged and the function stays installed.

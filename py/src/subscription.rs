@@ -58,13 +58,10 @@ impl Subscription {
         Ok(())
     }
 
-    /// Does the same as `wake` for the subscription of a callback. The callbacks of one hub then get
-    /// their events in order: `drain` returns none while another callback comes first.
-    fn feed_callback(&self, hub: &WakeHub, token: u64) -> PyResult<()> {
-        // The wake function keeps the bell alive, so no other hub gets its address.
-        let dispatcher = Arc::as_ptr(&hub.bell).addr();
-        self.events.of_cluster().into_iter().for_each(|events| events.feed_callbacks(dispatcher));
-        self.wake(hub, token)
+    /// Makes this the subscription of a callback. `drain` then returns no event while another callback
+    /// comes first.
+    fn feed_callback(&self) {
+        self.events.of_cluster().into_iter().for_each(|events| events.feed_callbacks(false));
     }
 
     /// Returns whether events are waiting.

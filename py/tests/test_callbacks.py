@@ -355,3 +355,15 @@ def test_exceptions_reach_the_error_handler() -> None:
     assert [str(error) for error in errors] == ["closed", "closed"]
     with pytest.raises(TypeError, match="on_callback_error takes a function, not int"):
         seafoam.Cluster(**own(on_callback_error=7))
+
+
+def test_the_backlog_of_a_slow_callback_does_not_hold_up_another():
+    with joined_blocking(2) as (one, two):
+        handled, seen = [], Queue()
+        two.on_broadcast(lambda _, data: (time.sleep(0.05), handled.append(data)))
+        two.on_event(lambda _: seen.put(len(handled)), EventKind.MESSAGE)
+        for number in range(199):
+            one.broadcast(f"{number}")
+        one.broadcast("last", receipt=True)
+        one.send("n1", "urgent")
+        assert seen.get(timeout=SECONDS) < 150

@@ -448,9 +448,9 @@ impl Cluster {
     /// The function gets one event at a time, and can make any call of the cluster. The returned
     /// handle removes the callback.
     ///
-    /// The callbacks of a cluster get events in one order. If a callback misses events and has not
-    /// selected the [`Lagged`](crate::Event::Lagged) event, each callback and subscription that has
-    /// selected it gets one. Without any, the loss is logged.
+    /// The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
+    /// events and has not selected the [`Lagged`](crate::Event::Lagged) event, each callback and
+    /// subscription that has selected it gets one. Without any, the loss is logged.
     ///
     /// Note: All callbacks of a cluster run one after the other on the same thread, each until its
     /// handle is dropped. If one panics, the panic is logged and the callback stays installed.

@@ -51,9 +51,6 @@ const BATCH: usize = 256;
 /// Interval at which a removal checks whether the running call has returned.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// The dispatcher of these callbacks. They share one subscription, so they never wait for a turn.
-const DISPATCHER: usize = 1;
-
 /// Puts the events about the present state behind those that a subscription has queued, and adds these
 /// kinds to it. Returns the numbers of the earlier and of the inserted events.
 pub(crate) type InsertInitial<'a> = &'a dyn Fn(&Events, EventKinds) -> (usize, usize);
@@ -198,7 +195,7 @@ impl Callbacks {
         if entries.feed.is_none() {
             let none = EventOptions { kinds: EventKinds::of(&[]), ..EventOptions::default() };
             let feed = Arc::new(open(&none)?);
-            feed.feed_callbacks(DISPATCHER);
+            feed.feed_callbacks(true);
             // The thread of callbacks that were removed may still run. It switches to the new feed.
             if !self.running.load(Ordering::Acquire) {
                 let (all, feed) = (Arc::clone(self), Arc::clone(&feed));

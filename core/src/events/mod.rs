@@ -6,7 +6,7 @@ pub(crate) mod early;
 pub(crate) mod hook;
 pub(crate) mod hub;
 pub(crate) mod queue;
-pub(crate) mod turns;
+mod turns;
 pub(crate) mod wakeups;
 
 use std::fmt;
@@ -256,14 +256,14 @@ impl Events {
     }
 
     /// Declares that callbacks get these events, so that the cluster keeps their order and reports their
-    /// losses. `dispatcher` identifies the thread or event loop that calls them, or is `OWN_THREAD`.
+    /// losses. With `may_block`, a read waits until its turn has come. Otherwise it returns no event until then.
     ///
     /// The reader must use [`drain`](Self::drain) or [`drain_timeout`](Self::drain_timeout), and call it
     /// again as soon as it has handled the events.
     #[doc(hidden)]
-    pub fn feed_callbacks(&self, dispatcher: usize) {
+    pub fn feed_callbacks(&self, may_block: bool) {
         if self.queue.home.is_here() && !self.queue.feeds_callbacks.swap(true, Ordering::Relaxed) {
-            self.hub.add_reader(&self.queue, dispatcher);
+            self.hub.add_reader(Arc::clone(&self.queue), may_block);
         }
     }
 }

@@ -1,32 +1,41 @@
 //! The order among callbacks that each have a subscription of their own.
 //!
-//! Each event of a cluster has a turn. A callback gets an event only when the other callbacks of its
-//! dispatcher have handled all events of earlier turns. Consecutive payloads of one kind share a turn,
-//! so that a flood is still read in batches.
+//! Each event of a cluster has a turn. A callback gets an event only when the other callbacks have
+//! handled all events of earlier turns. Consecutive payloads of one kind share a turn, so that a flood
+//! is still read in batches.
 //!
-//! Callbacks with [`OWN_THREAD`] must not delay each other. One that takes longer than [`PATIENCE`] is
-//! therefore overtaken until it has caught up.
+//! A slow callback must not make the others late, or their queues overflow. So when a callback has waited
+//! for [`PATIENCE`] in all, it overtakes the slow one until that has caught up.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::events::queue::Queue;
 use crate::log::logged;
-use crate::{Event, EventKind, Node, limits};
+use crate::{Event, EventKind, EventKinds, Node, limits};
 
-/// The dispatcher of all callbacks that run on a thread or goroutine of their own.
-pub const OWN_THREAD: usize = 0;
-/// Time for which such a callback waits for another one. It exceeds the usual delays of a scheduler.
-pub(super) const PATIENCE: Duration = Duration::from_millis(100);
+/// Time for which a callback waits for others, counted since its queue was last empty.
+const PATIENCE: Duration = Duration::from_millis(100);
+/// The most that the time between two reads counts. A longer gap is a pause of the process or of its event
+/// loop, for which no other callback is to blame.
+pub(super) const STEP: Duration = Duration::from_millis(20);
 
 /// The subscription of a callback.
 pub(super) struct Reader {
     pub(super) queue: Arc<Queue>,
-    /// Identifies the thread or event loop that calls the callback.
-    pub(super) dispatcher: usize,
+    /// Whether the callback has a thread of its own, which can block until its turn.
+    pub(super) may_block: bool,
+    pub(super) progress: Progress,
+}
+
+#[derive(Default)]
+pub(super) struct Progress {
     /// The first turn of the events that the callback has taken, until it reads again.
     pub(super) handling: Option<u64>,
+    /// The time of the last read, if it had to wait.
+    waits_since: Option<Instant>,
+    waited: Duration,
     is_overtaken: bool,
     has_warned: bool,
 }
@@ -34,8 +43,13 @@ pub(super) struct Reader {
 impl Reader {
     /// Returns the earliest turn that the callback has not handled.
     fn open_turn(&self) -> Option<u64> {
-        self.handling.or_else(|| self.queue.inner.lock().first_turn())
+        self.progress.handling.or_else(|| self.queue.inner.lock().first_turn())
     }
+}
+
+/// Returns whether a callback gets only one of the two kinds that describe a member.
+pub(super) fn has_half_of_members(kinds: EventKinds) -> bool {
+    kinds.contains(EventKind::Status) != kinds.contains(EventKind::Node)
 }
 
 #[derive(Default)]
@@ -50,12 +64,6 @@ pub(super) struct Turns {
 }
 
 impl Turns {
-    pub(super) fn add(&mut self, queue: Arc<Queue>, dispatcher: usize) {
-        let reader =
-            Reader { queue, dispatcher, handling: None, is_overtaken: false, has_warned: false };
-        self.readers.push(reader);
-    }
-
     /// Returns the turn of the next event.
     pub(super) fn next(&mut self, event: &Event) -> u64 {
         let payload = event.payload().map(|_| event.kind());
@@ -73,47 +81,67 @@ impl Turns {
         self.last
     }
 
-    /// Returns the earliest turn that another callback of the reader's dispatcher must still handle.
-    pub(super) fn limit(&self, own: usize) -> Option<u64> {
-        let dispatcher = self.readers[own].dispatcher;
-        let others = self.readers.iter().enumerate().filter(|(index, other)| {
-            *index != own && other.dispatcher == dispatcher && !other.is_overtaken
-        });
-        others.filter_map(|(_, other)| other.open_turn()).min()
-    }
-
-    /// Stops waiting for the callbacks that have not handled this turn.
-    pub(super) fn overtake(&mut self, turn: u64) {
-        let is_late =
-            |it: &&mut Reader| it.dispatcher == OWN_THREAD && it.open_turn() == Some(turn);
-        for reader in self.readers.iter_mut().filter(is_late) {
-            reader.is_overtaken = true;
-            if !std::mem::replace(&mut reader.has_warned, true) {
+    /// Returns how many events a callback may read now. With 0, it must try again.
+    pub(super) fn allowance(&mut self, own: usize) -> usize {
+        let others = self.readers.iter().enumerate();
+        let others = others.filter(|(index, it)| *index != own && !it.progress.is_overtaken);
+        let limit = others.filter_map(|(_, other)| other.open_turn()).min();
+        let Reader { queue, progress, .. } = &mut self.readers[own];
+        let allowed = queue.inner.lock().count_until(limit.unwrap_or(u64::MAX));
+        if let Some(since) = progress.waits_since.take() {
+            progress.waited += since.elapsed().min(STEP);
+        }
+        if allowed > 0 {
+            return allowed;
+        }
+        if progress.waited < PATIENCE {
+            progress.waits_since = Some(Instant::now());
+            return 0;
+        }
+        progress.waited = Duration::ZERO; // the next callback may only have waited for the same one
+        for late in self.readers.iter_mut().filter(|it| it.open_turn() == limit) {
+            late.progress.is_overtaken = true;
+            if !std::mem::replace(&mut late.progress.has_warned, true) {
                 logged!(
                     Warn,
-                    "a callback has taken longer than {PATIENCE:?}, so other callbacks get later \
-                     events before it: use one callback for all kinds if their order matters"
+                    "a callback has delayed others by {PATIENCE:?}, so they now get later events \
+                     before it: use one callback for all kinds if their order matters"
                 );
             }
         }
+        self.allowance(own)
     }
 
     /// Notes that a callback has handled the events that it has taken.
     ///
     /// If it was overtaken and has caught up, the application may have applied an old state of a member
-    /// after a newer one. The result has a `node` event with the latest state of each such member.
-    pub(super) fn finish(&mut self, own: usize) -> Vec<Event> {
-        let reader = &mut self.readers[own];
-        reader.handling = None;
-        if reader.is_overtaken && reader.open_turn().is_none() {
-            reader.is_overtaken = false;
-            let stale = self.changed.values();
-            let stale = stale.filter(|(node, seen)| node.is_healthy() && *seen == [true; 2]);
-            return stale.map(|(node, _)| Event::Node { node: Arc::clone(node) }).collect();
+    /// after a newer one. The result then repeats the latest state of each such member.
+    pub(super) fn finish(&mut self, own: usize) -> Vec<Arc<Event>> {
+        let Reader { queue, progress, .. } = &mut self.readers[own];
+        progress.handling = None;
+        let inner = queue.inner.lock();
+        if inner.first_turn().is_some() {
+            return Vec::new();
         }
+        progress.waited = Duration::ZERO;
+        if std::mem::take(&mut progress.is_overtaken) && has_half_of_members(inner.kinds) {
+            let mixed = self.changed.values().filter(|(_, seen)| *seen == [true; 2]);
+            return mixed.map(|(node, _)| Arc::new(repetition(Arc::clone(node)))).collect();
+        }
+        drop(inner);
         if !self.changed.is_empty() && self.readers.iter().all(|it| it.open_turn().is_none()) {
             self.changed.clear();
         }
         Vec::new()
     }
+}
+
+/// Returns an event that restores this state of a member. A `node` event about a member that is gone
+/// could add it to an application's list again.
+fn repetition(node: Arc<Node>) -> Event {
+    if node.is_healthy() {
+        return Event::Node { node };
+    }
+    let (status, source) = (node.status, Arc::clone(&node.status_source));
+    Event::Status { node, status, previous: status, source }
 }

@@ -53,6 +53,7 @@ class CallbackHandle:
 
     def begin(self, subscription: Subscription, forget: Callable[[CallbackHandle], None]) -> None:
         """Start to deliver the events of a subscription. Call `forget` when the delivery ends."""
+        subscription.feed_callback()
         self._ready = iter(())
         self._subscription, self._forget = subscription, forget
 
@@ -101,7 +102,7 @@ class CallbackHandle:
                     self._let_go()
                     return False
                 if not events:
-                    return False
+                    return subscription.has_events()  # then another callback comes first
                 self._ready = iter(events)
                 continue
             try:

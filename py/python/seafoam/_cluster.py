@@ -628,9 +628,9 @@ class Cluster(OwnLogger, LiveSetters):
         handle removes the callback. With `initial`, the first calls describe the present state,
         including the local node, as in `events`.
 
-        The callbacks of a cluster get events in one order. If a callback misses events and has not
-        selected the LaggedEvent, each callback and subscription that has selected it gets one.
-        Without any, the loss is logged.
+        The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
+        events and has not selected the LaggedEvent, each callback and subscription that has
+        selected it gets one. Without any, the loss is logged.
 
         Note: `callback(event)` runs on the thread of the running loop, or before the start on the
         loop that starts the cluster. If it raises, the exception is logged or passed to the
@@ -684,7 +684,7 @@ def _begin(hub: LoopHub, subscription: Subscription, handle: CallbackHandle) -> 
     handle.begin(subscription, lambda _: hub.discard(token))
 
     def turn() -> None:
-        # Other callbacks wait for this one, so it must also continue after a CancelledError.
+        # Nothing wakes a callback with waiting events, so it must continue after a CancelledError.
         has_more = True
         try:
             has_more = handle.turn()
@@ -694,7 +694,7 @@ def _begin(hub: LoopHub, subscription: Subscription, handle: CallbackHandle) -> 
 
     # The hub serves all subscriptions of the loop, so the program's code runs in a separate step.
     token = hub.add(lambda _: loop.call_soon(turn))
-    subscription.feed_callback(hub.native, token)
+    subscription.wake(hub.native, token)
 
 
 async def _last_calls(installed: Iterable[CallbackHandle]) -> None:

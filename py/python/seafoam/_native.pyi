@@ -1590,9 +1590,9 @@ class Subscription:
         r"""Marks `token` as ready in the hub each time that events start to wait, or at once if events
         are waiting.
         """
-    def feed_callback(self, hub: WakeHub, token: int) -> None:
-        r"""Does the same as `wake` for the subscription of a callback. The callbacks of one hub then get
-        their events in order: `drain` returns none while another callback comes first.
+    def feed_callback(self) -> None:
+        r"""Makes this the subscription of a callback. `drain` then returns no event while another callback
+        comes first.
         """
     def has_events(self) -> bool:
         r"""Returns whether events are waiting."""

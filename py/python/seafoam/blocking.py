@@ -384,9 +384,9 @@ class Cluster(OwnLogger, LiveSetters):
         handle removes the callback. With `initial`, the first calls describe the present state,
         including the local node, as in `events`.
 
-        The callbacks of a cluster get events in one order. If a callback misses events and has not
-        selected the LaggedEvent, each callback and subscription that has selected it gets one.
-        Without any, the loss is logged.
+        The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
+        events and has not selected the LaggedEvent, each callback and subscription that has
+        selected it gets one. Without any, the loss is logged.
 
         Note: `callback(event)` runs on a thread that all callbacks share, from the start on. If it
         raises, the exception is logged or passed to the argument `on_callback_error` of the
@@ -810,7 +810,7 @@ class _Dispatcher:
             self._handles[token] = handle
             if self._thread is None:
                 self._begin_thread(token)
-        subscription.feed_callback(self._hub, token)
+        subscription.wake(self._hub, token)
 
     def _begin_thread(self, token: int) -> None:
         thread = threading.Thread(target=self._run, name="seafoam-callbacks", daemon=True)

@@ -194,7 +194,7 @@ class Story:
 
         with self.blocked(lambda: self.change("block")):
             self.restart("fourth")
-            time.sleep(0.5)  # a callback with a thread of its own overtakes the blocked one
+            time.sleep(0.5)  # another callback overtakes the blocked one
         self.check_rings("after a restart beside a blocked callback")
 
         with self.broadcasts("cut") as flood:

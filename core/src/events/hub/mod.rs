@@ -241,10 +241,7 @@ impl Hub {
         let mut queues = self.queues.lock();
         queues.open.retain(|other| !is_same(other, queue));
         queues.prepared.retain(|(other, _)| !is_same(other, queue));
-        if let Some(own) = queues.reader(queue) {
-            self.wake_others(&queues, own);
-            queues.turns.readers.remove(own);
-        }
+        queues.turns.readers.retain(|other| !is_same(&other.queue, queue));
     }
 
     pub(crate) fn count(&self) -> usize {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::{Hub, Queues, Stage, closed, is_same};
 use crate::events::queue::{EventType, Queue};
-use crate::events::turns::{OWN_THREAD, PATIENCE};
+use crate::events::turns::{Progress, Reader, STEP, has_half_of_members};
 use crate::log::logged;
 use crate::{EventKind, Result};
 
@@ -13,8 +13,12 @@ use crate::{EventKind, Result};
 const WARNING_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Hub {
-    pub(crate) fn add_reader(&self, queue: &Arc<Queue>, dispatcher: usize) {
-        self.queues.lock().turns.add(Arc::clone(queue), dispatcher);
+    pub(crate) fn add_reader(&self, queue: Arc<Queue>, may_block: bool) {
+        self.queues.lock().turns.readers.push(Reader {
+            queue,
+            may_block,
+            progress: Progress::default(),
+        });
     }
 
     /// Notes that a callback has handled the events that it has read.
@@ -23,41 +27,27 @@ impl Hub {
     }
 
     fn finish<E>(&self, queues: &mut Queues, queue: &Queue<E>) {
-        let Some(own) = queues.reader(queue) else { return };
         // Events that were put back belong to the read that continues now.
-        if queues.turns.readers[own].handling.is_none() || !queue.inner.lock().returned.is_empty() {
+        let Some(own) = queues.reader(queue).filter(|_| queue.inner.lock().returned.is_empty())
+        else {
             return;
-        }
-        let latest: Vec<_> = queues.turns.finish(own).into_iter().map(Arc::new).collect();
+        };
+        let latest = queues.turns.finish(own);
         if !latest.is_empty() {
             for other in queues.open.clone() {
-                // A callback that gets both kinds has them in order.
-                let needs_them = !other.inner.lock().kinds.contains(EventKind::Status);
-                if needs_them && queues.reader(&other).is_some() {
+                let kinds = other.inner.lock().kinds;
+                if has_half_of_members(kinds) && queues.reader(&other).is_some() {
                     queues.give(&other, latest.iter().cloned());
                 }
             }
         }
-        self.wake_others(queues, own);
-    }
-
-    /// Wakes the callbacks that may wait for this one.
-    pub(super) fn wake_others(&self, queues: &Queues, own: usize) {
-        let readers = &queues.turns.readers;
-        if readers[own].dispatcher == OWN_THREAD {
-            return self.turn_ended.notify_all();
-        }
-        for (index, other) in readers.iter().enumerate() {
-            if index != own && other.dispatcher == readers[own].dispatcher {
-                other.queue.wake_again(&mut other.queue.inner.lock());
-            }
-        }
+        self.turn_ended.notify_all();
     }
 
     /// Moves up to `most` events whose turn has come into `into`, and returns their number.
     ///
-    /// If another callback comes first, one with a thread of its own waits. Any other gets no event, and
-    /// is woken later.
+    /// If another callback comes first, one with a thread of its own waits. Any other gets no event
+    /// although its queue has some, and must read again after the other callbacks have run.
     pub(crate) fn drain_in_turn<E: EventType, T: From<Arc<E>>>(
         &self,
         queue: &Queue<E>,
@@ -67,27 +57,15 @@ impl Hub {
         // The lock of the hub keeps the publisher out, which fills one queue after the other.
         let mut queues = self.queues.lock();
         self.finish(&mut queues, queue);
-        let mut waiting = None;
-        let (mut inner, own, allowed) = loop {
-            let own = queues.reader(queue);
-            let limit = own.and_then(|own| queues.turns.limit(own)).unwrap_or(u64::MAX);
-            let inner = queue.inner.lock();
-            let allowed = inner.count_until(limit);
-            let may_wait =
-                own.is_some_and(|own| queues.turns.readers[own].dispatcher == OWN_THREAD);
-            if allowed > 0 || !may_wait {
-                break (inner, own, allowed);
+        let (own, allowed) = loop {
+            let Some(own) = queues.reader(queue) else { break (None, most) };
+            let allowed = self.log.mark(|| queues.turns.allowance(own));
+            if allowed > 0 || !queues.turns.readers[own].may_block {
+                break (Some(own), allowed);
             }
-            drop(inner);
-            let deadline = *waiting.get_or_insert_with(|| Instant::now() + PATIENCE);
-            if Instant::now() < deadline {
-                queues = self.turn_ended.wait_until(queues, deadline).0;
-            } else {
-                self.log.mark(|| queues.turns.overtake(limit));
-                self.turn_ended.notify_all();
-                waiting = None; // the next one may only have waited for the same callback
-            }
+            queues = self.turn_ended.wait_until(queues, Instant::now() + STEP).0;
         };
+        let mut inner = queue.inner.lock();
         let (turn, missed, takes_losses) =
             (inner.first_turn(), inner.missed, inner.kinds.selects_lagged());
         let count = inner.drain(into, most.min(allowed));
@@ -95,8 +73,8 @@ impl Hub {
         drop(inner);
         let count = count.map_err(|_| closed(queues.reason.as_ref()))?;
         if let Some(own) = own.filter(|_| count > 0) {
-            // No callback waits for events without a turn.
-            queues.turns.readers[own].handling.get_or_insert(turn.unwrap_or(u64::MAX));
+            let handling = &mut queues.turns.readers[own].progress.handling;
+            *handling = handling.or(turn);
         }
         if reported > 0 && !takes_losses && queues.stage != Stage::Closed {
             self.log.mark(|| queues.pass_on_loss(reported));
@@ -107,7 +85,7 @@ impl Hub {
 
 impl Queues {
     /// Returns the index of a queue among those of callbacks.
-    pub(super) fn reader<E>(&self, queue: &Queue<E>) -> Option<usize> {
+    fn reader<E>(&self, queue: &Queue<E>) -> Option<usize> {
         self.turns.readers.iter().position(|reader| is_same(&reader.queue, queue))
     }
 

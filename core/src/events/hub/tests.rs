@@ -6,14 +6,14 @@ use std::time::Duration;
 use super::Hub;
 use crate::events::Events;
 use crate::events::tests::{all, broadcast, node, open};
-use crate::events::turns::OWN_THREAD;
 use crate::{Error, ErrorCode, Event, EventKind, EventKinds, NodeStatus};
 
-const LOOP: usize = 7;
+const LOOP: bool = false;
+const OWN_THREAD: bool = true;
 
-fn callback(hub: &Arc<Hub>, kinds: &[EventKind], dispatcher: usize) -> Events {
+fn callback(hub: &Arc<Hub>, kinds: &[EventKind], may_block: bool) -> Events {
     let events = open(hub, EventKinds::of(kinds), 4);
-    events.feed_callbacks(dispatcher);
+    events.feed_callbacks(may_block);
     events
 }
 
@@ -37,7 +37,7 @@ fn warnings(hub: &Hub, during: impl FnOnce()) -> Vec<String> {
 }
 
 #[test]
-fn callbacks_of_one_dispatcher_get_events_in_their_order() {
+fn callbacks_get_events_in_their_order() {
     use EventKind::{Broadcast, Node, Status};
     let hub = Arc::new(Hub::default());
     let readers = [Status, Node, Broadcast].map(|kind| callback(&hub, &[kind], LOOP));
@@ -48,54 +48,66 @@ fn callbacks_of_one_dispatcher_get_events_in_their_order() {
 }
 
 #[test]
-fn a_callback_is_woken_when_the_earlier_one_has_finished_or_is_removed() {
+fn a_callback_waits_until_the_earlier_one_has_finished_or_is_removed() {
     let hub = Arc::new(Hub::default());
     let first = callback(&hub, &[EventKind::Node], LOOP);
     let second = callback(&hub, &[EventKind::Status], LOOP);
-    let (sender, wakes) = std::sync::mpsc::channel();
-    second.set_wake(Some(Box::new(move || sender.send(()).expect("the test listens"))));
-    hub.publish([change(), status(NodeStatus::Left), change(), status(NodeStatus::Alive)]);
-    assert_eq!((kinds(&first).len(), kinds(&second).len(), wakes.try_iter().count()), (1, 0, 1));
-    assert_eq!((kinds(&first).len(), wakes.try_iter().count(), kinds(&second).len()), (0, 1, 1));
-    assert_eq!(kinds(&second), []);
-    drop(first);
-    assert_eq!((wakes.try_iter().count(), kinds(&second).len()), (1, 1));
-}
-
-#[test]
-fn callbacks_of_other_dispatchers_and_streams_do_not_wait() {
-    let hub = Arc::new(Hub::default());
-    let _stuck = callback(&hub, &[EventKind::Node], LOOP);
-    let other = callback(&hub, &[EventKind::Status], LOOP + 1);
     let stream = open(&hub, EventKinds::of(&[EventKind::Status]), 4);
-    hub.publish([change(), status(NodeStatus::Left)]);
-    assert_eq!((kinds(&other), kinds(&stream)), (vec![EventKind::Status], vec![EventKind::Status]));
+    hub.publish([change(), status(NodeStatus::Left), change(), status(NodeStatus::Alive)]);
+    assert_eq!([&stream, &first, &second].map(|it| kinds(it).len()), [2, 1, 0]);
+    assert_eq!([&first, &second, &second].map(|it| kinds(it).len()), [0, 1, 0]);
+    drop(first);
+    assert_eq!(kinds(&second).len(), 1);
 }
 
 #[test]
-fn a_blocked_callback_is_overtaken_once_and_then_gets_the_latest_state() {
+fn a_blocked_callback_is_overtaken_once_and_the_latest_state_is_repeated() {
+    for (may_block, last) in [(OWN_THREAD, NodeStatus::Suspected), (LOOP, NodeStatus::Dead)] {
+        let hub = Arc::new(Hub::default());
+        let changes = callback(&hub, &[EventKind::Node], may_block);
+        let statuses = callback(&hub, &[EventKind::Status], may_block);
+        hub.publish([change(), status(NodeStatus::Left)]);
+        assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
+        let logged = warnings(&hub, || {
+            while kinds(&statuses).is_empty() {
+                assert!(!may_block);
+            }
+            hub.publish_one(status(last));
+            assert_eq!(kinds(&statuses), [EventKind::Status]);
+        });
+        assert!(matches!(&*logged, [line] if line.contains("by 100ms")), "{logged:?}");
+        assert_eq!(kinds(&statuses), []);
+        let (node, source) = (node("a", last), "a".into());
+        let latest = match node.is_healthy() {
+            true => Event::Node { node },
+            false => Event::Status { node, status: last, previous: last, source },
+        };
+        assert_eq!([all(&changes), all(&statuses)].concat(), [Arc::new(latest)]);
+        assert_eq!((kinds(&changes), kinds(&statuses)), (vec![], vec![]));
+    }
+}
+
+#[test]
+fn a_callback_that_is_slow_with_each_event_is_overtaken_too() {
     let hub = Arc::new(Hub::default());
-    let changes = callback(&hub, &[EventKind::Node], OWN_THREAD);
-    let statuses = callback(&hub, &[EventKind::Status], OWN_THREAD);
-    hub.publish([change(), status(NodeStatus::Left)]);
-    assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
-    let logged = warnings(&hub, || {
-        assert_eq!(kinds(&statuses), [EventKind::Status]);
-        hub.publish_one(status(NodeStatus::Suspected));
-        assert_eq!(kinds(&statuses), [EventKind::Status]);
-    });
-    assert!(matches!(&*logged, [line] if line.contains("longer than 100ms")), "{logged:?}");
-    assert_eq!(kinds(&statuses), []);
-    let latest = Event::Node { node: node("a", NodeStatus::Suspected) };
-    assert_eq!(all(&changes), [Arc::new(latest)]);
-    assert_eq!((kinds(&changes), kinds(&statuses)), (vec![], vec![]));
+    let slow = open(&hub, EventKinds::of(&[EventKind::Broadcast]), 100);
+    let quick = open(&hub, EventKinds::of(&[EventKind::Status]), 100);
+    [&slow, &quick].iter().for_each(|events| events.feed_callbacks(LOOP));
+    (0..50).for_each(|index| hub.publish([broadcast(index, 1), status(NodeStatus::Alive)]));
+    let mut read = 0;
+    while quick.has_events() {
+        read += kinds(&slow).len();
+        all(&quick);
+        std::thread::sleep(Duration::from_millis(10)); // the work of the slow one
+    }
+    assert!(read < 25, "the quick one has waited for {read} events");
 }
 
 #[test]
 fn the_loss_of_a_callback_reaches_the_listeners_that_select_lagged() {
     let hub = Arc::new(Hub::default());
     let slow = callback(&hub, &[EventKind::Broadcast], LOOP);
-    let selecting = callback(&hub, &[EventKind::Lagged], LOOP + 1);
+    let selecting = callback(&hub, &[EventKind::Lagged], LOOP);
     let stream = open(&hub, EventKinds::of(&[EventKind::Status, EventKind::Lagged]), 4);
     let unconcerned = open(&hub, EventKinds::of(&[EventKind::Status]), 4);
     hub.publish((1..=7).map(|index| broadcast(index, 1)));
@@ -104,6 +116,7 @@ fn the_loss_of_a_callback_reaches_the_listeners_that_select_lagged() {
     assert_eq!((&*all(&selecting), &*all(&stream)), (&lagged[..], &lagged[..]));
     assert_eq!((all(&unconcerned), hub.lost()), (vec![], 3));
 
+    assert_eq!(kinds(&slow), []);
     hub.publish_one(Event::Lagged { missed: 0 });
     assert_eq!([&selecting, &stream, &unconcerned].map(|it| kinds(it).len()), [1, 1, 0]);
 }

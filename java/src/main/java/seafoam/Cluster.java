@@ -627,9 +627,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>The function gets one event at a time, and can make any call of the cluster. The returned
    * handle removes the callback.
    *
-   * <p>The callbacks of a cluster get events in one order. If a callback misses events and has not
-   * selected the {@link LaggedEvent}, each callback and subscription that has selected it gets one.
-   * Without any, the loss is logged.
+   * <p>The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
+   * events and has not selected the {@link LaggedEvent}, each callback and subscription that has
+   * selected it gets one. Without any, the loss is logged.
    *
    * <p>Note: Without kinds, it gets all events. It runs on a platform thread of its own. If it
    * throws, the exception is logged and the function stays installed.
