@@ -13,6 +13,7 @@ import pytest
 from endpoint import get
 from fleet import Agents
 from program import errors_of, new_key, running
+from seafoam import blocking
 
 from harness import Process, free_port, until
 
@@ -205,3 +206,10 @@ def test_the_doctor_ignores_a_counter_that_no_longer_rises(made: Agents) -> None
     stranger.wait()
     code, out, _ = made.ask("doctor", "--json")
     assert (code, "(dropped_foreign_cluster), but none in the last" in out) == (0, True), out
+
+
+def test_status_is_not_ok_on_a_node_that_waits_for_its_name(made: Agents) -> None:
+    with blocking.Cluster(name="north", listen_port=0, multicast_enabled=False) as first:
+        made.start("north", "--wait-for-name=true", f"--initial-hosts={first.local_node().address}")
+        until("the problem", lambda: "has this node's name" in made.ask("status")[1])
+        assert made.ask("status")[0] == 1

@@ -78,7 +78,17 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
         .map(|problem| Problem { fix: problem.fix.filter(|_| !is_overloaded), ..problem });
     let links = is_overloaded.then(of_overload).into_iter().chain(links);
     let maps = cluster.maps()?.into_iter().filter_map(of_map);
-    Ok(voters.into_iter().flatten().chain(arbiter).chain(tables).chain(links).chain(maps).collect())
+    let name = cluster.shared.name_wait().map(|reason| of_name(&reason));
+    let found = name.into_iter().chain(voters.into_iter().flatten());
+    Ok(found.chain(arbiter).chain(tables).chain(links).chain(maps).collect())
+}
+
+fn of_name(reason: &str) -> Problem {
+    let detail = format!("It is outside the cluster: {reason}");
+    let fix = "give each process a name of its own, or none";
+    let warning =
+        Problem::warning("name", "Another process has this node's name", &detail, Some(fix));
+    Problem { is_severe: true, ..warning }
 }
 
 fn of_overload() -> Problem {

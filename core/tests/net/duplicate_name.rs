@@ -35,3 +35,19 @@ fn it_warns_of_the_name_and_of_nothing_else() {
     crash(second);
     crash(seed);
 }
+
+#[test]
+fn a_node_that_was_alone_keeps_its_name_when_it_finds_a_later_one() {
+    let twin = config(&cluster_name()).name("twin").wait_for_name(true);
+    let first = start(twin.clone());
+    std::thread::sleep(Duration::from_secs(3)); // until then, the engine regards a node as new
+    let second = start(twin);
+    let events = second.events(EventOptions::default()).unwrap();
+    first.add_node(&address(&second)).unwrap();
+    wait_for(&events, "conflict", |it| it.kind() == EventKind::Conflict);
+    let reason = |it: &Cluster| it.ready(2, false, Duration::ZERO).wait().unwrap_err().to_string();
+    assert!(reason(&second).contains("frees the name"), "{}", reason(&second));
+    assert!(!reason(&first).contains("frees the name"), "{}", reason(&first));
+    crash(second);
+    crash(first);
+}

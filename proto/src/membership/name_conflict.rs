@@ -306,16 +306,24 @@ impl Membership {
 
     /// Returns whether no other node knows this one yet, and it has just started or still checks its name.
     fn is_newcomer(&self, now: Time) -> bool {
-        let started = self.ctx.members.get(SELF).map_or(now, |me| me.healthy_since);
         let checks_name = self.own_name.waits || self.own_name.doubt.is_some();
-        !self.established && (checks_name || now.since(started) < NEWCOMER)
+        !self.established && (checks_name || self.is_young(now))
+    }
+
+    fn is_young(&self, now: Time) -> bool {
+        self.ctx.members.get(SELF).is_none_or(|me| now.since(me.healthy_since) < NEWCOMER)
     }
 
     /// Returns whether this node must not announce its name yet, because another process may have
     /// it. A name that equals the node's address cannot belong to another process.
     pub(super) fn hides_name(&self, now: Time) -> bool {
         let given = self.ctx.members.get(SELF).is_some_and(|me| !me.is_named_by_address());
-        given && (self.is_newcomer(now) || self.name_taken && !self.established)
+        // Of two hidden nodes, the one that starts the exchange loses the name. On loopback, a node that
+        // has been alone for a while would have found its predecessor, so a later process must lose.
+        let is_first = self.ctx.me().address.ip().is_loopback()
+            && !self.is_young(now)
+            && self.own_name.waiting.is_none();
+        given && (self.is_newcomer(now) && !is_first || self.name_taken && !self.established)
     }
 
     /// Asks the process that a table lists under this node's name whether it is running. Only that
