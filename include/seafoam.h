@@ -4178,6 +4178,7 @@ seafoam_code seafoam_cluster_on_event(const seafoam_cluster *cluster,
  * With `initial`, the first calls describe the present state, as in `seafoam_cluster_events`. They
  * include the local node.
  *
+ * Ownership: as for `seafoam_cluster_on_status`.
  * Threads: any.
  *
  * Errors: those of `seafoam_cluster_on_event`.

@@ -87,6 +87,7 @@ VIEWS = {"text": "std::string_view", "text or none": "std::optional<std::string_
 # Public names that the manifest does not have: ways that do not throw, and what C++ asks for.
 CLUSTER_EXTRA = {
     "prepare",
+    "on_event_with",
     "group_for_sending",
     "try_start",
     "try_ready",

@@ -5279,6 +5279,7 @@ pub unsafe extern "C" fn seafoam_cluster_on_event(
 /// With `initial`, the first calls describe the present state, as in `seafoam_cluster_events`. They
 /// include the local node.
 ///
+/// Ownership: as for `seafoam_cluster_on_status`.
 /// Threads: any.
 ///
 /// Errors: those of `seafoam_cluster_on_event`.

@@ -22,6 +22,7 @@ pub use crate::coordination::holds::{HoldKey, WorkState};
 pub use crate::coordination::machine::{LockHost, LockSockets};
 pub use crate::coordination::tasks::registers::Finding;
 pub use crate::coordination::tasks::{Grant, RunId, RunStatus};
+pub use crate::engine::calls::members::name_wait;
 pub use crate::engine::frame_path::FramePath;
 pub use crate::engine::routes::{LocalEnd, Route};
 pub use crate::limits::map::VALUE_BYTES as MAP_VALUE_BYTES;
@@ -108,7 +109,6 @@ engine_ext! {
         fn bench_entry(now: Time) -> TableEntry;
         fn unreached_seeds() -> Option<&str>;
         fn has_sent_to_group() -> bool;
-        fn name_wait() -> Option<&str>;
         fn listed_members() -> std::result::Result<Vec<SocketAddr>, String>;
         fn is_namesake_at(address: SocketAddr) -> bool;
         fn voter_report(now: Time) -> Option<VoterReport>;
@@ -165,7 +165,7 @@ engine_ext! {
         fn restore_lock_term(stored: u64);
         fn group_frame_arriving(token: u64);
         fn end_work_wait(now: Time, group: u64, has_stopped: bool);
-        fn keep_presence(now: Time, group: u64) -> bool;
+        fn release_group(now: Time, group: u64, is_collected: bool) -> bool;
         fn cancel_call(now: Time, ticket: u64);
         fn become_ready(now: Time, group: Option<u64>, ticket: u64, timeout: Duration);
         fn subject_call(now: Time, group: u64, call: SubjectCall<'_>) -> Result<()>;

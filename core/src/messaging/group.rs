@@ -607,10 +607,8 @@ impl Drop for Membership {
             }
             self.shared.leaving.remove_group(self.id);
             let _ = self.shared.with_engine(|engine, now| {
-                if self.is_collected.load(Ordering::Relaxed) && engine.keep_presence(now, self.id) {
+                if engine.release_group(now, self.id, self.is_collected.load(Ordering::Relaxed)) {
                     self.shared.inboxes.publish(self.id, GroupEvent::Closed { error: None });
-                } else {
-                    engine.abandon_group(now, self.id);
                 }
                 Ok(())
             }); // this fails only if the cluster is closed

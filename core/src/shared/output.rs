@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::unstable::{EngineExt, name_wait};
 use seafoam_proto::{Engine, GroupAction, Notice, Time, WorkNotice};
 
 use super::batching::DIRECT_WRITES;
@@ -129,7 +129,7 @@ impl Shared {
             notice = engine.poll_notice();
         }
         view.refusal = engine.refusal();
-        view.name_wait = engine.name_wait().map(str::to_owned); // the engine logs each change
+        view.name_wait = name_wait(engine); // the engine logs each change
         if output.changed {
             self.inboxes.count_members(|group| engine.group_others(group));
         }

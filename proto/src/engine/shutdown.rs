@@ -13,7 +13,7 @@ use crate::limits;
 use crate::maps::LeaveStage;
 use crate::membership::members::MemberId;
 use crate::messaging::Undelivered;
-use crate::messaging::groups::Group;
+use crate::messaging::groups::{Group, orphan};
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::Record;
@@ -88,28 +88,24 @@ impl Engine {
 
     /// Leaves a group whose events nobody reads any more. Requests of other members are refused.
     pub fn abandon_group(&mut self, now: Time, group: u64) {
-        self.refuse_unanswered(now, group);
+        self.release_group(now, group, false);
+    }
+
+    /// [Abandons](Self::abandon_group) a group. If its handle `is_collected` by a garbage collector and this
+    /// node has presence entries there, the node stays for these, and the result is true.
+    pub(crate) fn release_group(&mut self, now: Time, group: u64, is_collected: bool) -> bool {
+        for id in self.messaging.groups.unanswered(GroupId(group)) {
+            let _ = self.reply(now, id, Err("its program has left the group")); // this cannot be too large
+        }
+        if is_collected && self.with_group(now, GroupId(group), orphan::begin) == Some(true) {
+            self.publish_groups(now);
+            return true;
+        }
         self.with_group(now, GroupId(group), Group::read_to_end);
         self.leave_group(now, group);
         self.with_group(now, GroupId(group), Group::read_to_end);
         self.end_work_wait(now, group, true);
-    }
-
-    /// Stays in a group whose handle was garbage collected, if this node has presence entries there.
-    /// Otherwise returns false, and the caller must [abandon](Self::abandon_group) the group.
-    pub(crate) fn keep_presence(&mut self, now: Time, group: u64) -> bool {
-        let stays = self.with_group(now, GroupId(group), Group::become_orphan) == Some(true);
-        if stays {
-            self.refuse_unanswered(now, group);
-            self.publish_groups(now);
-        }
-        stays
-    }
-
-    fn refuse_unanswered(&mut self, now: Time, group: u64) {
-        for id in self.messaging.groups.unanswered(GroupId(group)) {
-            let _ = self.reply(now, id, Err("its program has left the group")); // this cannot be too large
-        }
+        false
     }
 
     fn group_ids(&self, is_meant: fn(&Group) -> bool) -> Vec<GroupId> {
@@ -195,20 +191,6 @@ impl Engine {
             self.membership.ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::LeaveGroups);
         } else if is_urgent {
             self.leave_now(now);
-        }
-    }
-
-    /// Leaves the group with this name at once if the program has left it, so that it can join again.
-    pub(super) fn finish_leaving(&mut self, now: Time, name: &str) {
-        let left = self
-            .messaging
-            .groups
-            .find(name)
-            .filter(|it| it.is_leaving() || it.is_orphan)
-            .map(Group::id);
-        if let Some(group) = left {
-            self.with_group(now, group, Group::skip_missing_reader);
-            self.leave_group_now(now, group);
         }
     }
 

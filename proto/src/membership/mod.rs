@@ -115,7 +115,7 @@ pub(crate) struct Membership {
     /// Whether other nodes may know this instance. From then on, its generation is fixed.
     pub(crate) established: bool,
     pub(crate) name_taken: bool,
-    own_name: name_conflict::OwnName,
+    pub(crate) own_name: name_conflict::OwnName,
     /// The warnings about packets of another cluster, key and version.
     refusal_warnings: [WarningLimit; 3],
     shared_address_warning: WarningLimit,

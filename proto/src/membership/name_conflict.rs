@@ -21,6 +21,7 @@ use super::members::SELF;
 use super::merge::{UpdateSource, instance_rank, is_usable};
 use super::probe::ProbeKind;
 use crate::api::event::Event;
+use crate::context::Context;
 use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
@@ -53,7 +54,7 @@ pub(super) const KEEPS_NAME: u8 = 1;
 
 /// State of conflicts about this node's name.
 #[derive(Default)]
-pub(super) struct OwnName {
+pub(crate) struct OwnName {
     /// The process that was last asked whether it is running.
     rival: Option<NameRival>,
     /// Whether the answer to a table exchange is being applied.
@@ -80,6 +81,11 @@ pub(super) struct OwnName {
 }
 
 impl OwnName {
+    /// Returns why this node stays outside the cluster, if it waits for its name.
+    pub(crate) fn wait_reason(&self) -> Option<&Arc<str>> {
+        self.waiting.as_ref().map(|waiting| &waiting.reason)
+    }
+
     /// Returns the rival whose response is still expected.
     fn asked_rival(&self) -> Option<&NameRival> {
         self.rival.as_ref().filter(|rival| rival.is_open)
@@ -93,6 +99,30 @@ struct NameWait {
     report_at: Option<Time>,
     /// Addresses of some members of the cluster.
     members: Vec<SocketAddr>,
+}
+
+impl NameWait {
+    /// Reports, once, that the process with this node's name still responds after [`WAIT_PATIENCE`].
+    fn report(&mut self, ctx: &mut Context, now: Time, other: SocketAddr) {
+        if self.report_at.take_if(|at| *at <= now).is_some() {
+            ctx.warn(format!(
+                "{}: until then it is outside the cluster, and sees no other member. Give each \
+                 process a name of its own, or none",
+                self.reason
+            ));
+            emit_conflict(ctx, other);
+        }
+    }
+}
+
+fn emit_conflict(ctx: &mut Context, other: SocketAddr) {
+    if let Some(node) = ctx.node(SELF) {
+        ctx.emit(Event::Conflict { node, other_address: other.to_string().into() });
+    }
+}
+
+fn is_young(ctx: &Context, now: Time) -> bool {
+    ctx.members.get(SELF).is_none_or(|me| now.since(me.healthy_since) < NEWCOMER)
 }
 
 struct NameRival {
@@ -186,29 +216,10 @@ impl Membership {
 
     /// Returns why another process may have the name of this node.
     pub(crate) fn name_doubt(&self) -> Option<&Arc<str>> {
-        self.name_wait().or(self.own_name.doubt.as_ref())
+        self.own_name.wait_reason().or(self.own_name.doubt.as_ref())
     }
 
     // Waiting for the name.
-
-    /// Returns why this node stays outside the cluster, if it waits for its name.
-    pub(crate) fn name_wait(&self) -> Option<&Arc<str>> {
-        self.own_name.waiting.as_ref().map(|waiting| &waiting.reason)
-    }
-
-    /// Reports, once, that the process with this node's name still responds after [`WAIT_PATIENCE`].
-    fn report_waiting(&mut self, now: Time, other: SocketAddr) {
-        let Some(waiting) = &mut self.own_name.waiting else { return };
-        if waiting.report_at.take_if(|at| *at <= now).is_some() {
-            let text = format!(
-                "{}: until then it is outside the cluster, and sees no other member. Give each \
-                 process a name of its own, or none",
-                waiting.reason
-            );
-            self.ctx.warn(text);
-            self.emit_conflict(other);
-        }
-    }
 
     /// Applies the records of a table that have this node's name before all others, so that a node that
     /// must wait does not begin to probe members.
@@ -307,11 +318,7 @@ impl Membership {
     /// Returns whether no other node knows this one yet, and it has just started or still checks its name.
     fn is_newcomer(&self, now: Time) -> bool {
         let checks_name = self.own_name.waits || self.own_name.doubt.is_some();
-        !self.established && (checks_name || self.is_young(now))
-    }
-
-    fn is_young(&self, now: Time) -> bool {
-        self.ctx.members.get(SELF).is_none_or(|me| now.since(me.healthy_since) < NEWCOMER)
+        !self.established && (checks_name || is_young(&self.ctx, now))
     }
 
     /// Returns whether this node must not announce its name yet, because another process may have
@@ -321,7 +328,7 @@ impl Membership {
         // Of two hidden nodes, the one that starts the exchange loses the name. On loopback, a node that
         // has been alone for a while would have found its predecessor, so a later process must lose.
         let is_first = self.ctx.me().address.ip().is_loopback()
-            && !self.is_young(now)
+            && !is_young(&self.ctx, now)
             && self.own_name.waiting.is_none();
         given && (self.is_newcomer(now) && !is_first || self.name_taken && !self.established)
     }
@@ -375,8 +382,8 @@ impl Membership {
         if let Some(rival) = self.own_name.asked_rival() {
             if rival.identity.short_id() == speaker {
                 let (identity, address) = (rival.identity.clone(), rival.address);
-                if self.own_name.waiting.is_some() {
-                    return self.report_waiting(now, address);
+                if let Some(waiting) = &mut self.own_name.waiting {
+                    return waiting.report(&mut self.ctx, now, address);
                 }
                 self.close_question();
                 self.settle_name(layers, now, &identity, address, flags);
@@ -516,14 +523,8 @@ impl Membership {
         self.name_taken = true;
         layers.on_event(self, now, MembershipEvent::Withdrawn);
         self.ctx.stats.conflicts += 1;
-        self.emit_conflict(other);
+        emit_conflict(&mut self.ctx, other);
         self.ctx.notices.push_back(Notice::NameTaken { other, at_once });
-    }
-
-    fn emit_conflict(&mut self, other: SocketAddr) {
-        if let Some(node) = self.ctx.node(SELF) {
-            self.ctx.emit(Event::Conflict { node, other_address: other.to_string().into() });
-        }
     }
 
     /// Returns whether this node must neither vote nor lead, because another process may have its name.

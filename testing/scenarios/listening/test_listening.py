@@ -19,6 +19,7 @@ from pathlib import Path
 
 import pytest
 import seafoam.blocking
+
 from harness import LONG_S, Process, clean_environment, until
 from rig.relay import Relay
 

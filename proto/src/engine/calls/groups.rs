@@ -13,7 +13,7 @@ use crate::membership::members::SELF;
 use crate::membership::merge::UpdateSource;
 use crate::membership::sync::first_message;
 use crate::messaging::groups::{
-    Audience, Group, Participation, SendCall, SubjectCall, ask_self, check_payload, left,
+    Audience, Group, Participation, SendCall, ask_self, check_payload, left, orphan,
 };
 use crate::messaging::transport::{
     FrameSink, GroupAction, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, is_opening,
@@ -49,14 +49,15 @@ impl Engine {
     }
 
     fn join_group_as(&mut self, now: Time, name: &str, how: Participation) -> Result<u64> {
-        let entries = self.messaging.groups.find(name).map(Group::orphaned_entries);
-        self.finish_leaving(now, name);
-        let id = self.with_groups(now, |groups, env| groups.join(env, name, how))?;
-        for (subject, key, value) in &entries.unwrap_or_default() {
-            // No call has the highest ticket, and the limits have accepted these entries before.
-            let announce = SubjectCall::Announce { subject, key, value, ticket: u64::MAX };
-            self.subject_call(now, id.0, announce)?;
+        // The application can join again while the node still leaves the group, or stays for its entries.
+        let earlier = self.messaging.groups.find(name).filter(|it| it.is_leaving() || it.is_orphan);
+        let entries = earlier.map(orphan::entries).unwrap_or_default();
+        if let Some(earlier) = earlier.map(Group::id) {
+            self.with_group(now, earlier, Group::skip_missing_reader);
+            self.leave_group_now(now, earlier);
         }
+        let id = self.with_groups(now, |groups, env| groups.join(env, name, how))?;
+        self.with_group(now, id, |group, io| orphan::adopt(group, io, &entries));
         self.publish_groups(now);
         self.with_groups(now, |groups, env| groups.meet_members(env, id));
         self.messaging.renew_introductions(&mut self.membership, now);

@@ -119,11 +119,6 @@ impl Engine {
         self.membership.move_to(now, address);
     }
 
-    /// Returns why this node stays outside the cluster, if it waits for its name.
-    pub(crate) fn name_wait(&self) -> Option<&str> {
-        self.membership.name_wait().map(|reason| &**reason)
-    }
-
     pub(crate) fn set_name_doubt(&mut self, now: Time, reason: Option<Arc<str>>) {
         self.with_layers(|membership, layers| membership.set_name_doubt(layers, now, reason));
     }
@@ -187,4 +182,10 @@ impl Engine {
         why.stuck_groups = stuck.map(|(_, name)| name.clone()).collect();
         Ok(why)
     }
+}
+
+/// Returns why a node stays outside the cluster, if it waits for its name.
+#[must_use]
+pub fn name_wait(engine: &Engine) -> Option<String> {
+    engine.membership.own_name.wait_reason().map(ToString::to_string)
 }

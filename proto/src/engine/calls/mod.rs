@@ -13,7 +13,7 @@ mod groups;
 mod holds;
 mod machine;
 mod maps;
-mod members;
+pub(crate) mod members;
 mod quorum;
 mod subjects;
 mod tasks;

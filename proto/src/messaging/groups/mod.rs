@@ -15,7 +15,7 @@ mod local_requests;
 pub(crate) mod losses;
 pub(crate) mod map_frames;
 mod membership;
-mod orphan;
+pub(crate) mod orphan;
 mod peer;
 mod questions;
 pub(crate) mod reach;

@@ -27,11 +27,11 @@ use inbound::{Inbound, Tables};
 use log::Log;
 use outbound::Outbound;
 use pattern::{Pattern, PatternSet};
-use presence::{EntryName, SnapshotId, checked_value};
+use presence::{SnapshotId, checked_value};
 use update::{TableChange, UpdateItem, flags};
 
 pub(crate) use pattern::{check_pattern, check_subject};
-pub(crate) use presence::{PresenceChange, PresencePosition};
+pub(crate) use presence::{EntryName, PresenceChange, PresencePosition};
 pub(crate) use slice::Slice;
 
 /// Time for which calls wait for an update or its acknowledgement from a member that seems healthy.
@@ -143,10 +143,10 @@ impl Subjects {
     }
 
     /// Returns the presence entries of this node, with their values.
-    pub(crate) fn own_entries(&self) -> impl Iterator<Item = (&EntryName, &Arc<[u8]>)> {
+    pub(crate) fn own_entries(&self) -> impl Iterator<Item = (EntryName, Arc<[u8]>)> {
         self.log.after(0).filter_map(|(_, TableChange { item, value })| {
             let UpdateItem::Entry(name) = item else { return None };
-            Some((name, value.as_ref()?))
+            Some((name.clone(), value.clone()?))
         })
     }
 

@@ -30,7 +30,9 @@ class ParityTest extends Support {
 
   @Test
   void cluster() {
-    var own = "abort closeAtExit groupForSending groupWithState onEventWith onLeadership publisher readyValid";
+    var own =
+        "abort closeAtExit groupForSending groupWithState onEventWith onLeadership publisher"
+            + " readyValid";
     assertCalls(Cluster.class, own, "cluster_calls", "setters");
   }
 
