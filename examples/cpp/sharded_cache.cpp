@@ -66,7 +66,8 @@ int main() try {
   }
   std::setvbuf(stdin, nullptr, _IONBF, 0); // poll does not see lines in a buffer
   // It also reads SEAFOAM_..., and leaves at the end of its scope.
-  const seafoam::Cluster cluster(seafoam::Config().tags(shard));
+  // A duplicate that waited for its name would own every key meanwhile.
+  const seafoam::Cluster cluster(seafoam::Config().tags(shard).wait_for_name(false));
   seafoam::Events events = cluster.events({}, std::nullopt, /* initial */ true);
   cluster.ready(); // until then, this node would own every key
   pollfd inputs[] = {{events.fd(), POLLIN, 0}, {0, POLLIN, 0}};

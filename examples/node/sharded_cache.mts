@@ -38,7 +38,9 @@ function execute(cluster: Cluster, line: string): void {
 }
 
 async function serve(signal: AbortSignal): Promise<void> {
-  await using cluster = await Cluster.start({ tags: shard }) // also reads SEAFOAM_...; leaves at the end
+  // It also reads SEAFOAM_..., and leaves at the end.
+  // A duplicate that waited for its name would own every key meanwhile.
+  await using cluster = await Cluster.start({ tags: shard, waitForName: false })
   const events = cluster.events({ initial: true, signal })
   await cluster.ready({ signal }) // until then, this node would own every key
   createInterface(process.stdin).on('line', (line) => execute(cluster, line))

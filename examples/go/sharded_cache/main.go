@@ -84,7 +84,9 @@ func handle(event seafoam.Event) error {
 }
 
 func serve(ctx context.Context) error {
-	cluster, err := seafoam.Start(ctx, seafoam.WithTags(shard)) // also reads SEAFOAM_...
+	// It also reads SEAFOAM_...
+	// A duplicate that waited for its name would own every key meanwhile.
+	cluster, err := seafoam.Start(ctx, seafoam.WithTags(shard), seafoam.WithWaitForName(false))
 	if err != nil {
 		return err
 	}
