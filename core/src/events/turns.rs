@@ -5,7 +5,7 @@
 //! is still read in batches.
 //!
 //! A slow callback must not make the others late, or their queues overflow. So when a callback has waited
-//! for [`PATIENCE`] in all, it overtakes the slow one until that has caught up.
+//! for [`PATIENCE`] in all, or its queue is half full, it overtakes the slow one until that has caught up.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -86,15 +86,20 @@ impl Turns {
         let others = self.readers.iter().enumerate();
         let others = others.filter(|(index, it)| *index != own && !it.progress.is_overtaken);
         let limit = others.filter_map(|(_, other)| other.open_turn()).min();
+        // A callback that has not begun with its event may only need the processor, or the event loop.
+        let is_in_call = self.readers.iter().any(|it| it.progress.handling == limit);
         let Reader { queue, progress, .. } = &mut self.readers[own];
-        let allowed = queue.inner.lock().count_until(limit.unwrap_or(u64::MAX));
+        let inner = queue.inner.lock();
+        let (allowed, is_half_full) =
+            (inner.count_until(limit.unwrap_or(u64::MAX)), inner.is_half_full());
+        drop(inner);
         if let Some(since) = progress.waits_since.take() {
             progress.waited += since.elapsed().min(STEP);
         }
         if allowed > 0 {
             return allowed;
         }
-        if progress.waited < PATIENCE {
+        if progress.waited < PATIENCE && !(is_half_full && is_in_call) {
             progress.waits_since = Some(Instant::now());
             return 0;
         }
@@ -104,8 +109,8 @@ impl Turns {
             if !std::mem::replace(&mut late.progress.has_warned, true) {
                 logged!(
                     Warn,
-                    "a callback has delayed others by {PATIENCE:?}, so they now get later events \
-                     before it: use one callback for all kinds if their order matters"
+                    "a callback is slow, so the others now get later events before it: \
+                     use one callback for all kinds if their order matters"
                 );
             }
         }
@@ -119,16 +124,21 @@ impl Turns {
     pub(super) fn finish(&mut self, own: usize) -> Vec<Arc<Event>> {
         let Reader { queue, progress, .. } = &mut self.readers[own];
         progress.handling = None;
-        let inner = queue.inner.lock();
-        if inner.first_turn().is_some() {
+        if queue.inner.lock().first_turn().is_some() {
             return Vec::new();
         }
         progress.waited = Duration::ZERO;
-        if std::mem::take(&mut progress.is_overtaken) && has_half_of_members(inner.kinds) {
-            let mixed = self.changed.values().filter(|(_, seen)| *seen == [true; 2]);
-            return mixed.map(|(node, _)| Arc::new(repetition(Arc::clone(node)))).collect();
+        let is_late_half = |it: &Reader| {
+            it.progress.is_overtaken && has_half_of_members(it.queue.inner.lock().kinds)
+        };
+        let needs_repetition = is_late_half(&self.readers[own]);
+        self.readers[own].progress.is_overtaken = false;
+        // The last one that catches up takes the list, so a repetition causes no further one.
+        if needs_repetition && !self.readers.iter().any(is_late_half) {
+            let mixed = std::mem::take(&mut self.changed).into_values();
+            let mixed = mixed.filter(|(_, seen)| *seen == [true; 2]);
+            return mixed.map(|(node, _)| Arc::new(repetition(node))).collect();
         }
-        drop(inner);
         if !self.changed.is_empty() && self.readers.iter().all(|it| it.open_turn().is_none()) {
             self.changed.clear();
         }

@@ -684,13 +684,12 @@ def _begin(hub: LoopHub, subscription: Subscription, handle: CallbackHandle) -> 
     handle.begin(subscription, lambda _: hub.discard(token))
 
     def turn() -> None:
-        # Nothing wakes a callback with waiting events, so it must continue after a CancelledError.
-        has_more = True
         try:
-            has_more = handle.turn()
-        finally:
-            if has_more:
+            if handle.turn():
                 loop.call_soon(turn)
+        except asyncio.CancelledError:
+            loop.call_soon(turn)  # nothing wakes a callback that has waiting events
+            raise
 
     # The hub serves all subscriptions of the loop, so the program's code runs in a separate step.
     token = hub.add(lambda _: loop.call_soon(turn))

@@ -50,7 +50,7 @@ enum Stage {
 pub(crate) struct Hub {
     pub(crate) log: Arc<ClusterLog>,
     queues: Mutex<Queues>,
-    /// Notified when a callback may have become the next one.
+    /// Notified when the wait of a callback may be over.
     turn_ended: Condvar,
     /// Events that readers have recycled. The publisher takes them when `reusable` is empty.
     recycled: Mutex<Vec<Arc<Event>>>,
@@ -195,6 +195,7 @@ impl Hub {
             queue.push_in_turn(batch.iter().cloned());
         }
         last.push_in_turn(batch.drain(..));
+        self.turn_ended.notify_all(); // the queue of a waiting callback may fill up
         if has_loss {
             self.log.mark(|| queues.note_missed_broadcasts());
         }

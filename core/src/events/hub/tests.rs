@@ -41,10 +41,10 @@ fn callbacks_get_events_in_their_order() {
     use EventKind::{Broadcast, Node, Status};
     let hub = Arc::new(Hub::default());
     let readers = [Status, Node, Broadcast].map(|kind| callback(&hub, &[kind], LOOP));
-    hub.publish([change(), broadcast(1, 1), broadcast(2, 1), status(NodeStatus::Left)]);
+    hub.publish([change(), broadcast(1, 1), status(NodeStatus::Left)]);
     hub.publish([status(NodeStatus::Alive), change(), broadcast(3, 1)]);
     let read: Vec<_> = readers.iter().cycle().take(30).flat_map(kinds).collect();
-    assert_eq!(read, [Node, Broadcast, Broadcast, Status, Status, Node, Broadcast]);
+    assert_eq!(read, [Node, Broadcast, Status, Status, Node, Broadcast]);
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn a_blocked_callback_is_overtaken_once_and_the_latest_state_is_repeated() {
             hub.publish_one(status(last));
             assert_eq!(kinds(&statuses), [EventKind::Status]);
         });
-        assert!(matches!(&*logged, [line] if line.contains("by 100ms")), "{logged:?}");
+        assert!(matches!(&*logged, [line] if line.contains("is slow")), "{logged:?}");
         assert_eq!(kinds(&statuses), []);
         let (node, source) = (node("a", last), "a".into());
         let latest = match node.is_healthy() {
@@ -85,6 +85,36 @@ fn a_blocked_callback_is_overtaken_once_and_the_latest_state_is_repeated() {
         assert_eq!([all(&changes), all(&statuses)].concat(), [Arc::new(latest)]);
         assert_eq!((kinds(&changes), kinds(&statuses)), (vec![], vec![]));
     }
+}
+
+#[test]
+fn a_repetition_causes_no_further_one() {
+    let hub = Arc::new(Hub::default());
+    let statuses = callback(&hub, &[EventKind::Status], OWN_THREAD);
+    let changes = callback(&hub, &[EventKind::Node], OWN_THREAD);
+    let other = |status| node("b", status);
+    let left = Event::Status {
+        node: node("a", NodeStatus::Left),
+        status: NodeStatus::Left,
+        previous: NodeStatus::Alive,
+        source: "a".into(),
+    };
+    let (alive, source) = (NodeStatus::Alive, "b".into());
+    let joined = Event::Status { node: other(alive), status: alive, previous: alive, source };
+    hub.publish([joined, change(), Event::Node { node: other(alive) }, left]);
+    // Each read of `statuses` stands for a slow call, which `changes` overtakes.
+    let round = || kinds(&statuses).len() + kinds(&changes).len() + kinds(&changes).len();
+    let counts = [(); 8].map(|()| round());
+    assert_eq!((counts.iter().sum(), counts[7]), (4 + 2, 0), "{counts:?}");
+}
+
+#[test]
+fn a_callback_does_not_wait_until_its_queue_overflows() {
+    let hub = Arc::new(Hub::default());
+    let slow = callback(&hub, &[EventKind::Node], LOOP);
+    let quick = callback(&hub, &[EventKind::Broadcast], LOOP);
+    hub.publish([change(), broadcast(1, 1), broadcast(2, 1), broadcast(3, 1)]);
+    assert_eq!([&quick, &slow, &quick].map(|it| kinds(it).len()), [0, 1, 3]);
 }
 
 #[test]

@@ -264,6 +264,10 @@ impl<E> Inner<E> {
         self.ring.front().map(|queued| queued.number).into_iter().chain(state).min()
     }
 
+    pub(super) fn is_half_full(&self) -> bool {
+        self.ring.len() > self.capacity / 2 || self.ring_bytes > limits::SUBSCRIPTION_BYTES / 2
+    }
+
     /// Returns how many events can be read before one of a later turn than `limit`.
     pub(super) fn count_until(&self, limit: u64) -> usize {
         let payloads = self.ring.partition_point(|queued| queued.number <= limit);
