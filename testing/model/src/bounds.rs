@@ -20,6 +20,9 @@ pub struct Bounds {
     /// Number of ballot counters that the second candidate has already used. Without a head start
     /// it must lose a round to learn the current counter.
     pub head_start: u8,
+    /// The ballot counter that the lighthouses have promised at the start. If it is not 0, each candidate must
+    /// also win within two rounds while no lighthouse has a record.
+    pub age: u32,
     /// Number of released leases.
     pub releases: u8,
     /// Number of restarts of candidates.
@@ -102,6 +105,7 @@ impl Bounds {
             lighthouses: 3,
             ballots: 3,
             head_start: 0,
+            age: 0,
             releases: 1,
             candidate_restarts: 1,
             lighthouse_restarts: 1,

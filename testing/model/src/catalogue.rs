@@ -54,6 +54,12 @@ pub fn rules() -> Vec<Case> {
     vec![
         right(Bounds { renewal: true, ..small("two ballots, a restart on each side") }),
         right(Bounds { ballots: 3, releases: 1, ..quiet("three ballots, no restart") }),
+        right(Bounds {
+            age: 315_360_000,
+            ballots: 4,
+            releases: 1,
+            ..quiet("ten years of renewals")
+        }),
         right(Bounds { pauses: 2, lighthouse_restarts: 1, ..quiet("two pauses and a restart") }),
         right(Bounds { lighthouses: 1, ballots: 3, ..Bounds::right("one lighthouse") }),
         right(Bounds { lighthouses: 2, candidate_restarts: 0, ..small("two lighthouses") }),

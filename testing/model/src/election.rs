@@ -327,6 +327,9 @@ impl Election {
         }
         for place in 0..state.nodes.len() {
             let node = &state.nodes[place];
+            if self.0.age > 0 && !self.can_succeed(state, place) {
+                state.fault = Some(Fault::LockedOut);
+            }
             if node.candidate.leads(NOW, &timing).is_none() {
                 continue;
             }
@@ -334,6 +337,16 @@ impl Election {
                 state.fault = Some(Fault::LockedOut);
             }
         }
+    }
+
+    /// Returns true if the candidate at `place` wins within two rounds, or if a lighthouse is silent or
+    /// has a record.
+    fn can_succeed(&self, state: &State, place: usize) -> bool {
+        let is_busy = |Site { lighthouse, .. }: &Site| {
+            lighthouse.is_silent(NOW) || lighthouse.live_record(NOW).is_some()
+        };
+        state.sites.iter().any(is_busy)
+            || self.renews_with(state, place, &(0..state.sites.len()).collect())
     }
 
     /// Returns true if the leader at `place` can renew its lease with every majority, provided that

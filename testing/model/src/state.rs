@@ -110,7 +110,12 @@ impl State {
         let kept = bounds.durable.then(HighestTerm::default);
         let mut timing = bounds.timing();
         timing.silence = std::time::Duration::ZERO; // no earlier leases exist
-        let lighthouse = Acceptor::new(NOW, &timing, kept);
+        let mut lighthouse = Acceptor::new(NOW, &timing, kept);
+        lighthouse.on_release(
+            NOW,
+            Ballot { counter: bounds.age, ..Ballot::default() },
+            bounds.flaws,
+        );
         let site = Site { lighthouse, version: 0, written: true, settled: true };
         Self {
             nodes: [node(0), second],

@@ -8,9 +8,6 @@ use super::timing::Timing;
 use crate::time::Time;
 use crate::wire::votes::{Accept, Accepted, Answer, Ballot, Owner, Prepare, Promise, Verdict};
 
-/// Maximum amount by which one answer can raise the ballot counter. One bad packet cannot use up
-/// all counters.
-const MAX_COUNTER_JUMP: u32 = 1 << 16;
 /// Maximum amount by which one message can raise the term: the terms of one year, 16 for each
 /// millisecond.
 const MAX_TERM_JUMP: u64 = 16 * 366 * 24 * 3_600_000;
@@ -81,7 +78,8 @@ pub struct Candidate {
     owner: Owner,
     /// Number of lighthouses.
     lighthouses: u8,
-    /// The highest counter that it used or that others reported.
+    /// The highest counter that it used or that others reported. Each renewal raises it, and each successor
+    /// inherits it. A newcomer is therefore behind by the age of the cluster, and must catch up in one step.
     counter: u32,
     /// The highest term that it used or that others reported.
     term: u64,
@@ -225,7 +223,7 @@ impl Candidate {
                 false
             }
             Answer::Rejected { promised } => {
-                self.counter = raise_counter(self.counter, promised);
+                self.counter = self.counter.max(promised);
                 false
             }
         };
@@ -292,7 +290,7 @@ impl Candidate {
         }
         if let Verdict::Refused { promised, term } = accepted.verdict {
             round.rejections |= bit & !round.accepted;
-            self.counter = raise_counter(self.counter, promised);
+            self.counter = self.counter.max(promised);
             self.term = raise_term(self.term, term);
             return self.abandon_if_lost(now);
         }
@@ -378,10 +376,6 @@ impl Candidate {
     fn bit(&self, index: u8) -> Option<u16> {
         (index < self.lighthouses).then(|| 1 << index)
     }
-}
-
-fn raise_counter(own: u32, reported: u32) -> u32 {
-    own.max(reported.min(own.saturating_add(MAX_COUNTER_JUMP)))
 }
 
 /// Raises `own` to the reported term, by at most [`MAX_TERM_JUMP`]. The caller includes the term of

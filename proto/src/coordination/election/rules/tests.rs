@@ -304,7 +304,7 @@ fn accepted_waits_for_the_disk_and_only_the_owner_gets_an_equal_term() {
 }
 
 #[test]
-fn one_answer_raises_counters_and_terms_by_a_limited_amount() {
+fn one_answer_raises_the_term_by_a_limited_amount() {
     let timing = Timing::of(LEASE);
     let mut candidate = Candidate::new(owner(1), 3);
     let prepare = candidate.prepare(START, &timing);
@@ -326,7 +326,23 @@ fn one_answer_raises_counters_and_terms_by_a_limited_amount() {
         panic!("no majority")
     };
     assert!(accept.term < 1 << 40, "{accept:?}");
-    assert!(candidate.prepare(START, &timing).ballot.counter < 1 << 17);
+}
+
+#[test]
+fn a_newcomer_loses_one_round_at_any_age() {
+    for counter in [5, 100_000, 315_360_000, u32::MAX - 2] {
+        let mut all = acceptors(3);
+        for acceptor in &mut all {
+            acceptor.on_release(START, Ballot { counter, owner: owner(1) }, no_flaws());
+        }
+        let mut newcomer = Candidate::new(owner(2), 3);
+        let rounds = [(); 2].map(|()| campaign(&mut newcomer, &mut all, START));
+        assert_eq!(
+            rounds,
+            [Next::Abandoned { held: None }, Next::Elected { term: 1 }],
+            "{counter}"
+        );
+    }
 }
 
 #[test]
