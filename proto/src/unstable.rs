@@ -22,6 +22,7 @@ pub use crate::coordination::holds::{HoldKey, WorkState};
 pub use crate::coordination::machine::{LockHost, LockSockets};
 pub use crate::coordination::tasks::registers::Finding;
 pub use crate::coordination::tasks::{Grant, RunId, RunStatus};
+pub use crate::engine::calls::bench::age_engine;
 pub use crate::engine::frame_path::FramePath;
 pub use crate::engine::routes::{LocalEnd, Route};
 pub use crate::limits::map::VALUE_BYTES as MAP_VALUE_BYTES;

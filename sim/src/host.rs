@@ -146,6 +146,10 @@ impl Clock {
         Time(self.world.0.saturating_add(u64::try_from(passed).unwrap_or(u64::MAX)))
     }
 
+    pub(crate) fn skip(&mut self, span: Duration) {
+        self.local = self.local + span;
+    }
+
     /// Changes the rate and moves the clock forward by `ahead`.
     pub(crate) fn set(&mut self, now: Time, ahead: Duration, ppm: i64) {
         *self = Self { world: now, local: self.at(now) + ahead, ppm };

@@ -3,6 +3,7 @@
 //! The seed determines all delays, losses and random numbers of the engines. Each run with the same
 //! seed produces the same [`World::trace`].
 
+mod age;
 #[cfg(feature = "command")]
 pub mod checkers;
 pub mod cluster;
@@ -34,6 +35,8 @@ pub mod scenario;
 pub mod trace;
 mod world;
 
+#[doc(hidden)]
+pub use age::Age;
 pub use cluster::{Cluster, Options};
 pub use coordination::leaders::Tenure;
 #[doc(hidden)]

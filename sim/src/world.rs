@@ -14,6 +14,7 @@ use seafoam_proto::{AllSettings, Config, LogLevel, Node, NodeStatus, Stats};
 use seafoam_proto::{Engine, LocalNode, Notice, Time};
 use siphasher::sip::SipHasher24;
 
+use crate::age::Age;
 use crate::coordination::leaders::Leaders;
 use crate::coordination::store::Store;
 use crate::happening::{Happened, Happening, Seen, SeenInGroup};
@@ -94,6 +95,7 @@ pub struct World {
     pub(crate) nodes_per_machine: usize,
     /// Whether all nodes have loopback addresses, so that the kernel lock decides.
     pub(crate) is_one_machine: bool,
+    pub(crate) age: Age,
     running: usize,
     pub(crate) connections: Connections,
     pub(crate) settings: AllSettings,
@@ -142,6 +144,7 @@ impl World {
             reads_at_once: true,
             nodes_per_machine: 0,
             is_one_machine: false,
+            age: Age::default(),
             running: 0,
             connections: Connections::default(),
             settings: resolved(config),
@@ -286,6 +289,8 @@ impl World {
         let Some(host) = self.hosts.get_mut(node) else {
             return;
         };
+        let age = if now == Time::ZERO && host.runs == 0 { self.age } else { Age::default() };
+        host.clock.skip(age.uptime);
         host.begin();
         let draw = |what: u64| {
             let mut hasher = SipHasher24::new_with_keys(seed, what);
@@ -329,6 +334,7 @@ impl World {
         }
         engine.restore_list(has_disk, host.disk.list.as_ref());
         engine.restore_terms(host.clock.at(now), host.disk.kept);
+        age.apply(&mut engine, host.clock.at(now));
         engine.enable_watch_connections();
         engine.offer_shared_connections();
         host.exit_mark = Some(engine.enable_exit_marks().name());

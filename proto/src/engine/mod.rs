@@ -3,7 +3,7 @@
 //! `calls/` has these calls. Only what involves several layers is decided here: the order of their inputs (`layers`,
 //! `streams`) and of a leave (`shutdown`).
 
-mod calls;
+pub(crate) mod calls;
 pub(crate) mod frame_path;
 mod layers;
 pub(crate) mod routes;

@@ -33,3 +33,10 @@ impl Membership {
         self.watch_connections.end();
     }
 }
+
+pub(crate) fn age_counters(membership: &mut Membership, count: u32) {
+    membership.probing.sequence = count;
+    if let Some(channel) = &mut membership.channel {
+        channel.counter += u64::from(count);
+    }
+}

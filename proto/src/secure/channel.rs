@@ -69,7 +69,7 @@ pub(crate) struct SecureChannel {
     /// The session id of this process; 0 until random bytes are available.
     session: u64,
     /// The counter of the last packet that this node encrypted.
-    counter: u64,
+    pub(crate) counter: u64,
     /// Authenticates the cookies of this node, and never leaves it.
     cookie_secret: [u8; 16],
     sessions: Sessions,

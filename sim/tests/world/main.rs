@@ -8,6 +8,7 @@ mod support;
 mod task_calls;
 
 mod absence;
+mod age;
 mod arbiter;
 mod broadcasts;
 mod claims;

@@ -39,7 +39,7 @@ pub(crate) struct Voter {
     pub(super) index: u8,
     timing: Timing,
     /// The state of the rules.
-    pub(super) acceptor: Acceptor,
+    pub(crate) acceptor: Acceptor,
     pub(super) jobs: JobRecords,
     /// Limits the Prepare messages that it answers.
     prepares: TokenBucket,

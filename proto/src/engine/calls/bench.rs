@@ -1,7 +1,7 @@
 //! Calls for benchmarks and for tests of mixed clusters. Not part of the public API.
 
 use crate::engine::Engine;
-use crate::membership::bench::TableEntry;
+use crate::membership::bench::{TableEntry, age_counters};
 use crate::time::Time;
 use crate::wire::MemberRecord;
 
@@ -35,5 +35,14 @@ impl Engine {
     #[must_use]
     pub fn bench_record(&self) -> MemberRecord {
         self.membership.ctx.me()
+    }
+}
+
+/// Sets the counters of rounds, broadcasts, probes and encrypted packets, as a long life would.
+pub fn age_engine(engine: &mut Engine, count: u32) {
+    age_counters(&mut engine.membership, count);
+    engine.messaging.broadcasts.age(count);
+    if let Some(voter) = engine.coordination.election.as_mut().and_then(|it| it.voter_mut()) {
+        voter.acceptor.promised.counter = count;
     }
 }

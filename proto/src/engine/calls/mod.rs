@@ -1,7 +1,7 @@
 //! The calls of drivers and applications. Each passes its arguments to the layers that it concerns.
 
 mod arbiter;
-mod bench;
+pub(crate) mod bench;
 mod broadcasts;
 mod cancellation;
 mod claims;

@@ -72,6 +72,12 @@ impl Tallies {
 }
 
 impl Broadcasts {
+    /// For simulations: this node has made `count` broadcasts long ago.
+    pub(crate) const fn age(&mut self, count: u32) {
+        self.last_index = count;
+        self.tallies.settled = Some((Time::ZERO, count));
+    }
+
     pub(crate) fn on_ready(&mut self, ready: Ready) {
         self.tallies.ready.get_or_insert(ready);
     }

@@ -54,7 +54,7 @@ pub enum AcceptOutcome {
 /// not answer for a while after its start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Acceptor {
-    promised: Ballot,
+    pub(crate) promised: Ballot,
     record: Option<Record>,
     silent_until: Time,
     highest: HighestTerm,
