@@ -24,6 +24,12 @@ pub const DATAGRAM_BYTES: usize = 65_000;
 /// Maximum total size of the frames of a TCP exchange in one direction, in bytes. It has room for
 /// 16,384 members of 256 bytes.
 pub const STREAM_BYTES: usize = 4 << 20;
+/// Size from which a side of a table exchange gets no further members, in bytes. The rest of [`STREAM_BYTES`]
+/// is for the times of departures, which take 11 bytes for each suspected member.
+pub(crate) const TABLE_BYTES: usize = STREAM_BYTES - (192 << 10);
+/// Number of the latest deaths that a table exchange has. Earlier ones matter only to a node that lists the
+/// member, and it gets them in the response to its own table.
+pub(crate) const DEATHS_EXCHANGED: usize = 128;
 /// Maximum number of peer addresses that are stored in `state_dir`.
 pub const PEERS_REMEMBERED: usize = 1024;
 /// Maximum number of seeds in `initial_hosts`.

@@ -8,7 +8,7 @@
 //! | --- | --- |
 //! | of the sender | its start |
 //! | of a dead or suspected member | that status |
-//! | 0 | the last other departure |
+//! | 0 | the last other departure, which can be a death that the table omits |
 
 use std::time::Duration;
 
@@ -80,15 +80,17 @@ impl Membership {
             let millis = u32::try_from(now.since(time).as_millis()).unwrap_or(u32::MAX);
             frames.push(&Record::Heard { peer, millis });
         };
+        let omitted = self.ctx.members.omitted_death();
         for (id, member) in self.ctx.members.iter() {
             if id == SELF {
                 write(member.short_id, member.healthy_since);
-            } else if member.status.is_accusation() {
+            } else if member.status.is_accusation() && !member.was_dead_at(omitted) {
                 write(member.short_id, member.since);
             }
         }
-        if self.ctx.last_departure > Time::ZERO {
-            write(0, self.ctx.last_departure);
+        let last = self.ctx.last_departure.max(omitted.unwrap_or_default());
+        if last > Time::ZERO {
+            write(0, last);
         }
     }
 

@@ -275,7 +275,8 @@ impl Membership {
         {
             return Ok(node);
         }
-        let count = self.ctx.members.len() + self.discovery.named.len();
+        // Members that have ended do not count, because a new one replaces them in a full table.
+        let count = self.ctx.members.healthy() + self.discovery.named.len();
         let before = self.discovery.named.get(address);
         if let Some(before) = before.filter(|before| before.addresses == resolved) {
             return Ok(before.node.clone());

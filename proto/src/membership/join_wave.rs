@@ -107,7 +107,7 @@ impl Membership {
         let (generation, is_near) = (member.identity.generation, self.is_near(member));
         let age_millis = self.ctx.wall_millis(now).saturating_sub(generation);
         if is_near && (gossips || age_millis <= RECENT_MILLIS) {
-            self.join_wave.count(now, generation, self.ctx.members.len());
+            self.join_wave.count(now, generation, self.ctx.members.healthy());
         }
         if gossips && is_near && self.waits_for_wave(now) {
             // The seed has known it since its start, so the broadcasts from then on are meant for it.
@@ -128,7 +128,7 @@ impl Membership {
     /// Begins to request the seed's table if there is a wave.
     pub(super) fn follow_wave(&mut self, now: Time) {
         let JoinWave { fades, late_until, .. } = self.join_wave;
-        let is_costly = now < late_until || self.ctx.members.len() >= LARGE_TABLE;
+        let is_costly = now < late_until || self.ctx.members.healthy() >= LARGE_TABLE;
         if fades > now + FADING && is_costly && !self.is_in_wave() && self.wave_seed().is_some() {
             self.join_wave.requests = MAX_INTERVALS;
             self.schedule_table_request(now);
@@ -142,7 +142,7 @@ impl Membership {
     fn schedule_table_request(&mut self, now: Time) {
         let least = if now < self.join_wave.late_until { MAX_INTERVAL } else { MIN_INTERVAL };
         let interval =
-            (INTERVAL_PER_MEMBER * self.ctx.members.len() as u32).clamp(least, MAX_INTERVAL);
+            (INTERVAL_PER_MEMBER * self.ctx.members.healthy() as u32).clamp(least, MAX_INTERVAL);
         self.ctx.timers.arm(now + interval, MembershipTimer::JoinWave);
     }
 

@@ -313,7 +313,7 @@ impl Membership {
         } else {
             self.probing.digest = digest;
             self.probing.digest_intervals = CHANGED_INTERVALS;
-            self.syncs.hurry(now, self.ctx.members.len());
+            self.syncs.hurry(now, self.ctx.members.healthy());
         }
     }
 

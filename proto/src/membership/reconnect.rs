@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use super::Membership;
 use super::layers::Layers;
-use super::members::MemberId;
+use super::members::{Member, MemberId};
 use super::probe::ProbeKind;
 use crate::api::event::Event;
+use crate::context::Context;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::Status;
@@ -15,6 +16,9 @@ use crate::wire::Status;
 const FIRST_DELAY: Duration = Duration::from_millis(500);
 /// Number of these probes. Afterwards, one random dead member is probed per second.
 const PLANNED_PROBES: u32 = 4;
+/// Factor by which a death counts as older if the process is known to have exited. It cannot return, but
+/// a new process without seeds can have its address.
+const EXITED_AGE_FACTOR: u32 = 1000;
 /// Expected number of members in a datacenter that send each reconnection probe. One is enough,
 /// because it tells the others.
 const PROBING_MEMBERS: u64 = 10;
@@ -74,8 +78,10 @@ impl Membership {
         let dead: Vec<_> = dead.collect();
         let due = dead.iter().filter(|(_, member)| member.retry_at() <= now).map(|(id, _)| *id);
         let due: Vec<_> = due.collect();
-        let resting: Vec<_> =
-            dead.iter().filter(|(_, m)| m.retry_at() == Time::NEVER).map(|(id, _)| *id).collect();
+        let age =
+            |it: &Member| now.since(it.since) * if it.has_exited() { EXITED_AGE_FACTOR } else { 1 };
+        let resting = dead.iter().filter(|(_, member)| member.retry_at() == Time::NEVER);
+        let resting: Vec<_> = resting.map(|(id, member)| (age(member), *id)).collect();
         let any =
             self.ctx.members.status_count(Status::Dead) > 0 || !self.discovery.named.is_empty();
         for id in due {
@@ -95,11 +101,12 @@ impl Membership {
             self.reconnection.last_random_probe = now;
             // One member of this datacenter, and one of those for which this node is a bridge.
             let (far, near): (Vec<_>, Vec<_>) =
-                resting.into_iter().partition(|id| self.far_of(*id).is_some());
-            for some in [near, far].into_iter().filter(|some| !some.is_empty()) {
-                let place = self.ctx.below(some.len() as u64) as usize;
-                if let Some(id) = some.get(place).filter(|id| self.tries_again(**id)) {
-                    self.probe(layers, now, *id, ProbeKind::Reconnect);
+                resting.into_iter().partition(|(_, id)| self.far_of(*id).is_some());
+            for mut some in [near, far].into_iter().filter(|some| !some.is_empty()) {
+                let rank = draw_rank(&mut self.ctx, some.len());
+                let (_, id) = *some.select_nth_unstable(rank).1;
+                if self.tries_again(id) {
+                    self.probe(layers, now, id, ProbeKind::Reconnect);
                 }
             }
         }
@@ -114,4 +121,15 @@ impl Membership {
     fn tries_again(&mut self, id: MemberId) -> bool {
         self.far_of(id).is_some() || self.ctx.below(self.near() as u64) < PROBING_MEMBERS
     }
+}
+
+/// Selects one of `count` dead members by its rank, the latest death first. Half of the draws are among the
+/// first 2, a quarter among the first 8, and so on. Earlier deaths therefore do not delay a merge,
+/// however many there are, and each member is still probed now and then.
+fn draw_rank(ctx: &mut Context, count: usize) -> usize {
+    let mut window = 2;
+    while window < count && ctx.below(2) == 0 {
+        window *= 4;
+    }
+    ctx.below(window.min(count) as u64) as usize
 }

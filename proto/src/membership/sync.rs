@@ -1,13 +1,16 @@
 //! Anti-entropy: two members exchange their whole tables over TCP when a node joins, and when the
 //! digests of their tables differ.
+//!
+//! A table has all healthy members, but of the dead only the latest and those that the other side lists.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::Membership;
 use super::layers::{Admission, Layers, MembershipEvent};
-use super::members::{Member, SELF};
+use super::members::{Member, MemberId, SELF};
 use super::merge::UpdateSource;
+use crate::context::Context;
 use crate::limits;
 use crate::output::{StreamFailure, StreamKind, Transmit};
 use crate::support::paged::PagedSet;
@@ -33,15 +36,19 @@ const AMID_NEWS_A_MEMBER: Duration = Duration::from_millis(200);
 /// Lower bound of that interval.
 const AMID_NEWS: Duration = Duration::from_secs(10);
 
-/// Returns the interval between two exchanges for a table of this size.
+/// Number of members that fit into an exchange even with the longest names and tags.
+const ALWAYS_FIT: usize = 2048;
+
+/// Returns the interval between two exchanges for this number of healthy members.
 fn pause_of(members: usize) -> Duration {
     (PAUSE_A_MEMBER * members as u32).clamp(LEAST_PAUSE, FULL_PAUSE)
 }
 
 /// What a node sends in an exchange.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum SyncOffer {
-    Table,
+enum SyncOffer<'a> {
+    /// Its table, in response to this request. The bytes are empty if this node begins the exchange.
+    Table(&'a [u8]),
     OwnRecord,
     /// Only its credential. It joins if it admits the other node.
     Credential,
@@ -85,6 +92,28 @@ pub(crate) fn first_message(bytes: &[u8], cluster_tag: u32) -> Option<Message> {
     Some(first_packet(bytes, cluster_tag).ok()?.message)
 }
 
+/// Returns the members for the response to `request`, this node first. If they may not all fit, their order
+/// depends on the time, so that later exchanges bring the rest.
+fn members_for<'a>(ctx: &'a Context, now: Time, request: &[u8]) -> Vec<(MemberId, &'a Member)> {
+    let omitted = ctx.members.omitted_death();
+    let mut listed = PagedSet::new();
+    if omitted.is_some() {
+        let packets = packets(request, ctx.cluster_tag).map_while(Result::ok);
+        for record in packets.flat_map(|packet| packet.records.map_while(Result::ok)) {
+            if let Record::Member(it) | Record::Newcomer(it) = record {
+                listed.extend(ctx.members.by_name(&it.identity.name));
+            }
+        }
+    }
+    let mut members = Vec::from_iter(ctx.members.iter());
+    members.retain(|(id, it)| !it.lost && (!it.was_dead_at(omitted) || listed.contains(id)));
+    if members.len() > ALWAYS_FIT {
+        let first = now.0 as usize % members.len();
+        members[1..].rotate_left(first);
+    }
+    members
+}
+
 impl Membership {
     /// Starts an exchange with the node at this address, unless one is in progress or too many are.
     pub(super) fn sync_with(&mut self, admission: &mut dyn Admission, now: Time, to: SocketAddr) {
@@ -100,7 +129,7 @@ impl Membership {
         to: SocketAddr,
         most: usize,
     ) {
-        self.begin_sync(admission, now, to, most, SyncOffer::Table);
+        self.begin_sync(admission, now, to, most, SyncOffer::Table(&[]));
     }
 
     /// Starts an exchange in which this node sends only its own record, because the other node is likely
@@ -111,7 +140,7 @@ impl Membership {
         now: Time,
         to: SocketAddr,
     ) {
-        let offer = if self.hides_name(now) { SyncOffer::Table } else { SyncOffer::OwnRecord };
+        let offer = if self.hides_name(now) { SyncOffer::Table(&[]) } else { SyncOffer::OwnRecord };
         self.begin_sync(admission, now, to, limits::SYNCS, offer);
     }
 
@@ -133,7 +162,7 @@ impl Membership {
         now: Time,
         to: SocketAddr,
         most: usize,
-        offer: SyncOffer,
+        offer: SyncOffer<'_>,
     ) {
         if admission.is_undecided() {
             return admission.contact_later(to);
@@ -166,14 +195,14 @@ impl Membership {
         admission: &dyn Admission,
         now: Time,
         message: &Message,
-        offer: SyncOffer,
+        offer: SyncOffer<'_>,
     ) -> Vec<u8> {
         write_stream(self.ctx.cluster_tag, message, 0, |frames| {
             if let Some(record) = admission.credential(now) {
                 frames.push(&record);
             }
             match offer {
-                SyncOffer::Table => self.write_table(now, message, frames),
+                SyncOffer::Table(request) => self.write_table(now, message, request, frames),
                 SyncOffer::OwnRecord => _ = frames.push_member(&self.ctx.me()),
                 SyncOffer::Credential => return,
             }
@@ -181,7 +210,13 @@ impl Membership {
         })
     }
 
-    fn write_table(&self, now: Time, message: &Message, frames: &mut FrameWriter<'_>) {
+    fn write_table(
+        &self,
+        now: Time,
+        message: &Message,
+        request: &[u8],
+        frames: &mut FrameWriter<'_>,
+    ) {
         let hides_self = self.hides_name(now);
         // Before the members, which are judged by it.
         for word in self.datacenters.reports_about(self.ctx.settings.datacenter) {
@@ -190,7 +225,10 @@ impl Membership {
         for tombstone in self.forgotten.records(now) {
             frames.push(&tombstone);
         }
-        for (id, member) in self.ctx.members.iter().filter(|(_, member)| !member.lost) {
+        for (id, member) in members_for(&self.ctx, now, request) {
+            if frames.len() > limits::TABLE_BYTES {
+                break;
+            }
             if id != SELF || !hides_self {
                 frames.push_member(&member.record());
             } else if matches!(message, Message::SyncRequest { .. }) {
@@ -227,7 +265,8 @@ impl Membership {
             self.join_wave.note_newcomer(now);
         }
         let was_hidden = self.hides_name(now);
-        let mut answer = self.encode_offer(layers.admission(), now, &message, SyncOffer::Table);
+        let table = SyncOffer::Table(request);
+        let mut answer = self.encode_offer(layers.admission(), now, &message, table);
         let taken = self.take_frames(layers, now, request, true, None);
         let (speaker, said) = taken.map_err(|error| self.refuse_plain(now, from, error)).ok()?;
         self.ctx.stats.syncs_served += 1;
@@ -237,7 +276,7 @@ impl Membership {
         if no_room != 0 {
             let flags = flags | no_room;
             let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
-            answer = self.encode_offer(layers.admission(), now, &message, SyncOffer::Table);
+            answer = self.encode_offer(layers.admission(), now, &message, table);
         }
         if asker != Some(self.ctx.short_id()) {
             self.establish(layers, now, None);
@@ -313,7 +352,7 @@ impl Membership {
             self.follow_wave(now); // the first table can show a wave
         }
         self.syncs.pause = if changed {
-            pause_of(self.ctx.members.len())
+            pause_of(self.ctx.members.healthy())
         } else {
             (self.syncs.pause * 2).min(MOST_PAUSE)
         };
@@ -396,7 +435,7 @@ impl Membership {
         digest: [u8; 16],
     ) {
         if digest == self.ctx.members.digest() {
-            self.syncs.pause = pause_of(self.ctx.members.len());
+            self.syncs.pause = pause_of(self.ctx.members.healthy());
             self.syncs.alike = now;
             return;
         }
@@ -404,7 +443,7 @@ impl Membership {
         let Some(address) = self.ctx.members.with_short_id(speaker).map(Member::address) else {
             return;
         };
-        let patience = (AMID_NEWS_A_MEMBER * self.ctx.members.len() as u32).max(AMID_NEWS);
+        let patience = (AMID_NEWS_A_MEMBER * self.ctx.members.healthy() as u32).max(AMID_NEWS);
         let due = self.is_quiet() || now >= self.syncs.alike + patience;
         if due && now >= self.syncs.not_before && !self.waits_for_wave(now) {
             self.sync_with(admission, now, address);

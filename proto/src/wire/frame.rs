@@ -47,6 +47,11 @@ impl<'a> FrameWriter<'a> {
         self.push_body(CheckedRecord::member(member))
     }
 
+    /// Returns the size of the output so far.
+    pub(crate) const fn len(&self) -> usize {
+        self.out.len()
+    }
+
     /// Ends the sequence. Without this call, the output is incomplete.
     pub fn finish(mut self) {
         self.close_frame();

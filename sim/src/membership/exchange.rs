@@ -1,20 +1,24 @@
 //! Exchanges of member tables over TCP, encrypted if the nodes use encryption.
 
-use seafoam_proto::Engine;
+use seafoam_proto::{Engine, limits};
 
 use crate::world::World;
 
 impl World {
-    /// Runs one exchange and returns the answer.
-    ///
-    /// The handshake and the encrypted bytes are not sent through the simulated network. The
-    /// exchange fails if the two nodes do not derive the same keys.
+    /// Runs one exchange and returns the answer. As in the runtime, it fails if either side is too long.
     pub(crate) fn exchange(
         &mut self,
         client: usize,
         server: usize,
         request: &[u8],
     ) -> Option<Vec<u8>> {
+        let fits = |bytes: &[u8]| bytes.len() <= limits::STREAM_BYTES;
+        fits(request).then(|| self.serve(client, server, request))?.filter(|answer| fits(answer))
+    }
+
+    /// The handshake and the encrypted bytes are not sent through the simulated network. The
+    /// exchange fails if the two nodes do not derive the same keys.
+    fn serve(&mut self, client: usize, server: usize, request: &[u8]) -> Option<Vec<u8>> {
         let now = self.hosts.get(server)?.clock.at(self.now);
         let client_now = self.hosts.get(client)?.clock.at(self.now);
         let (from, to) = (self.current_address(client), self.current_address(server));

@@ -1,12 +1,14 @@
 //! Old clusters: high counters, and many dead members.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use seafoam_proto::{Config, Time};
+use seafoam_proto::wire::{MemberRecord, Status};
+use seafoam_proto::{Config, NodeStatus, Time};
 use seafoam_sim::{Age, World};
 
 use crate::steps::Steps;
-use crate::support::{listing, millis, seconds};
+use crate::support::{listing, millis, plain, seconds};
 
 fn aged(seed: u64, config: Config, age: Age, count: usize) -> World {
     let mut world = World::new(seed, config);
@@ -53,6 +55,100 @@ fn a_failover_takes_as_long_after_ten_years_as_on_the_first_day() {
             world.assert_sound_leaders();
         }
     }
+}
+
+/// Fills the table but for a few entries. Further deaths would replace earlier ones.
+const FULL_OF_DEAD: Age = Age { dead: 16_370, ..Age::of_days(3650) };
+
+#[test]
+fn dead_members_add_little_to_a_join_and_stay_listed() {
+    let join = |age| {
+        let mut world = aged(1, plain(), age, 3);
+        world.run(seconds(5));
+        let bytes = world.stream_bytes;
+        world.start(&[0]);
+        let took = world.wait_until(seconds(5), World::is_counted);
+        (took, world.stream_bytes - bytes, world.table(0).count())
+    };
+    let (new, old) = (join(Age::default()), join(FULL_OF_DEAD));
+    println!("time, bytes and members of a join: {new:?} without the dead, {old:?} with them");
+    assert!(old.0 <= new.0 * 2 && old.1 < 20_000, "{new:?}, {old:?}");
+    assert_eq!(old.2, 16_374);
+}
+
+#[test]
+fn a_table_that_is_too_long_for_one_exchange_arrives_in_several() {
+    let tags = format!("a={0},b={0}", "x".repeat(245));
+    let mut world = World::new(1, plain().tags(&*tags));
+    world.start(&[]);
+    let own = world.engine(0).unwrap().bench_record();
+    let others = (1..=6000).map(|number| {
+        let mut record = MemberRecord { address: World::address(100 + number), ..own.clone() };
+        record.identity.name = format!("{number:0250}").into();
+        record
+    });
+    world.command(0, |engine, now| engine.bench_fill(now, others));
+    let mut learned = BTreeSet::new();
+    for _ in 0..6 {
+        let newcomer = world.start(&[0]);
+        world.wait_until(seconds(1), |world| world.table(newcomer).count() > 1);
+        assert!((4000..6000).contains(&world.table(newcomer).count()));
+        learned.extend(world.table(newcomer).map(|node| node.name.clone()));
+        world.crash(newcomer);
+    }
+    assert_eq!(learned.iter().filter(|name| name.len() == 250).count(), 6000);
+}
+
+/// Starts nodes that have no seeds, as if they had met by multicast.
+fn without_seeds(seed: u64, age: Age, count: usize) -> World {
+    let mut world = World::new(seed, plain());
+    world.set_age(age);
+    for _ in 0..count {
+        let node = world.start(&[]);
+        world.contact(node, &[0]);
+        world.run(Duration::ZERO);
+    }
+    world.wait_until(seconds(10), World::is_counted);
+    world
+}
+
+#[test]
+fn dead_members_do_not_delay_a_merge() {
+    let merges = |age| {
+        let mut world = without_seeds(1, age, 4);
+        let mut merge = |trial: u64| {
+            world.network.partition(&[0, 1], &[2, 3]);
+            world.run(seconds(30) + millis(trial * 137));
+            assert_eq!(world.healthy(0), 2);
+            world.network.heal();
+            world.wait_until(seconds(20), World::is_counted)
+        };
+        (0..12).map(&mut merge).sum::<Duration>() / 12
+    };
+    let (new, old) = (merges(Age::default()), merges(Age { dead: 2000, ..FULL_OF_DEAD }));
+    println!("mean time of a merge: {new:?} without the dead, {old:?} with them");
+    assert!(old <= new * 2, "{new:?}, {old:?}");
+}
+
+#[test]
+fn a_node_learns_of_an_early_death_that_it_has_missed() {
+    let mut world = World::new(1, plain());
+    world.start(&[]);
+    world.set_age(Age { dead: 300, ..FULL_OF_DEAD });
+    world.start(&[]);
+    let dead = world.engine(1).unwrap().record_of("10.255.1.7:7000").unwrap();
+    let outdated = MemberRecord { status: Status::Alive, ..dead };
+    world.command(0, |engine, now| engine.bench_fill(now, [outdated].into_iter()));
+    world.contact(0, &[1]);
+    world.run(millis(50));
+    assert_ne!(world.view(0, "10.255.1.7:7000").unwrap().status, NodeStatus::Alive);
+}
+
+#[test]
+fn an_address_can_be_added_to_a_table_that_is_full_of_dead_members() {
+    let mut world = aged(1, plain().max_members(10_u32), Age { dead: 9, ..FULL_OF_DEAD }, 1);
+    let other = world.add_balancer();
+    world.call(0, |engine, now| engine.add_node(now, "other:7000", &[World::address(other)]));
 }
 
 /// The rare probes and the long lease only make the year cheaper.

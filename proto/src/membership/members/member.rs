@@ -263,6 +263,11 @@ impl Member {
         self.status == Status::Left || (self.status == Status::Dead && was_refused)
     }
 
+    /// Returns whether the member has been DEAD since `time` or longer. Always false for `None`.
+    pub(crate) fn was_dead_at(&self, time: Option<Time>) -> bool {
+        self.status == Status::Dead && Some(self.since) <= time
+    }
+
     pub(crate) fn is_healthy(&self) -> bool {
         self.status.is_healthy()
     }

@@ -383,6 +383,13 @@ impl Members {
         self.dead.iter().filter_map(|id| Some((*id, self.get(*id)?)))
     }
 
+    /// Returns the time of the latest death that table exchanges omit, if there are that many.
+    pub(crate) fn omitted_death(&self) -> Option<Time> {
+        let mut deaths = Vec::from_iter(self.dead().map(|(_, member)| member.since));
+        let place = deaths.len().checked_sub(limits::DEATHS_EXCHANGED + 1)?;
+        Some(*deaths.select_nth_unstable(place).1)
+    }
+
     fn index(&mut self, id: MemberId) {
         self.short_ids.insert(&self.slots, id, |member| &member.short_id);
         self.addresses.insert(&self.slots, id, Member::at);
