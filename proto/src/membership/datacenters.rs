@@ -3,7 +3,7 @@
 //!
 //! Members are probed, suspected and declared dead by members of their own datacenter. Three
 //! members of each datacenter are its bridges to another one and stay in contact with it; a hash
-//! selects the same three on every node. If the bridges no longer hear any member there, the
+//! selects the same three on every node. If no member there responds to the bridges, the
 //! datacenter is lost as a whole: its members are not suspected one by one, and they return without
 //! a refutation.
 //!
@@ -26,12 +26,12 @@
 //!   not list.
 //!
 //! **Lost datacenters.** A bridge reports a datacenter of two or more members as silent after three
-//! failed probes and 2 × (two probe intervals + suspicion floor) without a message from there,
+//! failed probes and 2 × (two probe intervals + suspicion floor) without a response from there,
 //! 4.4 s by default. That is twice the time for one member, because more depends on it and new
 //! bridges may have to replace dead ones. An isolated bridge waits at least as long as for a member.
 //!
 //! - The datacenter is lost if three members agree, or all if there are fewer. Each datacenter
-//!   decides for itself. A member that received something from there within two probe intervals
+//!   decides for itself. A member that got a response from there within two probe intervals
 //!   cancels the report.
 //! - The event `datacenter` (lost) comes first, then `status` DEAD for each member listed before
 //!   the report. No member is accused, so none has to refute. The event also comes if two or more
@@ -39,15 +39,14 @@
 //! - The bridges ping one lost member a second. When one answers, `datacenter` (back) follows and
 //!   tables are exchanged. Members that their own datacenter lists as ALIVE return with their old
 //!   incarnation.
-//! - If one direction is cut, the side that receives nothing reports the loss. With keys the other
-//!   side follows later, because new sessions need both directions. If a third datacenter reaches
-//!   both, neither is lost.
+//! - Only a response shows that both directions work, so both sides report a one-way cut. If a third
+//!   datacenter reaches both, neither is lost.
 
 use std::cmp::Reverse;
 
 use super::Membership;
 use super::layers::Layers;
-use super::members::{Member, MemberId, SELF, public_status};
+use super::members::{Member, MemberId, Members, SELF, public_status};
 use super::probe::{Probe, ProbeKind};
 use crate::api::event::Event;
 use crate::hash;
@@ -71,8 +70,11 @@ pub(super) const TRIES: u32 = 3;
 /// State of another datacenter.
 #[derive(Default)]
 pub(super) struct View {
-    /// When a member there was last heard.
+    /// When a member there last responded.
     pub(super) heard: Time,
+    /// The sender of the last packet from there. After a failed probe, it is the next target, because
+    /// most other members there may have died.
+    pub(super) speaker: Option<MemberId>,
     /// Since when this node is a bridge to it, or `None`.
     pub(super) bridge_since: Option<Time>,
     /// Number of failed probes since then.
@@ -89,6 +91,12 @@ pub(super) struct View {
 }
 
 impl View {
+    /// Returns the member to probe next, if a probe has failed and that member has sent a packet since.
+    fn take_speaker(&mut self, members: &Members) -> Option<MemberId> {
+        let id = self.speaker.take().filter(|_| self.failed > 0)?;
+        members.get(id)?.is_healthy().then_some(id)
+    }
+
     /// Whether the witnesses hear no member there.
     const fn is_silent(&self) -> bool {
         self.version % 2 == 1
@@ -237,7 +245,8 @@ impl Membership {
             self.datacenters.turn = (self.datacenters.turn + 1) % ways;
             let turn = self.datacenters.turn;
             let Some((number, _)) = self.datacenters.bridged.get(turn).copied() else { break };
-            if let Some(id) = self.target_across(number) {
+            let speaker = self.datacenters.view(number).take_speaker(&self.ctx.members);
+            if let Some(id) = speaker.or_else(|| self.target_across(number)) {
                 // The only member of a datacenter is probed like a member of this one, because no
                 // other member there can report its death.
                 let alone = self.ctx.members.groups.healthy(number) == 1;
@@ -258,7 +267,7 @@ impl Membership {
     }
 
     /// Returns a member of another datacenter to contact: one of its bridges, or any member if the
-    /// bridges did not answer.
+    /// bridges did not respond.
     fn target_across(&mut self, number: u8) -> Option<MemberId> {
         let view = self.datacenters.views.get(&number)?;
         let there: Vec<MemberId> = if view.failed == 0 {
@@ -303,21 +312,11 @@ impl Membership {
         tries >= TRIES && (view.lost || judges && view.heard > probe.sent)
     }
 
-    /// Handles a packet or an answer from another datacenter. A lost datacenter returns only by an
-    /// answer: if the link works in one direction only, occasional packets would bring it back
-    /// again and again.
-    pub(super) fn on_heard_across(
-        &mut self,
-        layers: &mut impl Layers,
-        now: Time,
-        id: MemberId,
-        answered: bool,
-    ) {
+    /// Handles a response or a TCP stream of a member. Other packets do not show that its datacenter
+    /// receives anything from this one.
+    pub(super) fn on_response_across(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         let Some(number) = self.far_of(id) else { return };
         let view = self.datacenters.view(number);
-        if view.lost && !answered {
-            return;
-        }
         (view.heard, view.failed) = (now, 0);
         if view.is_silent() {
             self.raise_datacenter_version(now, number);

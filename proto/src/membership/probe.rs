@@ -791,7 +791,7 @@ impl Membership {
             self.history_of(datacenter).record(time);
         }
         self.probing.blocked.forget(id);
-        self.on_heard_across(layers, now, id, true);
+        self.on_response_across(layers, now, id);
     }
 
     /// Applies the incarnation in an acknowledgement. A higher one than known shows that the member

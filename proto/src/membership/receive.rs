@@ -294,8 +294,8 @@ impl Membership {
             self.end_silence(now, last_heard);
         }
         self.explain_silence(layers, now, id);
-        if self.speaks_at(id, from) {
-            self.on_heard_across(layers, now, id, false);
+        if let Some(number) = self.far_of(id) {
+            self.datacenters.view(number).speaker = Some(id);
         }
         Some(id)
     }

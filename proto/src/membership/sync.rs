@@ -420,7 +420,7 @@ impl Membership {
         if let Some(id) = known {
             self.ctx.members.update(id, |member| member.spoke = true);
             self.note_stream_of(now, id);
-            self.on_heard_across(layers, now, id, true);
+            self.on_response_across(layers, now, id);
         }
         known.is_some()
     }

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::steps::Steps;
-use crate::support::{deaths, millis, name_of, plain, seconds, split, started};
+use crate::support::{
+    deaths, millis, name_of, names_of, plain, plain_or_encrypted, seconds, split, started,
+};
 use seafoam_proto::{Config, Event, EventKind, NodeStatus};
 use seafoam_sim::{Delay, World};
 
@@ -310,7 +312,7 @@ fn a_third_datacenter_connects_two_partitioned_ones() {
 }
 
 #[test]
-fn a_one_way_partition_is_reported_by_the_side_that_receives_nothing() {
+fn a_one_way_partition_is_reported_by_both_sides() {
     let mut world = world_of(6, &[10, 10]);
     for from in 0..10 {
         for to in 10..20 {
@@ -318,17 +320,60 @@ fn a_one_way_partition_is_reported_by_the_side_that_receives_nothing() {
         }
     }
     world.run(seconds(60));
-    // The second datacenter receives nothing from the first. The first still receives packets from
-    // the second.
     for by in 10..20 {
         assert_eq!(told(&world, by), [(1, true, 0)], "node {by}");
     }
     for by in 0..10 {
-        assert_eq!(told(&world, by), [], "node {by}");
+        assert_eq!(told(&world, by), [(2, true, 0)], "node {by}");
     }
-    assert_eq!(deaths(&world), 100);
+    assert_eq!(deaths(&world), 200);
     world.network.heal();
     world.wait_until_whole(seconds(30));
+}
+
+/// Starts a datacenter for each entry of `sizes`. Its first node is a voter.
+fn with_voters(seed: u64, config: Config, sizes: &[usize]) -> World {
+    let firsts = (0..sizes.len()).map(|count| sizes[..count].iter().sum());
+    let config = config.lighthouses(names_of(firsts));
+    let mut world = World::new(seed, config.clone());
+    for (number, size) in (1_u8..).zip(sizes) {
+        world.configure(config.clone().datacenter(number));
+        world.start_many(*size);
+    }
+    world.wait_until_whole(seconds(20));
+    world.wait_for_leader(seconds(20));
+    world.run(seconds(10 + seed * 3));
+    world
+}
+
+fn valid(world: &World) -> Vec<usize> {
+    world.running().filter(|node| world.engine(*node).unwrap().is_valid()).collect()
+}
+
+#[test]
+fn a_datacenter_that_cannot_send_loses_its_quorum() {
+    for seed in 0..4 {
+        let mut world = with_voters(seed, plain_or_encrypted(seed), &[5, 5, 5]);
+        for from in 0..5 {
+            (5..15).for_each(|to| world.network.cut_one_way(from, to));
+        }
+        world.run(seconds(8));
+        for _ in 0..30 {
+            assert_eq!(valid(&world), Vec::from_iter(5..15), "seed {seed}");
+            assert!((0..15).all(|by| world.healthy(by) == if by < 5 { 5 } else { 10 }));
+            world.run(seconds(1));
+        }
+    }
+}
+
+#[test]
+fn a_datacenter_is_not_lost_if_most_of_its_members_fail_together() {
+    for seed in 0..4 {
+        let mut world = world_of(seed, &[6, 30]);
+        (6..31).for_each(|node| world.vanish(node));
+        world.run(seconds(40));
+        assert!((0..6).all(|by| told(&world, by).is_empty()), "seed {seed}");
+    }
 }
 
 /// All members of the datacenter were reaped, and a seed finds them again. The datacenter must be

@@ -109,7 +109,8 @@ impl Coordination {
         id
     }
 
-    /// Adds the beacons that are due to a datagram.
+    /// Adds the beacons that are due to a datagram. A DEAD member gets them only in a response. If it receives but
+    /// cannot send, the pings that search for it would keep it valid.
     pub(crate) fn write_beacons(
         &mut self,
         membership: &Membership,
@@ -117,7 +118,7 @@ impl Coordination {
         outgoing: Piggyback<'_>,
         packet: &mut PacketWriter<'_>,
     ) {
-        if !membership.has_left() {
+        if !membership.has_left() && (outgoing.member.is_some() || outgoing.is_response) {
             let tells_all = outgoing.is_response && self.uses_hubs(membership);
             self.quorum.write_beacons(&membership.ctx, now, outgoing, tells_all, packet);
         }
