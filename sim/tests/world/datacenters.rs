@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::steps::Steps;
 use crate::support::{
-    deaths, millis, name_of, names_of, plain, plain_or_encrypted, seconds, split, started,
+    deaths, has_leader, millis, name_of, names_of, plain, plain_or_encrypted, seconds, split,
+    started,
 };
 use seafoam_proto::{Config, Event, EventKind, NodeStatus};
 use seafoam_sim::{Delay, World};
@@ -396,4 +397,16 @@ fn a_reaped_datacenter_returns_through_the_seeds() {
     world.wait_until_whole(seconds(90));
     let told = told(&world, 1).into_iter().map(|(number, lost, _)| (number, lost));
     assert_eq!(told.collect::<Vec<_>>(), [(2, true), (2, false)]);
+}
+
+#[test]
+fn a_leader_follows_as_soon_as_the_preferred_datacenter_is_lost() {
+    for seed in 0..3 {
+        let mut world = with_voters(seed, plain().prefer_datacenters(vec![1_u8, 2]), &[60, 2, 1]);
+        assert!(world.leader() < 60);
+        (0..60).for_each(|node| world.vanish(node));
+        let gap = world.wait_until(seconds(60), has_leader);
+        println!("seed {seed}: no leader for {gap:?}");
+        assert!(gap < millis(6200), "seed {seed}: {gap:?}");
+    }
 }

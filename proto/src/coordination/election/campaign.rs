@@ -45,6 +45,8 @@ pub(super) struct Campaign {
     pre_voted: bool,
     /// Whether a voter reported a free lease since the last round began.
     pub(super) lease_free: bool,
+    /// Whether a candidate was lost while nobody led, so that the turn of this node may come sooner.
+    pub(super) may_move_up: bool,
     resend: Retransmit,
     round_began: Time,
     /// Time of the last response to Prepare in the open round; `round_began` if there is none.
@@ -66,6 +68,7 @@ impl Campaign {
             next_round: now,
             pre_voted: false,
             lease_free: false,
+            may_move_up: false,
             resend: Retransmit::every(RESEND),
             round_began: now,
             answered: now,
@@ -139,6 +142,9 @@ impl Campaign {
     pub(super) fn tick(&mut self, io: &mut ElectionIo<'_>, peers: &Peers) {
         self.check_leadership(io);
         self.leadership.transfer.tick(io);
+        if std::mem::take(&mut self.may_move_up) {
+            self.next_round = self.next_round.min(io.campaign_time(io.now));
+        }
         let ended = self.end_overdue_round(io.now, io.voters.timing.lease);
         if ended != Next::Wait {
             self.advance(io, ended);

@@ -47,7 +47,7 @@ use crate::membership::members::MemberId;
 use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
-use crate::wire::LeaderAnnouncement;
+use crate::wire::{LeaderAnnouncement, Status};
 use candidates::Candidates;
 use conflict::Conflicts;
 use leadership::Leadership;
@@ -228,6 +228,13 @@ impl Election {
 
     /// Notes that the process, the status or the record of a member has changed.
     pub(crate) fn on_member_changed(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
+        // The timer computes the rank, once for all members that are lost together.
+        if ctx.members.status_of(id) != Some(Status::Alive)
+            && !self.leadership().has_leader(ctx, now)
+        {
+            self.node.campaign.may_move_up = true;
+            ctx.timers.arm(now, CoordinationTimer::Election);
+        }
         let may_succeed = self.node.campaign.leadership.is_leading()
             && ctx.members.get(id).is_some_and(|member| member.candidacy.seeks);
         if may_succeed || self.node.peers.is_of_interest(ctx, id) {
