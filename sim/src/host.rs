@@ -162,11 +162,27 @@ pub(crate) struct Disk {
     pub(crate) kept: StoredTerm,
     pub(crate) list: Option<ListFile>,
     pub(crate) claims: ClaimFile,
+    /// Whether writes of the claims fail.
+    pub(crate) is_full: bool,
+}
+
+impl Disk {
+    /// Returns whether the write has succeeded.
+    pub(crate) fn write_claims(
+        &mut self,
+        now: Time,
+        write: &(ClaimWrite, Vec<RegisterRow>),
+    ) -> bool {
+        if !self.is_full {
+            self.claims.write(now, write);
+        }
+        !self.is_full
+    }
 }
 
 impl Default for Disk {
     fn default() -> Self {
-        Self { kept: StoredTerm::NoDisk, list: None, claims: ClaimFile::default() }
+        Self { kept: StoredTerm::NoDisk, list: None, claims: ClaimFile::default(), is_full: false }
     }
 }
 

@@ -226,8 +226,7 @@ impl World {
                 }
             }
             Arrival::ClaimsWritten { run, write } if run == runs => {
-                host.disk.claims.write(self.now, &write);
-                engine.handle_claims_written(now, true);
+                engine.handle_claims_written(now, host.disk.write_claims(self.now, &write));
             }
             Arrival::ClaimsWritten { .. } => {}
             Arrival::FromStore { run, token, response } => {

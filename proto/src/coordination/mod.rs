@@ -18,5 +18,6 @@ pub(crate) mod times;
 pub mod will;
 pub(crate) mod work;
 pub(crate) mod work_report;
+mod write_watch;
 
 pub(crate) use layer::Coordination;

@@ -67,6 +67,14 @@ impl World {
         }
     }
 
+    /// Sets whether a host's writes of claims fail.
+    #[doc(hidden)]
+    pub fn fill_disk(&mut self, node: usize, is_full: bool) {
+        if let Some(host) = self.hosts.get_mut(node) {
+            host.disk.is_full = is_full;
+        }
+    }
+
     /// Removes the rows from a host's file of claims without a trace, as a disk does that has only
     /// pretended to sync them.
     pub fn lose_synced_claims(&mut self, node: usize) {

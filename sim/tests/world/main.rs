@@ -16,6 +16,7 @@ mod cluster;
 mod datacenters;
 mod deployments;
 mod detection;
+mod disks;
 mod exclusive;
 mod facade;
 mod first_terms;

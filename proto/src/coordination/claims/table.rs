@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::registers::RegisterTable;
 use crate::coordination::register::Register;
+use crate::coordination::write_watch::WriteWatch;
 use crate::limits;
 use crate::support::compact_sort::CompactSort;
 use crate::support::paged::{PagedMap, PagedSet};
@@ -69,6 +70,7 @@ struct TableFile {
     written: u64,
     /// The revision that is being written.
     writing: Option<u64>,
+    writes: WriteWatch,
     /// Number of rows in the file, or `None` if the next write must replace it.
     lines: Option<usize>,
 }
@@ -292,6 +294,10 @@ impl ClaimTable {
         self.disk.as_ref().is_none_or(|disk| disk.written >= revision)
     }
 
+    pub(in crate::coordination) fn writes(&self) -> WriteWatch {
+        self.disk.as_ref().map(|disk| disk.writes).unwrap_or_default()
+    }
+
     pub(crate) fn has_write(&self) -> bool {
         let is_due = |disk: &TableFile| disk.writing.is_none() && disk.written < self.revision;
         self.disk.as_ref().is_some_and(is_due)
@@ -302,6 +308,7 @@ impl ClaimTable {
         let is_due = self.has_write();
         let disk = self.disk.as_mut().filter(|_| is_due)?;
         disk.writing = Some(self.revision);
+        disk.writes.begin(now);
         let changed = std::mem::take(&mut disk.changed);
         let registers = std::mem::take(&mut disk.changed_registers);
         let count = self.rows.len() + self.registers.len();
@@ -334,6 +341,7 @@ impl ClaimTable {
 
     pub(super) fn end_write(&mut self, written: bool) {
         let Some(disk) = &mut self.disk else { return };
+        disk.writes.end(written);
         match disk.writing.take() {
             Some(revision) if written => disk.written = revision,
             Some(_) => disk.lines = None,

@@ -7,6 +7,7 @@ use super::owners::member_of;
 use super::participant::Participant;
 use super::term_file::TermFile;
 use super::transfer::LeaseReturn;
+use super::vote_state::VoteState;
 use crate::api::error::Result;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::coordination::lead::{not_leader, report_resigned};
@@ -19,6 +20,11 @@ impl Participant {
     pub(crate) fn on_timer(&mut self, io: &mut ElectionIo<'_>) {
         self.detect_voter_pause(io);
         io.candidates.forget_old_exits(io.now);
+        // Members poll only a voter that cannot vote, so it reports this state itself.
+        let has_disk_error = self.own_state(io.now, io.local) == VoteState::DiskError;
+        if !std::mem::replace(&mut self.had_disk_error, has_disk_error) && has_disk_error {
+            self.peers.ask_again();
+        }
         if io.now >= self.peers.next {
             self.ask_peers(io);
         }
@@ -121,6 +127,7 @@ impl Participant {
         written: bool,
     ) {
         self.detect_voter_pause(io);
+        self.list_store.writes.end(written);
         if written && self.list_store.on_written(io, self.voter.as_ref(), file) {
             self.finish_input(io);
         }

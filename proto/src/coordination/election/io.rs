@@ -10,6 +10,7 @@ use crate::api::config::Settings;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::context::Context;
 use crate::coordination::lead::LeaseChanges;
+use crate::coordination::write_watch::WriteWatch;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
 use crate::output::Transmit;
@@ -32,6 +33,7 @@ pub(crate) struct ElectionConditions {
     pub(crate) is_stopped: bool,
     /// This node has copied the claims for its present list.
     pub(crate) has_claims: bool,
+    pub(crate) claim_writes: WriteWatch,
 }
 
 impl ElectionConditions {

@@ -10,6 +10,7 @@ use super::owners::member_of;
 use super::rules::Ballot;
 use super::voter::Voter;
 use super::voter_list::VoterList;
+use crate::coordination::write_watch::WriteWatch;
 use crate::membership::members::MemberId;
 use crate::output::Transmit;
 use crate::time::Time;
@@ -32,12 +33,14 @@ pub(super) struct ListStore {
     pub(super) has_disk: bool,
     /// Whether the list in force and the accepted one are on disk. True if there is no disk.
     pub(super) is_written: bool,
+    pub(super) writes: WriteWatch,
     rewrite_at: Time,
 }
 
 impl ListStore {
-    pub(super) const fn new() -> Self {
-        Self { accepted: None, has_disk: false, is_written: true, rewrite_at: Time::NEVER }
+    pub(super) fn new() -> Self {
+        let writes = WriteWatch::default();
+        Self { accepted: None, has_disk: false, is_written: true, writes, rewrite_at: Time::NEVER }
     }
 
     pub(super) fn restore(&mut self, has_disk: bool, file: Option<&ListFile>) {
@@ -76,6 +79,7 @@ impl ListStore {
         self.is_written = !self.has_disk;
         self.rewrite_at = if self.has_disk { io.now + REWRITE_INTERVAL } else { Time::NEVER };
         if self.has_disk {
+            self.writes.begin(io.now);
             io.ctx.transmits.push_back(Transmit::PersistList { file: self.file(io.voters) });
         }
     }

@@ -26,6 +26,8 @@ pub(crate) struct Participant {
     pub(super) list_updates: ListUpdates,
     pub(super) peers: Peers,
     pub(super) conflicts: Conflicts,
+    /// Whether its state was [`VoteState::DiskError`] at the last timer.
+    pub(super) had_disk_error: bool,
     pub(crate) ignored: IgnoredMessages,
 }
 
@@ -38,6 +40,7 @@ impl Participant {
             list_updates: ListUpdates::new(now),
             peers: Peers::new(settings, voters),
             conflicts: Conflicts::default(),
+            had_disk_error: false,
             ignored: IgnoredMessages::default(),
         }
     }
@@ -61,12 +64,15 @@ impl Participant {
     /// Returns the state of this node, if it is in its own list.
     pub(super) fn own_state(&self, now: Time, local: ElectionConditions) -> VoteState {
         let Some(voter) = &self.voter else { return VoteState::NoStateDir };
+        let files = [voter.writes, self.list_store.writes, local.claim_writes];
         match voter.recovery.as_ref().map(TermRecovery::state) {
             _ if local.is_leaving => VoteState::Leaving,
             _ if self.conflicts.description().is_some() => VoteState::ListConflict,
             _ if local.name_taken => VoteState::NameInDoubt,
             _ if voter.acceptor.is_silent(now) => VoteState::Silent,
-            _ if voter.write_failed => VoteState::DiskError,
+            _ if files.iter().any(|it| it.is_failing(now, voter.timing.lease)) => {
+                VoteState::DiskError
+            }
             Some(state) => state,
             None if !local.has_claims => VoteState::CopyingClaims,
             None => VoteState::Ready,

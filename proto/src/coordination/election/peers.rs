@@ -3,7 +3,7 @@
 //! They are not gossiped. A voter asks each process that is a voter once, and so does the leader or a
 //! node with an admin endpoint. The leader also asks the nodes to which it would pass the lead.
 //! Other nodes ask only after a sign of another list. A voter that cannot
-//! vote is polled until it can, so a cluster at rest sends nothing.
+//! vote is polled until it can, so a cluster at rest sends nothing. If its disk fails, it informs those that have asked.
 //!
 //! Requests and responses are LIST_NEWS messages with the sender's list. Released versions do not
 //! respond. The counter of the ballot, which they set to 0, holds:
@@ -263,6 +263,11 @@ impl Peers {
     /// Updates the list that this node publishes, because it was restored or changed.
     pub(super) fn update_own_list(&mut self, settings: &Settings, voters: &VoterList) {
         self.own = PeerList::of_this_node(settings, voters);
+        self.ask_again();
+    }
+
+    /// Sends a request to each known member. It carries the list and the state of this node.
+    pub(super) fn ask_again(&mut self) {
         for peer in self.known.values_mut() {
             peer.is_open = true;
             peer.tries = 0;
@@ -361,8 +366,13 @@ impl Peers {
         let state = VoteState::from_number(state);
         let has_claims = flags & HAS_CLAIMS != 0;
         let is_voter = self.is_voter(member);
-        // Any member can send a request. Its list is rarely worth the memory.
-        if is_voter || list.names != self.own.names || self.known.contains_key(&sender) {
+        // Any member can send a request. Its list is rarely worth the memory, but a voter must know who watches it.
+        let is_watcher = self.own.names.contains(&io.ctx.name());
+        if is_voter
+            || is_watcher
+            || list.names != self.own.names
+            || self.known.contains_key(&sender)
+        {
             let peer = self.entry(io.now, sender, member);
             peer.published = Some(PublishedList {
                 list,

@@ -6,6 +6,7 @@ use super::{Election, ElectionConditions, ElectionEffects, ElectionIo, Participa
 use crate::api::config::{Config, Settings};
 use crate::api::error::ErrorCode;
 use crate::context::{Context, LocalNode};
+use crate::coordination::write_watch::WriteWatch;
 use crate::ids::Ticket;
 use crate::membership::members::Member;
 use crate::output::Notice;
@@ -19,6 +20,7 @@ const VALID: ElectionConditions = ElectionConditions {
     name_taken: false,
     is_stopped: false,
     has_claims: true,
+    claim_writes: WriteWatch::IDLE,
 };
 
 /// The only lighthouse of a cluster, and what its engine would hold.

@@ -17,7 +17,7 @@ pub enum VoteState {
     LostTerm,
     /// The list was changed at run time, and it cannot store that.
     NoStateDir,
-    /// It cannot write the file `term`.
+    /// The last write of its term, list or claims has failed, or has been pending for a lease.
     DiskError,
     /// It has stopped because of another voter list.
     ListConflict,

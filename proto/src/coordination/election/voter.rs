@@ -13,6 +13,7 @@ use crate::context::Context;
 use crate::coordination::job_leases::JobRecords;
 use crate::coordination::times::hold_of;
 use crate::coordination::will::Will;
+use crate::coordination::write_watch::WriteWatch;
 use crate::membership::members::MemberId;
 use crate::output::Transmit;
 use crate::support::token_bucket::TokenBucket;
@@ -37,7 +38,7 @@ struct Reservation {
 pub(crate) struct Voter {
     /// Its index in the voter list.
     pub(super) index: u8,
-    timing: Timing,
+    pub(super) timing: Timing,
     /// The state of the rules.
     pub(crate) acceptor: Acceptor,
     pub(super) jobs: JobRecords,
@@ -48,8 +49,7 @@ pub(crate) struct Voter {
     pub(super) has_disk: bool,
     /// The highest term that is being written to disk.
     writing: Option<HighestTerm>,
-    /// Whether the last write of the term failed.
-    pub(super) write_failed: bool,
+    pub(super) writes: WriteWatch,
     reserved: Option<Reservation>,
     /// Set while this voter does not know the highest term. It does not vote then.
     pub(super) recovery: Option<TermRecovery>,
@@ -73,7 +73,7 @@ impl Voter {
             timing: *timing,
             has_disk: false,
             writing: None,
-            write_failed: false,
+            writes: WriteWatch::default(),
             reserved: None,
             recovery: None,
             has_list_doubled: false,
@@ -278,7 +278,8 @@ impl Voter {
     }
 
     /// Writes the highest term to disk.
-    fn persist_term(&self, io: &mut ElectionIo<'_>, highest: HighestTerm) {
+    fn persist_term(&mut self, io: &mut ElectionIo<'_>, highest: HighestTerm) {
+        self.writes.begin(io.now);
         // After another restart, this voter must still know of the permits of a longer lease.
         let expects_permits = io.now < self.legacy.longer_permits;
         let silence = if expects_permits { self.longer_silence } else { self.timing.silence };
@@ -294,7 +295,7 @@ impl Voter {
         file: &TermFile,
         written: bool,
     ) -> bool {
-        self.write_failed = !written;
+        self.writes.end(written);
         if self.writing == Some(file.floor) {
             self.writing = None; // if the write failed, the next Accept repeats it
         }

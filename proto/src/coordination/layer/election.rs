@@ -123,6 +123,7 @@ impl Coordination {
                 .as_ref()
                 .is_some_and(|election| election.conflicts().is_stopped()),
             has_claims: self.claims_copied(),
+            claim_writes: self.claims.table().writes(),
         }
     }
 
