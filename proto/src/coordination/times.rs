@@ -45,6 +45,11 @@ pub(crate) fn beat_of(lease: Duration) -> Duration {
     lease / 6
 }
 
+/// Returns the number of those intervals that have passed at `now`.
+pub(crate) fn beat_number(now: Time, lease: Duration) -> u64 {
+    now.0 / u64::try_from(beat_of(lease).as_micros()).unwrap_or(u64::MAX).max(1)
+}
+
 /// Returns the time for which that holder may assign work after it has checked that it has no rival.
 pub(crate) fn authority_of(lease: Duration) -> Duration {
     lease / 3

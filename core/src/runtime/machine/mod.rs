@@ -132,6 +132,8 @@ async fn run(host: Host, mut sockets: Option<Sockets>) {
                     tokio::time::sleep(RETRY).await;
                 }
             }
+            // `wait` can return immediately, and the engine's timers share this thread.
+            tokio::task::yield_now().await;
         }
         tokio::time::sleep_until(began + RETRY).await;
     }

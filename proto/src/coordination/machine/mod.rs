@@ -46,7 +46,7 @@ use crate::api::event::Event;
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::lead::{LeaseChanges, MAX_TERM_JUMP, PendingResignation, clock_term};
-use crate::coordination::times::{authority_of, beat_of, hold_of, silence_of};
+use crate::coordination::times::{authority_of, beat_number, beat_of, hold_of, silence_of};
 use crate::coordination::work::Permits;
 use crate::limits::{self};
 use crate::secure::{Key, KeyList};
@@ -460,7 +460,7 @@ impl MachineLock {
 
     /// Returns the number of the heartbeat that follows the last check.
     fn beats(&self, lease: Duration) -> u64 {
-        self.checked_at.0 / u64::try_from(beat_of(lease).as_micros()).unwrap_or(u64::MAX).max(1)
+        beat_number(self.checked_at, lease)
     }
 
     fn next_beat(&self, lease: Duration) -> Time {

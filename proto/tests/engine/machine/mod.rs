@@ -147,6 +147,25 @@ fn a_deputy_keeps_and_starts_jobs_while_the_leader_is_paused_but_does_not_lead()
 }
 
 #[test]
+fn a_deputy_opens_few_sockets_and_still_finds_a_node_behind_those_of_another_cluster() {
+    let world = without_children();
+    let leader = start(&world, spec(&[LEAD]));
+    start(&world, spec(&["mailer"]));
+    leader.paused_until.set(u64::MAX);
+    world.run(10_000);
+    let deputy = last_deputy(&world);
+    deputy.connects.set(0);
+    world.run(10_000);
+    assert!(deputy.connects.get() < 1000, "{} in 10 s", deputy.connects.get());
+    for _ in 0..10 {
+        world.start(Spec { cluster: 1, ..spec(&[LEAD]) });
+    }
+    world.run(100);
+    let newcomer = world.start(Spec { is_ineligible: true, ..spec(&["beat"]) });
+    assert!(time_until(&world, &newcomer, "beat") < 20_000);
+}
+
+#[test]
 fn clusters_with_different_keys_are_independent_and_users_with_one_key_are_not() {
     let world = without_children();
     let both = spec(&[LEAD, "mailer"]);

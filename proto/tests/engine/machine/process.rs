@@ -45,6 +45,8 @@ pub struct Process {
     /// When the application has finished its shutdown and leaves.
     pub leaves_at: Cell<Option<u64>>,
     pub has_left: Cell<bool>,
+    /// Number of its attempts to connect to a name.
+    pub connects: Cell<u64>,
     step_at: Cell<u64>,
     started: u64,
     /// Microseconds of its clock per millisecond of the simulation.
@@ -82,6 +84,7 @@ impl Process {
             is_killed: Rc::default(),
             leaves_at: None.into(),
             has_left: false.into(),
+            connects: 0.into(),
             step_at: 0.into(),
             started: world.now.get(),
             rate: 999 + world.below(3),
@@ -238,6 +241,7 @@ impl LockHost for Host<'_> {
     }
 
     fn connect(&self, name: &str) -> io::Result<Socket> {
+        self.process.connects.update(|count| count + 1);
         // Searches spend most of their calls on slots that no process ever takes.
         let slot = name.split('/').nth(2).and_then(|it| it.parse::<u16>().ok());
         if slot.is_some_and(|slot| slot >= 32) {

@@ -10,6 +10,10 @@ use crate::coordination::machine::{Input, MachineInput};
 use crate::limits;
 use crate::support::sorted::SortedMap;
 
+/// Number of slots after the last occupied one that a deputy searches in each heartbeat. A node takes the first
+/// vacant slot, but nodes with other keys look vacant. So the deputy also searches as many of the others, in turn.
+const SEARCHED: u16 = 8;
+
 /// The names are declared first, so that they are free when other nodes see their connections end.
 pub(super) struct HeldNames<S> {
     /// The name of a deputy. It has none of the other names.
@@ -24,6 +28,8 @@ pub(super) struct HeldNames<S> {
     slots: SortedMap<u16, Option<LockLink<S>>>,
     /// Whether a node may have taken a slot since the last search.
     must_search: bool,
+    /// The number of the heartbeat in which the last step began.
+    beat: Option<u64>,
 }
 
 impl<S> HeldNames<S> {
@@ -37,6 +43,7 @@ impl<S> HeldNames<S> {
             waiters: Vec::new(),
             slots: SortedMap::new(),
             must_search: true,
+            beat: None,
         }
     }
 
@@ -51,6 +58,12 @@ impl<S> HeldNames<S> {
     /// Returns the other slots that are not known to be vacant.
     pub(super) fn slots(&self) -> Vec<u16> {
         self.slots.keys().copied().collect()
+    }
+
+    /// Returns the slots that have not received a status on their present connection.
+    pub(super) fn new_slots(&self) -> Vec<u16> {
+        let new = self.slots.iter().filter(|(_, link)| link.as_ref().is_none_or(LockLink::is_new));
+        new.map(|(slot, _)| *slot).collect()
     }
 
     /// Returns the sockets that have the names of the lock.
@@ -98,21 +111,33 @@ impl<S> HeldNames<S> {
         Ok(true)
     }
 
-    /// Connects to the occupied slots that this holder does not know yet.
+    /// Connects to the occupied slots that this holder does not know yet. Each try takes two sockets, so
+    /// a deputy tries all slots only at its start.
     pub(super) fn search<H: LockHost<Socket = S>>(
         &mut self,
         host: &H,
         place: &NameBasis,
         own_slot: u16,
     ) -> io::Result<()> {
+        let last = self.slots.keys().copied().fold(own_slot, u16::max);
+        let turn = self.beat.filter(|_| self.is_deputy());
+        let turn = turn.map(|beat| (beat % u64::from(limits::MACHINE_SLOTS / SEARCHED)) as u16);
         for slot in 0..limits::MACHINE_SLOTS {
-            if slot != own_slot && !self.slots.contains_key(&slot) {
+            let is_due = slot <= last + SEARCHED || turn.is_none_or(|turn| slot / SEARCHED == turn);
+            if is_due && slot != own_slot && !self.slots.contains_key(&slot) {
                 self.connect(host, place, slot)?;
             }
         }
-        // New nodes connect to the lock, so a deputy does not notice them.
-        self.must_search = self.is_deputy();
+        self.must_search = false;
         Ok(())
+    }
+
+    /// Begins a step in the heartbeat with this number. Returns whether it is the first one there.
+    pub(super) fn begin_step(&mut self, beat: u64) -> bool {
+        let is_first = self.beat.replace(beat) != Some(beat);
+        // New nodes connect to the lock, so a deputy does not notice them.
+        self.must_search |= is_first && self.is_deputy();
+        is_first
     }
 
     /// Connects to a slot. Returns whether it is occupied.

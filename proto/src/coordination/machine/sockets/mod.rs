@@ -14,6 +14,7 @@ use std::io;
 use std::time::Duration;
 
 use super::{Input, MachineInput, Plan};
+use crate::coordination::times::beat_number;
 use crate::support::invariant::Invariant;
 use crate::time::Time;
 use held::HeldNames;
@@ -123,7 +124,7 @@ impl<S> LockSockets<S> {
         let (began, mut inputs) = (host.now(), Vec::new());
         let visits = self.read_slot(host, &mut inputs);
         let standing = match self.held {
-            Some(_) => self.observe_as_holder(host, &visits, &mut inputs),
+            Some(_) => self.observe_as_holder(host, began, &visits, &mut inputs),
             None => self.watch_lock(host, &mut inputs).map(|()| HolderStanding::Sure),
         };
         let is_sure = matches!(standing, Ok(HolderStanding::Sure)) && visits.outcome.is_ok();
@@ -195,6 +196,7 @@ impl<S> LockSockets<S> {
     fn observe_as_holder<H: LockHost<Socket = S>>(
         &mut self,
         host: &H,
+        began: Time,
         visits: &Visits,
         inputs: &mut Vec<Input>,
     ) -> io::Result<HolderStanding> {
@@ -208,6 +210,8 @@ impl<S> LockSockets<S> {
         if !is_deputy && !held.take_names(host, &self.place).unwrap_or(false) {
             return Ok(HolderStanding::Lost("it cannot take the locks of all its keys"));
         }
+        let lease = Duration::from_millis(self.place.lease_millis.into());
+        let is_new_beat = held.begin_step(beat_number(began, lease));
         let outcome = held.read(host, &self.place, self.slot.number, inputs);
         if has_lost_name(&outcome) || has_lost_name(&visits.outcome) {
             return Ok(HolderStanding::Lost("its lock file was deleted"));
@@ -224,8 +228,10 @@ impl<S> LockSockets<S> {
             self.watch = socket.map(|socket| LockWatch { socket, key: None });
         }
         // Nothing but the common lock keeps a node of version 0.1.0 from leading. It connects to all
-        // slots before it does.
-        let standing = match self.find_old_node(host) {
+        // slots before it does. A deputy has a connection to each such node that it has found.
+        let searches_all = !is_deputy && (is_new_beat || visits.has_new_link);
+        let among = (!searches_all).then(|| held.new_slots());
+        let standing = match self.find_old_node(host, among.as_deref()) {
             Err(_) => HolderStanding::Lost("it cannot search for nodes of version 0.1.0"),
             Ok(None) => HolderStanding::Sure,
             Ok(Some(since)) if !visits.has_new_link && host.now() < since + OLD_NODE_DOUBT => {
@@ -237,8 +243,13 @@ impl<S> LockSockets<S> {
     }
 
     /// Returns since when a node of version 0.1.0 is known to have a slot, or `None` if none has.
-    fn find_old_node<H: LockHost<Socket = S>>(&mut self, host: &H) -> io::Result<Option<Time>> {
-        let found = self.place.names.find_old_node(host, self.old_node.map(|(slot, _)| slot))?;
+    fn find_old_node<H: LockHost<Socket = S>>(
+        &mut self,
+        host: &H,
+        among: Option<&[u16]>,
+    ) -> io::Result<Option<Time>> {
+        let known = self.old_node.map(|(slot, _)| slot);
+        let found = self.place.names.find_old_node(host, known, among)?;
         let since = self.old_node.map_or_else(|| host.now(), |(_, since)| since);
         self.old_node = found.map(|slot| (slot, since));
         Ok(found.map(|_| since))
@@ -252,7 +263,7 @@ impl<S> LockSockets<S> {
     ) -> io::Result<()> {
         match &self.watch {
             Some(LockWatch { socket, key }) if is_open(host, socket) => {
-                if key.is_some() || self.find_old_node(host)?.is_some() {
+                if key.is_some() || self.find_old_node(host, None)?.is_some() {
                     return Ok(());
                 }
             }
@@ -269,7 +280,7 @@ impl<S> LockSockets<S> {
             };
             if key.is_some() {
                 self.old_node = None;
-            } else if self.find_old_node(host)?.is_none() {
+            } else if self.find_old_node(host, None)?.is_none() {
                 break; // a cluster with other keys has the common lock
             }
             let peer = socket.as_ref().ok().and_then(|socket| host.peer(socket).ok());
@@ -288,7 +299,7 @@ impl<S> LockSockets<S> {
     fn lock<H: LockHost<Socket = S>>(&mut self, host: &H) -> io::Result<()> {
         let mut held = HeldNames::new(None);
         if held.take_names(host, &self.place)?
-            && (held.has_common_lock() || self.find_old_node(host)?.is_none())
+            && (held.has_common_lock() || self.find_old_node(host, None)?.is_none())
         {
             self.begin(host, held)?;
         }
@@ -305,7 +316,7 @@ impl<S> LockSockets<S> {
     ) -> io::Result<bool> {
         let Some(key) = self.watch.as_ref().and_then(|watch| watch.key) else { return Ok(false) };
         if !host.is_listening(&self.place.names.lease(key, self.place.lease_millis))?
-            || self.find_old_node(host)?.is_some()
+            || self.find_old_node(host, None)?.is_some()
         {
             return Ok(false);
         }

@@ -88,11 +88,12 @@ impl Names {
     }
 
     /// Returns a slot whose node does not name its keys: it runs version 0.1.0, or is just starting or
-    /// exiting. `known` is the last result.
+    /// exiting. `known` is the last result. Without it, only `among` is searched, if that is given.
     pub(super) fn find_old_node<H: LockHost>(
         &self,
         host: &H,
         known: Option<u16>,
+        among: Option<&[u16]>,
     ) -> io::Result<Option<u16>> {
         // A node takes each connection to its slot for a new holder, so a known one is left alone.
         if let Some(slot) = known
@@ -101,7 +102,8 @@ impl Names {
         {
             return Ok(known);
         }
-        for slot in 0..limits::MACHINE_SLOTS {
+        let is_searched = |slot: &u16| known.is_some() || among.is_none_or(|it| it.contains(slot));
+        for slot in (0..limits::MACHINE_SLOTS).filter(is_searched) {
             let names_keys = || host.is_listening(&self.slot_keys(slot));
             if !names_keys()? && host.is_listening(&self.slot(slot))? && !names_keys()? {
                 return Ok(Some(slot));
