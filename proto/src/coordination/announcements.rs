@@ -65,11 +65,13 @@ impl LeaderAnnouncements {
     pub(crate) fn accepts(&mut self, ctx: &Context, now: Time, it: LeaderAnnouncement) -> bool {
         let latest = self.latest.map_or((0, 0), |(it, _)| (it.term, it.sequence));
         let clock = clock_term(ctx, now);
-        if (it.term, it.sequence) < latest {
+        // Each renewal raises the sequence, so it can wrap around within one long tenure.
+        let ahead = it.sequence.wrapping_sub(latest.1).cast_signed();
+        if (it.term, ahead) < (latest.0, 0) {
             // The next datagram, which may be the response to the sender, carries the latest one.
             self.transmits_left = self.transmits_left.max(1);
         }
-        (it.term, it.sequence) > latest
+        (it.term, ahead) > (latest.0, 0)
             && it.term <= clock.max(latest.0).saturating_add(MAX_TERM_JUMP)
     }
 
@@ -192,5 +194,20 @@ impl LeaderAnnouncements {
             self.transmits_left = self.transmits_left.saturating_sub(1);
             self.is_new_leader &= self.transmits_left > 0;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sequence_of_a_tenure_wraps_around() {
+        let (ctx, mut all) = (Context::for_test(&[]), LeaderAnnouncements::default());
+        let of = |term, sequence| LeaderAnnouncement { scope: 255, term, sequence, leader: 1 };
+        all.store(Time::ZERO, of(7, u32::MAX));
+        let accepted = [of(7, 0), of(8, 1), of(7, u32::MAX), of(7, u32::MAX - 1), of(6, 0)]
+            .map(|it| all.accepts(&ctx, Time::ZERO, it));
+        assert_eq!(accepted, [true, true, false, false, false]);
     }
 }

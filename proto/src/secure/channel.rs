@@ -46,6 +46,9 @@ const COOKIE_USE: Duration = Duration::from_secs(5);
 /// then have the long form, which a new process can decrypt. Shorter than the time to the first
 /// repetition of a PING.
 const UNANSWERED: Duration = Duration::from_millis(60);
+/// Number of packets to other processes after which a peer gets long packets until it responds. A short one
+/// has 24 bits of the counter, which the peer can expand only within 2^23 of the last one that it has received.
+const MAX_COUNTER_GAP: u64 = 1 << 21;
 /// Minimum interval between two log lines with the same reason.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -203,6 +206,8 @@ impl SecureChannel {
         if body.first() == Some(&kind::PING) && peer.unanswered_since.is_none() {
             peer.unanswered_since = Some(now);
         }
+        let gap = self.counter - std::mem::replace(&mut peer.last_sent, self.counter);
+        peer.knows_this_session &= gap < MAX_COUNTER_GAP;
         if peer.knows_this_session && !may_have_restarted {
             let nonce = self.nonce()?;
             return self.short(&nonce, session, body, spare.take());

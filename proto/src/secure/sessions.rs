@@ -30,6 +30,8 @@ pub(super) struct PeerSession {
     /// Whether the process knows the session of this node. It can then decrypt short packets.
     pub(super) knows_this_session: bool,
     pub(super) last_received: Time,
+    /// The counter of this node when it last sent a packet to the process.
+    pub(super) last_sent: u64,
     /// When the oldest PING without an answer was sent. Other packets need no answer.
     pub(super) unanswered_since: Option<Time>,
     /// The cookie of the last challenge, and when it was received.
@@ -109,6 +111,7 @@ impl Sessions {
                 window: SessionWindow::starting_at(counter),
                 knows_this_session: false,
                 last_received: now,
+                last_sent: 0,
                 unanswered_since: None,
                 cookie: None,
                 packet_limit: TokenBucket::new(

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use seafoam_proto::unstable::age_engine;
 use seafoam_proto::wire::{MemberRecord, Status};
-use seafoam_proto::{Config, NodeStatus, Time};
+use seafoam_proto::{Config, EventKind, NodeStatus, Time};
 use seafoam_sim::{Age, World};
 
 use crate::steps::Steps;
-use crate::support::{listing, millis, plain, seconds};
+use crate::support::{encrypted, heard, listing, millis, plain, seconds};
 
 fn aged(seed: u64, config: Config, age: Age, count: usize) -> World {
     let mut world = World::new(seed, config);
@@ -149,6 +150,37 @@ fn an_address_can_be_added_to_a_table_that_is_full_of_dead_members() {
     let mut world = aged(1, plain().max_members(10_u32), Age { dead: 9, ..FULL_OF_DEAD }, 1);
     let other = world.add_balancer();
     world.call(0, |engine, now| engine.add_node(now, "other:7000", &[World::address(other)]));
+}
+
+#[test]
+fn an_encrypted_packet_arrives_after_millions_to_other_members() {
+    let mut world = aged(1, encrypted(), Age::default(), 2);
+    world.run(seconds(5));
+    world.command(0, |engine, _| age_engine(engine, 10_000_000));
+    world.broadcast(0, "hello");
+    world.run(seconds(3));
+    assert_eq!(heard(&world, 1), ["hello"]);
+    let stats = world.stats(1).unwrap();
+    assert_eq!((stats.dropped_forged, stats.dropped_replayed), (0, 0));
+}
+
+#[test]
+fn a_lost_broadcast_is_reported_whatever_its_index() {
+    for count in [5, (1 << 31) + 5, u32::MAX] {
+        let mut world = aged(1, plain(), Age { count, ..Age::of_days(3650) }, 4);
+        world.run(seconds(30));
+        assert!(world.seen_of(EventKind::Lagged).is_empty(), "{count}");
+        // The others do not take a single member that returns for an absence of their own.
+        world.isolate(0);
+        world.broadcast(0, "lost");
+        world.run(seconds(14));
+        world.network.heal();
+        world.run(seconds(60));
+        for node in 1..4 {
+            let is_told = world.events_at(node).any(|event| event.kind() == EventKind::Lagged);
+            assert!(is_told || heard(&world, node) == ["lost"], "{count}: node {node}");
+        }
+    }
 }
 
 /// The rare probes and the long lease only make the year cheaper.

@@ -86,7 +86,7 @@ impl Leadership {
         let latest = self.announcements.latest().map(|(latest, _)| latest);
         let sequence =
             latest.filter(|latest| latest.term == term).map_or(0, |latest| latest.sequence);
-        let sequence = sequence.saturating_add(1);
+        let sequence = sequence.wrapping_add(1);
         let announcement = LeaderAnnouncement { scope: io.voters.scope, term, sequence, leader };
         self.store_announcement(io, announcement);
     }

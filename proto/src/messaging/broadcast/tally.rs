@@ -64,7 +64,7 @@ impl Tallies {
             self.earlier.retain(|member, _| members.by_short_id(*member).is_some());
             self.confirmed.retain(|member, _| members.by_short_id(*member).is_some());
         }
-        let confirmed = self.confirmed.get_or_default(member);
+        let confirmed = self.confirmed.get_or_insert_with(member, || index);
         if index.wrapping_sub(*confirmed).cast_signed() > 0 {
             *confirmed = index;
         }
