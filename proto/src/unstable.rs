@@ -25,6 +25,7 @@ pub use crate::coordination::tasks::{Grant, RunId, RunStatus};
 pub use crate::engine::calls::bench::age_engine;
 pub use crate::engine::frame_path::FramePath;
 pub use crate::engine::routes::{LocalEnd, Route};
+pub use crate::engine::setup::configure_engine;
 pub use crate::limits::map::VALUE_BYTES as MAP_VALUE_BYTES;
 pub use crate::maps::{
     ListedCopies, MapCall, MapId, MapOperation, MapPage, MapReply, is_valid_map_key,

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use seafoam_proto::api::work::WorkReport;
 use seafoam_proto::election::StoredTerm;
-use seafoam_proto::unstable::{EngineExt, HoldKey, MapReply};
+use seafoam_proto::unstable::{EngineExt, HoldKey, MapReply, configure_engine};
 use seafoam_proto::{AllSettings, Config, LogLevel, Node, NodeStatus, Stats};
 use seafoam_proto::{Engine, LocalNode, Notice, Time};
 use siphasher::sip::SipHasher24;
@@ -149,6 +149,24 @@ impl World {
             connections: Connections::default(),
             settings: resolved(config),
         }
+    }
+
+    /// Like [`new`](Self::new), but the engines are configured as in the runtime: with
+    /// [holds](Self::uses_holds) and [tunnels](Self::has_tunnels).
+    ///
+    /// # Panics
+    /// If the configuration is invalid.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn like_runtime(seed: u64, config: Config) -> Self {
+        Self { uses_holds: true, has_tunnels: true, ..Self::new(seed, config) }
+    }
+
+    /// Makes a node leave the cluster as the bindings do. It needs [`uses_holds`](Self::uses_holds).
+    #[cfg(feature = "command")]
+    pub(crate) fn begin_shutdown(&mut self, node: usize) {
+        let timeout = seafoam_proto::limits::GROUP_LEAVE;
+        self.command(node, |engine, now| engine.shut_down(now, timeout));
     }
 
     /// Makes hosts that are added later store only the status of each member, in one byte.
@@ -317,13 +335,8 @@ impl World {
             list.apply(&mut settings);
         }
         let mut engine = Engine::new(host.clock.at(now), wall + host.gain_millis, &settings, me);
-        engine.apply_later_settings(&settings);
-        if self.uses_holds {
-            engine.use_holds();
-        }
-        if settings.arbiter.is_some() {
-            engine.use_arbiter(host.clock.at(now));
-        }
+        self.has_tunnels |= !settings.udp;
+        configure(&mut engine, host.clock.at(now), &settings, self.uses_holds, self.has_tunnels);
         if self.is_one_machine {
             engine.use_machine_lock();
         }
@@ -335,13 +348,7 @@ impl World {
         engine.restore_list(has_disk, host.disk.list.as_ref());
         engine.restore_terms(host.clock.at(now), host.disk.kept);
         age.apply(&mut engine, host.clock.at(now));
-        engine.enable_watch_connections();
-        engine.offer_shared_connections();
         host.exit_mark = Some(engine.enable_exit_marks().name());
-        self.has_tunnels |= !settings.udp;
-        if self.has_tunnels {
-            engine.enable_tunnels();
-        }
         host.engine = Some(engine);
         host.seeds = seeds.iter().copied().filter(|seed| *seed != node).collect();
         let run = host.runs;
@@ -629,6 +636,31 @@ impl World {
     pub fn trace(&self) -> u64 {
         self.trace.finish()
     }
+}
+
+/// Configures an engine as the runtime does, or without holds or tunnels.
+fn configure(
+    engine: &mut Engine,
+    now: Time,
+    settings: &AllSettings,
+    uses_holds: bool,
+    has_tunnels: bool,
+) {
+    if uses_holds && has_tunnels {
+        return configure_engine(engine, now, settings);
+    }
+    engine.apply_later_settings(settings);
+    if uses_holds {
+        engine.use_holds();
+    }
+    if settings.arbiter.is_some() {
+        engine.use_arbiter(now);
+    }
+    engine.offer_shared_connections();
+    if has_tunnels {
+        engine.enable_tunnels();
+    }
+    engine.enable_watch_connections();
 }
 
 fn resolved(config: Config) -> AllSettings {

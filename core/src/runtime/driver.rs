@@ -140,7 +140,7 @@ impl Driver {
         if let Some(udp) = &self.udp {
             udp.ready().await;
         }
-        self.turn(|engine, _| engine.enable_watch_connections());
+        self.turn(|_, _| ());
         // The future is reused in each iteration, because registering it with the runtime costs more
         // than polling it.
         let shared = Arc::clone(&self.shared);

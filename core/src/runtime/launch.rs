@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 
 use seafoam_proto::claims::StoredClaims;
 use seafoam_proto::election::ListFile;
-use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::unstable::{EngineExt, configure_engine};
 use seafoam_proto::{Engine, LocalNode, Time};
 
 use super::dial::Dialer;
@@ -125,12 +125,7 @@ impl Launch {
         let started = wall_millis();
         let mut engine =
             Engine::with_entropy(Time::ZERO, started, &settings, me.clone(), Box::new(System));
-        engine.apply_later_settings(&settings);
-        if resources.store.is_some() {
-            engine.use_arbiter(Time::ZERO);
-        }
-        engine.offer_shared_connections();
-        engine.enable_tunnels();
+        configure_engine(&mut engine, Time::ZERO, &settings);
         engine.set_about(&describe(&settings, started));
         if engine.is_sealed() && aes::available().is_some() {
             engine.offer_aes();

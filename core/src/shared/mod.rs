@@ -136,7 +136,7 @@ pub(crate) struct Outlets {
 impl Shared {
     /// `engine` was created from `settings` and `me` at [`Time::ZERO`], which is now.
     pub(crate) fn new(
-        mut engine: Engine,
+        engine: Engine,
         mut settings: AllSettings,
         me: LocalNode,
         default_port: u16,
@@ -144,7 +144,6 @@ impl Shared {
         Outlets { hub, callbacks, log }: Outlets,
     ) -> Self {
         (settings.keys, settings.advertise_address) = (KeyList::default(), None);
-        engine.use_holds();
         let shared = Self {
             home: Home::here(),
             clock: Clock::start(),

@@ -7,6 +7,7 @@ pub(crate) mod calls;
 pub(crate) mod frame_path;
 mod layers;
 pub(crate) mod routes;
+pub(crate) mod setup;
 mod shutdown;
 mod sizes;
 mod streams;

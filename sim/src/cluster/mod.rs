@@ -109,12 +109,11 @@ impl Cluster {
             processes.push(process(name, options.config_of(name), &lighthouses)?);
         }
         let plain = Config::new().listen_ip("10.0.0.0").insecure(true);
-        let mut world = World::new(options.seed, plain);
+        let mut world = World::like_runtime(options.seed, plain);
         if options.disks {
             world.give_disks();
         }
         world.keep_ages();
-        world.uses_holds = true;
         world.log = Some(VecDeque::new());
         let names = processes.iter().enumerate();
         let mut cluster = Self {

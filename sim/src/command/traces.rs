@@ -32,13 +32,12 @@ fn run_matrix(seed: u64, _: &Asked) -> Report {
     Report::default()
 }
 
-/// Runs a cluster that replaces its key while packets are lost. Every other one uses only TCP. It also takes a lock
-/// without holds, as no other scenario does.
+/// Runs a cluster that replaces its key while packets are lost. Every other one uses only TCP. It also takes a lock.
 fn rotate_keys(seed: u64, _: &Asked) -> Report {
     let key = |number| Key::generate(&mut Seeded::new(number));
     let keys: Vec<_> = [key(1), key(2)].into_iter().flatten().collect();
     let config = Config::new().listen_ip("10.0.0.0").keys(KeyList(keys.clone()));
-    let mut world = World::new(seed, config.udp(seed.is_multiple_of(2)));
+    let mut world = World::like_runtime(seed, config.udp(seed.is_multiple_of(2)));
     world.network.loss_permille = 100;
     world.start_many(8);
     world.run(Duration::from_secs(10));

@@ -118,7 +118,7 @@ impl Run {
         let nodes = voters.max(3) + 1 + random.place(4);
         let list = World::names(0..voters);
         let config = Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list);
-        let mut world = World::new(seed, config.leader_lease_millis(1000_u32));
+        let mut world = World::like_runtime(seed, config.leader_lease_millis(1000_u32));
         if matches!(keepers, Keepers::Disks | Keepers::LyingDisks) {
             world.give_disks();
             world.slow_disks(random.span(Duration::from_millis(1), Duration::from_millis(80)));
@@ -265,7 +265,7 @@ impl Run {
             (Some(absent), _) => self.restart(absent),
             (None, 0) => self.restart(node),
             (None, 1) => self.world.crash(node),
-            (None, _) => drop(self.world.command(node, |engine, now| engine.leave(now))),
+            (None, _) => self.world.begin_shutdown(node),
         }
     }
 }

@@ -129,7 +129,7 @@ impl Swarm {
         if scopes > 1 {
             config = config.leader_scope("datacenter").datacenter(1_u8);
         }
-        let mut world = World::new(seed, config.clone());
+        let mut world = World::like_runtime(seed, config.clone());
         world.network.loss_permille = r.one_of(&[0, 0, 20, 100, 200]);
         world.network.duplicate_permille = r.one_of(&[0, 50]);
         world.network.reorder_permille = r.one_of(&[0, 100]);

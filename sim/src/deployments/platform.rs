@@ -100,9 +100,9 @@ pub(crate) struct Platform {
 
 impl Platform {
     pub(crate) fn new(seed: u64, drawn: Drawn, random: Random, logs: bool) -> Self {
-        let mut world = World::new(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
+        let mut world =
+            World::like_runtime(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
         world.leave_reading_to_caller();
-        world.uses_holds = true;
         world.log = logs.then(VecDeque::new);
         world.network.delay = Delay::Uniform(drawn.delay / 10, drawn.delay);
         world.network.loss_permille = drawn.loss_permille;

@@ -38,9 +38,8 @@ impl Site {
             seed << 12 | (cell.kind as u64) << 8 | (cell.decider as u64) << 4 | cell.ending as u64;
         let mut random = Random::new(seed);
         let setup = Setup::draw(cell, control, &mut random);
-        let mut world = World::new(seed, config(&setup));
+        let mut world = World::like_runtime(seed, config(&setup));
         world.leave_reading_to_caller();
-        world.uses_holds = true;
         world.log = Some(VecDeque::new());
         world.network.delay = Delay::Uniform(setup.delay / 10, setup.delay);
         world.network.loss_permille = setup.loss_permille;

@@ -121,7 +121,7 @@ impl Workload for Swarm {
 
 impl Swarm {
     fn new(options: Options) -> Self {
-        let mut world = World::new(options.seed, options.config(0));
+        let mut world = World::like_runtime(options.seed, options.config(0));
         world.watch();
         options.lay(&mut world.network);
         let mut checkers =

@@ -39,7 +39,7 @@ impl Swarm {
             Action::Vanish if !few => self.world.vanish(one),
             Action::Leave if !few && one != 0 => {
                 self.leaving.push(one);
-                self.world.command(one, |engine, now| engine.leave(now));
+                self.world.begin_shutdown(one);
             }
             Action::Crash | Action::Vanish | Action::Leave => {}
             Action::Restart => self.restart(false),

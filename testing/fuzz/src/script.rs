@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, NodeStatus};
 use seafoam_proto::{StreamFailure, TcpProbeResult, Time};
 
@@ -186,7 +187,7 @@ fn command(source: &mut Source<'_>, world: &mut World) {
             ]);
             world.command(|engine, now| engine.update_node_status(now, text, status));
         }
-        7 => world.command(|engine, now| engine.leave(now)),
+        7 => world.command(|engine, now| engine.shut_down(now, seafoam_proto::limits::GROUP_LEAVE)),
         8 => {
             let (to, ticket) = (packets::address(source), source.any());
             let patience = Duration::from_millis(source.pick(&[2000, 0, 1, u64::MAX]));

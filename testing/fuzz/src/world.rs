@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
-use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::unstable::{EngineExt, configure_engine};
 use seafoam_proto::wire::{Carrier, Message, Packet};
 use seafoam_proto::{AllSettings, Config, GroupAction, GroupRun, Node};
 use seafoam_proto::{
@@ -85,7 +85,7 @@ impl World {
             seed: 7,
         };
         let mut engine = Engine::new(Time::ZERO, WALL_MILLIS, &settings, me);
-        engine.apply_later_settings(&settings);
+        configure_engine(&mut engine, Time::ZERO, &settings);
         if settings.state_dir.is_some() {
             engine.restore_list(true, None);
             engine.restore_terms(Time::ZERO, StoredTerm::Missing);
@@ -259,8 +259,9 @@ impl World {
 
     fn wake(&mut self) {
         self.engine.handle_timeout(self.now);
-        self.settle(&Input::timeout());
+        // The holds advance afterwards, and can make something else due.
         let next = self.engine.next_deadline();
+        self.settle(&Input::timeout());
         assert!(next > self.now, "the deadline {next:?} came at {:?} and is still there", self.now);
     }
 
@@ -298,6 +299,7 @@ impl World {
     /// Collects and checks all outputs.
     fn settle(&mut self, input: &Input) {
         let mut outputs = Outputs::default();
+        while self.engine.poll_hold_change(self.now).is_some() {}
         while let Some(action) = self.engine.poll_group_action() {
             format!("{action:?}").hash(&mut self.trace);
             if let GroupAction::Connect { token, .. } = action {
@@ -307,6 +309,13 @@ impl World {
         while let Some(transmit) = self.engine.poll_transmit() {
             self.take(&transmit);
             outputs.transmits.push(transmit);
+        }
+        // Only a node that has completed a TCP handshake receives these.
+        while let Some(tunneled) = self.engine.poll_tunneled() {
+            tunneled.hash(&mut self.trace);
+        }
+        while let Some(action) = self.engine.poll_watch() {
+            format!("{action:?}").hash(&mut self.trace);
         }
         while let Some(change) = self.engine.poll_change() {
             if let Change::Put { node, .. } = &change {

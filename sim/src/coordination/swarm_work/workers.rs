@@ -1,4 +1,6 @@
 //! A simulated cluster whose programs share keys and jobs, and the checks of what they do.
+//!
+//! This is the only scenario whose engines have no holds: it calls them as a driver of an earlier version does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -310,7 +310,7 @@ impl Program {
     fn finish(&mut self, scene: &mut Scene) {
         if self.stage == Stage::Closed && self.answers.is_empty() {
             self.stage = Stage::Done;
-            scene.world.command(self.node, |engine, now| engine.leave(now));
+            scene.world.begin_shutdown(self.node);
         }
     }
 
