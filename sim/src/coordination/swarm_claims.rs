@@ -9,6 +9,7 @@ use std::time::Duration;
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, Time};
 
+use crate::age::Age;
 use crate::driver::{Fault, Faults, Length, Workload, drive};
 use crate::network::Delay;
 use crate::random::Random;
@@ -119,6 +120,7 @@ impl Run {
         let list = World::names(0..voters);
         let config = Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list);
         let mut world = World::like_runtime(seed, config.leader_lease_millis(1000_u32));
+        world.set_age(Age::draw(seed));
         if matches!(keepers, Keepers::Disks | Keepers::LyingDisks) {
             world.give_disks();
             world.slow_disks(random.span(Duration::from_millis(1), Duration::from_millis(80)));

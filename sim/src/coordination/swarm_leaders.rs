@@ -8,6 +8,7 @@ use std::time::Duration;
 use seafoam_proto::Config;
 use seafoam_proto::Time;
 
+use crate::age::Age;
 use crate::driver::{Fault, Faults, Length, Workload, drive};
 use crate::random::Random;
 use crate::world::World;
@@ -130,6 +131,7 @@ impl Swarm {
             config = config.leader_scope("datacenter").datacenter(1_u8);
         }
         let mut world = World::like_runtime(seed, config.clone());
+        world.set_age(Age::draw(seed));
         world.network.loss_permille = r.one_of(&[0, 0, 20, 100, 200]);
         world.network.duplicate_permille = r.one_of(&[0, 50]);
         world.network.reorder_permille = r.one_of(&[0, 100]);

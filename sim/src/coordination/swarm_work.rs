@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use seafoam_proto::Time;
 
+use crate::age::Age;
 use crate::driver::{Faults, Length, Workload, drive};
 use crate::random::Random;
 pub use program::Program;
@@ -68,6 +69,7 @@ pub fn run(seed: u64) -> Outcome {
         random.one_of(&[Changes::None, Changes::Lease(other, later), Changes::Lighthouses]);
     let has_disks = changes != Changes::None || random.chance(300);
     let mut workers = Workers::new(seed, lighthouses, lease);
+    workers.world.set_age(Age::draw(seed));
     workers.set_job_leases(job_leases);
     workers.set_lease(lease);
     if has_disks {

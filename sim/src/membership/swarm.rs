@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use seafoam_proto::Time;
 
+use crate::age::Age;
 use crate::checkers::{Checkers, Violation};
 use crate::driver::{Length, Workload, drive_catching_panic};
 use crate::happening::{Happened, Happening};
@@ -122,6 +123,8 @@ impl Workload for Swarm {
 impl Swarm {
     fn new(options: Options) -> Self {
         let mut world = World::like_runtime(options.seed, options.config(0));
+        // The checkers of events would find members that nobody has started.
+        world.set_age(Age { dead: 0, ..Age::draw(options.seed) });
         world.watch();
         options.lay(&mut world.network);
         let mut checkers =
