@@ -46,6 +46,9 @@ pub use coordination::swarm_claims;
 #[cfg(feature = "command")]
 pub use coordination::swarm_leaders;
 #[cfg(feature = "command")]
+#[doc(hidden)]
+pub use coordination::swarm_regions;
+#[cfg(feature = "command")]
 pub use coordination::swarm_work;
 pub use happening::{Happened, Happening, Seen, SeenInGroup};
 #[cfg(feature = "command")]

@@ -34,6 +34,7 @@ Scenarios that look for errors
   workers     the same for exclusive work: never two workers of a key, and rising numbers
   claims      the same for claims: never a second winner, and a decision after healing
   members     the same for groups whose programs fail, hang, come and go: it harms only themselves
+  regions     whole datacenters are cut off, also one way, or lost: one valid side, reports on both, a leader
   deployments updates, scaling and changes of the voters with late DNS: never a second leader, worker
               or winner, and progress afterwards
   arbiter     the same with an arbiter, and with kills, pauses, and a store that fails or loses writes

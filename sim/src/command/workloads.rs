@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use seafoam_sim::swarm_options::Options;
-use seafoam_sim::{deployments, swarm, swarm_claims, swarm_groups, swarm_leaders, swarm_work};
+use seafoam_sim::{
+    deployments, swarm, swarm_claims, swarm_groups, swarm_leaders, swarm_regions, swarm_work,
+};
 
 use super::Asked;
 
@@ -17,6 +19,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     ("workers", 30, workers),
     ("claims", 30, claims),
     ("members", 100, members),
+    ("regions", 30, regions),
     ("deployments", 30, deploy),
     ("arbiter", 10, deploy),
     ("tasks", 30, deploy),
@@ -81,6 +84,11 @@ fn members(seed: u64, asked: &Asked) -> Report {
     let counts = vec![("messages handled", outcome.handled), ("reports of losses", outcome.lagged)];
     let swarm_groups::Outcome { drawn, node_hours, violations, story, trace, .. } = outcome;
     Report { drawn, node_hours, violations, story, trace, counts, ..Report::default() }
+}
+
+fn regions(seed: u64, _: &Asked) -> Report {
+    let swarm_regions::Outcome { drawn, node_hours, violations, trace } = swarm_regions::run(seed);
+    Report { drawn, node_hours, violations, trace, ..Report::default() }
 }
 
 fn deploy(seed: u64, asked: &Asked) -> Report {

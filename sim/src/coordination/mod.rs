@@ -9,5 +9,7 @@ pub mod swarm_claims;
 #[cfg(feature = "command")]
 pub mod swarm_leaders;
 #[cfg(feature = "command")]
+pub mod swarm_regions;
+#[cfg(feature = "command")]
 pub mod swarm_work;
 pub(crate) mod wills;

@@ -8,7 +8,7 @@ use crate::support::{
     started,
 };
 use seafoam_proto::{Config, Event, EventKind, NodeStatus};
-use seafoam_sim::{Delay, World};
+use seafoam_sim::{Delay, World, swarm_regions};
 
 fn config(datacenter: u8) -> Config {
     plain().datacenter(datacenter)
@@ -408,5 +408,21 @@ fn a_leader_follows_as_soon_as_the_preferred_datacenter_is_lost() {
         let gap = world.wait_until(seconds(60), has_leader);
         println!("seed {seed}: no leader for {gap:?}");
         assert!(gap < millis(6200), "seed {seed}: {gap:?}");
+    }
+}
+
+#[test]
+fn each_promise_holds_while_random_regions_fail() {
+    for seed in 0..6 {
+        let outcome = swarm_regions::run(seed);
+        assert_eq!(outcome.violations, [""; 0], "seed {seed}: {}", outcome.drawn);
+    }
+}
+
+#[test]
+fn the_checks_of_regions_find_each_broken_promise() {
+    let found = Vec::from_iter((0..4).flat_map(|seed| swarm_regions::run_control(seed).violations));
+    for text in ["no leader", "validity", "healthy members", "know the leader"] {
+        assert!(found.iter().any(|violation| violation.contains(text)), "{text}: {found:?}");
     }
 }
