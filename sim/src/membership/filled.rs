@@ -30,7 +30,8 @@ impl World {
 
     /// Fills the tables of these running nodes with each other.
     pub(crate) fn share_entries(&mut self, nodes: Vec<usize>) {
-        let entry_of = |&node: &usize| Some((node, self.engine(node)?.bench_entry(self.now)));
+        let entry_of =
+            |&node: &usize| Some((node, self.engine(node)?.bench_entry(self.clock_of(node))));
         let entries: Vec<_> = nodes.iter().filter_map(entry_of).collect();
         for node in nodes {
             let others = entries.iter().filter(|(other, _)| *other != node);

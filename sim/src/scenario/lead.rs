@@ -1,10 +1,10 @@
-//! Measures large clusters with five voters, a leader and three datacenters.
+//! Measures large clusters that are ten years old, with five voters, a leader and three datacenters.
 
 use std::time::Duration;
 
 use super::{Plan, Report, Sample, config, listing, two};
 use crate::world::World;
-use crate::{Delay, Happening};
+use crate::{Age, Delay, Happening};
 
 const VOTERS: usize = 5;
 const DATACENTERS: usize = 3;
@@ -16,7 +16,8 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Resolution of the times. It is coarse because checking all nodes is slow.
 const STEP: Duration = Duration::from_millis(20);
 
-/// Measures the traffic at rest, the failover after a silent crash, and the loss of the quorum in a cut.
+/// Measures the traffic at rest, the failover after a silent crash, the loss of the quorum in a cut,
+/// and the loss of the leader's datacenter.
 #[must_use]
 pub fn lead(plan: &Plan) -> Report {
     let title =
@@ -30,6 +31,7 @@ pub fn lead(plan: &Plan) -> Report {
         "busiest voter",
         "leader known to all, s",
         "quorum lost, s",
+        "region lost and leader known, s",
     ];
     let mut report = Report { title, columns, ..Report::default() };
     for &nodes in &plan.nodes {
@@ -48,9 +50,11 @@ pub fn lead(plan: &Plan) -> Report {
             [others.at(50), mean, others.at(100), voters.at(100)].map(|it| format!("{it:.0}")),
         );
         (plan.progress)(&row.join(" | "));
-        for seconds in [failover(&mut world), loss_of_quorum(&mut world)] {
+        for measure in [failover, loss_of_quorum, loss_of_region] {
+            let seconds = measure(&mut world);
             report.broken.extend(seconds.is_none().then(|| format!("{nodes} nodes do not react")));
             row.push(two(seconds.unwrap_or(f64::INFINITY)));
+            (plan.progress)(&row.join(" | "));
         }
         report.rows.push(row);
     }
@@ -58,7 +62,8 @@ pub fn lead(plan: &Plan) -> Report {
 }
 
 fn settled(plan: &Plan, nodes: usize) -> World {
-    let mut world = World::new(plan.seeds.start, config(plan.sealed));
+    let mut world = World::like_runtime(plan.seeds.start, config(plan.sealed));
+    world.set_age(Age::of_days(3650));
     world.keep_statuses_only();
     world.give_disks();
     world.network.far_delay =
@@ -113,6 +118,21 @@ fn loss_of_quorum(world: &mut World) -> Option<f64> {
     world.network.partition(&few, &many);
     let seconds = seconds_until(world, |world| !few.iter().any(|node| is_valid(world, node)));
     seconds.filter(|_| many.iter().all(|node| is_valid(world, node)))
+}
+
+/// Returns the time until all other members have reported the leader's datacenter as lost, and know the next leader.
+fn loss_of_region(world: &mut World) -> Option<f64> {
+    world.network.heal();
+    world.run(SETTLING);
+    let (leader, term) = world.leading().next()?;
+    let (lost, others): (Vec<_>, Vec<_>) =
+        world.running().partition(|node| node % DATACENTERS == leader % DATACENTERS);
+    lost.into_iter().for_each(|node| world.vanish(node));
+    let knows = |world: &World, node: usize| {
+        let known = world.engine(node).and_then(|engine| engine.leader());
+        world.healthy(node) == others.len() && known.is_some_and(|(_, known)| known > term)
+    };
+    seconds_until(world, |world| others.iter().all(|node| knows(world, *node)))
 }
 
 fn seconds_until(world: &mut World, is_done: impl Fn(&World) -> bool) -> Option<f64> {
