@@ -115,6 +115,10 @@ class Hosts:
             assert gap > 0, f"{one} and {other} ran together for {-gap:.1f} ms"
             assert one.term < other.term, f"{one}, {other}"
 
+    def is_ok(self, host: str) -> bool:
+        """Return whether a host has a quorum and a leader, and finds that each voter can vote."""
+        return run("status", "--admin", self.endpoint(host))[0] == 0
+
     def isolate(self, host: str) -> None:
         """Cut a host off from the others."""
         self.relay.cut([host], [other for other in HOSTS if other != host])
@@ -180,13 +184,18 @@ HARMS = (member_killed, member_stopped, cut_off, guard_killed, guard_stopped, re
 
 
 def repair(hosts: Hosts, leader: str) -> None:
-    """Undo what has happened to a former leader."""
+    """Undo what has happened to a former leader, and wait until each host counts all voters.
+
+    A host that has just returned could win the next election with outdated beacons. It would resign
+    before its command starts, and the host that was harmed could lead again.
+    """
     hosts.relay.heal()
     process = hosts.processes[leader]
     if process.poll() is None:
         process.send_signal(signal.SIGCONT)
     else:
         hosts.start(leader)
+    until("all hosts are ok", lambda: all(map(hosts.is_ok, HOSTS)))
 
 
 @contextlib.contextmanager
