@@ -170,8 +170,13 @@ _LOST_VOTER = {
         _STAYED
     )
 }
+_MUTE = "a datacenter that could not send did not report the loss of the others"
+_ONE_WAY = {
+    "sim/tests/world/datacenters.rs::a_one_way_partition_is_reported_by_the_side_that_receives_nothing": _MUTE  # noqa: E501
+}
 _SPLIT = "nodes whose seed is a load balancer stayed in separate clusters"
 _OLD_RULES = {
+    **_ONE_WAY,
     "proto/tests/engine/rules.rs::a_seed_that_advertises_another_address_is_contacted_only_once": (
         _SPLIT
     ),
@@ -327,6 +332,7 @@ RELEASES = (
             "sim/tests/world/cluster.rs::of_two_living_nodes_with_one_name_the_older_run_learns_of_it": (  # noqa: E501
                 "a newcomer took the name of a running node"
             ),
+            "sim/tests/world/datacenters.rs::a_cut_of_one_way_is_told_of_where_nothing_is_heard_and_heals": _MUTE,  # noqa: E501
             "sim/tests/world/relist.rs::the_next_change_waits_for_every_lighthouse": _STAYED,
             "sim/tests/world/scenarios.rs::a_cluster_whose_tables_were_filled_does_as_one_that_came_together": (  # noqa: E501
                 "a node at rest sent twice as many datagrams"
@@ -599,7 +605,12 @@ RELEASES = (
             ),
         },
     ),
-    Release("0.4.0", "d1a975f543951192aa55f64034b22b08745692f6", adapted=_LATER_DEFAULTS),
+    Release(
+        "0.4.0",
+        "d1a975f543951192aa55f64034b22b08745692f6",
+        corrected=_ONE_WAY,
+        adapted=_LATER_DEFAULTS,
+    ),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.
 WITH_GROUPS = RELEASES[1:]
