@@ -237,7 +237,7 @@ impl Membership {
     }
 
     /// Takes a generation above this one. The process and its instance id stay the same.
-    pub(super) fn rise_above(&mut self, generation: u64) {
+    pub(crate) fn rise_above(&mut self, generation: u64) {
         self.ctx.members.update(SELF, |me| {
             me.identity.generation = generation.saturating_add(1);
             me.incarnation = 0;

@@ -9,7 +9,7 @@ use seafoam_proto::{Config, EventKind, NodeStatus, Time};
 use seafoam_sim::{Age, World};
 
 use crate::steps::Steps;
-use crate::support::{encrypted, heard, listing, millis, plain, seconds};
+use crate::support::{encrypted, has_leader, heard, listing, millis, plain, seconds};
 
 fn aged(seed: u64, config: Config, age: Age, count: usize) -> World {
     let mut world = World::new(seed, config);
@@ -55,6 +55,27 @@ fn a_failover_takes_as_long_after_ten_years_as_on_the_first_day() {
             assert!(gaps.iter().all(|gap| *gap < most), "{days} days: {gaps:?}");
             world.assert_sound_leaders();
         }
+    }
+}
+
+#[test]
+fn elections_begin_again_when_the_ballot_counters_are_used_up() {
+    for (seed, (voters, nodes)) in (0..).zip([(1, 1), (3, 3), (3, 5), (5, 5)]) {
+        let age = Age { count: u32::MAX - 20, ..Age::of_days(3650) };
+        let mut world = aged(seed, listing(0..voters), age, nodes);
+        world.watch_election();
+        let first = world.wait_for_leader(seconds(10));
+        assert!(ballot_counter(&mut world, first % voters) > age.count);
+        world.wait_until(seconds(25), |world| !has_leader(world));
+        let gap = world.wait_until(seconds(8), has_leader);
+        println!("{voters} voters: no leader for {gap:?}");
+        // A voter that has missed the last ballot passes its counter on, and the next leader uses it up again.
+        world.run(seconds(30));
+        let tenures = world.tenures().len();
+        world.run(seconds(60));
+        assert!(has_leader(&world) && ballot_counter(&mut world, 0) < 1000);
+        world.assert_tenures(tenures);
+        world.assert_sound_leaders();
     }
 }
 

@@ -6,7 +6,9 @@ use super::io::{Elected, ElectionIo, RESEND};
 use super::leadership::Leadership;
 use super::owners::own_owner;
 use super::peers::Peers;
-use super::rules::{Accepted, CANDIDATES_PER_LEASE, Candidate, Flaws, Next, Promise, Timing};
+use super::rules::{
+    Accepted, CANDIDATES_PER_LEASE, Candidate, Flaws, LAST_COUNTER, Next, Promise, Timing,
+};
 use super::succession::Succession;
 use super::transfer::LeaseReturn;
 use super::voter_list::bit;
@@ -249,7 +251,8 @@ impl Campaign {
         if pre_vote {
             candidate.pre_vote(io.now, &io.voters.timing);
         } else {
-            candidate.prepare(io.now, &io.voters.timing);
+            let prepare = candidate.prepare(io.now, &io.voters.timing);
+            io.effects.needs_generation |= prepare.ballot.counter == LAST_COUNTER;
             // A fresher lease outlasts a longer pause, but delays the failover after a crash.
             let was_paused = !io.ctx.paused_since(io.now, io.now - PAUSE_MEMORY).is_zero();
             self.renew_at = io.now + io.voters.timing.lease / if was_paused { 8 } else { 3 };

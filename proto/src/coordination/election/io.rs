@@ -63,6 +63,8 @@ pub(crate) struct ElectionEffects {
     pub(crate) ended: bool,
     /// A conflict of lists has stopped the election, or has ended. The engine must call `on_candidacy_changed`.
     pub(crate) stop_changed: bool,
+    /// This node has used its last ballot counter.
+    pub(crate) needs_generation: bool,
 }
 
 /// The beginning of a tenure.

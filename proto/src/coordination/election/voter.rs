@@ -5,7 +5,9 @@ use std::time::Duration;
 use super::io::{ElectionConditions, ElectionIo};
 use super::owners::member_of;
 use super::recovery::{LIST_HAS_DOUBLED, TermRecovery};
-use super::rules::{Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, Prepare, Timing};
+use super::rules::{
+    Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, LAST_COUNTER, Prepare, Timing,
+};
 use super::succession::Legacy;
 use super::term_file::{StoredTerm, TermFile};
 use super::voter_list::VoterList;
@@ -240,6 +242,13 @@ impl Voter {
     ) {
         let short_id = io.ctx.members.get(sender).map_or(0, |member| member.short_id);
         if !self.is_active(io.local) || self.is_reserved_for_other(io.now, short_id) {
+            return;
+        }
+        if prepare.ballot.counter == LAST_COUNTER && !prepare.pre_vote {
+            // Retransmissions must not prolong the silence.
+            if !self.acceptor.is_silent(io.now) {
+                self.restart_silence(io.now);
+            }
             return;
         }
         let record = self.acceptor.live_record(io.now);

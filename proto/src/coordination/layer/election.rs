@@ -77,6 +77,10 @@ impl Coordination {
         if let Some(entries) = effects.voters {
             self.set_voters(membership, now, &entries);
         }
+        if effects.needs_generation {
+            membership.rise_above(membership.ctx.me().identity.generation);
+            membership.update_self(now, |_| ()); // gossips the new record
+        }
         if effects.stop_changed {
             self.candidacy_changed(membership, now);
         }

@@ -23,6 +23,11 @@ pub use flaws::Flaws;
 pub use order::{CANDIDATES_PER_LEASE, campaign_delay, rank};
 pub use timing::Timing;
 
+/// The ballot counter that no voter promises. The default lease reaches it after 136 years, the shortest one
+/// after 8 or more, and a bad packet at any time. The voters then restart their silence, and the candidate takes a
+/// new generation. Both begin at 0 again, as safely as after a restart. Counters that wrap could repeat a ballot.
+pub(crate) const LAST_COUNTER: u32 = u32::MAX;
+
 /// Returns the size of a majority of `count` lighthouses. Every election needs this quorum,
 /// whatever `validity_rule` says.
 #[must_use]
