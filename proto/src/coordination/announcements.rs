@@ -183,6 +183,17 @@ impl LeaderAnnouncements {
         }))
     }
 
+    /// Asks the receiver of a packet for its announcement, if that of this node has expired. Otherwise the few
+    /// datagrams that carry each renewal could miss this node every time. No node stores one with the term 0.
+    pub(crate) fn write_request(&self, now: Time, packet: &mut PacketWriter<'_>) {
+        if let Some((latest, received)) = self.latest
+            && now.since(received) > self.lifetime()
+        {
+            let request = LeaderAnnouncement { term: 0, sequence: 0, ..latest };
+            packet.push(&Record::LeaderAnnouncement(request));
+        }
+    }
+
     /// Adds the latest announcement to a packet, if it has transmits left or is so old that this node
     /// must have missed a later one.
     pub(crate) fn write(&mut self, now: Time, always: bool, packet: &mut PacketWriter<'_>) {

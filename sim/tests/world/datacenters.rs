@@ -426,3 +426,9 @@ fn the_checks_of_regions_find_each_broken_promise() {
         assert!(found.iter().any(|violation| violation.contains(text)), "{text}: {found:?}");
     }
 }
+
+/// The members of the leader's datacenter used up the datagrams for each announcement among themselves.
+#[test]
+fn a_datacenter_that_returns_learns_of_the_new_leader() {
+    assert_eq!(swarm_regions::run(23).violations, [""; 0]);
+}
