@@ -432,3 +432,11 @@ fn the_checks_of_regions_find_each_broken_promise() {
 fn a_datacenter_that_returns_learns_of_the_new_leader() {
     assert_eq!(swarm_regions::run(23).violations, [""; 0]);
 }
+
+/// All remaining voters are needed, and a round trip takes about as long as the next candidate waits.
+#[test]
+fn distant_candidates_do_not_block_each_other_for_a_lease() {
+    for seed in [14, 28, 76] {
+        assert_eq!(swarm_regions::run(seed).violations, [""; 0], "seed {seed}");
+    }
+}

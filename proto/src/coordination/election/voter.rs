@@ -29,7 +29,12 @@ const PREPARES_PER_SECOND: u32 = 50;
 /// Time for which the successor of a leader is the only one that gets promises.
 const RESERVATION: Duration = Duration::from_secs(2);
 
-/// The successor that a leader has named. Other candidates get no promise meanwhile.
+/// Part of a lease after a Prepare for which its candidate is the only one that gets responses: 1/4.
+/// Between datacenters, its rounds take longer than the next candidate waits. If each of the two got a
+/// record at some voter, both would have to wait for a lease.
+const HEAD_START: u32 = 4;
+
+/// The successor that a leader has named, or a candidate in its rounds. Others get no promise meanwhile.
 #[derive(Clone, Copy)]
 struct Reservation {
     short_id: u32,
@@ -197,8 +202,7 @@ impl Voter {
         check.min(query.max(self.acceptor.silent_until())).max(now)
     }
 
-    /// Returns true if another node than the one with this short id is the successor of the last
-    /// leader.
+    /// Returns true if another node than the one with this short id has a reservation.
     fn is_reserved_for_other(&self, now: Time, short_id: u32) -> bool {
         self.reserved
             .is_some_and(|successor| successor.short_id != short_id && now < successor.until)
@@ -260,6 +264,10 @@ impl Voter {
         let place = self.index;
         if let Some(vote) = self.acceptor.on_prepare(io.now, prepare, Flaws::default()) {
             let is_needed = !prepare.pre_vote && !is_leader;
+            if is_needed && record.is_none() {
+                let until = io.now + self.timing.lease / HEAD_START;
+                self.reserved = Some(Reservation { short_id, until });
+            }
             let attached = is_needed.then(|| self.legacy.attachment(io.now, vote.term));
             let message = ElectionMessage::Promise { place, vote };
             io.send_with(sender, message, attached.as_deref().unwrap_or_default());
@@ -270,6 +278,7 @@ impl Voter {
         if !self.is_active(io.local) {
             return;
         }
+        self.reserved = None; // a record takes its place
         match self.acceptor.on_accept(io.now, accept, &self.timing, Flaws::default()) {
             None => {}
             Some(AcceptOutcome::Reply(grant)) => {
