@@ -440,3 +440,8 @@ fn distant_candidates_do_not_block_each_other_for_a_lease() {
         assert_eq!(swarm_regions::run(seed).violations, [""; 0], "seed {seed}");
     }
 }
+
+#[test]
+fn the_candidates_of_a_datacenter_that_cannot_receive_do_not_delay_the_others() {
+    assert_eq!(swarm_regions::run(38).violations, [""; 0]);
+}

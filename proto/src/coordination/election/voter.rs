@@ -257,7 +257,8 @@ impl Voter {
         }
         let record = self.acceptor.live_record(io.now);
         let is_leader = record.is_some_and(|record| record.ballot.owner == prepare.ballot.owner);
-        if !is_leader && !self.prepares.take(io.now) {
+        // Candidates in a lost datacenter that can still send would use up the limit with their retransmissions.
+        if !(is_leader || io.ctx.is_healthy(short_id) && self.prepares.take(io.now)) {
             io.ctx.stats.election_ignored += 1;
             return;
         }
