@@ -120,7 +120,7 @@ fn assert_tasks_are_safe(seeds: std::ops::Range<u64>) -> u64 {
 
 #[test]
 fn tasks_run_once_through_a_few_deployments() {
-    assert_tasks_are_safe(0..4);
+    assert_tasks_are_safe(0..8);
 }
 
 #[test]
