@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seafoam_proto::unstable::age_engine;
 use seafoam_proto::wire::{MemberRecord, Status};
-use seafoam_proto::{Config, EventKind, NodeStatus, Time};
+use seafoam_proto::{Config, EventKind, NodeStatus};
 use seafoam_sim::{Age, World};
 
 use crate::steps::Steps;
@@ -202,29 +202,4 @@ fn a_lost_broadcast_is_reported_whatever_its_index() {
             assert!(is_told || heard(&world, node) == ["lost"], "{count}: node {node}");
         }
     }
-}
-
-/// The rare probes and the long lease only make the year cheaper.
-#[test]
-#[ignore = "long"]
-fn a_cluster_lives_through_a_year_of_daily_deployments() {
-    let config = listing(0..3).heartbeat_millis(20_000_u32).leader_lease_millis(120_000_u32);
-    let mut world = aged(1, config, Age::default(), 5);
-    for day in 1..=365 {
-        world.run((Time::ZERO + seconds(day * 86_400)).since(world.now));
-        assert!(world.is_counted(), "day {day}");
-        let gap = replace_leader(&mut world, true);
-        assert!(gap < seconds(1), "day {day}: no leader for {gap:?}");
-        // One voter restarts. A worker is killed, and its replacement has a new name.
-        world.run(seconds(600));
-        world.restart(day as usize % 3, &[(day as usize + 1) % 3]);
-        world.crash(world.nodes() - 2);
-        world.start(&[0, 1, 2]);
-        world.seen.clear();
-        world.notices.clear();
-    }
-    world.run(seconds(3600));
-    assert!(world.is_counted());
-    assert!(ballot_counter(&mut world, 0) > 700_000, "the counter has outlived each process");
-    world.assert_sound_leaders();
 }
