@@ -86,6 +86,7 @@ impl SecureChannel {
         if let Some(peer) = self.sessions.get_mut(session) {
             peer.cookie = Some((now, *cookie));
             peer.last_received = now;
+            peer.last_sent = self.counter;
             peer.knows_this_session = false; // otherwise it would not have sent a challenge
         }
         self.stats.challenges_answered += 1;
@@ -113,6 +114,7 @@ impl SecureChannel {
         }
         if let Some(peer) = self.sessions.get_mut(nonce.session) {
             peer.knows_this_session = true;
+            peer.last_sent = self.counter; // the challenge had it
         }
         for body in self.handshakes.remove(from) {
             let own = self.nonce();
