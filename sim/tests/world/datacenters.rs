@@ -3,9 +3,12 @@
 use std::collections::BTreeSet;
 
 use crate::steps::Steps;
-use crate::support::{deaths, millis, name_of, plain, seconds, split, started};
+use crate::support::{
+    deaths, has_leader, millis, name_of, names_of, plain, plain_or_encrypted, seconds, split,
+    started,
+};
 use seafoam_proto::{Config, Event, EventKind, NodeStatus};
-use seafoam_sim::{Delay, World};
+use seafoam_sim::{Delay, World, swarm_regions};
 
 fn config(datacenter: u8) -> Config {
     plain().datacenter(datacenter)
@@ -310,7 +313,7 @@ fn a_third_datacenter_connects_two_partitioned_ones() {
 }
 
 #[test]
-fn a_one_way_partition_is_reported_by_the_side_that_receives_nothing() {
+fn a_one_way_partition_is_reported_by_both_sides() {
     let mut world = world_of(6, &[10, 10]);
     for from in 0..10 {
         for to in 10..20 {
@@ -318,17 +321,60 @@ fn a_one_way_partition_is_reported_by_the_side_that_receives_nothing() {
         }
     }
     world.run(seconds(60));
-    // The second datacenter receives nothing from the first. The first still receives packets from
-    // the second.
     for by in 10..20 {
         assert_eq!(told(&world, by), [(1, true, 0)], "node {by}");
     }
     for by in 0..10 {
-        assert_eq!(told(&world, by), [], "node {by}");
+        assert_eq!(told(&world, by), [(2, true, 0)], "node {by}");
     }
-    assert_eq!(deaths(&world), 100);
+    assert_eq!(deaths(&world), 200);
     world.network.heal();
     world.wait_until_whole(seconds(30));
+}
+
+/// Starts a datacenter for each entry of `sizes`. Its first node is a voter.
+fn with_voters(seed: u64, config: Config, sizes: &[usize]) -> World {
+    let firsts = (0..sizes.len()).map(|count| sizes[..count].iter().sum());
+    let config = config.lighthouses(names_of(firsts));
+    let mut world = World::new(seed, config.clone());
+    for (number, size) in (1_u8..).zip(sizes) {
+        world.configure(config.clone().datacenter(number));
+        world.start_many(*size);
+    }
+    world.wait_until_whole(seconds(20));
+    world.wait_for_leader(seconds(20));
+    world.run(seconds(10 + seed * 3));
+    world
+}
+
+fn valid(world: &World) -> Vec<usize> {
+    world.running().filter(|node| world.engine(*node).unwrap().is_valid()).collect()
+}
+
+#[test]
+fn a_datacenter_that_cannot_send_loses_its_quorum() {
+    for seed in 0..4 {
+        let mut world = with_voters(seed, plain_or_encrypted(seed), &[5, 5, 5]);
+        for from in 0..5 {
+            (5..15).for_each(|to| world.network.cut_one_way(from, to));
+        }
+        world.run(seconds(8));
+        for _ in 0..30 {
+            assert_eq!(valid(&world), Vec::from_iter(5..15), "seed {seed}");
+            assert!((0..15).all(|by| world.healthy(by) == if by < 5 { 5 } else { 10 }));
+            world.run(seconds(1));
+        }
+    }
+}
+
+#[test]
+fn a_datacenter_is_not_lost_if_most_of_its_members_fail_together() {
+    for seed in 0..4 {
+        let mut world = world_of(seed, &[6, 30]);
+        (6..31).for_each(|node| world.vanish(node));
+        world.run(seconds(40));
+        assert!((0..6).all(|by| told(&world, by).is_empty()), "seed {seed}");
+    }
 }
 
 /// All members of the datacenter were reaped, and a seed finds them again. The datacenter must be
@@ -351,4 +397,51 @@ fn a_reaped_datacenter_returns_through_the_seeds() {
     world.wait_until_whole(seconds(90));
     let told = told(&world, 1).into_iter().map(|(number, lost, _)| (number, lost));
     assert_eq!(told.collect::<Vec<_>>(), [(2, true), (2, false)]);
+}
+
+#[test]
+fn a_leader_follows_as_soon_as_the_preferred_datacenter_is_lost() {
+    for seed in 0..3 {
+        let mut world = with_voters(seed, plain().prefer_datacenters(vec![1_u8, 2]), &[60, 2, 1]);
+        assert!(world.leader() < 60);
+        (0..60).for_each(|node| world.vanish(node));
+        let gap = world.wait_until(seconds(60), has_leader);
+        println!("seed {seed}: no leader for {gap:?}");
+        assert!(gap < millis(6200), "seed {seed}: {gap:?}");
+    }
+}
+
+#[test]
+fn each_promise_holds_while_random_regions_fail() {
+    for seed in 0..6 {
+        let outcome = swarm_regions::run(seed);
+        assert_eq!(outcome.violations, [""; 0], "seed {seed}: {}", outcome.drawn);
+    }
+}
+
+#[test]
+fn the_checks_of_regions_find_each_broken_promise() {
+    let found = Vec::from_iter((0..4).flat_map(|seed| swarm_regions::run_control(seed).violations));
+    for text in ["no leader", "validity", "healthy members", "know the leader"] {
+        assert!(found.iter().any(|violation| violation.contains(text)), "{text}: {found:?}");
+    }
+}
+
+/// The members of the leader's datacenter used up the datagrams for each announcement among themselves.
+#[test]
+fn a_datacenter_that_returns_learns_of_the_new_leader() {
+    assert_eq!(swarm_regions::run(23).violations, [""; 0]);
+}
+
+/// All remaining voters are needed, and a round trip takes about as long as the next candidate waits.
+#[test]
+fn distant_candidates_do_not_block_each_other_for_a_lease() {
+    for seed in [14, 28, 76] {
+        assert_eq!(swarm_regions::run(seed).violations, [""; 0], "seed {seed}");
+    }
+}
+
+#[test]
+fn the_candidates_of_a_datacenter_that_cannot_receive_do_not_delay_the_others() {
+    assert_eq!(swarm_regions::run(38).violations, [""; 0]);
 }

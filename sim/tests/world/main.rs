@@ -8,6 +8,7 @@ mod support;
 mod task_calls;
 
 mod absence;
+mod age;
 mod arbiter;
 mod broadcasts;
 mod claims;
@@ -15,6 +16,7 @@ mod cluster;
 mod datacenters;
 mod deployments;
 mod detection;
+mod disks;
 mod exclusive;
 mod facade;
 mod first_terms;

@@ -6,7 +6,9 @@ use super::io::{Elected, ElectionIo, RESEND};
 use super::leadership::Leadership;
 use super::owners::own_owner;
 use super::peers::Peers;
-use super::rules::{Accepted, CANDIDATES_PER_LEASE, Candidate, Flaws, Next, Promise, Timing};
+use super::rules::{
+    Accepted, CANDIDATES_PER_LEASE, Candidate, Flaws, LAST_COUNTER, Next, Promise, Timing,
+};
 use super::succession::Succession;
 use super::transfer::LeaseReturn;
 use super::voter_list::bit;
@@ -45,6 +47,8 @@ pub(super) struct Campaign {
     pre_voted: bool,
     /// Whether a voter reported a free lease since the last round began.
     pub(super) lease_free: bool,
+    /// Whether a candidate was lost while nobody led, so that the turn of this node may come sooner.
+    pub(super) may_move_up: bool,
     resend: Retransmit,
     round_began: Time,
     /// Time of the last response to Prepare in the open round; `round_began` if there is none.
@@ -66,6 +70,7 @@ impl Campaign {
             next_round: now,
             pre_voted: false,
             lease_free: false,
+            may_move_up: false,
             resend: Retransmit::every(RESEND),
             round_began: now,
             answered: now,
@@ -139,6 +144,9 @@ impl Campaign {
     pub(super) fn tick(&mut self, io: &mut ElectionIo<'_>, peers: &Peers) {
         self.check_leadership(io);
         self.leadership.transfer.tick(io);
+        if std::mem::take(&mut self.may_move_up) {
+            self.next_round = self.next_round.min(io.campaign_time(io.now));
+        }
         let ended = self.end_overdue_round(io.now, io.voters.timing.lease);
         if ended != Next::Wait {
             self.advance(io, ended);
@@ -243,7 +251,8 @@ impl Campaign {
         if pre_vote {
             candidate.pre_vote(io.now, &io.voters.timing);
         } else {
-            candidate.prepare(io.now, &io.voters.timing);
+            let prepare = candidate.prepare(io.now, &io.voters.timing);
+            io.effects.needs_generation |= prepare.ballot.counter == LAST_COUNTER;
             // A fresher lease outlasts a longer pause, but delays the failover after a crash.
             let was_paused = !io.ctx.paused_since(io.now, io.now - PAUSE_MEMORY).is_zero();
             self.renew_at = io.now + io.voters.timing.lease / if was_paused { 8 } else { 3 };

@@ -5,7 +5,9 @@ use std::time::Duration;
 use super::io::{ElectionConditions, ElectionIo};
 use super::owners::member_of;
 use super::recovery::{LIST_HAS_DOUBLED, TermRecovery};
-use super::rules::{Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, Prepare, Timing};
+use super::rules::{
+    Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, LAST_COUNTER, Prepare, Timing,
+};
 use super::succession::Legacy;
 use super::term_file::{StoredTerm, TermFile};
 use super::voter_list::VoterList;
@@ -13,6 +15,7 @@ use crate::context::Context;
 use crate::coordination::job_leases::JobRecords;
 use crate::coordination::times::hold_of;
 use crate::coordination::will::Will;
+use crate::coordination::write_watch::WriteWatch;
 use crate::membership::members::MemberId;
 use crate::output::Transmit;
 use crate::support::token_bucket::TokenBucket;
@@ -26,7 +29,12 @@ const PREPARES_PER_SECOND: u32 = 50;
 /// Time for which the successor of a leader is the only one that gets promises.
 const RESERVATION: Duration = Duration::from_secs(2);
 
-/// The successor that a leader has named. Other candidates get no promise meanwhile.
+/// Part of a lease after a Prepare for which its candidate is the only one that gets responses: 1/4.
+/// Between datacenters, its rounds take longer than the next candidate waits. If each of the two got a
+/// record at some voter, both would have to wait for a lease.
+const HEAD_START: u32 = 4;
+
+/// The successor that a leader has named, or a candidate in its rounds. Others get no promise meanwhile.
 #[derive(Clone, Copy)]
 struct Reservation {
     short_id: u32,
@@ -37,9 +45,9 @@ struct Reservation {
 pub(crate) struct Voter {
     /// Its index in the voter list.
     pub(super) index: u8,
-    timing: Timing,
+    pub(super) timing: Timing,
     /// The state of the rules.
-    pub(super) acceptor: Acceptor,
+    pub(crate) acceptor: Acceptor,
     pub(super) jobs: JobRecords,
     /// Limits the Prepare messages that it answers.
     prepares: TokenBucket,
@@ -48,8 +56,7 @@ pub(crate) struct Voter {
     pub(super) has_disk: bool,
     /// The highest term that is being written to disk.
     writing: Option<HighestTerm>,
-    /// Whether the last write of the term failed.
-    pub(super) write_failed: bool,
+    pub(super) writes: WriteWatch,
     reserved: Option<Reservation>,
     /// Set while this voter does not know the highest term. It does not vote then.
     pub(super) recovery: Option<TermRecovery>,
@@ -73,7 +80,7 @@ impl Voter {
             timing: *timing,
             has_disk: false,
             writing: None,
-            write_failed: false,
+            writes: WriteWatch::default(),
             reserved: None,
             recovery: None,
             has_list_doubled: false,
@@ -195,8 +202,7 @@ impl Voter {
         check.min(query.max(self.acceptor.silent_until())).max(now)
     }
 
-    /// Returns true if another node than the one with this short id is the successor of the last
-    /// leader.
+    /// Returns true if another node than the one with this short id has a reservation.
     fn is_reserved_for_other(&self, now: Time, short_id: u32) -> bool {
         self.reserved
             .is_some_and(|successor| successor.short_id != short_id && now < successor.until)
@@ -242,15 +248,27 @@ impl Voter {
         if !self.is_active(io.local) || self.is_reserved_for_other(io.now, short_id) {
             return;
         }
+        if prepare.ballot.counter == LAST_COUNTER && !prepare.pre_vote {
+            // Retransmissions must not prolong the silence.
+            if !self.acceptor.is_silent(io.now) {
+                self.restart_silence(io.now);
+            }
+            return;
+        }
         let record = self.acceptor.live_record(io.now);
         let is_leader = record.is_some_and(|record| record.ballot.owner == prepare.ballot.owner);
-        if !is_leader && !self.prepares.take(io.now) {
+        // Candidates in a lost datacenter that can still send would use up the limit with their retransmissions.
+        if !(is_leader || io.ctx.is_healthy(short_id) && self.prepares.take(io.now)) {
             io.ctx.stats.election_ignored += 1;
             return;
         }
         let place = self.index;
         if let Some(vote) = self.acceptor.on_prepare(io.now, prepare, Flaws::default()) {
             let is_needed = !prepare.pre_vote && !is_leader;
+            if is_needed && record.is_none() {
+                let until = io.now + self.timing.lease / HEAD_START;
+                self.reserved = Some(Reservation { short_id, until });
+            }
             let attached = is_needed.then(|| self.legacy.attachment(io.now, vote.term));
             let message = ElectionMessage::Promise { place, vote };
             io.send_with(sender, message, attached.as_deref().unwrap_or_default());
@@ -261,6 +279,7 @@ impl Voter {
         if !self.is_active(io.local) {
             return;
         }
+        self.reserved = None; // a record takes its place
         match self.acceptor.on_accept(io.now, accept, &self.timing, Flaws::default()) {
             None => {}
             Some(AcceptOutcome::Reply(grant)) => {
@@ -278,7 +297,8 @@ impl Voter {
     }
 
     /// Writes the highest term to disk.
-    fn persist_term(&self, io: &mut ElectionIo<'_>, highest: HighestTerm) {
+    fn persist_term(&mut self, io: &mut ElectionIo<'_>, highest: HighestTerm) {
+        self.writes.begin(io.now);
         // After another restart, this voter must still know of the permits of a longer lease.
         let expects_permits = io.now < self.legacy.longer_permits;
         let silence = if expects_permits { self.longer_silence } else { self.timing.silence };
@@ -294,7 +314,7 @@ impl Voter {
         file: &TermFile,
         written: bool,
     ) -> bool {
-        self.write_failed = !written;
+        self.writes.end(written);
         if self.writing == Some(file.floor) {
             self.writing = None; // if the write failed, the next Accept repeats it
         }

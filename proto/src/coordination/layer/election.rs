@@ -77,6 +77,10 @@ impl Coordination {
         if let Some(entries) = effects.voters {
             self.set_voters(membership, now, &entries);
         }
+        if effects.needs_generation {
+            membership.rise_above(membership.ctx.me().identity.generation);
+            membership.update_self(now, |_| ()); // gossips the new record
+        }
         if effects.stop_changed {
             self.candidacy_changed(membership, now);
         }
@@ -123,6 +127,7 @@ impl Coordination {
                 .as_ref()
                 .is_some_and(|election| election.conflicts().is_stopped()),
             has_claims: self.claims_copied(),
+            claim_writes: self.claims.table().writes(),
         }
     }
 

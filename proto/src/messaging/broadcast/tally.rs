@@ -64,7 +64,7 @@ impl Tallies {
             self.earlier.retain(|member, _| members.by_short_id(*member).is_some());
             self.confirmed.retain(|member, _| members.by_short_id(*member).is_some());
         }
-        let confirmed = self.confirmed.get_or_default(member);
+        let confirmed = self.confirmed.get_or_insert_with(member, || index);
         if index.wrapping_sub(*confirmed).cast_signed() > 0 {
             *confirmed = index;
         }
@@ -72,6 +72,12 @@ impl Tallies {
 }
 
 impl Broadcasts {
+    /// For simulations: this node has made `count` broadcasts long ago.
+    pub(crate) const fn age(&mut self, count: u32) {
+        self.last_index = count;
+        self.tallies.settled = Some((Time::ZERO, count));
+    }
+
     pub(crate) fn on_ready(&mut self, ready: Ready) {
         self.tallies.ready.get_or_insert(ready);
     }
