@@ -112,3 +112,12 @@ def test_yarn_compiles_and_packs_what_npm_does() -> None:
 def test_uv_builds_again_after_a_new_commit() -> None:
     project = tomllib.loads((TREE / "py" / "pyproject.toml").read_text())
     assert {"git": {"commit": True}} in project["tool"]["uv"]["cache-keys"]
+
+
+@pytest.mark.parametrize("name", ["release", "dev"])
+def test_no_macro_or_library_is_stripped(name: str) -> None:
+    """macOS 27 can reject the result. Cargo strips by default, again for each override."""
+    profile = tomllib.loads((TREE / "Cargo.toml").read_text())["profile"][name]
+    linked = ("*", "seafoam-cli", "seafoam-ffi", "seafoam-node", "seafoam-py")
+    overrides = [it for package, it in profile["package"].items() if package in linked]
+    assert {it.get("strip") for it in (profile, *overrides)} == {"none"}
