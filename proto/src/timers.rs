@@ -87,8 +87,8 @@ pub(crate) enum MessagingTimer {
     MissingBroadcasts,
     /// Reports that the last broadcasts of the dead member with this short id may be lost.
     LostOrigin(u32),
-    /// The repair of the broadcasts of this origin has ended.
-    Repair(u32),
+    /// Sends tallies to the members that have not confirmed theirs.
+    Tallies,
     /// Repeats a unicast message or gives it up.
     Message(u32),
     /// Reports a leave whose last broadcasts have not arrived in time.

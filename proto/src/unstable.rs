@@ -182,6 +182,7 @@ engine_ext! {
         fn release_hold(now: Time, key: &HoldKey, token: u64, ticket: Option<u64>);
         fn resign_after_work(now: Time, successor: Option<&str>, ticket: u64, is_patient: bool) -> Result<()>;
         fn shut_down(now: Time, timeout: Duration);
+        fn finish_leave(now: Time) -> bool;
         fn use_arbiter(now: Time);
         fn poll_store() -> Option<StoreRequest>;
         fn set_store_up(now: Time, is_up: bool);

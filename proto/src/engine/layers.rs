@@ -118,13 +118,11 @@ impl Layers for UpperLayers<'_> {
         }
         if outgoing.is_probe {
             self.messaging.broadcasts.write_offers(now, packet);
-            if let Some(member) = outgoing.member {
-                self.messaging.broadcasts.write_tally(
-                    &membership.ctx,
-                    now,
-                    member.short_id,
-                    packet,
-                );
+            if let Some(member) = outgoing.member
+                && let Some(tally) =
+                    self.messaging.broadcasts.tally_for(&membership.ctx, now, member.short_id)
+            {
+                packet.push(&tally);
             }
         }
         if !relies_on_hub && self.coordination.announcements().is_some() {
@@ -134,7 +132,7 @@ impl Layers for UpperLayers<'_> {
     }
 
     fn write_last(&mut self, far: bool, since: Time, packet: &mut PacketWriter<'_>) {
-        self.messaging.broadcasts.write(packet, far, since);
+        self.messaging.broadcasts.queue.write(packet, far, since);
     }
 
     fn write_farewell(
@@ -148,20 +146,17 @@ impl Layers for UpperLayers<'_> {
     }
 
     fn backlog(&self) -> Backlog {
-        let broadcasts = &self.messaging.broadcasts;
+        let queue = &self.messaging.broadcasts.queue;
         Backlog {
-            near: broadcasts.waiting_near(),
-            far: broadcasts.waiting_far(),
-            total: broadcasts.waiting(),
+            near: queue.near_len(),
+            far: queue.far_len(),
+            total: queue.len(),
             has_announcement: self.coordination.has_announcement(),
         }
     }
 
     fn clear_backlog(&mut self, far: bool) {
-        match far {
-            true => self.messaging.broadcasts.clear_far(),
-            false => self.messaging.broadcasts.clear_near(),
-        }
+        self.messaging.broadcasts.queue.clear(far);
     }
 
     fn allows_rest(&self, membership: &Membership) -> bool {

@@ -54,6 +54,8 @@ pub struct Engine {
     /// Time that a leave of the cluster may take after the work has stopped. `None` if it does not wait
     /// for the work.
     leave_budget: Option<Duration>,
+    /// End of the delivery of broadcasts that followed the leave.
+    late_handover_until: Option<Time>,
     /// The first warning about messages that a leave of the cluster could not deliver.
     undelivered: Option<String>,
     next_fill_check: Time,
@@ -92,6 +94,7 @@ impl Engine {
             maps: None,
             leaves_cluster_at: None,
             leave_budget: None,
+            late_handover_until: None,
             undelivered: None,
             next_fill_check: now,
         }
@@ -172,7 +175,7 @@ impl Engine {
     pub fn stats(&self) -> Stats {
         Stats {
             messages_waiting: self.messaging.unicast.waiting() as u64,
-            broadcast_queue: self.messaging.broadcasts.waiting() as u64,
+            broadcast_queue: self.messaging.broadcasts.queue.len() as u64,
             group_members_stuck: self.messaging.groups.stuck().count() as u64,
             will_deposited: self
                 .coordination

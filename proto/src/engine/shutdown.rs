@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use super::Engine;
+use crate::context::Context;
 use crate::coordination::tasks::Tasks;
 use crate::ids::GroupId;
 use crate::limits;
@@ -29,6 +30,9 @@ const RESERVED: Duration = Duration::from_millis(500);
 const CLAIMS_RESERVED: Duration = Duration::from_millis(500);
 /// Time before that part at which this node resigns from the maps that it could not hand over.
 const MAPS_RESERVED: Duration = Duration::from_millis(300);
+/// Time for the delivery of broadcasts that followed the leave. It ends within [`limits::FAREWELL`], so that `close`
+/// can warn of the rest.
+const LATE_HANDOVER: Duration = Duration::from_millis(400);
 
 /// Maximum number of members that a warning names.
 const NAMED: usize = 5;
@@ -200,10 +204,33 @@ impl Engine {
         self.leaves_cluster_at.is_some() || self.membership.is_announcing_leave()
     }
 
+    /// Hurries a leave that is in progress, and delivers the broadcasts that have followed a leave. Returns whether
+    /// `close` should wait, and call this again.
+    pub(crate) fn finish_leave(&mut self, now: Time) -> bool {
+        if self.is_leaving() {
+            self.leave(now);
+        }
+        if self.membership.has_left() && self.messaging.broadcasts.needs_handover() {
+            self.late_handover_until.get_or_insert(now + LATE_HANDOVER);
+        }
+        if let Some(until) = self.late_handover_until {
+            let (broadcasts, ctx) = (&mut self.messaging.broadcasts, &mut self.membership.ctx);
+            broadcasts.extend_handover(ctx, now);
+            if broadcasts.hand_over(ctx, now).is_some() && now < until {
+                return true;
+            }
+            self.late_handover_until = None;
+            let counts = broadcasts.end_handover(ctx, now);
+            warn_of_undelivered(ctx, "the cluster", "broadcasts", &counts);
+        }
+        self.is_leaving()
+    }
+
     fn leave_now(&mut self, now: Time) {
         let mut is_late = self.undelivered.is_some();
-        for (kind, counts) in self.messaging.end_delivery(&mut self.membership.ctx) {
-            is_late |= self.warn_of_undelivered("the cluster", kind, &counts).is_some();
+        let ctx = &mut self.membership.ctx;
+        for (kind, counts) in self.messaging.end_delivery(ctx, now) {
+            is_late |= warn_of_undelivered(ctx, "the cluster", kind, &counts).is_some();
         }
         self.leaves_cluster_at = None;
         self.end_maps(now);
@@ -226,39 +253,43 @@ impl Engine {
         self.undelivered.as_deref()
     }
 
-    /// Warns of the members in `counts`, which have not acknowledged that many messages of a `kind`. Returns the
-    /// warning, if there is one.
-    fn warn_of_undelivered(
-        &mut self,
-        left: &str,
-        kind: &str,
-        counts: &Undelivered,
-    ) -> Option<String> {
-        if counts.is_empty() {
-            return None;
-        }
-        let mut parts: Vec<_> =
-            counts.iter().take(NAMED).map(|(name, count)| format!("{count} for {name}")).collect();
-        if counts.len() > NAMED {
-            parts.push(format!("and some for {} other members", counts.len() - NAMED));
-        }
-        let text = format!(
-            "this node has left {left} with unacknowledged {kind}: {}. A longer timeout of the \
-             cluster's `leave` gives members more time",
-            parts.join(", ")
-        );
-        self.membership.ctx.warn(text.clone());
-        Some(text)
-    }
-
     pub(super) fn leave_group_now(&mut self, now: Time, id: GroupId) {
         if let Some((name, counts)) = self.with_groups(now, |groups, env| groups.leave(env, id)) {
-            let warning =
-                self.warn_of_undelivered(&format!("the group {name:?}"), "messages", &counts);
+            let warning = warn_of_undelivered(
+                &mut self.membership.ctx,
+                &format!("the group {name:?}"),
+                "messages",
+                &counts,
+            );
             if self.leaves_cluster_at.is_some() && self.undelivered.is_none() {
                 self.undelivered = warning;
             }
         }
         self.publish_groups(now);
     }
+}
+
+/// Warns of the members in `counts`, which have not acknowledged that many messages of a `kind`. Returns the
+/// warning, if there is one.
+fn warn_of_undelivered(
+    ctx: &mut Context,
+    left: &str,
+    kind: &str,
+    counts: &Undelivered,
+) -> Option<String> {
+    if counts.is_empty() {
+        return None;
+    }
+    let mut parts: Vec<_> =
+        counts.iter().take(NAMED).map(|(name, count)| format!("{count} for {name}")).collect();
+    if counts.len() > NAMED {
+        parts.push(format!("and some for {} other members", counts.len() - NAMED));
+    }
+    let text = format!(
+        "this node has left {left} with unacknowledged {kind}: {}. A longer timeout of the \
+             cluster's `leave` gives members more time",
+        parts.join(", ")
+    );
+    ctx.warn(text.clone());
+    Some(text)
 }

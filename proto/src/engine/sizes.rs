@@ -107,7 +107,7 @@ impl Engine {
         let of_groups = self.messaging.groups.sizes();
         let requests = limits::GROUP_REQUESTS.saturating_mul(of_groups.groups * members);
         let rows = [
-            ("broadcasts", self.messaging.broadcasts.waiting(), 2 * limits::BROADCAST_QUEUE),
+            ("broadcasts", self.messaging.broadcasts.queue.len(), 2 * limits::BROADCAST_QUEUE),
             ("postponed leaves", self.messaging.pending_leaves.len(), members),
             ("broadcasts kept", self.messaging.broadcasts.recent(), limits::BROADCASTS_KEPT),
             ("origins", self.messaging.broadcasts.origins(), limits::BROADCAST_ORIGINS + members),

@@ -66,7 +66,7 @@ impl Window {
 }
 
 /// Whether `number` follows `other`: it is ahead by less than half of the range.
-const fn is_newer(number: u32, other: u32) -> bool {
+pub(crate) const fn is_newer(number: u32, other: u32) -> bool {
     number.wrapping_sub(other).cast_signed() > 0
 }
 

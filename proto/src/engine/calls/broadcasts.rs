@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::api::error::Result;
 use crate::engine::Engine;
+use crate::ids::Ticket;
 use crate::time::Time;
 
 impl Engine {
@@ -12,12 +13,7 @@ impl Engine {
     /// # Errors
     /// `payload_too_large`; `busy` if the queue is full. Nothing was sent then.
     pub fn broadcast(&mut self, now: Time, bytes: &[u8]) -> Result<u32> {
-        self.messaging.has_sent = true;
-        let fanout =
-            self.messaging.fanout(&self.membership, self.membership.ctx.settings.datacenter);
-        let started =
-            self.messaging.broadcasts.broadcast(&mut self.membership.ctx, now, bytes, fanout)?;
-        Ok(self.messaging.on_started(&mut self.membership.ctx, now, &started))
+        self.messaging.broadcast(&mut self.membership, now, bytes, None)
     }
 
     /// Starts a broadcast as [`broadcast`](Self::broadcast) does. [`Notice::Receipt`] reports under
@@ -34,7 +30,7 @@ impl Engine {
         ticket: u64,
         timeout: Duration,
     ) -> Result<u32> {
-        self.messaging.broadcast_with_receipt(&mut self.membership, now, bytes, ticket, timeout)
+        self.messaging.broadcast(&mut self.membership, now, bytes, Some((Ticket(ticket), timeout)))
     }
 
     /// Returns whether the application has sent a message to a group or to all members since the

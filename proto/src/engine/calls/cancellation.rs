@@ -12,7 +12,7 @@ impl Engine {
         self.maps.iter_mut().for_each(|maps| maps.cancel_waits(now, ticket));
         let ticket = Ticket(ticket);
         self.messaging.groups.cancel(&mut self.membership.ctx, now, ticket);
-        self.messaging.broadcasts.cancel_receipt(ticket);
+        self.messaging.broadcasts.receipts.cancel(ticket);
         self.membership.key_rotation.cancel(&mut self.membership.ctx, ticket);
         let Some(arbiter) = &mut self.coordination.arbiter else {
             return self.with_claims(now, |claims, ctx| claims.cancel_claim(ctx, now, ticket));

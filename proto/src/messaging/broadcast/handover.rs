@@ -1,4 +1,4 @@
-//! A node that leaves delivers its recent broadcasts to each member, because no tally will follow them.
+//! A node that leaves delivers its recent broadcasts to each member, and a tally of the earlier ones.
 //!
 //! It offers them as in a repair, the oldest first, and sends what the member requests. Each offer also names an
 //! index that does not exist. Every version requests that one, so a request for nothing else is an acknowledgement.
@@ -10,16 +10,15 @@ use crate::context::Context;
 use crate::limits;
 use crate::membership::members::{Member, MemberId};
 use crate::messaging::Undelivered;
-use crate::messaging::broadcast::Broadcasts;
 use crate::messaging::broadcast::repair::{SET_REACH, SETS, index_sets};
+use crate::messaging::broadcast::tally::REPAIR_MARGIN;
+use crate::messaging::broadcast::{Broadcasts, send_burst};
 use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 use crate::timers::Timer;
-use crate::wire::{
-    BroadcastRecord, IndexSet, MIN_PACKET_BYTES, Record, Status, broadcast_record_len,
-};
+use crate::wire::{BroadcastRecord, IndexSet, Record, Status};
 
 /// Distance from the existing indexes to those that mark offers.
 const MARK_DISTANCE: u32 = 1 << 30;
@@ -123,27 +122,20 @@ impl BroadcastHandover {
     fn send_burst(&self, ctx: &mut Context, id: MemberId, is_wanted: impl Fn(u32) -> bool) {
         let Some(member) = ctx.members.get(id) else { return };
         let wanted: Vec<_> = self.owed(member).filter(|it| is_wanted(it.index)).cloned().collect();
-        let (to, mut wanted) = (member.address(), wanted.into_iter().peekable());
-        for _ in 0..BURST {
-            let (capacity, mut length) =
-                (ctx.settings.max_datagram_bytes as usize, MIN_PACKET_BYTES);
-            let mut fits = |record: &BroadcastRecord| {
-                length += broadcast_record_len(record).unwrap_or(0);
-                length <= capacity
-            };
-            ctx.send_records(
-                to,
-                std::iter::from_fn(|| wanted.next_if(&mut fits)).map(Record::Broadcast),
-            );
-        }
+        send_burst(ctx, member.address(), wanted.iter(), BURST);
     }
 }
 
 impl Broadcasts {
+    /// Returns whether no handover has included the last broadcast.
+    pub(crate) const fn needs_handover(&self) -> bool {
+        self.handed_over != self.last_index
+    }
+
     /// Adds the broadcasts so far to those that the leave delivers.
     pub(crate) fn extend_handover(&mut self, ctx: &Context, now: Time) {
         let BroadcastHandover { records, has_unsent, .. } = &mut self.handover;
-        if records.contains_key(&self.last_index) {
+        if std::mem::replace(&mut self.handed_over, self.last_index) == self.last_index {
             return;
         }
         *has_unsent |= self.queue.own_len() > 0;
@@ -216,7 +208,7 @@ impl Broadcasts {
         }
     }
 
-    pub(crate) fn end_handover(&mut self, ctx: &mut Context) -> Undelivered {
+    pub(crate) fn end_handover(&mut self, ctx: &mut Context, now: Time) -> Undelivered {
         let handover = std::mem::take(&mut self.handover);
         handover.warn_of_silent_members(ctx);
         let counts = ctx.members.healthy_others().map(|(id, member)| {
@@ -224,6 +216,8 @@ impl Broadcasts {
         });
         let (ids, counts): (Vec<_>, _) = counts.filter(|(_, (_, count))| *count > 0).unzip();
         ids.into_iter().take(LAST_RECEIVERS).for_each(|id| handover.send_burst(ctx, id, |_| true));
+        self.tallies.settle(now + REPAIR_MARGIN); // those that were too old for the handover
+        self.send_tallies(ctx, now);
         counts
     }
 }

@@ -11,6 +11,10 @@ use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::{BroadcastRecord, PacketWriter, broadcast_record_len};
 
+/// Number of broadcasts that may be too long for the rest of a datagram before it counts as full. Without this
+/// limit, each datagram would try the whole queue.
+const MAX_MISFITS: usize = 16;
+
 /// Where a broadcast came from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Source {
@@ -42,7 +46,7 @@ impl Load {
 
 /// Broadcasts with transmissions left. Those of this node are bounded by
 /// [`limits::BROADCAST_QUEUE`] and [`limits::BROADCAST_QUEUE_BYTES`], and those of others as well.
-pub(super) struct BroadcastQueue {
+pub(crate) struct BroadcastQueue {
     near: GossipQueue,
     far: GossipQueue,
     /// Keys rise in the order in which the broadcasts were queued.
@@ -69,15 +73,15 @@ impl Default for BroadcastQueue {
 }
 
 impl BroadcastQueue {
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.payloads.len()
     }
 
-    pub(super) fn near_len(&self) -> usize {
+    pub(crate) fn near_len(&self) -> usize {
         self.near.len()
     }
 
-    pub(super) fn far_len(&self) -> usize {
+    pub(crate) fn far_len(&self) -> usize {
         self.far.len()
     }
 
@@ -153,30 +157,22 @@ impl BroadcastQueue {
         }
     }
 
-    pub(super) fn clear_near(&mut self) {
-        self.near.clear();
-        self.drop_finished();
-    }
-
-    pub(super) fn clear_far(&mut self) {
-        self.far.clear();
-        self.drop_finished();
-    }
-
-    fn drop_finished(&mut self) {
+    /// Cancels the transmissions to other datacenters, or those to members of the same one.
+    pub(crate) fn clear(&mut self, far: bool) {
+        if far { &mut self.far } else { &mut self.near }.clear();
         let is_finished = |key: &usize| self.near.left(*key) == 0 && self.far.left(*key) == 0;
         let finished: Vec<_> = self.payloads.keys().copied().filter(is_finished).collect();
         finished.into_iter().for_each(|key| self.finish(key));
     }
 
-    /// Fills the rest of a packet and counts the transmissions.
+    /// Fills the rest of a packet and counts the transmissions. `far` packets go to another datacenter.
     ///
     /// The least transmitted broadcasts are chosen, and written in the order in which they were
     /// queued, so that a receiver usually gets the broadcasts of one origin in order. Broadcasts
     /// from before `since`, when the receiver became a member, are not written but count as
     /// transmitted.
-    pub(super) fn write(&mut self, packet: &mut PacketWriter<'_>, far: bool, since: Time) {
-        let (mut chosen, mut room) = (Vec::new(), packet.remaining());
+    pub(crate) fn write(&mut self, packet: &mut PacketWriter<'_>, far: bool, since: Time) {
+        let (mut chosen, mut room, mut misfits) = (Vec::new(), packet.remaining(), 0);
         let (queue, other) = match far {
             false => (&mut self.near, &self.far),
             true => (&mut self.far, &self.near),
@@ -187,6 +183,10 @@ impl BroadcastQueue {
             if let Some(left) = length.and_then(|length| room.checked_sub(length)) {
                 chosen.push(key);
                 room = left;
+            } else if misfits == MAX_MISFITS {
+                break;
+            } else {
+                misfits += 1;
             }
         }
         chosen.sort_unstable();
@@ -253,9 +253,9 @@ mod tests {
         assert_eq!(next(&mut queue, 1000, false, Time::ZERO), [1]);
         assert_eq!((queue.len(), queue.near_len(), queue.far_len()), (1, 0, 1));
         assert_eq!(next(&mut queue, 1000, true, Time::ZERO), [1]);
-        queue.clear_near();
+        queue.clear(false);
         assert_eq!(queue.len(), 1);
-        queue.clear_far();
+        queue.clear(true);
         assert_eq!((queue.len(), queue.own), (0, Load::default()));
     }
 

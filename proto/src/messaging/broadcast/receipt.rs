@@ -27,7 +27,7 @@ const DIRECT: usize = 64;
 
 /// Broadcasts of this node that are waiting for receipts, by index.
 #[derive(Default)]
-pub(super) struct Receipts {
+pub(crate) struct Receipts {
     pending: SortedMap<u32, PendingReceipts>,
 }
 
@@ -44,7 +44,7 @@ struct PendingReceipts {
 
 impl Receipts {
     /// Notes that no call waits for a broadcast. It is retransmitted until another one needs its place.
-    pub(super) fn cancel(&mut self, ticket: Ticket) {
+    pub(crate) fn cancel(&mut self, ticket: Ticket) {
         self.pending
             .values_mut()
             .for_each(|pending| pending.is_cancelled |= pending.ticket == ticket);
@@ -99,7 +99,7 @@ impl Receipts {
 
     /// Reports the result after the timeout. Before, sends the broadcast directly to healthy
     /// members that have not confirmed it.
-    pub(super) fn on_timer(&mut self, ctx: &mut Context, now: Time, index: u32) {
+    pub(crate) fn on_timer(&mut self, ctx: &mut Context, now: Time, index: u32) {
         self.report_if_done(ctx, now, index);
         let Some(pending) = self.pending.get(&index) else { return };
         let members = pending.missing.keys().filter_map(|short_id| find(ctx, *short_id));
@@ -112,8 +112,18 @@ impl Receipts {
         ctx.timers.arm((now + ROUND).min(pending.until), MessagingTimer::Receipt(index));
     }
 
-    /// A member has confirmed a broadcast.
-    pub(super) fn on_receipt(&mut self, ctx: &mut Context, now: Time, member: u32, index: u32) {
+    /// Handles a receipt of `member`, a short id, for the broadcast `index` of the instance `origin`.
+    pub(crate) fn on_receipt(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        member: u32,
+        origin: u32,
+        index: u32,
+    ) {
+        if origin != ctx.short_id() {
+            return; // for an earlier instance of this node, which used the same indexes
+        }
         if let Some(pending) = self.pending.get_mut(&index)
             && let Some(node) = pending.missing.remove(&member)
         {

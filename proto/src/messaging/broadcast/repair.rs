@@ -11,8 +11,9 @@ use std::time::Duration;
 use crate::context::Context;
 use crate::limits;
 use crate::membership::members::MemberId;
-use crate::messaging::broadcast::Broadcasts;
 use crate::messaging::broadcast::shares::Shares;
+use crate::messaging::broadcast::{Broadcasts, send_burst};
+use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::{BroadcastRecord, Identity, IndexSet, PacketWriter, Record};
 
@@ -22,6 +23,9 @@ const OFFER_AGE: Duration = Duration::from_millis(400);
 pub(super) const SETS: usize = 8;
 /// Distance between the highest and the lowest index that one set can hold.
 pub(super) const SET_REACH: u32 = 32;
+
+/// Maximum number of datagrams for one request: enough for all that it can name, with payloads of 100 bytes.
+const BURST: usize = 32;
 
 /// The short id of the origin, and the index.
 type BroadcastId = (u32, u32);
@@ -117,14 +121,6 @@ impl RepairBuffer {
         sets
     }
 
-    /// The broadcasts of one origin since a moment, the newest first.
-    pub(super) fn sets_of(&self, origin: u32, since: Time) -> Vec<IndexSet> {
-        let stored = self.stored.range((origin, 0)..=(origin, u32::MAX)).rev();
-        let recent = stored.filter(|(_, stored)| stored.at >= since);
-        let indexes: Vec<_> = recent.map(|((_, index), _)| *index).collect();
-        index_sets(origin, &indexes)
-    }
-
     /// The broadcasts of one origin, with their times.
     pub(super) fn of_origin(
         &mut self,
@@ -173,6 +169,14 @@ pub(super) fn index_sets(origin: u32, mut rest: &[u32]) -> Vec<IndexSet> {
 }
 
 impl Broadcasts {
+    /// The recent broadcasts of one origin, a short id, since a moment, the newest first.
+    pub(crate) fn recent_of(&self, origin: u32, since: Time) -> Vec<IndexSet> {
+        let stored = self.recent.stored.range((origin, 0)..=(origin, u32::MAX)).rev();
+        let recent = stored.filter(|(_, stored)| stored.at >= since);
+        let indexes: Vec<_> = recent.map(|((_, index), _)| *index).collect();
+        index_sets(origin, &indexes)
+    }
+
     /// Writes into a packet which broadcasts this node can repeat.
     pub(crate) fn write_offers(&mut self, now: Time, packet: &mut PacketWriter<'_>) {
         for set in self.recent.next_offers(now) {
@@ -191,7 +195,7 @@ impl Broadcasts {
         let sets = offers.iter().take(SETS).filter_map(|set| self.missing(ctx, *set));
         let sets: Vec<_> = sets.collect();
         for set in sets.iter().filter(|set| !super::handover::is_mark(offers, **set)) {
-            self.note_request(ctx, now, *set);
+            self.note_offer(ctx, now, *set);
         }
         if !sets.is_empty() {
             ctx.send_records(to, sets.into_iter().map(Record::Want));
@@ -213,11 +217,11 @@ impl Broadcasts {
     pub(super) fn identity_of<'a>(&'a self, ctx: &'a Context, origin: u32) -> Option<&'a Identity> {
         match ctx.members.by_short_id(origin) {
             Some(id) => ctx.members.get(id).map(|member| &member.identity),
-            None => self.received.keys().find(|known| known.short_id() == origin),
+            None => self.accounts.keys().find(|known| known.short_id() == origin),
         }
     }
 
-    /// Sends requested broadcasts to a member, as many as fit into one datagram. Broadcasts from
+    /// Sends requested broadcasts to a member, first those that expire first. Broadcasts from
     /// before its instance joined are not meant for it. If it was DEAD meanwhile, it gets those that
     /// it missed.
     pub(crate) fn send_requested(
@@ -236,13 +240,14 @@ impl Broadcasts {
         let (since, short_id) = (member.joined(), member.short_id);
         let sets = requested.iter().take(SETS);
         let keys = sets.flat_map(|set| set.iter().map(|index| (set.origin, index)));
-        let records: Vec<_> = keys
+        let mut stored: Vec<_> = keys
             .filter(|(origin, _)| *origin != short_id)
             .filter_map(|key| self.recent.stored.get(&key))
             .filter(|stored| stored.at >= since)
-            .map(|stored| Record::Broadcast(stored.record.clone()))
             .collect();
-        ctx.stats.broadcasts_repaired += ctx.send_records(to, records);
+        stored.compact_sort_by_key(|stored| (stored.at, stored.record.index));
+        let records = stored.iter().map(|stored| &stored.record);
+        ctx.stats.broadcasts_repaired += send_burst(ctx, to, records, BURST);
     }
 }
 

@@ -1,7 +1,8 @@
 //! The origin of broadcasts tells each member which ones were meant for it, once gossip and repair have
 //! had their time. The member then knows exactly whether it has missed any.
 //!
-//! A tally travels on PINGs and ACKs until the member confirms it, so it costs nothing at rest.
+//! A tally travels on PINGs and ACKs, and in a datagram of its own to members that those do not reach. It is
+//! repeated until the member confirms it, so it costs nothing at rest.
 //!
 //! The first tally for a member has an empty range. It names the last broadcast before the origin learned of the
 //! member, which decides whether it was ready by then. Versions before 0.3.0 only confirm it.
@@ -10,18 +11,27 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::api::event::Event;
 use crate::context::Context;
 use crate::limits;
 use crate::membership::members::{Members, SELF};
-use crate::messaging::broadcast::Broadcasts;
+use crate::messaging::broadcast::{Broadcasts, losses};
 use crate::messaging::ready::{Ready, is_owed};
 use crate::support::paged::PagedMap;
+use crate::support::window::is_newer;
 use crate::time::Time;
-use crate::wire::{PacketWriter, Record, Tally};
+use crate::timers::MessagingTimer;
+use crate::wire::{Record, Tally};
 
+/// Time for which other members may keep a broadcast longer than its origin.
+pub(super) const REPAIR_MARGIN: Duration = Duration::from_secs(5);
 /// Age from which a broadcast is in tallies. Other members no longer keep it then.
-pub(super) const SETTLED: Duration = limits::BROADCAST_KEPT.saturating_add(Duration::from_secs(5));
+pub(super) const SETTLED: Duration = limits::BROADCAST_KEPT.saturating_add(REPAIR_MARGIN);
+/// Interval between two rounds of tallies.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// Age by which a broadcast has been in a round.
+pub(super) const LATEST: Duration = SETTLED.saturating_add(INTERVAL);
+/// Maximum number of members in one round.
+const RECEIVERS: usize = 64;
 /// Minimum interval between two entries of the log of recent broadcasts.
 const RESOLUTION: Duration = Duration::from_secs(1);
 
@@ -49,7 +59,7 @@ impl Tallies {
         }
     }
 
-    fn settle(&mut self, now: Time) {
+    pub(super) fn settle(&mut self, now: Time) {
         while let Some((_, at, index)) = self.recent.front().copied()
             && now.since(at) >= SETTLED
         {
@@ -65,7 +75,7 @@ impl Tallies {
             self.confirmed.retain(|member, _| members.by_short_id(*member).is_some());
         }
         let confirmed = self.confirmed.get_or_insert_with(member, || index);
-        if index.wrapping_sub(*confirmed).cast_signed() > 0 {
+        if is_newer(index, *confirmed) {
             *confirmed = index;
         }
     }
@@ -74,7 +84,7 @@ impl Tallies {
 impl Broadcasts {
     /// For simulations: this node has made `count` broadcasts long ago.
     pub(crate) const fn age(&mut self, count: u32) {
-        self.last_index = count;
+        (self.last_index, self.handed_over) = (count, count);
         self.tallies.settled = Some((Time::ZERO, count));
     }
 
@@ -83,30 +93,49 @@ impl Broadcasts {
     }
 
     /// This node has learned of an instance. Earlier broadcasts were not meant for it.
-    pub(crate) fn on_new_member(&mut self, ctx: &Context, short_id: u32) {
+    pub(crate) fn on_new_member(&mut self, ctx: &mut Context, now: Time, short_id: u32) {
         let recent = self.tallies.recent.back().map(|(_, at, index)| (*at, *index));
         if let Some(last) = recent.or(self.tallies.settled) {
             self.tallies.confirm(&ctx.members, short_id, self.last_index);
             self.tallies.earlier.insert(short_id, last);
+            self.schedule_tallies(ctx, now);
         }
     }
 
-    /// Adds a tally to a packet for the member with this short id, unless it has confirmed the last one.
-    pub(crate) fn write_tally(
-        &mut self,
-        ctx: &Context,
-        now: Time,
-        to: u32,
-        packet: &mut PacketWriter<'_>,
-    ) {
+    /// Returns the tally for the member with this short id, unless it has confirmed the last one.
+    pub(crate) fn tally_for(&mut self, ctx: &Context, now: Time, member: u32) -> Option<Record> {
         self.tallies.settle(now);
-        let earlier = self.tallies.earlier.get(&to).copied();
-        let Some((at, last)) = earlier.or(self.tallies.settled) else { return };
-        let after = self.tallies.confirmed.get(&to).copied().unwrap_or(0);
-        if earlier.is_some() || last.wrapping_sub(after).cast_signed() > 0 {
-            let age_millis = u32::try_from(now.since(at).as_millis()).unwrap_or(u32::MAX);
-            let (origin, member) = (ctx.short_id(), to);
-            packet.push(&Record::Tally(Tally { origin, member, after, last, age_millis }));
+        let earlier = self.tallies.earlier.get(&member).copied();
+        let (at, last) = earlier.or(self.tallies.settled)?;
+        let after = self.tallies.confirmed.get(&member).copied().unwrap_or(0);
+        let age_millis = u32::try_from(now.since(at).as_millis()).unwrap_or(u32::MAX);
+        let tally = Tally { origin: ctx.short_id(), member, after, last, age_millis };
+        (earlier.is_some() || is_newer(last, after)).then_some(Record::Tally(tally))
+    }
+
+    /// Must be called after a broadcast, and when a member has become healthy.
+    pub(crate) fn schedule_tallies(&self, ctx: &mut Context, now: Time) {
+        if self.tallies.settled.is_some() || !self.tallies.recent.is_empty() {
+            ctx.timers.arm_once(now + INTERVAL, MessagingTimer::Tallies);
+        }
+    }
+
+    /// Sends a round of tallies. Members of other datacenters get none on probes.
+    pub(crate) fn send_tallies(&mut self, ctx: &mut Context, now: Time) {
+        self.tallies.settle(now);
+        let mut due: Vec<_> = ctx
+            .members
+            .healthy_others()
+            .filter_map(|(_, it)| Some((it.address(), self.tally_for(ctx, now, it.short_id)?)))
+            .collect();
+        if !due.is_empty() || !self.tallies.recent.is_empty() {
+            self.schedule_tallies(ctx, now);
+        }
+        if due.len() > RECEIVERS {
+            ctx.shuffle(&mut due);
+        }
+        for (to, tally) in due.into_iter().take(RECEIVERS) {
+            ctx.send_records(to, [tally]);
         }
     }
 
@@ -126,35 +155,28 @@ impl Broadcasts {
         let is_meant = (tally.origin, tally.member) == (sender, ctx.short_id());
         let member = ctx.members.by_short_id(sender).filter(|_| is_meant);
         let Some(member) = member.and_then(|id| ctx.members.get(id)) else { return };
-        let origin = member.identity.clone();
-        if self.received.get(&origin).is_some_and(|received| received.gaps.is_open()) {
-            return; // the report of the gap comes first
-        }
-        let newest = self.received.get(&origin).map(|received| received.gaps.newest());
-        let accounted = self.received.get(&origin).and_then(|it| it.gaps.accounted());
-        let is_later = |index: u32, other: u32| index.wrapping_sub(other).cast_signed() > 0;
-        let after = accounted.filter(|it| is_later(*it, tally.after)).unwrap_or(tally.after);
-        let count = u32::try_from(tally.last.wrapping_sub(after).cast_signed()).unwrap_or(0);
-        // Nothing is known of indexes below the window, and all above the newest one are missing.
-        let unseen = newest.map_or(count, |newest| {
-            u32::try_from(tally.last.wrapping_sub(newest).cast_signed()).unwrap_or(0).min(count)
-        });
-        let others = (unseen..count.min(unseen + limits::NUMBER_WINDOW))
-            .map(|back| tally.last.wrapping_sub(back));
-        let missed =
-            u64::from(unseen) + others.filter(|it| !self.has_received(&origin, *it)).count() as u64;
         let sent = now - Duration::from_millis(tally.age_millis.into());
         let has_joined =
             ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < sent);
         let is_owed = is_owed(self.tallies.ready.as_ref(), has_joined, sender, sent, now);
-        let has_earlier = self.has_received(&origin, 1) && self.has_received(&origin, tally.last);
-        let is_met_late = tally.after == tally.last && is_owed && !has_earlier;
-        if (missed > 0 || is_met_late) && self.last_lagged.is_none_or(|reported| reported < sent) {
-            self.last_lagged = Some(now);
-            ctx.emit(Event::Lagged { missed });
+        let is_reported = self.reported >= Some(sent);
+        let account = self.account(ctx, &member.identity, tally.after);
+        let is_met_late = !account.has_tally
+            && tally.after == tally.last
+            && is_owed
+            && (account.start != 0 || account.lacks(tally.last));
+        if !account.has_tally {
+            account.owe_after(tally.after);
+            account.write_off(tally.after);
+            (account.start, account.has_tally) = (tally.after, true);
         }
-        if let Some(received) = self.received.get_mut(&origin) {
-            received.gaps.account_for(tally.last);
+        account.learn(tally.last, sent);
+        if is_reported {
+            account.write_off(tally.last);
+        } else if is_met_late {
+            self.report_unknown_loss(ctx, now);
+        } else if account.lacks(tally.last) {
+            losses::schedule_review(ctx, now);
         }
         ctx.send_records(from, [Record::Tally(tally)]);
     }

@@ -6,41 +6,29 @@ use std::time::Duration;
 
 use super::{Messaging, RepairRecords};
 use crate::api::error::Result;
-use crate::context::Context;
 use crate::ids::Ticket;
 use crate::membership::Membership;
-use crate::messaging::broadcast::{Fanout, Started};
+use crate::messaging::broadcast::Fanout;
 use crate::time::Time;
 use crate::wire::BroadcastRecord;
 
+/// How many times this node transmits a broadcast whose origin is in the datacenter `home`.
+fn fanout(membership: &Membership, home: u8) -> Fanout {
+    Fanout { near: membership.retransmits(), far: membership.far_retransmits(home) }
+}
+
 impl Messaging {
-    /// Starts a broadcast as `broadcast` does.
-    pub(crate) fn broadcast_with_receipt(
+    /// Starts a broadcast and returns its index. `receipt` has the ticket and the timeout of its receipts.
+    pub(crate) fn broadcast(
         &mut self,
         membership: &mut Membership,
         now: Time,
         bytes: &[u8],
-        ticket: u64,
-        timeout: Duration,
+        receipt: Option<(Ticket, Duration)>,
     ) -> Result<u32> {
         self.has_sent = true;
-        let fanout = self.fanout(membership, membership.ctx.settings.datacenter);
-        let started = self.broadcasts.broadcast_with_receipt(
-            &mut membership.ctx,
-            now,
-            bytes,
-            fanout,
-            Ticket(ticket),
-            timeout,
-        )?;
-        Ok(self.on_started(&mut membership.ctx, now, &started))
-    }
-
-    pub(crate) fn on_started(&mut self, ctx: &mut Context, now: Time, started: &Started) -> u32 {
-        if started.gossip_soon {
-            ctx.schedule_gossip(now);
-        }
-        started.index
+        let fanout = fanout(membership, membership.ctx.settings.datacenter);
+        self.broadcasts.broadcast(&mut membership.ctx, now, bytes, fanout, receipt)
     }
 
     /// Delivers a received broadcast and forwards it, unless it is a duplicate.
@@ -56,15 +44,8 @@ impl Messaging {
         if let Some(id) = delivered.origin {
             self.on_last_broadcast(&mut membership.ctx, now, id);
         }
-        let fanout = self.fanout(membership, delivered.datacenter);
-        if self.broadcasts.forward(&mut membership.ctx, now, record, fanout) {
-            membership.ctx.schedule_gossip(now);
-        }
-    }
-
-    /// How many times this node transmits a broadcast whose origin is in the datacenter `home`.
-    pub(crate) fn fanout(&self, membership: &Membership, home: u8) -> Fanout {
-        Fanout { near: membership.retransmits(), far: membership.far_retransmits(home) }
+        let fanout = fanout(membership, delivered.datacenter);
+        self.broadcasts.forward(&mut membership.ctx, now, record, fanout);
     }
 
     /// Responds to the records about repairs that a datagram had.

@@ -29,8 +29,12 @@ impl Messaging {
     }
 
     /// Stops the delivery, and returns what is left of each kind.
-    pub(crate) fn end_delivery(&mut self, ctx: &mut Context) -> [(&'static str, Undelivered); 2] {
-        let broadcasts = self.broadcasts.end_handover(ctx);
+    pub(crate) fn end_delivery(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+    ) -> [(&'static str, Undelivered); 2] {
+        let broadcasts = self.broadcasts.end_handover(ctx, now);
         [("broadcasts", broadcasts), ("messages", self.unacknowledged_messages(ctx))]
     }
 }

@@ -67,18 +67,20 @@ impl Messaging {
     ) {
         let ctx = &mut membership.ctx;
         match event {
-            MembershipEvent::Joining(short_id) => self.broadcasts.on_new_member(ctx, short_id),
+            MembershipEvent::Joining(short_id) => self.broadcasts.on_new_member(ctx, now, short_id),
             MembershipEvent::RecordChanged(id) => self.on_member_change(membership, work, now, id),
             MembershipEvent::StatusChanged(id, status) => {
                 if status == Status::Dead {
                     self.broadcasts.on_death(ctx, now, id);
+                } else if status == Status::Alive {
+                    self.broadcasts.schedule_tallies(ctx, now);
                 }
                 if matches!(status, Status::Dead | Status::Left) {
                     self.unicast.fail_messages_to(ctx, now, id);
                 }
                 self.on_member_change(membership, work, now, id);
             }
-            MembershipEvent::Publishing(id) => self.end_pending_leave(ctx, id),
+            MembershipEvent::Publishing(id) => self.end_pending_leave(ctx, now, id),
             MembershipEvent::Removing(id) => {
                 self.unicast.fail_messages_to(ctx, now, id);
                 self.with_groups(ctx, work, now, |it, env| {
@@ -100,7 +102,7 @@ impl Messaging {
             MembershipEvent::ExitBehindBrokenLink => {
                 self.with_groups(ctx, work, now, reach::on_exit_behind_broken_link);
             }
-            MembershipEvent::Absent => self.broadcasts.report_absence(ctx, now),
+            MembershipEvent::Absent => self.broadcasts.report_unknown_loss(ctx, now),
             MembershipEvent::UnseenDeparture(at) => {
                 self.with_groups(ctx, work, now, |it, env| {
                     it.each(env, |group, io| losses::on_departure(group, io, at));
@@ -151,7 +153,13 @@ impl Messaging {
             Record::Want(set) => self.repair.wanted.push(set),
             Record::Tally(tally) => self.repair.tally = Some(tally),
             Record::Receipt { origin, index } => {
-                self.broadcasts.on_receipt(&mut membership.ctx, now, speaker, origin, index);
+                self.broadcasts.receipts.on_receipt(
+                    &mut membership.ctx,
+                    now,
+                    speaker,
+                    origin,
+                    index,
+                );
             }
             other => return Some(other),
         }
@@ -169,10 +177,10 @@ impl Messaging {
         let env = Env { ctx, now, work };
         match timer {
             MessagingTimer::Message(sequence) => self.unicast.on_timer(ctx, now, sequence),
-            MessagingTimer::Receipt(index) => self.broadcasts.receipt_timer(ctx, now, index),
+            MessagingTimer::Receipt(index) => self.broadcasts.receipts.on_timer(ctx, now, index),
             MessagingTimer::MissingBroadcasts => self.broadcasts.missing_timer(ctx, now),
             MessagingTimer::LostOrigin(id) => self.broadcasts.lost_origin_timer(ctx, now, id),
-            MessagingTimer::Repair(id) => self.broadcasts.repair_timer(ctx, now, id),
+            MessagingTimer::Tallies => self.broadcasts.send_tallies(ctx, now),
             MessagingTimer::PendingLeave => self.pending_leave_timer(ctx, now),
             MessagingTimer::GroupEntries => self.publish_groups(membership, work, now),
             MessagingTimer::GroupConnect => self.group_connect_timer(membership, work, now),

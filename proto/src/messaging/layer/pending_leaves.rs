@@ -102,13 +102,12 @@ impl Messaging {
     }
 
     /// Publishes the postponed event of a member now, because a newer one follows.
-    pub(super) fn end_pending_leave(&mut self, ctx: &mut Context, id: MemberId) {
+    pub(super) fn end_pending_leave(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
         if let Some(farewell) = self.pending_leaves.waiting.remove(&id) {
             // The list cannot be told from the offers in the same datagram, which include earlier broadcasts.
-            let is_lost =
-                |index| self.broadcasts.has_lost(ctx, farewell.until, &farewell.origin, index);
+            let is_lost = |index| self.broadcasts.has_lost(ctx, now, &farewell.origin, index);
             if farewell.listed().any(is_lost) {
-                ctx.emit(Event::Lagged { missed: 0 });
+                self.broadcasts.report_unknown_loss(ctx, now);
             }
             ctx.emit(farewell.event);
         }
@@ -121,7 +120,7 @@ impl Messaging {
         farewell.until = now + PATIENCE;
         let seen = |index| self.broadcasts.has_received(&farewell.origin, index);
         if farewell.listed().all(seen) {
-            self.end_pending_leave(ctx, id);
+            self.end_pending_leave(ctx, now, id);
         }
     }
 
@@ -129,7 +128,7 @@ impl Messaging {
     pub(super) fn pending_leave_timer(&mut self, ctx: &mut Context, now: Time) {
         let due = self.pending_leaves.waiting.iter().filter(|(_, farewell)| farewell.until <= now);
         let due: Vec<_> = due.map(|(id, _)| *id).collect();
-        due.into_iter().for_each(|id| self.end_pending_leave(ctx, id));
+        due.into_iter().for_each(|id| self.end_pending_leave(ctx, now, id));
         self.schedule_pending_leaves(ctx);
     }
 

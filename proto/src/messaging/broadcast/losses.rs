@@ -1,0 +1,128 @@
+//! Decides when the application gets `lagged`.
+//!
+//! Copies, offers and tallies all add to the [`Account`] of their origin, and one timer reports what stays missing.
+//! Only if the origin is gone, or this node was absent, is a loss reported without a number.
+
+use std::time::Duration;
+
+use super::account::Account;
+use super::{Broadcasts, tally};
+use crate::api::event::Event;
+use crate::context::Context;
+use crate::limits::{self, BROADCAST_KEPT};
+use crate::membership::members::{Member, MemberId, SELF};
+use crate::support::window::is_newer;
+use crate::time::Time;
+use crate::timers::MessagingTimer;
+use crate::wire::{Identity, IndexSet};
+
+/// Interval between two reviews of the accounts while a broadcast is missing.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Returns whether this node has run for longer than members offer a broadcast.
+fn is_owed_all_offers(ctx: &Context, now: Time) -> bool {
+    ctx.members.get(SELF).is_some_and(|me| now.since(me.healthy_since) >= tally::SETTLED)
+}
+
+/// Returns whether an origin has started after this node, which is then owed all its broadcasts.
+fn is_younger(ctx: &Context, origin: &Identity) -> bool {
+    ctx.members.get(SELF).is_some_and(|me| me.identity.generation < origin.generation)
+}
+
+pub(super) fn schedule_review(ctx: &mut Context, now: Time) {
+    ctx.timers.arm_once(now + REVIEW_INTERVAL, MessagingTimer::MissingBroadcasts);
+}
+
+impl Broadcasts {
+    /// Returns the account of an origin. A new one begins after `start` at the latest.
+    ///
+    /// All members may broadcast at about the same time. The table therefore has room for each of
+    /// them: if it dropped an origin too early, copies of its broadcasts would count as new and
+    /// circulate forever.
+    pub(super) fn account(&mut self, ctx: &Context, origin: &Identity, start: u32) -> &mut Account {
+        if self.accounts.len() >= limits::BROADCAST_ORIGINS + ctx.members.len()
+            && !self.accounts.contains_key(origin)
+            && let Some((oldest, _)) = self.accounts.iter().min_by_key(|(_, it)| it.last_copy)
+        {
+            self.accounts.remove(&oldest.clone());
+        }
+        self.accounts.entry(origin.clone()).or_insert_with(|| {
+            let mut account = Account::new(start);
+            if is_younger(ctx, origin) {
+                account.owe_after(0);
+            }
+            Box::new(account)
+        })
+    }
+
+    /// Notes offered broadcasts that this node lacks, unless they may be from before its start.
+    pub(super) fn note_offer(&mut self, ctx: &mut Context, now: Time, set: IndexSet) {
+        let Some(origin) = self.identity_of(ctx, set.origin).cloned() else {
+            if is_owed_all_offers(ctx, now) && self.strangers.len() < limits::BROADCAST_ORIGINS {
+                self.strangers.get_or_insert_with(set.origin, || now);
+            }
+            return schedule_review(ctx, now);
+        };
+        if let Some(first) = set.iter().filter(|it| self.has_lost(ctx, now, &origin, *it)).last() {
+            let start = first.wrapping_sub(1);
+            let account = self.account(ctx, &origin, start);
+            account.owe_after(start);
+            account.learn(set.highest, now);
+            schedule_review(ctx, now);
+        }
+    }
+
+    /// Whether an offered broadcast is missing, and is certainly not from before this node's start.
+    pub(crate) fn has_lost(&self, ctx: &Context, now: Time, origin: &Identity, index: u32) -> bool {
+        !self.has_received(origin, index)
+            && (is_owed_all_offers(ctx, now)
+                || is_younger(ctx, origin)
+                || self.accounts.get(origin).is_some_and(|it| is_newer(index, it.start)))
+    }
+
+    /// Reports the broadcasts that have been missing for so long that no member keeps them.
+    pub(crate) fn missing_timer(&mut self, ctx: &mut Context, now: Time) {
+        let mut strangers = std::mem::take(&mut self.strangers);
+        strangers
+            .retain(|id, at| self.reported < Some(*at) && self.identity_of(ctx, *id).is_none());
+        if strangers.values().any(|at| now.since(*at) >= BROADCAST_KEPT) {
+            self.report_unknown_loss(ctx, now);
+        }
+        // The tallies that follow a report show which gaps it has covered.
+        let awaits_tallies = self.reported.is_some_and(|at| now.since(at) < tally::LATEST);
+        let patience = if awaits_tallies { Duration::MAX } else { BROADCAST_KEPT };
+        let open =
+            self.accounts.values_mut().filter_map(|it| it.review(now, patience, self.reported));
+        let missed = open.reduce(|sum, missed| sum + missed);
+        if missed.is_some() || !strangers.is_empty() {
+            schedule_review(ctx, now);
+        }
+        self.strangers = strangers;
+        if let Some(missed @ 1..) = missed {
+            ctx.emit(Event::Lagged { missed });
+        }
+    }
+
+    /// Handles the death of a member. If it was broadcasting, no tally will prove which broadcast was its last.
+    pub(crate) fn on_death(&self, ctx: &mut Context, now: Time, id: MemberId) {
+        let Some(member) = ctx.members.get(id) else { return };
+        let last_copy = self.accounts.get(&member.identity).and_then(|it| it.last_copy);
+        if last_copy.is_some_and(|at| now.since(at) < tally::SETTLED) {
+            ctx.timers.arm(now + BROADCAST_KEPT, MessagingTimer::LostOrigin(member.short_id));
+        }
+    }
+
+    /// Reports a possible loss, unless the origin has returned in time for the repair.
+    pub(crate) fn lost_origin_timer(&mut self, ctx: &mut Context, now: Time, origin: u32) {
+        let is_reported = self.reported.is_some_and(|at| now.since(at) < BROADCAST_KEPT);
+        if !is_reported && !ctx.members.with_short_id(origin).is_some_and(Member::is_healthy) {
+            self.report_unknown_loss(ctx, now);
+        }
+    }
+
+    /// Reports that this node may have missed an unknown number of broadcasts. That covers all earlier ones.
+    pub(crate) fn report_unknown_loss(&mut self, ctx: &mut Context, now: Time) {
+        self.reported = Some(now);
+        ctx.emit(Event::Lagged { missed: 0 });
+    }
+}
