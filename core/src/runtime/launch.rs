@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use seafoam_proto::claims::StoredClaims;
 use seafoam_proto::election::ListFile;
@@ -35,6 +36,8 @@ use crate::{About, AllSettings, Error, ErrorCode, Result, Settings, limits};
 
 /// Port of addresses without one if this node listens on any free port.
 const DEFAULT_PORT: u16 = 9999;
+/// Interval at which `close` checks whether the leave has ended.
+const FAREWELL_CHECK: Duration = Duration::from_millis(5);
 
 /// A node that has its sockets, its name and its files, but does not run yet. Dropping it releases
 /// them.
@@ -196,11 +199,11 @@ impl Running {
     pub(crate) async fn end(self) {
         let Self { shared, state } = self;
         shared.report_lost_messages();
-        if shared.engine.lock().is_leaving() {
-            // If the program did not wait for its `leave`, give it time to reach other members, so that
-            // they do not regard the node as crashed. A second call does not wait for answers.
-            shared.feed(|engine, now| engine.leave(now));
-            let _in_time = tokio::time::timeout(limits::FAREWELL, shared.left.notified()).await;
+        // If the program did not wait for its `leave`, give it time to reach other members, so that
+        // they do not regard the node as crashed.
+        let deadline = shared.now() + limits::FAREWELL;
+        while shared.feed(EngineExt::finish_leave) == Some(true) && shared.now() < deadline {
+            tokio::time::sleep(FAREWELL_CHECK).await;
         }
         machine::keep_lock(&shared);
         shared.tasks.end().await;

@@ -107,8 +107,6 @@ pub(crate) struct Shared {
     pub(crate) sleeps_until: AtomicU64,
     /// Notified when the cluster must stop.
     pub(crate) stop: Notify,
-    /// Notified when enough members know that this node leaves.
-    pub(crate) left: Notify,
     /// Time until which this side of a partition is valid, in microseconds. Read without a lock.
     valid_until: AtomicU64,
     closed: AtomicBool,
@@ -168,7 +166,6 @@ impl Shared {
             wake: Notify::new(),
             sleeps_until: AtomicU64::new(0),
             stop: Notify::new(),
-            left: Notify::new(),
             valid_until: AtomicU64::new(0),
             closed: AtomicBool::new(false),
             reason: Mutex::default(),

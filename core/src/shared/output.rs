@@ -252,7 +252,6 @@ impl Shared {
         }
         if output.left {
             self.report_lost_messages();
-            self.left.notify_one();
             self.waiters.left(&self.leave_result(output.undelivered)).deliver();
         }
         if let Some((other, grace)) = output.name_taken {
