@@ -10,6 +10,8 @@ mod task_calls;
 mod absence;
 mod age;
 mod arbiter;
+mod broadcast_checker;
+mod broadcast_losses;
 mod broadcasts;
 mod claims;
 mod cluster;
