@@ -42,9 +42,10 @@ pub(super) struct Tallies {
     recent: VecDeque<(Time, Time, u32)>,
     /// Time and index of the last broadcast that has settled.
     settled: Option<(Time, u32)>,
-    /// By short id: the last index that the member has confirmed, or that came before it joined. It is 0
-    /// for other members.
+    /// By short id: the last index that the member has confirmed, or that came before it joined.
     confirmed: PagedMap<u32, u32>,
+    /// The same for other members: 0, unless a simulation has begun with a past.
+    initial: u32,
     /// By short id: time and index of the last broadcast before the member joined, until it has confirmed that.
     earlier: PagedMap<u32, (Time, u32)>,
     ready: Option<Ready>,
@@ -84,7 +85,7 @@ impl Tallies {
 impl Broadcasts {
     /// For simulations: this node has made `count` broadcasts long ago.
     pub(crate) const fn age(&mut self, count: u32) {
-        (self.last_index, self.handed_over) = (count, count);
+        (self.last_index, self.handed_over, self.tallies.initial) = (count, count, count);
         self.tallies.settled = Some((Time::ZERO, count));
     }
 
@@ -107,7 +108,7 @@ impl Broadcasts {
         self.tallies.settle(now);
         let earlier = self.tallies.earlier.get(&member).copied();
         let (at, last) = earlier.or(self.tallies.settled)?;
-        let after = self.tallies.confirmed.get(&member).copied().unwrap_or(0);
+        let after = self.tallies.confirmed.get(&member).copied().unwrap_or(self.tallies.initial);
         let age_millis = u32::try_from(now.since(at).as_millis()).unwrap_or(u32::MAX);
         let tally = Tally { origin: ctx.short_id(), member, after, last, age_millis };
         (earlier.is_some() || is_newer(last, after)).then_some(Record::Tally(tally))
@@ -153,8 +154,7 @@ impl Broadcasts {
             return self.tallies.confirm(&ctx.members, sender, tally.last);
         }
         let is_meant = (tally.origin, tally.member) == (sender, ctx.short_id());
-        let member = ctx.members.by_short_id(sender).filter(|_| is_meant);
-        let Some(member) = member.and_then(|id| ctx.members.get(id)) else { return };
+        let Some(member) = ctx.members.with_short_id(sender).filter(|_| is_meant) else { return };
         let sent = now - Duration::from_millis(tally.age_millis.into());
         let has_joined =
             ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < sent);
