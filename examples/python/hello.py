@@ -20,8 +20,8 @@ async def main() -> None:
                 case seafoam.BroadcastEvent(origin=origin, bytes=data):
                     print(f"{origin.name} says {data.decode(errors='replace')}")
                     break
-                case seafoam.ClosedEvent(error=error) if error:
-                    raise error
+                case seafoam.ClosedEvent(error=str(reason)):  # such as a duplicate name
+                    raise SystemExit(reason)
 
 
 if __name__ == "__main__":
