@@ -36,6 +36,7 @@ _PLACES = (
 _MANUALS = (
     ("docs/reference/python.md", r'^pip install "git\+(\S+)#'),
     ("docs/reference/node.md", r"^npm install git\+(\S+)"),
+    ("docs/reference/node.md", r"`yarn add seafoam@git\+([^`]+)`"),
     ("docs/reference/rust.md", r"^cargo add seafoam --git (\S+)"),
 )
 # Values that occur in many files: a key, the place of its current value, the files, and a pattern
