@@ -101,7 +101,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        scenario: [swarm, programs, leaders, workers, claims, members, deployments, arbiter, tasks, jobs, messages, maps, matrix]
+        scenario: [swarm, programs, leaders, workers, claims, members, regions, deployments, arbiter, tasks, jobs, messages, maps, matrix]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:

@@ -415,7 +415,7 @@ _ON_KUBERNETES = "--lease 1 --deciders kubernetes"
 _RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1", "d1a975f")
 # Those of the part `seeds`. The parts `simulator` and `map-histories` run the others.
 SCENARIOS = (
-    *("swarm", "programs", "leaders", "workers", "claims", "members"),
+    *("swarm", "programs", "leaders", "workers", "claims", "members", "regions"),
     *("deployments", "arbiter", "tasks", "jobs", "messages"),
 )
 _PLATFORMS = (
