@@ -165,8 +165,7 @@ func (a *callbacks) forget(installed *callback) {
 }
 
 // finish waits, after the cluster was closed, until every function has received its remaining
-// events, for callbackWait at most. It does not wait if one of the functions calls it. No call
-// starts afterwards.
+// events, for callbackWait at most. No call starts afterwards.
 func (a *callbacks) finish() {
 	a.lock.Lock()
 	a.over = true
@@ -176,17 +175,19 @@ func (a *callbacks) finish() {
 		return
 	}
 	self := goroutine()
-	if !slices.ContainsFunc(installed, func(each *callback) bool { return each.runsOn(self) }) {
-		timer := time.NewTimer(callbackWait)
-		defer timer.Stop()
-		for _, each := range installed {
-			select {
-			case <-each.ended:
-				continue
-			case <-timer.C:
-			}
-			break
+	if own := slices.IndexFunc(installed, func(each *callback) bool { return each.runsOn(self) }); own >= 0 {
+		installed[own].remove() // or the others would wait for it
+		installed = slices.Delete(installed, own, own+1)
+	}
+	timer := time.NewTimer(callbackWait)
+	defer timer.Stop()
+	for _, each := range installed {
+		select {
+		case <-each.ended:
+			continue
+		case <-timer.C:
 		}
+		break
 	}
 	for _, each := range installed {
 		each.lock.Lock()

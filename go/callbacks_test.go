@@ -97,6 +97,23 @@ func TestACallbackMakesCallsAndClosesItsCluster(t *testing.T) {
 	}
 }
 
+func TestClosingInACallbackLetsTheOthersFinish(t *testing.T) {
+	a, b := startTwo(t)
+	var hasLeft atomic.Bool
+	must1(a.OnStatus(func(_ *seafoam.Node, status seafoam.NodeStatus) {
+		hasLeft.Store(status == seafoam.StatusLeft)
+	}))(t)
+	done := make(chan error, 1)
+	must1(a.OnBroadcast(func(*seafoam.Node, []byte) {
+		done <- errors.Join(a.Leave(context.Background()), a.Close())
+	}))(t)
+	must1(b.Broadcast([]byte("quit")))(t)
+	must(t, receive(t, done, "the call"))
+	if !hasLeft.Load() {
+		t.Error("the other callback has not seen the node leave")
+	}
+}
+
 func TestRemovalWaitsForARunningCall(t *testing.T) {
 	a, b := startTwo(t)
 	began, finish := make(chan struct{}), make(chan struct{})

@@ -98,13 +98,20 @@ final class Callbacks {
     Thread.interrupted(); // a handler that restores the interrupt status must not end the loop
   }
 
-  /** Lets the handlers of a closed cluster finish their events, unless one of them calls this. */
+  /**
+   * Lets the handlers of a closed cluster finish their events. If one of them calls this, the
+   * others finish later.
+   */
   void finish() {
-    var deadline = System.nanoTime() + PATIENCE.toNanos();
-    if (installed.stream().noneMatch(callback -> callback.thread == Thread.currentThread())) {
-      for (var callback : installed) {
-        Threads.join(callback.thread, Duration.ofNanos(deadline - System.nanoTime()));
+    for (var callback : installed) {
+      if (callback.thread == Thread.currentThread()) {
+        callback.isRemoved = true;
+        return;
       }
+    }
+    var deadline = System.nanoTime() + PATIENCE.toNanos();
+    for (var callback : installed) {
+      Threads.join(callback.thread, Duration.ofNanos(deadline - System.nanoTime()));
     }
     installed.forEach(callback -> callback.isRemoved = true);
   }

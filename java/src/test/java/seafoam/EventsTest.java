@@ -130,6 +130,8 @@ class EventsTest extends Support {
     var a = start("a");
     var b = start("b");
     var closed = new CompletableFuture<Boolean>();
+    var last = new CompletableFuture<Event>();
+    b.onEvent(last::complete, EventKind.CLOSED);
     b.onBroadcast(
         unused -> {
           b.close();
@@ -137,6 +139,7 @@ class EventsTest extends Support {
         });
     a.broadcast("stop");
     assertTrue(closed.get());
+    assertInstanceOf(ClosedEvent.class, last.get(), "the other callbacks get their last events");
   }
 
   @Test
