@@ -117,6 +117,15 @@ impl Turns {
         self.allowance(own)
     }
 
+    /// Returns whether one callback gets only the statuses of members, and another only their changes.
+    fn splits_members(&self) -> bool {
+        let kinds = self.readers.iter().map(|it| it.queue.inner.lock().kinds);
+        let mut halves = kinds.filter(|kinds| has_half_of_members(*kinds));
+        halves.next().is_some_and(|first| {
+            halves.any(|it| it.contains(EventKind::Node) != first.contains(EventKind::Node))
+        })
+    }
+
     /// Notes that a callback has handled the events that it has taken.
     ///
     /// If it was overtaken and has caught up, the application may have applied an old state of a member
@@ -131,7 +140,7 @@ impl Turns {
         let is_late_half = |it: &Reader| {
             it.progress.is_overtaken && has_half_of_members(it.queue.inner.lock().kinds)
         };
-        let needs_repetition = is_late_half(&self.readers[own]);
+        let needs_repetition = is_late_half(&self.readers[own]) && self.splits_members();
         self.readers[own].progress.is_overtaken = false;
         // The last one that catches up takes the list, so a repetition causes no further one.
         if needs_repetition && !self.readers.iter().any(is_late_half) {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{Hub, Queues, Stage, closed, is_same};
+use super::{Hub, Queues, closed, is_same};
 use crate::events::queue::{EventType, Queue};
 use crate::events::turns::{Progress, Reader, STEP, has_half_of_members};
 use crate::log::logged;
@@ -76,7 +76,7 @@ impl Hub {
             let handling = &mut queues.turns.readers[own].progress.handling;
             *handling = handling.or(turn);
         }
-        if reported > 0 && !takes_losses && queues.stage != Stage::Closed {
+        if reported > 0 && !takes_losses {
             self.log.mark(|| queues.pass_on_loss(reported));
         }
         Ok(count)

@@ -88,6 +88,17 @@ fn a_blocked_callback_is_overtaken_once_and_the_latest_state_is_repeated() {
 }
 
 #[test]
+fn a_status_is_not_repeated_without_a_callback_for_changes() {
+    let hub = Arc::new(Hub::default());
+    let statuses = callback(&hub, &[EventKind::Status], OWN_THREAD);
+    let broadcasts = callback(&hub, &[EventKind::Broadcast], OWN_THREAD);
+    hub.publish([change(), status(NodeStatus::Left), broadcast(1, 1)]);
+    assert_eq!(kinds(&statuses), [EventKind::Status]); // and it blocks
+    assert_eq!(kinds(&broadcasts), [EventKind::Broadcast]);
+    assert_eq!([&statuses, &statuses].map(kinds), [[], []]);
+}
+
+#[test]
 fn a_repetition_causes_no_further_one() {
     let hub = Arc::new(Hub::default());
     let statuses = callback(&hub, &[EventKind::Status], OWN_THREAD);
@@ -166,6 +177,16 @@ fn a_loss_that_no_listener_selects_is_logged() {
         let what = if is_cut { "missed broadcasts" } else { "missed 3 events" };
         assert!(matches!(&*logged, [line] if line.contains(what)), "{logged:?}");
     }
+}
+
+#[test]
+fn a_loss_that_shows_after_the_close_is_logged() {
+    let hub = Arc::new(Hub::default());
+    let slow = callback(&hub, &[EventKind::Broadcast], LOOP);
+    hub.publish((1..=7).map(|index| broadcast(index, 1)));
+    hub.close(None);
+    let logged = warnings(&hub, || drop(all(&slow)));
+    assert!(matches!(&*logged, [line] if line.contains("may have missed")), "{logged:?}");
 }
 
 #[test]
