@@ -137,9 +137,12 @@ fn a_callback_that_is_slow_with_each_event_is_overtaken_too() {
     (0..50).for_each(|index| hub.publish([broadcast(index, 1), status(NodeStatus::Alive)]));
     let mut read = 0;
     while quick.has_events() {
-        read += kinds(&slow).len();
-        all(&quick);
-        std::thread::sleep(Duration::from_millis(10)); // the work of the slow one
+        let taken = kinds(&slow).len();
+        read += taken;
+        while !kinds(&quick).is_empty() {}
+        if taken > 0 {
+            std::thread::sleep(Duration::from_millis(10)); // the work of the slow one
+        }
     }
     assert!(read < 25, "the quick one has waited for {read} events");
 }
