@@ -369,7 +369,7 @@ impl EventKinds {
     }
 
     /// Returns whether [`EventKind::Lagged`] was selected, by its name or with all kinds. Only such a
-    /// listener is told of the losses of the node and of other callbacks.
+    /// listener gets `lagged` when the node or another callback loses events.
     #[must_use]
     pub const fn selects_lagged(self) -> bool {
         self.0 & Self::SELECTS_LAGGED != 0

@@ -80,7 +80,7 @@ impl Broadcasts {
                 || self.accounts.get(origin).is_some_and(|it| is_newer(index, it.start)))
     }
 
-    /// Reports the broadcasts that have been missing for so long that no member keeps them.
+    /// Reports missing broadcasts as lost once they have expired from all members' buffers.
     pub(crate) fn missing_timer(&mut self, ctx: &mut Context, now: Time) {
         let mut strangers = std::mem::take(&mut self.strangers);
         strangers
