@@ -167,6 +167,7 @@ engine_ext! {
         fn restore_lock_term(stored: u64);
         fn group_frame_arriving(token: u64);
         fn end_work_wait(now: Time, group: u64, has_stopped: bool);
+        fn on_unwatched_serving(now: Time, group: u64);
         fn release_group(now: Time, group: u64, is_collected: bool) -> bool;
         fn cancel_call(now: Time, ticket: u64);
         fn become_ready(now: Time, group: Option<u64>, ticket: u64, timeout: Duration);
@@ -176,7 +177,7 @@ engine_ext! {
         fn confirm_lost_jobs();
         fn use_holds();
         fn reserve_stop_time(reserves: bool);
-        fn poll_hold_change(now: Time) -> Option<HoldKey>;
+        fn advance_holds(now: Time) -> Option<HoldKey>;
         fn want_hold(now: Time, key: &HoldKey, is_wanted: bool) -> Result<()>;
         fn report_work(key: &HoldKey, token: u64, work: WorkState);
         fn release_hold(now: Time, key: &HoldKey, token: u64, ticket: Option<u64>);

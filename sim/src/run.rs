@@ -434,7 +434,7 @@ impl World {
         let Some(Host { engine: Some(engine), clock, .. }) = self.hosts.get_mut(node) else {
             return;
         };
-        while let Some(key) = engine.poll_hold_change(clock.at(self.now)) {
+        while let Some(key) = engine.advance_holds(clock.at(self.now)) {
             self.trace.output("hold_change", &key);
             self.changed_holds.insert((node, key));
         }

@@ -293,6 +293,9 @@ _LATER_DEFAULTS: dict[str, tuple[str, ...]] = {
     "proto/tests/engine/defaults.rs": ('resolve("0.4", "")', 'resolve("9.9", "")')
 }
 
+# More of the module `unstable`, as the simulators of versions 0.3.0 and 0.4.0 use it.
+_HOLD_CHANGES: dict[str, tuple[str, ...]] = {"sim/src/run.rs": ("poll_hold_change", "advance_holds")}
+
 # No version promises that a command that succeeds writes no note to standard error.
 _WITHOUT_NOTES = (
     "[done.stdout, done.stderr].concat()",
@@ -592,6 +595,7 @@ RELEASES = (
         corrected=_OLD_RULES,
         adapted={
             **_LATER_DEFAULTS,
+            **_HOLD_CHANGES,
             **_NOTES,
             # Two tests need the default log level, which an earlier file has changed.
             "py/tests/test_log.py": (
@@ -620,7 +624,11 @@ RELEASES = (
         "0.4.0",
         "d1a975f543951192aa55f64034b22b08745692f6",
         corrected=_ONE_WAY,
-        adapted=_LATER_DEFAULTS | _NOTES,
+        adapted={
+            **_LATER_DEFAULTS,
+            **_HOLD_CHANGES,
+            **_NOTES,
+        },
     ),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.

@@ -164,7 +164,7 @@ pub(crate) struct HoldCalls {
 impl HoldCalls {
     /// Exchanges changes with the engine until there are none. Returns the results of waiting calls.
     pub(super) fn settle(&mut self, engine: &mut Engine, now: Time) -> Due {
-        while let Some(key) = self.stale.pop_first().or_else(|| engine.poll_hold_change(now)) {
+        while let Some(key) = self.stale.pop_first().or_else(|| engine.advance_holds(now)) {
             self.update(engine, now, &key);
         }
         self.resignation.take_if(|_| !is_resigning(engine, now));

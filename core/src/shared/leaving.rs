@@ -1,11 +1,7 @@
-//! The calls of `leave`. The engine's `shut_down` stops the application's work before it moves.
+//! The calls of `leave`. The engine orders the shutdown; this file reports to it what the application's threads do.
 //!
 //! A thread that blocks in `leave` cannot stop any work, so the node does not wait for the tenures that it
 //! holds, or for the groups that it reads. The same applies to threads that have exited.
-//!
-//! A leader or job that is in `serve`, and has never looked at its tenure, cannot stop before the group ends. So the
-//! node leaves that group first, and the work can send to it until it has stopped. All other work keeps its groups,
-//! because it may wait for a last message.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -24,7 +20,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// The state of a leave. Its locks are taken last.
 #[derive(Default)]
 pub(crate) struct Leaving {
-    /// Whether the node leaves, and the work may not have stopped yet.
+    /// Whether the engine has waited for work at the last check.
     awaits_work: AtomicBool,
     /// Whether the cluster has closed because the process exits. Its last will then remains in force.
     pub(crate) is_exiting: AtomicBool,
@@ -38,8 +34,6 @@ struct Reader {
     thread: Option<ThreadMark>,
     /// Whether it runs `serve`, whose handlers can have started work on other threads.
     serves: bool,
-    /// Whether the node has begun to leave the group, because work blocks on it.
-    is_ending: bool,
 }
 
 impl Leaving {
@@ -59,12 +53,6 @@ impl Leaving {
 
     pub(crate) fn note_served(&self, group: u64) {
         self.readers.lock().get_mut(&group).into_iter().for_each(|reader| reader.serves = true);
-    }
-
-    /// Returns true only at the first call for a group.
-    fn begin_ending(&self, group: u64) -> bool {
-        let mut readers = self.readers.lock();
-        readers.get_mut(&group).is_some_and(|it| !std::mem::replace(&mut it.is_ending, true))
     }
 
     /// Returns whether the last reader of a group is another thread than this one, and still runs.
@@ -140,9 +128,8 @@ impl Shared {
                 engine.end_work_wait(now, group, has_stopped);
             }
             for (worker, group) in waiting {
-                let has_tenure = self.holds.lock().has_unwatched_tenure(&worker);
-                if has_tenure && self.leaving.begin_ending(group) {
-                    engine.leave_group(now, group);
+                if self.holds.lock().has_unwatched_tenure(&worker) {
+                    engine.on_unwatched_serving(now, group);
                 }
             }
             self.holds.lock().set_leave_callers(callers);

@@ -17,8 +17,6 @@ pub use sizes::Size;
 pub use crate::context::LocalNode;
 pub use crate::membership::local_node::Others;
 
-use std::time::Duration;
-
 use crate::api::config::{AllSettings, Settings};
 use crate::api::stats::Stats;
 use crate::context::Context;
@@ -36,6 +34,7 @@ use crate::time::Time;
 use crate::timers::{CoordinationTimer, MembershipTimer, Timer};
 use crate::wire::{Candidacy, MemberRecord};
 use layers::UpperLayers;
+use shutdown::Shutdown;
 
 /// The membership engine of one node.
 ///
@@ -49,15 +48,7 @@ pub struct Engine {
     coordination: Coordination,
     /// `None` until the application opens a map.
     maps: Option<Box<Maps>>,
-    /// When this node leaves the cluster, even if its groups still wait for something.
-    leaves_cluster_at: Option<Time>,
-    /// Time that a leave of the cluster may take after the work has stopped. `None` if it does not wait
-    /// for the work.
-    leave_budget: Option<Duration>,
-    /// End of the delivery of broadcasts that followed the leave.
-    late_handover_until: Option<Time>,
-    /// The first warning about messages that a leave of the cluster could not deliver.
-    undelivered: Option<String>,
+    shutdown: Shutdown,
     next_fill_check: Time,
 }
 
@@ -92,10 +83,7 @@ impl Engine {
             messaging,
             coordination,
             maps: None,
-            leaves_cluster_at: None,
-            leave_budget: None,
-            late_handover_until: None,
-            undelivered: None,
+            shutdown: Shutdown::default(),
             next_fill_check: now,
         }
     }

@@ -62,7 +62,8 @@ impl Engine {
             })
     }
 
-    fn each_fill(&self) -> impl Iterator<Item = Fill> {
+    /// Returns the tables that the application fills.
+    pub(crate) fn fills(&self) -> Vec<Fill> {
         let counted = [
             (FilledTable::Claims, self.stored_claims(), limits::CLAIMS),
             (
@@ -76,12 +77,7 @@ impl Engine {
             used: used as u64,
             limit: limit as u64,
         });
-        counted.into_iter().chain(self.maps.iter().flat_map(|maps| maps.fills()))
-    }
-
-    /// Returns the tables that the application fills.
-    pub(crate) fn fills(&self) -> Vec<Fill> {
-        self.each_fill().collect()
+        counted.into_iter().chain(self.maps.iter().flat_map(|maps| maps.fills())).collect()
     }
 
     pub(super) fn warn_of_full_tables(&mut self, now: Time) {
@@ -89,7 +85,7 @@ impl Engine {
             return;
         }
         self.next_fill_check = now + FILL_CHECK_INTERVAL;
-        for fill in Vec::from_iter(self.each_fill().filter(Fill::is_nearly_full)) {
+        for fill in self.fills().into_iter().filter(Fill::is_nearly_full) {
             let (_, detail, fix) = fill.explain();
             let text = format!("the {fill} is {} % full. {detail}: {fix}", fill.percent());
             self.membership.ctx.warn(text);

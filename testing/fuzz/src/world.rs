@@ -299,7 +299,7 @@ impl World {
     /// Collects and checks all outputs.
     fn settle(&mut self, input: &Input) {
         let mut outputs = Outputs::default();
-        while self.engine.poll_hold_change(self.now).is_some() {}
+        while self.engine.advance_holds(self.now).is_some() {}
         while let Some(action) = self.engine.poll_group_action() {
             format!("{action:?}").hash(&mut self.trace);
             if let GroupAction::Connect { token, .. } = action {

@@ -16,6 +16,7 @@ use std::time::Duration;
 use hold::LocalHold;
 pub use hold::{HoldKey, WorkState};
 
+use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::coordination::lead::GrantedLease;
 use crate::coordination::times::{PermitTimes, stopping_part_of};
@@ -46,8 +47,6 @@ pub(crate) enum HoldAction {
         token: u64,
     },
     Resign(Resignation),
-    /// Leave the groups and the cluster within this time.
-    Leave(Duration),
 }
 
 #[derive(Default)]
@@ -64,8 +63,6 @@ pub(crate) struct Holds {
     pub(crate) resignation: Option<Resignation>,
     /// Until when a node that shuts down waits for work.
     shutdown_deadline: Option<Time>,
-    /// The timeout of the leave that follows that wait, until the leave begins.
-    leave_timeout: Option<Duration>,
     /// The holds that existed when the shutdown began.
     before_shutdown: Vec<HoldKey>,
     /// Whether the shutdown waits until the end of a run, lock or job is recorded.
@@ -102,9 +99,12 @@ impl Holds {
         self.holds.get(&HoldKey::Lead)?.is_working().then_some(self.lead?.until)
     }
 
-    /// Returns whether the node shuts down, and has not begun to leave yet.
-    pub(crate) const fn delays_leave(&self) -> bool {
-        self.leave_timeout.is_some()
+    /// Returns whether a shutdown has no work left to wait for.
+    pub(crate) fn has_stopped(&self) -> bool {
+        self.shutdown_deadline.is_some()
+            && self.due.is_empty()
+            && !self.awaits_releases
+            && !self.holds.values().any(LocalHold::is_stopping)
     }
 
     /// Returns whether the node shuts down, and has time left to wait for work.
@@ -112,10 +112,10 @@ impl Holds {
         self.shutdown_deadline.is_some_and(|deadline| now < deadline)
     }
 
-    /// Returns whether a shutdown waits only for locks that were acquired after it began.
-    pub(crate) fn awaits_only_later_work(&self) -> bool {
+    /// Returns whether only locks have work that were acquired after the shutdown began.
+    pub(crate) fn has_only_later_work(&self) -> bool {
         let mut earlier = self.before_shutdown.iter().filter_map(|key| self.holds.get(key));
-        self.delays_leave() && !earlier.any(LocalHold::is_working)
+        !earlier.any(LocalHold::is_working)
     }
 
     /// Returns whether the engine must ask the decider before the application can wait for a hold.
@@ -158,6 +158,19 @@ impl Holds {
         }
     }
 
+    /// Makes a shutdown wait for a run or lock. Its own call tracks its lease.
+    pub(crate) fn on_run_started(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        key: &HoldKey,
+        token: u64,
+    ) {
+        let lease = GrantedLease { token, until: Time::NEVER, quality: TermQuality::ClockFloor };
+        self.on_lease(ctx, now, key, Some(lease));
+        self.set_work(key, token, WorkState::Running);
+    }
+
     /// Follows a change of a task or lock, whose own call renews and releases it.
     pub(crate) fn on_run_changed(&mut self, key: HoldKey, is_working: bool) {
         if !is_working {
@@ -178,11 +191,10 @@ impl Holds {
         self.resignation.get_or_insert_default()
     }
 
-    /// Ends all tenures, and orders a leave when all work has stopped. Later calls change nothing.
-    pub(crate) fn shut_down(&mut self, ctx: &Context, now: Time, timeout: Duration) {
+    /// Ends all tenures. Later calls change nothing.
+    pub(crate) fn shut_down(&mut self, ctx: &Context, now: Time) {
         if self.shutdown_deadline.is_none() {
             self.shutdown_deadline = Some(ctx.work_deadline(now));
-            self.leave_timeout = Some(timeout);
             self.before_shutdown = self.holds.keys().cloned().collect();
             self.mark_all_due();
             self.due.insert(HoldKey::Lead); // a node without holds must advance too
@@ -212,14 +224,7 @@ impl Holds {
         now: Time,
     ) -> Option<(HoldKey, Vec<HoldAction>)> {
         let key = self.due.pop_first()?;
-        let mut orders = self.advance_hold(ctx, now, &key);
-        if self.delays_leave()
-            && self.due.is_empty()
-            && !self.awaits_releases
-            && !self.holds.values().any(LocalHold::is_stopping)
-        {
-            orders.extend(self.leave_timeout.take().map(HoldAction::Leave));
-        }
+        let orders = self.advance_hold(ctx, now, &key);
         Some((key, orders))
     }
 

@@ -1,5 +1,4 @@
 use super::*;
-use crate::api::validity::TermQuality;
 
 const NOTHING: [&str; 0] = [];
 
@@ -54,9 +53,10 @@ impl Fixture {
         let name = |order| match order {
             HoldAction::Withdraw(_) => "withdraw",
             HoldAction::ReleaseJob { .. } | HoldAction::Resign(_) => "release",
-            HoldAction::Leave(_) => "leave",
         };
-        steps.flat_map(|(_, orders)| orders).map(name).collect()
+        let mut orders: Vec<_> = steps.flat_map(|(_, orders)| orders).map(name).collect();
+        orders.extend(self.holds.has_stopped().then_some("leave"));
+        orders
     }
 }
 
@@ -68,7 +68,7 @@ fn a_voluntary_end_waits_for_the_work_until_the_work_timeout() {
                 let mut node = Fixture::working(key.clone());
                 match ending {
                     "release" => node.holds.release(&node.ctx, at(100), &key, 5),
-                    _ => node.holds.shut_down(&node.ctx, at(100), Duration::ZERO),
+                    _ => node.holds.shut_down(&node.ctx, at(100)),
                 }
                 assert_eq!(node.orders(100), NOTHING);
                 node.grant(5000, 5, 60_000);

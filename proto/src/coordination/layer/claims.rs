@@ -34,6 +34,11 @@ impl Coordination {
         result
     }
 
+    /// Applies a change of the voters or seeds to the claims, and passes the results of registers to their calls.
+    pub(super) fn advance_claims(&mut self, ctx: &mut Context, now: Time) {
+        self.with_claims(ctx, now, |_, _| ());
+    }
+
     pub(super) fn follow_voters(&mut self, ctx: &mut Context) {
         let is_stored = self.election.as_ref().is_none_or(|election| election.is_list_stored());
         let is_unlisted =

@@ -93,7 +93,7 @@ impl Coordination {
             .or_else(|| self.election.as_ref()?.conflicts().claims_obstacle());
         if self.claims.list_conflict() != reason {
             self.claims.set_list_conflict(reason.cloned());
-            self.with_claims(&mut membership.ctx, now, |_, _| ());
+            self.advance_claims(&mut membership.ctx, now);
         }
     }
 

@@ -1,14 +1,12 @@
-//! The calls with which a driver follows the application's work, and the order of a shutdown.
+//! The calls with which a driver follows the application's work.
 
 use std::sync::Arc;
 
 use super::Coordination;
 use crate::api::error::Result;
-use crate::api::validity::TermQuality;
 use crate::context::Context;
-use crate::coordination::holds::{HoldKey, Resignation, WorkState};
-use crate::coordination::lead::{GrantedLease, not_leader};
-use crate::coordination::tasks::RunId;
+use crate::coordination::holds::{HoldKey, Resignation};
+use crate::coordination::lead::not_leader;
 use crate::membership::Membership;
 use crate::output::Notice;
 use crate::time::Time;
@@ -32,16 +30,6 @@ impl Coordination {
             && !self.claims.have_voters_left(ctx)
             && !self.election.as_ref().is_some_and(|it| it.conflicts().is_list_rejected);
         self.holds.on_releases(ctx, now, are_open);
-    }
-
-    /// Makes a shutdown wait for a run that has just started. Its own call tracks its lease.
-    pub(super) fn hold_run(&mut self, ctx: &mut Context, now: Time, id: RunId, token: u64) {
-        if self.work.outputs.leases.is_some() && self.tasks.is_working(id) {
-            let lease =
-                GrantedLease { token, until: Time::NEVER, quality: TermQuality::ClockFloor };
-            self.holds.on_lease(ctx, now, &HoldKey::Run(id), Some(lease));
-            self.holds.set_work(&HoldKey::Run(id), token, WorkState::Running);
-        }
     }
 
     /// Ends a tenure, and releases the lead or job when its work has returned. With a ticket,

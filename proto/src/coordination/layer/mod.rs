@@ -127,7 +127,7 @@ impl Coordination {
             MembershipEvent::TableReceived(short_id) => self.compare_lists(ctx, now, short_id),
             MembershipEvent::SearchChanged => {
                 self.claims.set_unreached_seeds(membership.unreached_seeds().cloned());
-                self.with_claims(&mut membership.ctx, now, |_, _| ());
+                self.advance_claims(&mut membership.ctx, now);
                 self.update_arbiter(membership, now);
             }
             MembershipEvent::PredecessorSeen => self.restart_silence(now),
@@ -283,10 +283,14 @@ impl Coordination {
             CoordinationTimer::Run(id) => {
                 self.with_tasks(ctx, now, |tasks, io| tasks.on_timer(io, id));
             }
-            CoordinationTimer::StoreRegisters => self.with_tasks(ctx, now, |_, _| ()),
+            CoordinationTimer::StoreRegisters => self.advance_tasks(ctx, now),
             CoordinationTimer::Holds => self.holds.mark_all_due(),
             CoordinationTimer::JobLeases => self.job_lease_timer(membership, now),
-            CoordinationTimer::JobNominations => self.nominate_for_jobs(ctx, now),
+            CoordinationTimer::JobNominations => {
+                for name in self.work.leader.choose_holders(ctx, now) {
+                    self.wake_workers(ctx, now, &name);
+                }
+            }
         }
     }
 }

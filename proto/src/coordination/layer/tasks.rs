@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::Coordination;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
+use crate::coordination::holds::HoldKey;
 use crate::coordination::tasks::registers::{Inspection, Registers};
 use crate::coordination::tasks::{Grant, RunId, TaskIo, Tasks};
 use crate::ids::Ticket;
@@ -32,6 +33,11 @@ impl Coordination {
         result
     }
 
+    /// Lets the registers send what is due, and passes their results to the calls.
+    pub(crate) fn advance_tasks(&mut self, ctx: &mut Context, now: Time) {
+        self.with_tasks(ctx, now, |_, _| ());
+    }
+
     /// Takes the run that a call offers. Returns `None` if it offers none at this instant.
     pub(crate) fn start_run(
         &mut self,
@@ -44,7 +50,9 @@ impl Coordination {
         let grant = self.with_tasks(&mut membership.ctx, now, |tasks, io| {
             tasks.start(io, id, host.unwrap_or_default())
         })?;
-        self.hold_run(&mut membership.ctx, now, id, grant.token);
+        if self.work.outputs.leases.is_some() && self.tasks.is_working(id) {
+            self.holds.on_run_started(&mut membership.ctx, now, &HoldKey::Run(id), grant.token);
+        }
         Some(grant)
     }
 

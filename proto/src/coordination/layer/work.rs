@@ -66,12 +66,6 @@ impl Coordination {
         }
     }
 
-    pub(super) fn nominate_for_jobs(&mut self, ctx: &mut Context, now: Time) {
-        for name in self.work.leader.choose_holders(ctx, now) {
-            self.wake_workers(ctx, now, &name);
-        }
-    }
-
     /// Lets the workers of this node report to a new leader at once.
     pub(super) fn leader_changed(&mut self, ctx: &mut Context, now: Time) {
         self.work.hurry(ctx, now, None);
@@ -207,7 +201,7 @@ impl Coordination {
     }
 
     /// Requests a question from the workers whose keys can change now.
-    fn wake_workers(&mut self, ctx: &mut Context, now: Time, name: &str) {
+    pub(super) fn wake_workers(&mut self, ctx: &mut Context, now: Time, name: &str) {
         let (permit, keys) = (Duration::ZERO, KeySet::default());
         let assignment = Assignment { sent: UNASKED, permit, version: 0, keys };
         let request = WorkResponse { assignment, needs_lease: false, exited: Arc::default() };

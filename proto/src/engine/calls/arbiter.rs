@@ -36,7 +36,7 @@ impl Engine {
         if let Some(arbiter) = &mut self.coordination.arbiter {
             arbiter.on_response(&mut self.membership.ctx, now, token, response);
             self.coordination.update_arbiter(&mut self.membership, now);
-            self.with_tasks(now, |_, _| ());
+            self.coordination.advance_tasks(&mut self.membership.ctx, now);
             self.coordination.update_job_locks(&mut self.membership.ctx, now);
             self.with_layers(|membership, layers| membership.check_leave_progress(layers, now));
         }

@@ -250,6 +250,56 @@ impl Engine {
         self.messaging.groups.read(GroupId(group), cost);
     }
 
+    /// Stops waiting for the work in a group that the application leaves, because it cannot confirm the
+    /// end. With `has_stopped`, its keys move immediately, unless it has read their removal and not
+    /// replied. Otherwise they move when the permit expires.
+    pub(crate) fn end_work_wait(&mut self, now: Time, group: u64, has_stopped: bool) {
+        if self.coordination.work.is_stopping(GroupId(group)) {
+            self.with_group(now, GroupId(group), |group, io| group.end_work_wait(io, has_stopped));
+            self.continue_leaving(now);
+        }
+    }
+
+    /// Handles the report that the work of a tenure blocks in `serve` of this group, and has never checked its tenure.
+    ///
+    /// Such work cannot stop before the group ends, so a shutdown leaves that group first. The work can still send to
+    /// it. All other work keeps its groups, because it may wait for a last message.
+    pub(crate) fn on_unwatched_serving(&mut self, now: Time, group: u64) {
+        if self.messaging.groups.get(GroupId(group)).is_some_and(|group| !group.is_leaving()) {
+            self.leave_group(now, group);
+        }
+    }
+
+    /// Leaves a group: other members stop to send to this one. The program still gets what arrives, then
+    /// [`GroupEvent::Closed`](crate::GroupEvent::Closed), and can answer all requests. After that, calls
+    /// that wait for members of the group fail.
+    pub fn leave_group(&mut self, now: Time, group: u64) {
+        self.begin_leaving_group(now, GroupId(group));
+        self.continue_leaving(now);
+    }
+
+    /// Leaves a group whose events nobody reads any more. Requests of other members are refused.
+    pub fn abandon_group(&mut self, now: Time, group: u64) {
+        self.release_group(now, group, false);
+    }
+
+    /// [Abandons](Self::abandon_group) a group. If its handle `is_collected` by a garbage collector and this
+    /// node has presence entries there, the node stays for these, and the result is true.
+    pub(crate) fn release_group(&mut self, now: Time, group: u64, is_collected: bool) -> bool {
+        for id in self.messaging.groups.unanswered(GroupId(group)) {
+            let _ = self.reply(now, id, Err("its program has left the group")); // this cannot be too large
+        }
+        if is_collected && self.with_group(now, GroupId(group), orphan::begin) == Some(true) {
+            self.publish_groups(now);
+            return true;
+        }
+        self.with_group(now, GroupId(group), Group::read_to_end);
+        self.leave_group(now, group);
+        self.with_group(now, GroupId(group), Group::read_to_end);
+        self.end_work_wait(now, group, true);
+        false
+    }
+
     /// Reports that the program has read the last event of a group that it leaves.
     pub fn group_read_to_end(&mut self, now: Time, group: u64) {
         self.with_group(now, GroupId(group), Group::read_to_end);

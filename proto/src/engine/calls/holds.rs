@@ -1,13 +1,11 @@
-//! The calls with which a driver follows the application's work, and the order of a shutdown.
+//! The calls with which a driver follows the application's work.
 
 use std::time::Duration;
 
 use crate::api::error::Result;
 use crate::api::validity::Lease;
 use crate::coordination::holds::{HoldAction, HoldKey, WorkState};
-use crate::coordination::tasks::Tasks;
 use crate::engine::Engine;
-use crate::messaging::groups::Group;
 use crate::time::Time;
 
 impl Engine {
@@ -17,6 +15,12 @@ impl Engine {
         self.confirm_lost_jobs();
     }
 
+    /// Makes later jobs stay with this node after a lost tenure, until
+    /// [`resign_job`](Self::resign_job) confirms that the work has stopped. The caller must limit that time.
+    pub(crate) fn confirm_lost_jobs(&mut self) {
+        self.coordination.work.jobs.confirms = true;
+    }
+
     /// Sets whether the leader's tenure expires early enough for its work to stop within the lease.
     pub(crate) fn reserve_stop_time(&mut self, reserves: bool) {
         self.coordination.holds.reserve_stop_time(&self.membership.ctx, reserves);
@@ -24,10 +28,11 @@ impl Engine {
 
     /// Advances the holds, and returns one that may have changed. After each input, call this until it
     /// returns `None`, and only then take the other outputs.
-    pub(crate) fn poll_hold_change(&mut self, now: Time) -> Option<HoldKey> {
+    pub(crate) fn advance_holds(&mut self, now: Time) -> Option<HoldKey> {
         self.coordination.work.outputs.leases.as_ref()?;
         self.coordination.read_deciders(&mut self.membership.ctx, now);
         let (key, orders) = self.coordination.holds.advance(&mut self.membership.ctx, now)?;
+        let has_stopped = self.coordination.holds.has_stopped();
         for order in orders {
             match order {
                 HoldAction::Withdraw(key) => _ = self.request_hold(now, &key, false), // this cannot fail
@@ -35,15 +40,9 @@ impl Engine {
                 HoldAction::Resign(resignation) => {
                     self.coordination.complete_resignation(&mut self.membership, now, resignation);
                 }
-                HoldAction::Leave(timeout) => self.leave_within(now, timeout),
             }
         }
-        // Locks remain usable for stopping work, but a steady stream of them must not keep the node here.
-        if self.coordination.holds.awaits_only_later_work()
-            && !self.coordination.work.is_any_stopping(now)
-        {
-            self.with_tasks(now, Tasks::close);
-        }
+        self.on_hold_changed(now, has_stopped);
         self.coordination.read_deciders(&mut self.membership.ctx, now); // the caller must not see a lease that an order has just ended
         Some(key)
     }
@@ -116,22 +115,5 @@ impl Engine {
             ticket,
             is_patient,
         )
-    }
-
-    /// Stops the application's work, and then leaves as [`leave_within`](Self::leave_within) does.
-    ///
-    /// All tenures end, all keys are removed, and no further task starts. Groups, claims and locks remain
-    /// usable until the work has returned, or for `work_timeout_millis`.
-    pub(crate) fn shut_down(&mut self, now: Time, timeout: Duration) {
-        self.coordination.holds.shut_down(&self.membership.ctx, now, timeout);
-        self.with_tasks(now, Tasks::drain);
-        self.with_groups(now, |groups, env| groups.each(env, Group::stop_work));
-    }
-
-    /// Returns whether a shutdown, or the leave of a group, waits for the work of this or another member.
-    pub(crate) fn awaits_work(&self, now: Time) -> bool {
-        self.coordination.holds.delays_leave()
-            || self.coordination.work.is_any_stopping(now)
-            || self.coordination.stays_for_holders
     }
 }

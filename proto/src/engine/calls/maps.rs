@@ -102,16 +102,4 @@ impl Engine {
             .as_mut()
             .is_some_and(|maps| maps.continue_leave(&mut self.membership.ctx, now, stage))
     }
-
-    pub(in crate::engine) fn is_group_of_maps(&self, group: GroupId) -> bool {
-        self.maps.as_ref().is_some_and(|maps| maps.group == group)
-    }
-
-    pub(in crate::engine) fn end_maps(&mut self, now: Time) {
-        if let Some(maps) = &mut self.maps {
-            maps.end_all(&mut self.membership.ctx, now);
-            let group = maps.group;
-            self.leave_group_now(now, group);
-        }
-    }
 }

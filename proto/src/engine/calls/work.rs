@@ -8,6 +8,7 @@ use crate::coordination::work::assignment::token_of;
 use crate::coordination::work::view::LocalWork;
 use crate::coordination::work::{Leader, Work};
 use crate::engine::Engine;
+use crate::engine::shutdown::Phase;
 use crate::ids::GroupId;
 use crate::membership::roles::GroupMember;
 use crate::messaging::groups::{KeyListRequest, left};
@@ -120,7 +121,7 @@ impl Engine {
     /// `not_valid` if the whole cluster elects no leader, `invalid_config` for a name that is not
     /// accepted, `busy` if the node has too many jobs.
     pub fn want_job(&mut self, now: Time, name: &str, wants: bool) -> Result<()> {
-        if !wants || self.leaves_cluster_at.is_some() || self.membership.has_left() {
+        if !wants || self.shutdown.phase > Phase::StoppingWork {
             self.coordination.work.drop_jobs(&mut self.membership.ctx, now, Some(name));
             return Ok(());
         }

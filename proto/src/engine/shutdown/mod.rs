@@ -1,0 +1,212 @@
+//! The shutdown of a node, as one state machine. It asks each layer what is pending, and `rules` names the phase.
+
+mod groups;
+mod rules;
+mod warnings;
+
+use std::time::Duration;
+
+use super::Engine;
+use crate::coordination::tasks::Tasks;
+use crate::limits;
+use crate::messaging::groups::Group;
+use crate::time::Time;
+use crate::timers::Timer;
+use rules::Deadlines;
+pub(super) use rules::Phase;
+use warnings::warn_of_undelivered;
+
+/// Interval at which the node checks what is pending.
+const CHECK_INTERVAL: Duration = Duration::from_millis(20);
+/// Time for the delivery of broadcasts that followed the leave. It ends within [`limits::FAREWELL`], so that `close`
+/// can warn of the rest.
+const LATE_HANDOVER: Duration = Duration::from_millis(400);
+
+const UNRECORDED: &str = "this node leaves before the end of a run, lock or job is recorded: it \
+    stays held until its lease or at_most has passed, and a run with retries can be repeated";
+
+#[derive(Default)]
+pub(super) struct Shutdown {
+    pub(super) phase: Phase,
+    /// The timeout of the leave that follows the application's work.
+    timeout: Duration,
+    deadlines: Deadlines,
+    /// End of the delivery of broadcasts that followed the leave.
+    late_handover_until: Option<Time>,
+    /// The first warning about messages that the leave could not deliver.
+    undelivered: Option<String>,
+}
+
+impl Engine {
+    /// Stops the application's work, and then leaves as [`leave_within`](Self::leave_within) does.
+    ///
+    /// All tenures end, all keys are removed, and no further task starts. Groups, claims and locks remain
+    /// usable until the work has returned, or for `work_timeout_millis`.
+    pub(crate) fn shut_down(&mut self, now: Time, timeout: Duration) {
+        if self.shutdown.phase == Phase::Running {
+            (self.shutdown.phase, self.shutdown.timeout) = (Phase::StoppingWork, timeout);
+        }
+        self.coordination.holds.shut_down(&self.membership.ctx, now);
+        self.with_tasks(now, Tasks::drain);
+        self.with_groups(now, |groups, env| groups.each(env, Group::stop_work));
+    }
+
+    /// Continues a shutdown after a hold has changed. With `has_stopped`, no work is left to wait for.
+    pub(super) fn on_hold_changed(&mut self, now: Time, has_stopped: bool) {
+        if self.shutdown.phase != Phase::StoppingWork {
+            return;
+        }
+        if has_stopped {
+            self.leave_within(now, self.shutdown.timeout);
+        } else if self.coordination.holds.has_only_later_work()
+            && !self.coordination.work.is_any_stopping(now)
+        {
+            // Locks remain usable for stopping work, but a steady stream of them must not keep the node here.
+            self.with_tasks(now, Tasks::close);
+        }
+    }
+
+    /// Returns whether a shutdown, or the leave of a group, waits for the work of this or another member.
+    pub(crate) fn awaits_work(&self, now: Time) -> bool {
+        self.shutdown.phase == Phase::StoppingWork
+            || self.coordination.work.is_any_stopping(now)
+            || self.coordination.stays_for_holders
+    }
+
+    /// Announces that this node leaves. [`Notice::Left`](crate::Notice::Left) follows when enough
+    /// members know, or when no member is left that could acknowledge it.
+    ///
+    /// The node leaves its groups first, as [`leave_group`](Self::leave_group) does. A second call does
+    /// not wait for them any longer.
+    pub fn leave(&mut self, now: Time) {
+        self.leave_within(now, limits::GROUP_LEAVE);
+    }
+
+    /// Leaves as [`leave`](Self::leave) does, but waits for the groups only as long as `timeout` allows.
+    /// The timeout begins when the work on exclusive keys has stopped, which can take
+    /// `work_timeout_millis`.
+    pub fn leave_within(&mut self, now: Time, timeout: Duration) {
+        if self.shutdown.phase == Phase::Left {
+            return;
+        }
+        let is_first = !self.shutdown.phase.has_deadline();
+        self.shutdown.deadlines =
+            if is_first { Deadlines::within(timeout) } else { Deadlines::default() };
+        self.shutdown.phase = Phase::Draining;
+        self.shutdown.deadlines.restart(now);
+        self.coordination.work.drop_jobs(&mut self.membership.ctx, now, None);
+        self.coordination.update_job_locks(&mut self.membership.ctx, now);
+        self.with_groups(now, |groups, env| groups.each(env, Group::stop_work));
+        self.continue_leaving(now);
+    }
+
+    /// Gives up the groups in which nothing is left to do, and then the cluster if the application leaves it.
+    pub(super) fn continue_leaving(&mut self, now: Time) {
+        let leaves_cluster = self.shutdown.phase.has_deadline();
+        let is_waiting = match leaves_cluster {
+            true => self.advance_leave(now),
+            false => self.advance_leaving_groups(now, self.shutdown.phase),
+        };
+        if is_waiting {
+            self.membership.ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::LeaveGroups);
+        } else if leaves_cluster {
+            self.announce_leave(now);
+        }
+    }
+
+    /// Advances each layer whose turn has come. Returns whether the leave waits for any of them.
+    fn advance_leave(&mut self, now: Time) -> bool {
+        // Work can begin to stop in any phase, so each check starts from the first one.
+        let stops_keys =
+            self.shutdown.deadlines.budget.is_some() && self.coordination.work.is_any_stopping(now);
+        if stops_keys {
+            self.shutdown.deadlines.restart(now);
+        }
+        let deadlines = self.shutdown.deadlines;
+        let mut phase =
+            deadlines.phase(now, if stops_keys { Phase::StoppingKeys } else { Phase::Draining });
+        let mut is_waiting = self.advance_leaving_groups(now, phase) || stops_keys;
+        // Without a quorum there is no leader that could confirm.
+        is_waiting |= phase != Phase::Left
+            && self.coordination.work.is_giving_back(now)
+            && self.coordination.has_work_quorum(&self.membership.ctx);
+        is_waiting |= phase.is_winding_up() && self.with_tasks(now, Tasks::leave);
+        let silent =
+            self.messaging.deliver_before_leave(&mut self.membership.ctx, now, !is_waiting);
+        if let Some(silent) = &silent {
+            self.with_layers(|membership, layers| membership.introduce_to(layers, now, silent));
+        }
+        if !is_waiting {
+            phase = phase.max(Phase::HandingOverMaps);
+        }
+        is_waiting |=
+            phase.is_winding_up() && self.hands_over_maps(now, deadlines.map_stage(now, phase));
+        if !is_waiting {
+            phase = phase.max(Phase::HandingOverClaims);
+        }
+        is_waiting |= phase == Phase::HandingOverClaims
+            && self.with_claims(now, |claims, ctx| claims.hand_over(ctx, now));
+        self.shutdown.phase = phase;
+        phase != Phase::Left && (is_waiting || silent.is_some())
+    }
+
+    /// Returns whether this node is leaving and too few members know it yet.
+    #[must_use]
+    pub fn is_leaving(&self) -> bool {
+        self.shutdown.phase.has_deadline() || self.membership.is_announcing_leave()
+    }
+
+    /// Hurries a leave that is in progress, and delivers the broadcasts that have followed a leave. Returns whether
+    /// `close` should wait, and call this again.
+    pub(crate) fn finish_leave(&mut self, now: Time) -> bool {
+        if self.is_leaving() {
+            self.leave(now);
+        }
+        if self.membership.has_left() && self.messaging.broadcasts.needs_handover() {
+            self.shutdown.late_handover_until.get_or_insert(now + LATE_HANDOVER);
+        }
+        if let Some(until) = self.shutdown.late_handover_until {
+            let (broadcasts, ctx) = (&mut self.messaging.broadcasts, &mut self.membership.ctx);
+            broadcasts.extend_handover(ctx, now);
+            if broadcasts.hand_over(ctx, now).is_some() && now < until {
+                return true;
+            }
+            self.shutdown.late_handover_until = None;
+            let counts = broadcasts.end_handover(ctx, now);
+            warn_of_undelivered(ctx, "the cluster", "broadcasts", &counts);
+        }
+        self.is_leaving()
+    }
+
+    /// Gives up what is still pending, and tells the members.
+    fn announce_leave(&mut self, now: Time) {
+        let mut is_late = self.shutdown.undelivered.is_some();
+        let ctx = &mut self.membership.ctx;
+        for (kind, counts) in self.messaging.end_delivery(ctx, now) {
+            is_late |= warn_of_undelivered(ctx, "the cluster", kind, &counts).is_some();
+        }
+        self.shutdown.phase = Phase::Left;
+        if let Some(maps) = &mut self.maps {
+            maps.end_all(ctx, now);
+            let group = maps.group;
+            self.leave_group_now(now, group);
+        }
+        if self.coordination.tasks.has_open_releases() {
+            self.membership.ctx.warn(UNRECORDED);
+        }
+        self.with_tasks(now, Tasks::leave);
+        self.with_claims(now, |claims, ctx| claims.end_handover(ctx, now));
+        if let Some(arbiter) = &mut self.coordination.arbiter {
+            arbiter.claims.abandon_calls(&mut self.membership.ctx);
+        }
+        self.with_groups(now, |groups, env| groups.each(env, Group::repeat_last_answers));
+        self.coordination.stay_deadline = now + limits::LEFT_LISTED;
+        self.with_layers(|membership, layers| membership.begin_leave(layers, now, is_late));
+    }
+
+    /// Describes the first messages of a group that a leave of the cluster could not deliver in time. Broadcasts and
+    /// messages of `send` only cause a warning: released programs leave successfully without their acknowledgement.
+    pub(crate) fn undelivered(&self) -> Option<&str> {
+        self.shutdown.undelivered.as_deref()
+    }
+}
