@@ -295,6 +295,12 @@ _LATER_DEFAULTS: dict[str, tuple[str, ...]] = {
 
 # More of the module `unstable`, as the simulators of versions 0.3.0 and 0.4.0 use it.
 _HOLD_CHANGES: dict[str, tuple[str, ...]] = {"sim/src/run.rs": ("poll_hold_change", "advance_holds")}
+_NO_PIPELINING = (", pipelines: true", "")
+_PIPELINED = {
+    "sim/tests/world/store_load.rs::one_request_renews_a_thousand_rows_and_a_lock_takes_one_round_trip": (  # noqa: E501
+        "a lock overtook the request in flight, so that slow commits made renewals time out"
+    )
+}
 
 # No version promises that a command that succeeds writes no note to standard error.
 _WITHOUT_NOTES = (
@@ -592,11 +598,12 @@ RELEASES = (
     Release(
         "0.3.0",
         "e82fdf1eba7520139625a8eec86bbf8e63a1558c",
-        corrected=_OLD_RULES,
+        corrected=_OLD_RULES | _PIPELINED,
         adapted={
             **_LATER_DEFAULTS,
             **_HOLD_CHANGES,
             **_NOTES,
+            "sim/src/store/rows.rs": _NO_PIPELINING,
             # Two tests need the default log level, which an earlier file has changed.
             "py/tests/test_log.py": (
                 "    yield\n",
@@ -623,11 +630,13 @@ RELEASES = (
     Release(
         "0.4.0",
         "d1a975f543951192aa55f64034b22b08745692f6",
-        corrected=_ONE_WAY,
+        corrected=_ONE_WAY | _PIPELINED,
         adapted={
             **_LATER_DEFAULTS,
             **_HOLD_CHANGES,
             **_NOTES,
+            "sim/src/coordination/store/rows.rs": _NO_PIPELINING,
+            "sim/tests/world/map_calls.rs": ("as_cache(self.id.unwrap())", "as_cache(self.id.unwrap(), false)"),
         },
     ),
 )

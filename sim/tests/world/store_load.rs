@@ -89,7 +89,7 @@ fn a_busy_lock_lets_a_distant_task_of_its_record_renew() {
 }
 
 #[test]
-fn one_request_renews_a_thousand_rows_and_a_lock_takes_one_round_trip() {
+fn one_request_renews_a_thousand_rows_and_a_lock_takes_at_most_two_round_trips() {
     let world = &mut with_rows(1);
     assert_eq!(long_tasks(world, 1000), 1000);
     let before = world.store().requests;
@@ -100,9 +100,23 @@ fn one_request_renews_a_thousand_rows_and_a_lock_takes_one_round_trip() {
         world.run(millis(20));
         let began = world.now;
         let call = Call::lock(world, 0, "migrate", leased()).held(world);
-        assert!(world.now < began + millis(84), "{:?}", world.now.since(began));
+        assert!(world.now < began + millis(2 * 70), "{:?}", world.now.since(began));
         call.release(world);
     }
+}
+
+#[test]
+fn renewals_do_not_queue_behind_calls_while_commits_are_slow() {
+    let world = &mut with_rows(1);
+    let held = Call::lock(world, 0, "migrate", leased()).held(world);
+    world.store().commit_time = millis(400);
+    for order in 0..300 {
+        let call = Call::lock(world, 0, &format!("order {order}"), leased());
+        world.run(millis(150));
+        assert_eq!(held.status(world), RunStatus::Running, "after {order} orders");
+        call.start(world);
+    }
+    assert_eq!(trouble(world, 0), None);
 }
 
 #[test]

@@ -135,7 +135,7 @@ impl Pool {
     }
 
     /// Returns whether writes are sent without waiting for each other.
-    pub(super) fn pipelines(&self) -> bool {
+    fn pipelines(&self) -> bool {
         let state = self.state.lock();
         state.pipeline.as_ref().is_some_and(Pipeline::is_direct) && state.abandoned.is_empty()
     }

@@ -293,7 +293,7 @@ impl Arbiter {
         self.registers.store.follows_outage = now < self.outage_lingers_until;
         if let Some(began) = self.registers.rows.lane.finish(now, token, &response) {
             let StoreRegisters { rows, store, .. } = self.informed_registers();
-            rows.on_response(ctx, token, began, now, response, store);
+            rows.on_response(ctx, began, now, response, store);
             return self.registers.take_from_rows(now);
         }
         if let Some(began) = self.claims.lane.finish(now, token, &response) {
@@ -563,7 +563,6 @@ impl Arbiter {
 
     fn send(&mut self, ctx: &mut Context, now: Time, write: Option<RecordWrite>) {
         self.knew_leader = self.knows_leader();
-        debug_assert!(self.lane.is_idle(), "a record has one request in flight");
         self.lane.start(ctx, now, Access::Record { name: LEADER.into(), write });
     }
 }

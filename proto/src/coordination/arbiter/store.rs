@@ -200,18 +200,18 @@ impl StoreResponse {
 }
 
 struct Sent {
+    token: u64,
     began: Time,
     timeout: Duration,
     is_write: bool,
 }
 
-/// The requests for one purpose, with backoff after failures.
+/// The requests for one purpose, one at a time, with backoff after failures.
 #[derive(Default)]
 pub(super) struct Lane {
     /// The requests that the driver has yet to take.
     pub(super) output: VecDeque<StoreRequest>,
-    /// By token.
-    in_flight: PagedMap<u64, Sent>,
+    in_flight: Option<Sent>,
     /// Why the last request failed, and whether it was a write.
     failure: Option<(Arc<str>, bool)>,
     /// Number of failures since the last success.
@@ -225,8 +225,8 @@ pub(super) struct Lane {
 }
 
 impl Lane {
-    pub(super) fn is_idle(&self) -> bool {
-        self.in_flight.is_empty()
+    pub(super) const fn is_idle(&self) -> bool {
+        self.in_flight.is_none()
     }
 
     pub(super) fn failure(&self) -> Option<&Arc<str>> {
@@ -291,10 +291,10 @@ impl Lane {
         (lease * 3 / 10).saturating_mul(1 << self.timeouts.min(16)).min(lease.max(LONGEST_TIMEOUT))
     }
 
-    /// Starts a request, and returns its token.
-    pub(super) fn start(&mut self, ctx: &mut Context, now: Time, access: Access) -> u64 {
+    pub(super) fn start(&mut self, ctx: &mut Context, now: Time, access: Access) {
+        debug_assert!(self.is_idle(), "a lane has one request in flight");
         let (token, timeout) = (ctx.next_token(), self.timeout(ctx.settings.leader_lease()));
-        self.in_flight.insert(token, Sent { began: now, timeout, is_write: access.is_write() });
+        self.in_flight = Some(Sent { token, began: now, timeout, is_write: access.is_write() });
         if let Access::Record { name, write: Some(write) } = &access {
             self.expected.insert(Arc::clone(name), write.expected.clone());
         } else if let Access::WriteEach(writes) = &access {
@@ -303,7 +303,6 @@ impl Lane {
             }
         }
         self.output.push_back(StoreRequest { token, access, timeout });
-        token
     }
 
     /// Ends the request with this token, and returns when it began. Returns `None` for another token.
@@ -313,11 +312,10 @@ impl Lane {
         token: u64,
         response: &StoreResponse,
     ) -> Option<Time> {
-        let Sent { began, timeout, is_write } = self.in_flight.remove(&token)?;
+        let Sent { began, timeout, is_write, .. } =
+            self.in_flight.take_if(|it| it.token == token)?;
         self.ended = now;
         match response.failure() {
-            // Requests that were in flight together count as one failure.
-            Some(_) if self.failures > 0 && began < self.failed_at => {}
             Some(StoreResponse::Failed(reason)) => self.fail(reason, is_write),
             Some(_) => {
                 self.timeouts += 1;

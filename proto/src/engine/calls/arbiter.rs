@@ -25,8 +25,7 @@ impl Engine {
         self.coordination.arbiter.as_deref().is_some_and(Arbiter::has_request)
     }
 
-    /// Returns the next request to the store. Several are in flight, and only those for rows may wait for each
-    /// other.
+    /// Returns the next request to the store. Several are in flight, one for each purpose.
     pub(crate) fn poll_store(&mut self) -> Option<StoreRequest> {
         self.coordination.arbiter.as_mut()?.poll_request()
     }

@@ -29,6 +29,9 @@ pub struct Store {
     pub down_until: Time,
     /// Requests wait until this time, and take effect even after their timeout.
     pub stalls_until: Time,
+    /// Time that each write takes. The requests of one node wait for each other, as on one connection.
+    pub commit_time: Duration,
+    busy_until: BTreeMap<usize, Time>,
     /// The nodes whose requests never arrive.
     pub unreachable_from: BTreeSet<usize>,
     /// The nodes whose writes fail.
@@ -247,7 +250,14 @@ impl World {
             );
             if !self.store.unreachable_from.contains(&node) {
                 let distance = self.store.distances.get(&node).copied().unwrap_or_default();
-                let at = self.now.max(self.store.stalls_until) + distance + self.network.delay();
+                let mut at =
+                    self.now.max(self.store.stalls_until) + distance + self.network.delay();
+                if !self.store.commit_time.is_zero() {
+                    let busy_until = self.store.busy_until.entry(node).or_default();
+                    at = at.max(*busy_until)
+                        + self.store.commit_time * request.access.is_write().into();
+                    *busy_until = at;
+                }
                 self.post(at, node, Arrival::AtStore { run, request });
             }
         }

@@ -82,7 +82,7 @@ impl Rows {
             RowRequest::Recover(_) => {}
             RowRequest::List(page) => (rows, last) = self.page(&page, clock),
         }
-        RowResponse { clock, header, rows, last, pipelines: true }
+        RowResponse { clock, header, rows, last }
     }
 
     /// Moves a record to the other format, and returns its new value.

@@ -93,7 +93,7 @@ impl Rows {
             });
             self.sweeper.lock().count(new.count());
         }
-        Ok(RowResponse { pipelines: records.pool.pipelines(), ..response })
+        Ok(response)
     }
 
     /// One statement renews all leases of a node, so a row that stays locked must not fail the others.

@@ -1,4 +1,7 @@
-//! Registers that are rows. All operations that are ready share one request, and several requests are in flight.
+//! Registers that are rows. All operations that are ready share one request.
+//!
+//! Only one request is in flight. The server commits those of a connection one after the other, so with slow commits a
+//! renewal would time out behind the others.
 //!
 //! An operation is applied to the row that this node has last seen, or to a vacant one. The store writes the result
 //! only if that guess was right, and otherwise returns the row. A result without a write needs a row that was read
@@ -30,13 +33,9 @@ use crate::wire::ClaimKey;
 /// Bounds of the pause after a failure. It doubles each time.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
-/// Maximum number of requests in flight. An operation waits for at most this fraction of a round trip.
-const DEPTH: u32 = 10;
-/// Minimum interval between requests in flight. A nearby server is faster with fewer and larger ones.
-const SPACING: Duration = Duration::from_millis(3);
 /// Time for which a renewal waits for the others that are due at the same instant.
 const GATHERING: Duration = Duration::from_millis(1);
-/// Maximum number of names in flight that seek new work, because renewals wait behind them.
+/// Maximum number of names in a request that seek new work, because renewals wait behind them.
 const NEW_NAMES: usize = 500;
 /// The row that shows whether writes work again.
 const PROBE: ClaimKey = [0; 16];
@@ -69,8 +68,7 @@ struct RowDraft {
 }
 
 enum RowsInFlight {
-    /// With the number of names that have come from the queue.
-    Exchange(Vec<ClaimKey>, usize),
+    Exchange(Vec<ClaimKey>),
     /// The read of the record `leader`, which shows for how long this header must recover, and whether
     /// this node knew of that record before.
     Doubt(Header, bool),
@@ -96,13 +94,8 @@ pub(crate) struct RowRegisters {
     due: Time,
     /// Those of them without an urgent request wait here for their turn.
     queue: VecDeque<ClaimKey>,
-    in_flight: PagedMap<u64, RowsInFlight>,
+    in_flight: Option<RowsInFlight>,
     sample: Sample,
-    sent_at: Time,
-    /// The duration of a request that has not waited for another one, or zero without pipelining.
-    round_trip: Duration,
-    /// The last request that was sent while none was in flight.
-    unhindered: u64,
     pruned_at: Time,
     /// The duration of the last exchange.
     last_duration: Duration,
@@ -201,14 +194,10 @@ impl RowRegisters {
         !self.ready.is_empty() || !self.queue.is_empty()
     }
 
-    /// Makes as many of the queued names ready as may be in flight. Returns their number.
-    fn admit_queued(&mut self) -> usize {
-        let sent = self.in_flight.values().map(|request| match request {
-            RowsInFlight::Exchange(_, admitted) => *admitted,
-            RowsInFlight::Doubt(..) | RowsInFlight::Recover => 0,
-        });
-        let (most, mut admitted) = (NEW_NAMES.saturating_sub(sent.sum()), 0);
-        while admitted < most
+    /// Makes as many of the queued names ready as may be in one request.
+    fn admit_queued(&mut self) {
+        let mut admitted = 0;
+        while admitted < NEW_NAMES
             && let Some(key) = self.queue.pop_front()
         {
             let Some(name) = self.names.get_mut(&key) else { continue };
@@ -218,7 +207,6 @@ impl RowRegisters {
                 admitted += 1;
             }
         }
-        admitted
     }
 
     pub(crate) fn cancel(&mut self, key: ClaimKey, caller: u64) -> bool {
@@ -233,7 +221,8 @@ impl RowRegisters {
     pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, store: &StoreState) -> Time {
         self.prune(now, ctx.settings.leader_lease());
         let wanted = if self.has_waiting_names() { self.due } else { Time::NEVER };
-        let due = wanted.min(self.lane.probe_at()).max(self.free_at());
+        let due =
+            wanted.min(self.lane.probe_at()).max(self.lane.ready_at(FIRST_PAUSE, LONGEST_PAUSE));
         if now < due {
             return due;
         }
@@ -260,20 +249,8 @@ impl RowRegisters {
         }
     }
 
-    /// Returns the earliest time of the next request.
-    fn free_at(&self) -> Time {
-        let depth = ((self.round_trip.as_micros() / SPACING.as_micros()) as u32).min(DEPTH);
-        let is_healthy =
-            self.lane.failures == 0 && self.sample.header.integrity == Integrity::Intact;
-        if is_healthy && (1..depth).contains(&(self.in_flight.len() as u32)) {
-            self.sent_at + self.round_trip / depth
-        } else {
-            self.lane.ready_at(FIRST_PAUSE, LONGEST_PAUSE)
-        }
-    }
-
     fn exchange(&mut self, ctx: &mut Context, now: Time, store: &StoreState) {
-        let admitted = self.admit_queued();
+        self.admit_queued();
         let sample = &mut self.sample;
         if self.ready.iter().filter_map(|key| self.names.get(key)).any(|name| name.is_overtaken) {
             // The estimate of the clock is a round trip old when the write arrives. A recovery outlasts this lead.
@@ -317,39 +294,30 @@ impl RowRegisters {
         let deadline = sample.clock_at(now) + timeout.min(LINGER);
         let keys = rows.iter().map(|row| row.key).collect();
         let request = RowRequest::Exchange(Exchange { rows, deadline, premise: Some(premise) });
-        self.send(ctx, now, Access::Rows(request), RowsInFlight::Exchange(keys, admitted));
+        self.send(ctx, now, Access::Rows(request), RowsInFlight::Exchange(keys));
     }
 
     fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: RowsInFlight) {
-        let token = self.lane.start(ctx, now, access);
-        if self.in_flight.is_empty() {
-            self.unhindered = token;
-        }
-        self.sent_at = now;
-        self.in_flight.insert(token, request);
+        self.lane.start(ctx, now, access);
+        self.in_flight = Some(request);
     }
 
     /// Handles the response to the request that began at `began`.
     pub(crate) fn on_response(
         &mut self,
         ctx: &mut Context,
-        token: u64,
         began: Time,
         now: Time,
         response: StoreResponse,
         store: &StoreState,
     ) {
         let lease = ctx.settings.leader_lease();
-        match (self.in_flight.remove(&token).invariant("a response has a request"), response) {
-            (Some(RowsInFlight::Exchange(keys, _)), StoreResponse::Rows(response)) => {
-                let took = if response.pipelines { now.since(began) } else { Duration::ZERO };
-                if token == self.unhindered || took < self.round_trip {
-                    self.round_trip = took;
-                }
+        match (self.in_flight.take().invariant("a response has a request"), response) {
+            (Some(RowsInFlight::Exchange(keys)), StoreResponse::Rows(response)) => {
                 self.on_exchange(ctx, store, began, now, keys, response);
                 self.check_header(ctx, now, store.knows_leader);
             }
-            (Some(RowsInFlight::Exchange(keys, _)), _) => {
+            (Some(RowsInFlight::Exchange(keys)), _) => {
                 for key in keys {
                     let name = self.names.get_or_default(key);
                     name.sent = None;
@@ -397,7 +365,7 @@ impl RowRegisters {
     fn check_header(&mut self, ctx: &mut Context, now: Time, knows_leader: bool) {
         let header = self.sample.header.clone();
         match header.integrity {
-            _ if !self.has_waiting_names() || !self.in_flight.is_empty() => {}
+            _ if !self.has_waiting_names() => {}
             Integrity::Intact => {}
             Integrity::OtherServer => {
                 let access = Access::Record { name: LEADER.into(), write: None };

@@ -176,6 +176,4 @@ pub struct RowResponse {
     pub rows: BTreeMap<ClaimKey, RowOutcome>,
     /// The last row that a list has examined, if more can follow.
     pub last: Option<RowPosition>,
-    /// Whether the connection can send a request before the previous one has its response.
-    pub pipelines: bool,
 }
