@@ -15,7 +15,7 @@ class ThrottlerStore {
   }
 
   onApplicationBootstrap() {
-    return this.#link.load()
+    return this.#link.load(true)
   }
 
   ready(options) {

@@ -273,9 +273,17 @@ impl Map {
     #[doc(hidden)]
     pub fn serve_as_cache(&self) -> Result<()> {
         self.shared.with_engine(|engine, _| {
-            engine.serve_map_as_cache(self.id);
+            engine.serve_map_as_cache(self.id, std::io::IsTerminal::is_terminal(&std::io::stdin()));
             Ok(())
         })
+    }
+
+    /// For the adapters: returns whether a running process may have the map.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_be_held(&self) -> bool {
+        let infos = self.shared.with_engine(|engine, now| Ok(engine.map_infos(now)));
+        infos.into_iter().flatten().any(|info| info.name == self.name && info.may_be_held)
     }
 
     /// Returns the local entries in parts, between which the engine is not locked.

@@ -291,7 +291,7 @@ fn the_table_of_maps_lists_every_public_method() {
     compare(
         MAP_CALLS,
         &[of_map],
-        &["name", "serve_as_cache", "watch", "changes", "recv", "next_timeout"],
+        &["name", "serve_as_cache", "may_be_held", "watch", "changes", "recv", "next_timeout"],
     );
 }
 

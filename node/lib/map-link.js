@@ -8,7 +8,7 @@ const native = require('../native.js')
 const { SeafoamError } = require('./errors.js')
 const { clusterOption, started } = require('./link.js')
 const { log } = require('./log.js')
-const { MAP_OPTIONS, serveAsCache } = require('./map.js')
+const { MAP_OPTIONS, mayBeHeld, serveAsCache } = require('./map.js')
 const { checkProject, markProject } = require('./project.js')
 
 const LINK_OPTIONS = ['name', 'cluster', ...MAP_OPTIONS]
@@ -57,8 +57,11 @@ class MapLink {
     }
   }
 
-  /** Waits while this process receives its copy. Only logs a warning if none arrives. */
-  load() {
+  /**
+   * Waits while this process receives its copy, or with `awaitsReplicas` while another one may have the map. Only
+   * logs a warning if no copy arrives.
+   */
+  load(awaitsReplicas = false) {
     return this.call(async (map, cluster) => {
       const deadline = performance.now() + LONGEST_LOAD_MILLIS
       // The idle time counts from the opening, so that the waits for several maps overlap.
@@ -68,7 +71,8 @@ class MapLink {
         } catch (error) {
           if (error.code !== 'timeout') throw error
           if (this.#isLoading(cluster)) activeAt = performance.now()
-          if (performance.now() >= Math.min(activeAt + LOAD_IDLE_MILLIS, deadline))
+          const idleEnd = awaitsReplicas && mayBeHeld(map) ? deadline : activeAt + LOAD_IDLE_MILLIS
+          if (performance.now() >= Math.min(idleEnd, deadline))
             return log('warn', `the application starts, although ${error.message}`)
         }
       }

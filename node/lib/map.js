@@ -12,6 +12,8 @@ const NO_SITE = { stack: '\n' }
 
 /** For the adapters: a map that evicts then takes the entry that was not used for longest. */
 let serveAsCache
+/** For the adapters: returns whether a running process may have a map. */
+let mayBeHeld
 
 /** A map that all members share. */
 class SharedMap {
@@ -19,6 +21,7 @@ class SharedMap {
 
   static {
     serveAsCache = (map) => run(serveAsCache, () => map.#native.serveAsCache())
+    mayBeHeld = (map) => map.#native.mayBeHeld()
   }
 
   /** Only for `cluster.map()`. */
@@ -148,4 +151,4 @@ function exactNumber(sum) {
   )
 }
 
-module.exports = { MAP_OPTIONS, SharedMap, serveAsCache }
+module.exports = { MAP_OPTIONS, SharedMap, mayBeHeld, serveAsCache }

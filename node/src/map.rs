@@ -130,6 +130,11 @@ impl NativeMap {
     }
 
     #[napi]
+    pub fn may_be_held(&self) -> Result<bool> {
+        guard(|| Ok(self.map.may_be_held()))
+    }
+
+    #[napi]
     pub fn accepts_key(key: String) -> bool {
         seafoam::unstable::is_valid_map_key(&key)
     }

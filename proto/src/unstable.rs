@@ -212,7 +212,7 @@ engine_ext! {
         fn open_map(now: Time, name: &str, options: MapOptions, machine: u64) -> Result<MapId>;
         fn bench_fill_shared(entries: impl Iterator<Item = TableEntry>);
         fn map_call(now: Time, map: MapId, ticket: u64, call: MapCall<'_>) -> Result<()>;
-        fn serve_map_as_cache(map: MapId);
+        fn serve_map_as_cache(map: MapId, has_terminal: bool);
         fn only_observe_maps(now: Time);
         fn advance_maps(now: Time);
         fn poll_map_result() -> Option<(u64, Result<MapReply>)>;

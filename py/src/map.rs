@@ -146,6 +146,10 @@ impl NativeMap {
         self.0.serve_as_cache().map_err(raise)
     }
 
+    fn may_be_held(&self) -> bool {
+        self.0.may_be_held()
+    }
+
     /// A text with a lone surrogate has no UTF-8.
     #[staticmethod]
     fn accepts_key(key: &Bound<'_, PyString>) -> bool {

@@ -146,4 +146,7 @@ pub struct MapInfo {
     pub resets: u64,
     /// Why calls do not complete, or `None` if they do.
     pub problem: Option<String>,
+    /// For the adapters: whether a running process may have the map, so that waiting for it can keep the entries.
+    #[doc(hidden)]
+    pub may_be_held: bool,
 }

@@ -29,7 +29,7 @@ impl Backups {
         self.wanted.iter().any(|copy| copy.id == id)
     }
 
-    /// Prefers other machines, then *servers*, which have called `ready`, other IP addresses, and the youngest and the oldest
+    /// Prefers other machines, then servers, other IP addresses, and the youngest and the oldest
     /// process. A deployment stops the one last, and a rollback or a scale-in the other.
     pub(super) fn choose_among(
         &mut self,
@@ -40,7 +40,7 @@ impl Backups {
     ) {
         self.probation_until.retain(|_, until| io.now < *until);
         let mut candidates = Vec::new();
-        let is_server = |feed: &Feed| feed.report.has_called_ready || !feed.has_session();
+        let is_server = |feed: &Feed| feed.report.is_server || !feed.has_session();
         for (&id, feed) in feeds.iter().filter(|(_, feed)| !only_servers || is_server(feed)) {
             if !responds(io, id, feed) {
                 if self.includes(id) {

@@ -63,6 +63,8 @@ pub(super) struct OpenMap {
     pub(super) options: MapOptions,
     /// Whether an adapter uses the map for a framework, as a cache or for rate limits.
     pub(super) is_cache: bool,
+    /// Whether the process of that adapter reads from a terminal.
+    pub(super) has_terminal: bool,
     pub(super) decider: MapDecider,
     pub(super) register: MapRegister,
     pub(super) session: Session,
@@ -140,7 +142,7 @@ impl OpenMap {
                 Err(Error::new(ErrorCode::Busy, text))
             }
             MapCall::Ready { timeout } => {
-                self.session.announce_ready_call();
+                self.session.announce_lasting(true);
                 self.ready_calls.insert(ticket, io.now + timeout);
                 Ok(())
             }
@@ -430,7 +432,8 @@ impl OpenMap {
         self.next_tick = Time((io.now.0 + 1).next_multiple_of(TICK.as_micros() as u64));
         self.peers.forget_departed(io);
         if io.now >= self.opened + LASTING {
-            self.session.announce_lasting();
+            // A shell also lasts, but its user can suspend it.
+            self.session.announce_lasting(self.is_cache && !self.has_terminal);
         }
         self.register.check_open_request(io);
         self.review_routes(io);

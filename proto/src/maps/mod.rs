@@ -132,9 +132,9 @@ impl Maps {
         Ok(id)
     }
 
-    pub(crate) fn mark_cache(&mut self, id: MapId) {
+    pub(crate) fn mark_cache(&mut self, id: MapId, has_terminal: bool) {
         if let Some(map) = self.open.get_mut(&id) {
-            map.is_cache = true;
+            (map.is_cache, map.has_terminal) = (true, has_terminal);
         }
     }
 
@@ -182,7 +182,11 @@ impl Maps {
     }
 
     pub(crate) fn infos(&self, ctx: &Context, now: Time) -> Vec<MapInfo> {
-        let mut infos: Vec<_> = self.open.values().map(|map| map.map_info(ctx, now)).collect();
+        let mut infos: Vec<_> = self
+            .open
+            .values()
+            .map(|map| map.map_info(ctx, now, self.local.follows_outage))
+            .collect();
         infos.compact_sort_by(|one, other| one.name.cmp(&other.name));
         infos
     }

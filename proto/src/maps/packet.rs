@@ -55,7 +55,8 @@ pub(super) struct ToPrimary {
     pub(super) is_leaving: bool,
     /// Whether the member is probably no short script: it has called `ready`, or has run for a while.
     pub(super) is_lasting: bool,
-    pub(super) has_called_ready: bool,
+    /// Whether it is unlikely to be suspended: it has called `ready`, or lasts without a terminal.
+    pub(super) is_server: bool,
     /// Whether the member will never lead, and has no undecided proposal that removes a running copy.
     pub(super) has_resigned: bool,
 }
@@ -146,7 +147,7 @@ impl<'a> MapPacket<'a> {
                     head.wants_copy,
                     head.is_leaving,
                     head.is_lasting,
-                    head.has_called_ready,
+                    head.is_server,
                     head.has_resigned,
                 ];
                 put_fields(&mut out, 2, &numbers, &flags);
@@ -207,7 +208,7 @@ impl<'a> MapPacket<'a> {
             2 => {
                 let [session, epoch, index, received_bytes, round, matched, first_epoch] =
                     take_numbers(fields)?;
-                let [wants_copy, is_leaving, is_lasting, has_called_ready, has_resigned] =
+                let [wants_copy, is_leaving, is_lasting, is_server, has_resigned] =
                     fields.flags()?;
                 let head = ToPrimary {
                     session,
@@ -220,7 +221,7 @@ impl<'a> MapPacket<'a> {
                     wants_copy,
                     is_leaving,
                     is_lasting,
-                    has_called_ready,
+                    is_server,
                     has_resigned,
                 };
                 Self::ToPrimary(head, fields.rest())

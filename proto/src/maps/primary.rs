@@ -227,7 +227,7 @@ impl Primary {
             let only_servers = self.is_on_one_machine
                 && self.is_cache
                 && !is_leaving
-                && own.is_some_and(|feed| feed.report.has_called_ready);
+                && own.is_some_and(|feed| feed.report.is_server);
             self.backups.choose_among(io, &self.feeds, peers, only_servers);
             self.round += u64::from(self.backups.wanted != before);
             self.has_all_backups = self

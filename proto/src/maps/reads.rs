@@ -96,7 +96,7 @@ impl OpenMap {
         Ok(MapPage { rows, clock, continues_after })
     }
 
-    pub(super) fn map_info(&self, ctx: &Context, now: Time) -> MapInfo {
+    pub(super) fn map_info(&self, ctx: &Context, now: Time, follows_outage: bool) -> MapInfo {
         let latest = &self.session.latest;
         MapInfo {
             name: Arc::clone(&self.register.name),
@@ -111,7 +111,20 @@ impl OpenMap {
             has_copy: self.session.replica.is_some(),
             resets: self.resets,
             problem: (!self.works(now)).then(|| self.obstacle(ctx, now)),
+            may_be_held: self.may_be_held(ctx, follows_outage),
         }
+    }
+
+    /// Returns false if the register shows that no process serves the map: its primary has missed a renewal although
+    /// the store has worked, and no other copy is a healthy member.
+    fn may_be_held(&self, ctx: &Context, follows_outage: bool) -> bool {
+        let (record, silence) = (&self.register.record, ctx.settings.leader_lease() / 2);
+        follows_outage
+            || self
+                .succession
+                .held
+                .is_none_or(|held| !record.copies.is_empty() && record.lease < held + silence)
+            || record.copies.iter().any(|copy| is_healthy(ctx, copy.id))
     }
 
     pub(super) fn works(&self, now: Time) -> bool {

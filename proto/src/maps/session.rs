@@ -106,13 +106,10 @@ impl Session {
         self.owes_report = true;
     }
 
-    pub(super) const fn announce_lasting(&mut self) {
-        self.owes_report |= !std::mem::replace(&mut self.report.is_lasting, true);
-    }
-
-    pub(super) const fn announce_ready_call(&mut self) {
-        self.announce_lasting();
-        self.owes_report |= !std::mem::replace(&mut self.report.has_called_ready, true);
+    pub(super) const fn announce_lasting(&mut self, is_server: bool) {
+        self.owes_report |= !self.report.is_lasting || (is_server && !self.report.is_server);
+        self.report.is_lasting = true;
+        self.report.is_server |= is_server;
     }
 
     pub(super) const fn awaits_listing(&self) -> bool {

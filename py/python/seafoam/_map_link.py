@@ -71,8 +71,11 @@ class MapLink:
             self._warnings.add(text)
             records.warning("map %s %s", self._name, text % arguments)
 
-    def load(self) -> Steps[None]:
-        """Wait while this process receives its copy. Only log a warning if none arrives."""
+    def load(self, *, awaits_replicas: bool = False) -> Steps[None]:
+        """Wait while this process receives its copy. Only log a warning if none arrives.
+
+        With `awaits_replicas`, also wait while another process may have the map.
+        """
         native = self.native
         # The idle time counts from the opening, so that the waits for several maps overlap.
         active_at, deadline = self._opened_at, time.monotonic() + _LONGEST_LOAD_SECONDS
@@ -82,7 +85,9 @@ class MapLink:
             except SeafoamTimeoutError as error:
                 if self._is_loading():
                     active_at = time.monotonic()
-                if time.monotonic() < min(active_at + _LOAD_IDLE_SECONDS, deadline):
+                is_awaited = awaits_replicas and native.may_be_held()
+                patience = _LONGEST_LOAD_SECONDS if is_awaited else _LOAD_IDLE_SECONDS
+                if time.monotonic() < min(active_at + patience, deadline):
                     continue
                 records.warning("the application starts, although %s", error.message)
             return

@@ -316,7 +316,15 @@ def ready(timeout: Duration | None = 30.0) -> None:
 
 
 def with_lifespan(application: _Application) -> _Application:
-    """Wrap an ASGI application, so that it calls `load` at startup, and leaves at shutdown."""
+    """Wrap an ASGI application, so that it loads the caches at startup, and leaves at shutdown.
+
+    Unlike `load`, it waits for an unavailable map while another replica may have it, for up to
+    30 s. It then logs a warning, and the application starts.
+    """
+
+    def start() -> None:
+        for link in _open_links():
+            run_blocking(link.load(awaits_replicas=True))
 
     async def wrapped(
         scope: Mapping[str, Any],
@@ -324,7 +332,7 @@ def with_lifespan(application: _Application) -> _Application:
         send: Callable[[dict[str, Any]], Awaitable[None]],
     ) -> None:
         if scope["type"] == "lifespan":
-            await run_lifespan(lambda: asyncio.to_thread(load), receive, send)
+            await run_lifespan(lambda: asyncio.to_thread(start), receive, send)
         else:
             await application(scope, receive, send)
 

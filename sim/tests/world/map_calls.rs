@@ -175,8 +175,9 @@ impl Shared {
         self.result(ticket).and_then(|_| self.local(node, ""))
     }
 
-    pub fn serve_as_cache(&mut self, node: usize) {
-        self.world.command(node, |engine, _| engine.serve_map_as_cache(self.id.unwrap()));
+    pub fn serve_as_cache(&mut self, node: usize, has_terminal: bool) {
+        self.world
+            .command(node, |engine, _| engine.serve_map_as_cache(self.id.unwrap(), has_terminal));
     }
 
     pub fn info(&mut self, node: usize) -> MapInfo {

@@ -107,7 +107,7 @@ fn only_a_cache_keeps_the_entries_that_are_in_use() {
     for (is_cache, kept) in [(false, ["d", "e", "f", "g"]), (true, ["a", "e", "f", "g"])] {
         let map = &mut Shared::new(store(), 2, MapOptions::default().max_bytes(4096).evict(true));
         if is_cache {
-            map.serve_as_cache(0);
+            map.serve_as_cache(0, false);
         }
         for key in ["a", "b", "c", "d", "e", "f", "g"] {
             map.call(1, key, set(&[0; 900])).unwrap();
@@ -213,6 +213,23 @@ fn changes_to_other_keys_do_not_restart_a_slow_watch() {
         (MapEventKind::Removed, MapEventKind::Synced)
     );
     assert_eq!(first.events.len() + rest.len(), 1502);
+}
+
+#[test]
+fn a_newcomer_knows_whether_a_running_process_may_have_the_map() {
+    for has_crashed in [false, true] {
+        let map = &mut Shared::with_store(1);
+        if has_crashed {
+            map.world.crash(0);
+        } else {
+            map.world.store().unreachable_from.insert(1);
+        }
+        let newcomer = map.world.start(&[]);
+        map.open(newcomer, MapOptions::default()).unwrap();
+        map.world.run(seconds(4));
+        let info = map.info(newcomer);
+        assert_eq!((info.has_copy, info.may_be_held), (false, !has_crashed));
+    }
 }
 
 #[test]

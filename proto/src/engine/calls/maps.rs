@@ -41,8 +41,8 @@ impl Engine {
         self.hands_over_maps(now, LeaveStage::Retiring);
     }
 
-    pub(crate) fn serve_map_as_cache(&mut self, map: MapId) {
-        self.maps.iter_mut().for_each(|maps| maps.mark_cache(map));
+    pub(crate) fn serve_map_as_cache(&mut self, map: MapId, has_terminal: bool) {
+        self.maps.iter_mut().for_each(|maps| maps.mark_cache(map, has_terminal));
     }
 
     /// Starts a call, whose result [`poll_map_result`](Self::poll_map_result) returns.
