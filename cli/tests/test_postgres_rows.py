@@ -117,17 +117,35 @@ def test_a_new_cluster_keeps_records_if_another_role_may_get_a_grant(postgres: P
     assert "uses records" in store(postgres.url())
 
 
-def test_a_later_role_needs_only_a_grant_on_the_records(postgres: Postgres) -> None:
+@pytest.mark.parametrize(
+    ("role", "tables"), [("later", "seafoam_records"), ("latest", "ALL TABLES IN SCHEMA public")]
+)
+def test_a_later_role_needs_only_a_grant_on_the_records(
+    postgres: Postgres, role: str, tables: str
+) -> None:
     postgres.ask("REVOKE CONNECT ON DATABASE shop FROM PUBLIC")  # other tests leave roles
     assert start_with_new_defaults(postgres.url())
     postgres.ask(
-        f"CREATE ROLE later LOGIN PASSWORD '{PASSWORD}'; CREATE ROLE reader LOGIN;"
-        "GRANT CONNECT ON DATABASE shop TO later; GRANT SELECT ON seafoam_records TO reader;"
-        "GRANT SELECT, INSERT, UPDATE ON seafoam_records TO later"
+        f"CREATE ROLE {role} LOGIN PASSWORD '{PASSWORD}'; CREATE ROLE {role}_reader LOGIN;"
+        f"GRANT CONNECT ON DATABASE shop TO {role};"
+        f"GRANT SELECT ON seafoam_records TO {role}_reader;"
+        f"GRANT SELECT, INSERT, UPDATE ON {tables} TO {role}"
     )
-    assert not start_with_new_defaults(postgres.url(user="later"))  # it finds the first claim
+
+    def may(who: str, privilege: str) -> bool:
+        query = f"SELECT has_table_privilege('{who}', 'seafoam_names', '{privilege}')"
+        return postgres.ask(query) == "t"
+
+    url = postgres.url(user=role)
+    assert "lacks" not in doctor(url)
+    assert not may(role, "DELETE")  # doctor changes nothing
+    assert not start_with_new_defaults(url)  # it finds the first claim
+    with node(url, "north") as north, north.lock("migrate"):
+        until(lambda: may(role, "DELETE"))
     assert "uses rows" in store(postgres.url())
-    assert postgres.ask("SELECT has_table_privilege('reader', 'seafoam_names', 'SELECT')") == "f"
+    assert not may(f"{role}_reader", "SELECT")
+    postgres.ask(f"REVOKE DELETE ON seafoam_names FROM {role}; DROP FUNCTION seafoam_copy_grants")
+    assert "lacks DELETE" in doctor(url)
 
 
 @pytest.mark.slow

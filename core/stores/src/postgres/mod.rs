@@ -93,8 +93,10 @@ impl Postgres {
             return Ok(Readiness::LacksTable(name));
         }
         records.select_in(schema, &["leader"]).await?;
-        let missing =
-            records.pool.read(&[(MISSING_PRIVILEGES, &[&name, table.privileges()])]).await?;
+        let is_granted_later = matches!(table, Table::Names)
+            && rows::grants::covers_role(&records.pool, schema).await?;
+        let needed = if is_granted_later { "" } else { table.privileges() };
+        let missing = records.pool.read(&[(MISSING_PRIVILEGES, &[&name, needed])]).await?;
         if missing.is_empty() {
             return Ok(Readiness::Ready);
         }

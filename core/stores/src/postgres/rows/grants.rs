@@ -11,9 +11,13 @@ use crate::postgres::connection::Failure;
 use crate::postgres::migration::{Table, dollar_quoted};
 use crate::postgres::pool::Pool;
 
-/// Has a row if the function exists, and is that of the table's owner.
-const IS_TRUSTED: &str = "SELECT 1 FROM pg_proc p, pg_class c \
-    WHERE p.oid = to_regprocedure($1) AND c.oid = to_regclass($2) AND proowner = relowner";
+/// Has a row if the function `$1` is that of the owner of the table `$2`, and would grant that table to this role
+/// because of its grant on `$3`. The function of version 0.4.0 skips each role that may update the table.
+const COVERS_ROLE: &str = "SELECT 1 FROM pg_proc p, pg_class names, pg_class records, aclexplode(records.relacl) \
+    WHERE p.oid = to_regprocedure($1) AND names.oid = to_regclass($2) AND records.oid = to_regclass($3) \
+    AND proowner = names.relowner AND has_function_privilege(p.oid, 'EXECUTE') AND privilege_type = 'UPDATE' \
+    AND CASE WHEN grantee <> 0 THEN pg_has_role(grantee, 'USAGE') AND NOT (has_table_privilege(grantee, $2, 'UPDATE') \
+      AND (prosrc NOT LIKE '%''DELETE''%' OR has_table_privilege(grantee, $2, 'DELETE'))) END";
 
 fn function(schema: &str) -> String {
     identifier(schema) + ".seafoam_copy_grants()"
@@ -27,7 +31,8 @@ pub(in crate::postgres) async fn create_function(pool: &Pool, schema: &str) -> R
         "DECLARE other regrole; BEGIN \
            FOR other IN SELECT grantee FROM pg_class, aclexplode(relacl) \
              WHERE oid = {records}::regclass AND privilege_type = 'UPDATE' AND grantee <> 0 \
-             AND NOT has_table_privilege(grantee, {names}, 'UPDATE') \
+             AND NOT (has_table_privilege(grantee, {names}, 'UPDATE') \
+               AND has_table_privilege(grantee, {names}, 'DELETE')) \
            LOOP EXECUTE {grant} || other; END LOOP; \
          END"
     ));
@@ -39,11 +44,16 @@ pub(in crate::postgres) async fn create_function(pool: &Pool, schema: &str) -> R
     pool.write(&[(&create, &[])]).await.map(drop)
 }
 
-/// Calls the function. Returns false if there is none, as for a table from a migration.
+/// Returns whether the function would give this role the privileges that it lacks. A table from a migration has none.
+pub(in crate::postgres) async fn covers_role(pool: &Pool, schema: &str) -> Result<bool, Failure> {
+    let Tables { records, names } = Tables::new(schema);
+    Ok(!pool.read(&[(COVERS_ROLE, &[&function(schema), &names, &records])]).await?.is_empty())
+}
+
+/// Calls the function. Returns false if it does not cover this role.
 pub(super) async fn copy(pool: &Pool, schema: &str) -> Result<bool, Failure> {
-    let (function, names) = (function(schema), Tables::new(schema).names);
-    if pool.read(&[(IS_TRUSTED, &[&function, &names])]).await?.is_empty() {
+    if !covers_role(pool, schema).await? {
         return Ok(false);
     }
-    pool.write(&[(&format!("SELECT {function}"), &[])]).await.map(|_| true)
+    pool.write(&[(&format!("SELECT {}", function(schema)), &[])]).await.map(|_| true)
 }

@@ -149,16 +149,19 @@ impl Rows {
     /// Removes some expired rows if that is due.
     pub(super) async fn sweep(&self, records: &Records) {
         let Some((after, count)) = self.sweeper.lock().begin() else { return };
-        let Ok(tables) = records.schema().map(|schema| Tables::new(&schema)) else { return };
+        let Ok(schema) = records.schema() else { return };
+        let tables = Tables::new(&schema);
         let ([record, key], lock) = (after, !advisory_lock(&records.cluster));
         let values = [records.cluster.clone(), record, key, count.to_string(), lock.to_string()];
         match run(records, &tables, SWEEP_TIMEOUTS, &tables.sweep(), &values).await {
             Ok(last) => self.sweeper.lock().continue_after(columns(last)),
             Err(failure) if failure.has_code(INSUFFICIENT_PRIVILEGE) => {
-                logged!(
-                    Warn,
-                    "arbiter: expired rows stay, because the role lacks DELETE: {failure}"
-                );
+                if !grants::copy(&records.pool, &schema).await.unwrap_or(false) {
+                    logged!(
+                        Warn,
+                        "arbiter: expired rows stay, because the role lacks DELETE: {failure}"
+                    );
+                }
             }
             Err(failure) => logged!(Debug, "arbiter: expired rows stay for now: {failure}"),
         }
