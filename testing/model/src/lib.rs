@@ -41,5 +41,5 @@ pub use maps::{BrokenMapRule, Maps, MapsState, MapsStep};
 pub use registers::{BrokenRegisterRule, Registers, RegistersState, RegistersStep};
 pub use seafoam_proto::election::rules::Flaws;
 pub use state::{Fault, State};
-pub use will::{BrokenWillRule, COMPLETE_NOTE, ONE_LEADER, WillState, WillStep, Wills};
+pub use will::{BrokenWillRule, COMPLETE_NOTE, ONE_HOLDER, ONE_LEADER, WillState, WillStep, Wills};
 pub use work::{BrokenRule, Incident, Work, WorkState, WorkStep};

@@ -30,6 +30,8 @@ const BUFFER: usize = 1;
 
 /// Name of the property that two processes never act as the leader at once.
 pub const ONE_LEADER: &str = "one process at most acts as the leader";
+/// Name of the property that a will never frees a task or lock under which a process works.
+pub const ONE_HOLDER: &str = "a will ends a run or lock only after its work";
 /// Name of the property that a successor never misses a permit of the leader.
 pub const COMPLETE_NOTE: &str = "the voter's note lists every permit";
 
@@ -192,10 +194,13 @@ impl WillState {
         self.candidates[who].leads(self.now, &TIMING).is_some()
     }
 
-    /// A paused process counts, because it can resume at any moment.
+    /// Returns whether the first process or its child can work. A paused one can resume at any moment.
+    fn lives(&self) -> bool {
+        self.process != Process::Ended || matches!(self.child, Child::Working { .. })
+    }
+
     fn acts(&self, who: usize) -> bool {
-        let lives = self.process != Process::Ended || matches!(self.child, Child::Working { .. });
-        self.has_lease(who) && (who > 0 || lives)
+        self.has_lease(who) && (who > 0 || self.lives())
     }
 
     fn was_succeeded_early(&self) -> bool {
@@ -250,6 +255,10 @@ impl Model for Wills {
         vec![
             Property::always(ONE_LEADER, |_, state: &WillState| {
                 (0..OWNERS.len()).filter(|who| state.acts(*who)).count() <= 1
+            }),
+            // Their leases can be of any length, and each receiver of the will takes them over.
+            Property::always(ONE_HOLDER, |_, state: &WillState| {
+                state.executed.is_empty() || !state.lives()
             }),
             Property::always(COMPLETE_NOTE, |_, state: &WillState| {
                 state.stored_note.is_none_or(|listed| listed >= state.sent)
