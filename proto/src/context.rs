@@ -30,6 +30,8 @@ use crate::wire::{Carrier, Identity, MemberRecord, Message, Packet, PacketWriter
 /// Minimum interval between two gossip rounds. With a fan-out of 3, this limits a node to 120 gossip
 /// datagrams per second.
 pub(crate) const GOSSIP_INTERVAL: Duration = Duration::from_millis(25);
+/// Number of exited processes that a node remembers. The holds of earlier ones wait for their leases.
+const MAX_EXITED: usize = 256;
 
 /// The identity of the local node.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -82,6 +84,9 @@ pub(crate) struct Context {
     pub(crate) policy: Policy,
     /// When any process has last exited or left a group, as far as this node knows. Zero if none has.
     pub(crate) last_departure: Time,
+    /// Short ids of the processes whose exit is proved, by a last will or the lock of this machine, oldest first. Both
+    /// proofs also wait for child processes if the settings ask for that.
+    pub(crate) exited: VecDeque<u32>,
 }
 
 impl Context {
@@ -110,6 +115,7 @@ impl Context {
 
             policy: Policy::default(),
             last_departure: Time::ZERO,
+            exited: VecDeque::new(),
         }
     }
 
@@ -127,6 +133,18 @@ impl Context {
     /// Returns whether the process with this short id is a healthy member.
     pub(crate) fn is_healthy(&self, short_id: u32) -> bool {
         self.members.with_short_id(short_id).is_some_and(Member::is_healthy)
+    }
+
+    /// Adds a process to [`exited`](Self::exited). Returns false if it was known.
+    pub(crate) fn note_exit(&mut self, short_id: u32) -> bool {
+        if self.exited.contains(&short_id) {
+            return false;
+        }
+        if self.exited.len() >= MAX_EXITED {
+            self.exited.pop_front();
+        }
+        self.exited.push_back(short_id);
+        true
     }
 
     /// The short id of the local node.

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::api::task::{LockOptions, TaskOptions};
 use seafoam_proto::hash::cluster_tag;
 use seafoam_proto::secure::{Key, KeyList};
+use seafoam_proto::unstable::RunStatus;
 use seafoam_proto::will::{REVOKE, Will, WillAction, WillFrame};
 use seafoam_proto::wire::{Carrier, Message, Packet};
 use seafoam_proto::{Config, Engine, LocalNode, Time, limits};
@@ -13,6 +15,7 @@ use seafoam_sim::World;
 
 use crate::steps::Steps;
 use crate::support::{listing, millis, name_of, seconds, total};
+use crate::task_calls::{Call, leased, postgres, timed, voters};
 
 const NODES: usize = 6;
 const KEYS: usize = 40;
@@ -76,6 +79,53 @@ fn the_lease_decides_for_a_lone_leader_and_if_wills_are_off() {
         world.crash(leader);
         assert!(!is_succeeded_within(&mut world, leader, SOON));
         assert!(is_succeeded_within(&mut world, leader, LONG));
+    }
+}
+
+/// Returns whether a node on another machine gets a run, or a lock with these options, within 10 s of a fault of its holder.
+fn moves_soon(
+    config: Config,
+    per_machine: usize,
+    lock: Option<LockOptions>,
+    fault: fn(&mut World, usize),
+) -> bool {
+    let mut world = World::new(1, config);
+    world.share_machines(per_machine);
+    world.start_many(NODES);
+    world.run(LONG);
+    let call = |world: &mut World, node| match lock {
+        Some(options) => Call::lock(world, node, "migrate", options),
+        None => Call::report(
+            world,
+            node,
+            world.wall_millis(),
+            TaskOptions::default().lease(seconds(90)),
+        ),
+    };
+    call(&mut world, 5).held(&mut world);
+    world.run(seconds(1));
+    fault(&mut world, 5);
+    world.run(seconds(5));
+    let next = call(&mut world, 3);
+    (0..100).any(|_| {
+        world.run(millis(50));
+        next.status(&mut world) == RunStatus::Offered
+    })
+}
+
+#[test]
+fn a_run_or_lock_ends_when_its_process_provably_has() {
+    let long = leased().lease(seconds(90));
+    for config in [voters(), postgres()] {
+        for lock in [None, Some(long)] {
+            assert!(moves_soon(config.clone(), 2, lock, World::crash), "{lock:?}");
+            assert!(!moves_soon(config.clone(), 1, lock, World::crash), "no custodian");
+            assert!(!moves_soon(config.clone().last_will(false), 2, lock, World::crash));
+            assert!(!moves_soon(config.clone(), 2, lock, |world, node| world.pause(node, LONG)));
+        }
+        for with_hold_time in [long.at_least(seconds(60)), timed()] {
+            assert!(!moves_soon(config.clone(), 2, Some(with_hold_time), World::crash));
+        }
     }
 }
 

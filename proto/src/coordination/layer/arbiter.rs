@@ -53,7 +53,7 @@ impl Coordination {
             leader.end();
             if let Some(term) = term {
                 let (note, expiry) = arbiter.holder.take_inheritance(now);
-                leader.begin(now, term, times, note.as_deref(), expiry);
+                leader.begin(&membership.ctx, now, term, times, note.as_deref(), expiry);
                 membership.descriptions.watch_versions(&mut membership.ctx, now);
             }
         }

@@ -49,7 +49,7 @@ impl Coordination {
         unknown: Duration,
     ) {
         let times = self.work.permit_times(ctx);
-        self.work.leader.begin(now, term, times, note, now + times.hold.max(unknown));
+        self.work.leader.begin(ctx, now, term, times, note, now + times.hold.max(unknown));
     }
 
     /// Stops to assign work. Returns the note for the next leader.

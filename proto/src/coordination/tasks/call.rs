@@ -191,7 +191,7 @@ impl RunCall {
     /// Returns whether an exit would lose the outcome of a run, or leave an unused hold that blocks others for long.
     pub(super) fn has_open_release(&self) -> bool {
         let is_long = !self.has_lease() || self.lease > BRIEF_LEASE;
-        let is_job = matches!(self.subject, CallTarget::Lock(LockRequest { job: Some(_), .. }));
+        let is_job = matches!(self.subject, CallTarget::Lock(LockRequest { is_job: true, .. }));
         match self.request {
             Some((Step::End(..), _)) => is_long || self.is_task(),
             Some((Step::Withdraw { .. }, since)) => {

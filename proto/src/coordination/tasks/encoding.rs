@@ -5,15 +5,15 @@
 //!
 //! | value | fields |
 //! | --- | --- |
-//! | lock | 1 as u8, holder u64, token varint, member text; state u8, and unless it is free: name text, time of the grant, lease in milliseconds varint, number of waiters u8, waiters |
+//! | lock | 1 as u8, holder u64, token varint, member text; state u8, and unless it is free: name text, time of the grant, lease in milliseconds varint, number of waiters u8, waiters; 1 as u8 if only the lease applies, or nothing |
 //! | waiter | caller u64, rank varint |
 //! | task | 2 as u8, holder u64, token varint, name text, reservation, last run, the times of the last success, failure and miss, number of misses varint, latest decided time, number of gaps u8, gaps; 1 as u8 if overdue, and optionally the unconfirmed caller u64 |
 //! | reservation | number of the attempt as varint, or 0 and nothing more; scheduled time, 1 as u8 for an extra run |
 //! | last run | number of the attempt as varint, or 0 and nothing more; outcome u8, scheduled time, start time, duration in milliseconds plus 1 as varint or 0, member text, host text |
 //! | gap | distance of its start from the end of the previous gap as zigzag varint, length varint |
 //!
-//! A reader rejects other kinds, and never overwrites them. Version 0.2.0 ignores the fields after the semicolon of a
-//! lock or task, and drops them when it writes.
+//! A reader rejects other kinds, and never overwrites them. Version 0.2.0 ignores the fields after the first semicolon of a
+//! lock or task, and drops them when it writes. Versions up to 0.4.0 do so with those after the second.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -99,6 +99,7 @@ impl LockEntry {
                 out.put(&waiter.caller.to_le_bytes());
                 out.put_varint(waiter.rank);
             }
+            out.extend(self.is_only_leased.then_some(1));
         }
         out.into()
     }
@@ -120,6 +121,7 @@ impl LockEntry {
             for _ in 0..usize::from(fields.u8()?).min(WAITERS) {
                 entry.waiters.push(Waiter { caller: fields.u64()?, rank: fields.varint()? });
             }
+            entry.is_only_leased = fields.u8() == Ok(1);
         }
         Ok(entry)
     }

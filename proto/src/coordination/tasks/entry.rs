@@ -63,6 +63,8 @@ pub(crate) struct LockEntry {
     pub(crate) lease: Duration,
     /// Sorted by rank, and then by arrival.
     pub(crate) waiters: Vec<Waiter>,
+    /// Whether the holder has stated that no hold time applies, so that the lock ends with its process.
+    pub(crate) is_only_leased: bool,
 }
 
 impl LockEntry {

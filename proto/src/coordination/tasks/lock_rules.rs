@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use super::entry::{LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, WAITERS, Waiter, cut};
 use super::operation::{
-    Applied, Found, Grant, Start, Step, StoreState, Verdict, has_exited, is_living, member_of,
+    Applied, Found, Grant, Start, Step, StoreState, Verdict, has_exited, is_living, is_proved_gone,
+    member_of,
 };
 use crate::api::task::{LockOptions, LockRecord};
 use crate::context::Context;
@@ -28,14 +29,8 @@ pub(crate) struct LockRequest {
     pub(super) waits: bool,
     /// The token of the first hold for which it has waited.
     pub(super) rank: Option<u64>,
-    pub(super) job: Option<JobRequest>,
-}
-
-/// Marks the lock of a job. It has no turns, because candidates wait for days and many of them get killed.
-#[derive(Clone, Debug)]
-pub(super) struct JobRequest {
-    /// Short ids of processes whose last wills were executed.
-    pub(super) exited: Arc<[u32]>,
+    /// The lock of a job has no turns, because candidates wait for days and many of them get killed.
+    pub(super) is_job: bool,
 }
 
 /// The register of a lock while an operation changes it.
@@ -80,12 +75,15 @@ impl Draft {
         (self.entry.state, self.held) = (LockState::Released, TURN / 2);
     }
 
-    /// Returns whether a candidate for a job can ignore the hold time.
-    fn is_open_to(&self, ctx: &Context, job: &JobRequest) -> bool {
-        let (node, state) = (self.entry.holder as u32, self.entry.state);
-        job.exited.contains(&node)
-            || state == LockState::Promised
-            || (state == LockState::Released && node != ctx.short_id())
+    /// Returns whether a caller can ignore the hold time.
+    fn is_open_to(&self, ctx: &Context, is_job: bool) -> bool {
+        let LockEntry { holder, state, is_only_leased, .. } = self.entry;
+        // Hold times outlast a process. Jobs have none, also in version 0.4.0, which does not store that.
+        let is_abandoned =
+            is_proved_gone(ctx, holder) && (is_job || (is_only_leased && state.has_lease()));
+        let is_offered = state == LockState::Promised
+            || (state == LockState::Released && holder as u32 != ctx.short_id());
+        is_abandoned || (is_job && is_offered)
     }
 
     /// Corrects the hold time by what this node knows about the holder's process.
@@ -166,7 +164,7 @@ impl LockRequest {
             Step::End(start, ..) if !minimum(start).is_zero() => {
                 (lock.entry.state, lock.held) = (LockState::Released, minimum(start));
             }
-            Step::End(..) if self.job.is_some() && !lock.entry.waiters.is_empty() => {
+            Step::End(..) if self.is_job && !lock.entry.waiters.is_empty() => {
                 lock.offer_to_waiters();
             }
             Step::End(..) | Step::Withdraw { .. } => {
@@ -184,9 +182,9 @@ impl LockRequest {
 
     fn acquire(&self, ctx: &Context, found: Found<'_>, lock: &mut Draft) -> Verdict {
         if !lock.is_held_by(self.caller) {
-            if self.job.as_ref().is_some_and(|job| lock.is_open_to(ctx, job)) {
+            if lock.is_open_to(ctx, self.is_job) {
                 lock.held = Duration::ZERO;
-            } else if !found.policy().lacks_peers && self.job.is_none()
+            } else if !found.policy().lacks_peers && !self.is_job
                 || lock.entry.state != LockState::Leased
                 || found.follows_outage(ctx)
             {
@@ -213,7 +211,7 @@ impl LockRequest {
         if self.waits && !is_own {
             lock.entry.enqueue(Waiter { caller: self.caller, rank: self.rank.unwrap_or(token) });
         }
-        if lock.held.is_zero() && !is_own && self.job.is_none() {
+        if lock.held.is_zero() && !is_own && !self.is_job {
             lock.pass_on(ctx);
         }
         if lock.held.is_zero() || lock.is_held_by(self.caller) {
@@ -227,7 +225,7 @@ impl LockRequest {
         }
         let ahead = lock.entry.waiters.iter().take_while(|waiter| waiter.caller != self.caller);
         let ahead = ahead.count();
-        let is_told = self.job.is_none() && !lock.is_crowded() && is_living(ctx, lock.entry.holder);
+        let is_told = !self.is_job && !lock.is_crowded() && is_living(ctx, lock.entry.holder);
         let polls_slowly = is_told || found.policy().is_kubernetes;
         Verdict::Queued { holder, token, ahead: ahead as u32, polls_slowly }
     }
@@ -247,12 +245,14 @@ impl LockRequest {
             name: cut(Arc::clone(&self.name), LOCK_NAME_BYTES),
             acquired_millis,
             lease: self.lease,
+            is_only_leased: false,
             waiters: std::mem::take(&mut entry.waiters),
         };
     }
 
     fn hold(&self, lock: &mut Draft, minimum: Duration) -> Verdict {
         lock.entry.state = self.state();
+        lock.entry.is_only_leased = lock.entry.state.has_lease() && minimum.is_zero();
         lock.held = self.options.at_most.unwrap_or(self.lease.max(minimum));
         Verdict::Held { grant: Grant { token: lock.entry.token, attempt: 1 }, held: lock.held }
     }

@@ -40,7 +40,7 @@ use crate::wire::ClaimKey;
 pub(crate) use call::TaskIo;
 use call::{CallTarget, QueuePlace, RunCall};
 use entry::{Attempt, MEMBER_BYTES, cut, label_of};
-use lock_rules::{JobRequest, LockRequest};
+use lock_rules::LockRequest;
 use operation::{Action, Operation};
 use registers::{Finding, Request, Response};
 use repairs::Repairs;
@@ -162,20 +162,15 @@ impl Tasks {
             lease: options.lease.unwrap_or(io.ctx.settings.leader_lease()),
             waits: wait.is_some(),
             rank: None,
-            job: None,
+            is_job: false,
         };
         let search = Search::for_lock(io.now, options.timeout, wait);
         let call = RunCall::new(lock_key(name), CallTarget::Lock(request), search, io.now);
         self.begin(io, id, call)
     }
 
-    /// Starts a call that waits for the lock of a job. The processes `exited` hold nothing any more.
-    pub(crate) fn begin_job(
-        &mut self,
-        io: &mut TaskIo<'_>,
-        job: &str,
-        exited: Arc<[u32]>,
-    ) -> Result<RunId> {
+    /// Starts a call that waits for the lock of a job.
+    pub(crate) fn begin_job(&mut self, io: &mut TaskIo<'_>, job: &str) -> Result<RunId> {
         let id = self.next_id(io);
         let request = LockRequest {
             caller: id.0,
@@ -185,20 +180,16 @@ impl Tasks {
             lease: io.ctx.settings.leader_lease(),
             waits: true,
             rank: None,
-            job: Some(JobRequest { exited }),
+            is_job: true,
         };
         let search = Search::for_job(io.now, request.lease);
         let key = hash::claim(&format!("job {job}"));
         self.begin(io, id, RunCall::new(key, CallTarget::Lock(request), search, io.now))
     }
 
-    /// Updates `exited` for the next request of such a call, and returns its last status.
-    pub(crate) fn job_status(&mut self, id: RunId, exited: &Arc<[u32]>) -> RunStatus {
-        let Some(call) = self.calls.get_mut(&id) else { return RunStatus::Over(Ok(None)) };
-        if let CallTarget::Lock(LockRequest { job: Some(job), .. }) = &mut call.subject {
-            job.exited = Arc::clone(exited);
-        }
-        call.status.clone()
+    /// Returns the status of a call without advancing it.
+    pub(crate) fn last_status(&self, id: RunId) -> RunStatus {
+        self.calls.get(&id).map_or(RunStatus::Over(Ok(None)), |call| call.status.clone())
     }
 
     /// Starts an operator's release of the lock with this name, or with the id that follows `id:`.
@@ -268,7 +259,7 @@ impl Tasks {
         if self.is_closed {
             return Err(leaves());
         }
-        let is_lock = matches!(call.subject, CallTarget::Lock(LockRequest { job: None, .. }));
+        let is_lock = matches!(call.subject, CallTarget::Lock(LockRequest { is_job: false, .. }));
         let most = if is_lock { limits::RUN_CALLS } else { limits::ALL_RUN_CALLS };
         if self.calls.len() >= most {
             let text =
@@ -276,14 +267,14 @@ impl Tasks {
             return Err(Error::new(ErrorCode::Busy, text));
         }
         self.calls.insert(id, call);
-        self.update(io, id, |_, _| ());
+        self.advance_call(io, id);
         Ok(id)
     }
 
     /// Returns the status of a call at this instant.
     pub(crate) fn status(&mut self, io: &mut TaskIo<'_>, id: RunId) -> RunStatus {
-        self.update(io, id, |_, _| ());
-        self.calls.get(&id).map_or(RunStatus::Over(Ok(None)), |call| call.status.clone())
+        self.advance_call(io, id);
+        self.last_status(id)
     }
 
     /// Returns until when the run of a call is held unless it is renewed.
@@ -347,7 +338,7 @@ impl Tasks {
 
     pub(crate) fn on_timer(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         self.repairs.time_out(io, id);
-        self.update(io, id, |_, _| ());
+        self.advance_call(io, id);
     }
 
     /// Handles all results of requests. Call this after each input of `registers`.
@@ -422,6 +413,11 @@ impl Tasks {
 
     pub(crate) fn len(&self) -> usize {
         self.calls.len()
+    }
+
+    /// Does what is due for a call.
+    fn advance_call(&mut self, io: &mut TaskIo<'_>, id: RunId) {
+        self.update(io, id, |_, _| ());
     }
 
     /// Changes a call, and then does what is due for it and for the call that waits behind it.

@@ -288,7 +288,7 @@ impl Operation {
     }
 
     pub(crate) const fn is_for_job(&self) -> bool {
-        matches!(self.action, Action::Lock(LockRequest { job: Some(_), .. }, _))
+        matches!(self.action, Action::Lock(LockRequest { is_job: true, .. }, _))
     }
 
     /// Includes maps, which are as few and as lasting as tasks.
@@ -339,6 +339,12 @@ impl Operation {
 
 pub(super) fn member_of(ctx: &Context, caller: u64) -> Option<&Member> {
     ctx.members.with_short_id(caller as u32)
+}
+
+/// Returns whether the process of a caller has provably exited, so that its lease protects nothing. A member that is
+/// only declared dead, or whose port is closed, can still work.
+pub(super) fn is_proved_gone(ctx: &Context, caller: u64) -> bool {
+    ctx.exited.contains(&(caller as u32))
 }
 
 pub(super) fn is_living(ctx: &Context, caller: u64) -> bool {

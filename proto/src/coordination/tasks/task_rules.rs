@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::entry::{Attempt, TaskEntry};
-use super::operation::{Applied, Found, Grant, Step, Verdict, is_living};
+use super::operation::{Applied, Found, Grant, Step, Verdict, is_living, is_proved_gone};
 use crate::api::task::{Overlap, RunOutcome, RunRecord, TaskOptions, TaskRecord};
 use crate::context::Context;
 use crate::coordination::register::{Content, LINGER};
@@ -192,7 +192,10 @@ fn review_holder(ctx: &Context, found: Found<'_>, entry: &mut TaskEntry) -> Dura
     if !entry.has_lease() {
         return found.content.held;
     }
-    let held = found.lease_left(ctx, entry.holder, &mut entry.is_overdue);
+    let held = match is_proved_gone(ctx, entry.holder) {
+        true => Duration::ZERO,
+        false => found.lease_left(ctx, entry.holder, &mut entry.is_overdue),
+    };
     if held.is_zero() {
         entry.expire(ctx);
     }

@@ -25,8 +25,6 @@ pub(super) struct JobLock {
     began: Time,
     /// Earliest time of the next call.
     retry_at: Time,
-    /// Short ids of processes that the leader knows to have exited.
-    pub(super) exited: Arc<[u32]>,
 }
 
 impl JobLock {
@@ -78,10 +76,10 @@ impl JobLock {
         if is_wanted && self.call.is_none() && io.now >= self.retry_at {
             self.began = io.now;
             // A node with too many calls retries at the next update.
-            self.call = tasks.begin_job(io, job, Arc::clone(&self.exited)).ok();
+            self.call = tasks.begin_job(io, job).ok();
         }
         let Some(id) = self.call else { return };
-        match tasks.job_status(id, &self.exited) {
+        match tasks.last_status(id) {
             RunStatus::Offered => {
                 let grant = tasks.start(io, id, Arc::default());
                 self.held = grant.map(|grant| HeldLock {

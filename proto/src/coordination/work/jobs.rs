@@ -183,7 +183,7 @@ impl Job {
         self.permit.on_answer(ctx, now, answer, 0);
         self.answered_at = now;
         self.needs_lock = self.permit.has_arbiter && response.needs_lease;
-        self.lock.exited = Arc::clone(&response.exited);
+        response.exited.iter().for_each(|id| _ = ctx.note_exit(*id));
         // A leader without job leases takes a nomination for a tenure, although another node may hold the job.
         let is_mistaken = is_nominated && self.tenure.is_none() && !response.needs_lease;
         if is_mistaken {

@@ -1,6 +1,5 @@
 //! What a leader knows of the exclusive work of all groups and jobs.
 
-use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,8 +20,6 @@ use crate::wire::Status;
 
 /// Number of groups and jobs with workers for which a leader assigns work. It ignores others.
 const MAX_GROUPS: usize = 1024;
-/// Number of ended processes that a node remembers.
-const MAX_ENDED: usize = 256;
 /// Time for which a new leader collects candidates for leased jobs, so that it can spread the jobs.
 const GATHERING: Duration = Duration::from_millis(100);
 
@@ -47,8 +44,6 @@ pub(crate) struct Leader {
     tables: SortedMap<Arc<str>, AssignmentTable>,
     /// The holders of a predecessor's permits, for groups that have not asked yet.
     inherited: Vec<(u64, Holders)>,
-    /// Short ids of processes that have certainly ended. They outlast tenures.
-    ended: VecDeque<u32>,
     revision: u64,
     /// Whether the last note says that unknown workers may hold permits.
     is_waiting: bool,
@@ -64,6 +59,7 @@ impl Leader {
     /// Begins a tenure. Without the `note` of the predecessor, any worker may hold a permit until `expiry`.
     pub(crate) fn begin(
         &mut self,
+        ctx: &Context,
         now: Time,
         term: u64,
         PermitTimes { permit, hold }: PermitTimes,
@@ -76,14 +72,17 @@ impl Leader {
         self.tenure = Some(Tenure { term, permit, hold, ready: note.ready });
         (self.inherited, self.is_waiting) = (note.groups, now < note.ready);
         for (_, holders) in &mut self.inherited {
-            holders.retain(|(id, _)| !self.ended.contains(id));
+            holders.retain(|(id, _)| !ctx.exited.contains(id));
         }
     }
 
     /// Forgets the tenure.
     pub(crate) fn end(&mut self) {
-        let (ended, revision) = (std::mem::take(&mut self.ended), self.revision + 1);
-        *self = Self { ended, revision, nominates_from: self.nominates_from, ..Self::default() };
+        *self = Self {
+            revision: self.revision + 1,
+            nominates_from: self.nominates_from,
+            ..Self::default()
+        };
     }
 
     /// Leaves it to the voters to keep two holders of a job apart. `unleased` is the time for which
@@ -189,7 +188,7 @@ impl Leader {
         }
         // The last note may lack this worker, if its permit had expired.
         self.revise(now, name);
-        let is_noted = !self.ended.contains(&id)
+        let is_noted = !ctx.exited.contains(&id)
             && self.table(now, name)?.assigner.on_ask(now, id, &worker, &ask);
         let assignment = is_noted.then(|| {
             self.choose_holder(ctx, now, name);
@@ -203,7 +202,7 @@ impl Leader {
         });
         self.revise(now, name);
         let count = if needs_lease && self.requires_locks { MAX_EXITED } else { 0 };
-        let exited = self.ended.iter().rev().take(count).copied().collect();
+        let exited = ctx.exited.iter().rev().take(count).copied().collect();
         Some(WorkResponse { assignment: assignment??, needs_lease, exited })
     }
 
@@ -222,14 +221,10 @@ impl Leader {
     }
 
     /// Frees what a process that has certainly ended held. Returns the names of the groups and jobs.
-    pub(crate) fn on_ended(&mut self, ctx: &Context, now: Time, id: u32) -> Vec<Arc<str>> {
-        if self.ended.contains(&id) {
+    pub(crate) fn on_ended(&mut self, ctx: &mut Context, now: Time, id: u32) -> Vec<Arc<str>> {
+        if !ctx.note_exit(id) {
             return Vec::new();
         }
-        if self.ended.len() >= MAX_ENDED {
-            self.ended.pop_front();
-        }
-        self.ended.push_back(id);
         self.inherited.iter_mut().for_each(|(_, all)| all.retain(|(holder, _)| *holder != id));
         self.tables.values_mut().for_each(|table| table.assigner.remove(id));
         self.choose_holders(ctx, now)
@@ -352,7 +347,7 @@ mod tests {
     #[test]
     fn a_leader_forgets_groups_without_workers_but_not_their_versions() {
         let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), 5, TIMES, None, at(7));
+        leader.begin(&ctx, at(0), 5, TIMES, None, at(7));
         for number in 0..MAX_GROUPS {
             assert_eq!(ask(&mut leader, &mut ctx, at(1), &format!("group-{number}")), Some(0));
         }
@@ -366,9 +361,9 @@ mod tests {
     #[test]
     fn leaders_that_follow_each_other_wait_only_once_for_unknown_permits() {
         let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), 5, TIMES, None, at(7));
+        leader.begin(&ctx, at(0), 5, TIMES, None, at(7));
         let note = leader.note(at(5));
-        leader.begin(at(5), 9000, TIMES, note.as_deref(), at(12));
+        leader.begin(&ctx, at(5), 9000, TIMES, note.as_deref(), at(12));
         assert_eq!(ask(&mut leader, &mut ctx, at(6), "jobs"), Some(0));
         assert!(ask(&mut leader, &mut ctx, at(7), "jobs") > Some(0));
     }
@@ -376,7 +371,7 @@ mod tests {
     #[test]
     fn a_leader_waits_for_the_permits_of_a_longer_lease() {
         let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), 5, TIMES, None, at(20));
+        leader.begin(&ctx, at(0), 5, TIMES, None, at(20));
         assert_eq!(ask(&mut leader, &mut ctx, at(19), "jobs"), Some(0));
         assert!(ask(&mut leader, &mut ctx, at(20), "jobs") > Some(0));
     }
@@ -384,14 +379,15 @@ mod tests {
     #[test]
     fn the_revision_rises_with_each_new_holder_and_a_process_that_has_ended_gets_nothing() {
         let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), 5, TIMES, Some(&Leader::empty_note()), at(7));
+        leader.begin(&ctx, at(0), 5, TIMES, Some(&Leader::empty_note()), at(7));
         let before = leader.revision();
         assert!(ask(&mut leader, &mut ctx, at(1), "#mailer") > Some(0));
         assert!(leader.revision() > before);
         let holders = |note: Option<Vec<u8>>| Some(Note::from_bytes(at(1), &note?)?.groups.len());
         assert_eq!(holders(leader.lasting_note(at(1), 0)), Some(1));
         assert_eq!(holders(leader.lasting_note(at(1), ctx.short_id())), Some(0));
-        leader.on_ended(&ctx, at(1), ctx.short_id());
+        let me = ctx.short_id();
+        leader.on_ended(&mut ctx, at(1), me);
         assert_eq!(holders(leader.note(at(1))), Some(0));
         assert_eq!(ask(&mut leader, &mut ctx, at(2), "#mailer"), None);
     }
