@@ -213,6 +213,11 @@ impl ClusterBase {
         Some(Pending::nothing(py.detach(|| cluster.close())))
     }
 
+    /// Returns whether the cluster closes by itself, after a function of `to_thread`.
+    fn _defer_close(&self) -> bool {
+        self.running.get().is_some_and(|cluster| cluster.defer_close())
+    }
+
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
     fn _join(&self, addresses: Vec<String>, timeout: Option<f64>) -> PyResult<Pending> {
         let timeout = seconds(timeout)?;

@@ -145,6 +145,10 @@ impl NativeRun {
         Pending::of(self.0.lost())
     }
 
+    fn set_blocking(&self, is_blocking: bool) {
+        self.0.set_blocking(is_blocking);
+    }
+
     fn progress(&self) {
         self.0.progress();
     }

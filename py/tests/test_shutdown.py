@@ -261,3 +261,51 @@ def test_a_job_that_can_stop_by_itself_gets_messages_during_a_leave(kind: str) -
         threading.Timer(0.5, sender.post, [b"done"]).start()
         node.leave()
         assert received == [b"done"]
+
+
+@pytest.mark.parametrize("kind", ["lock", "task", "job"])
+@lease_is_renewed(LEASE_MILLIS)
+@in_loop
+async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str) -> None:
+    seen: list[str] = []
+    told_to_stop, may_end = threading.Event(), threading.Event()
+    scheduled = time.time()
+
+    def migrate(hold: seafoam.Run | seafoam.Lock) -> None:
+        seen.append("begins")
+        until(lambda: not hold.held())
+        told_to_stop.set()
+        may_end.wait(SECONDS)
+        seen.append("ends")
+
+    async def follow(_: object) -> None:
+        seen.append("successor")
+        await asyncio.sleep(0)
+
+    async def hold(cluster: seafoam.Cluster, work: Any, at: float) -> object:
+        if kind == "task":
+            return await cluster.run_task("migrate", at, work, retries=2)
+        if kind == "job":
+            async with cluster.run_as_leader(work, job="migrate") as worker:
+                return await worker.wait()
+        with suppress(seafoam.LockLost):
+            async with cluster.lock("migrate") as lock:
+                return await work(lock)
+        return None
+
+    async with joined(2, **STEADY, work_timeout_millis=300) as (voter, node):
+        first = asyncio.create_task(hold(node, lambda it: it.to_thread(migrate, it), scheduled))
+        await until_true(lambda: "begins" in seen)
+        second = asyncio.create_task(hold(voter, follow, scheduled + 0.001))
+        try:
+            with promptly():
+                await node.__aexit__(None, None, None)
+            await until_true(told_to_stop.is_set)
+            await asyncio.wait([second], timeout=STOP_SECONDS)
+        finally:
+            may_end.set()
+        await until_true(lambda: "successor" in seen and node.is_closed())
+        assert seen[:3] == ["begins", "ends", "successor"]
+        assert [it.status for it in voter.all_nodes() if it.name != voter.local_node().name] == ["left"]
+        assert await first is (True if kind == "task" else None)
+        second.cancel()

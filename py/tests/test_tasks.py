@@ -230,6 +230,39 @@ def test_wrong_arguments_and_configurations_are_rejected_immediately() -> None:
             cluster.run_task("a", now, asyncio.sleep)  # type: ignore[arg-type]
 
 
+@pytest.mark.parametrize(
+    ("rest", "outcome"),
+    [("nothing", "done"), ("await", "done"), ("thread", "failed"), ("hang", "failed")],
+)
+@in_loop
+async def test_a_task_that_completes_during_its_cancellation_is_done(
+    rest: str, outcome: str
+) -> None:
+    begun, may_end = threading.Event(), threading.Event()
+
+    async def work(run: seafoam.Run) -> None:
+        await run.to_thread(lambda: (begun.set(), may_end.wait(SECONDS)))
+        with suppress(asyncio.CancelledError):  # that is no success
+            if rest == "thread":
+                await run.to_thread(pytest.fail, "a further step has begun")
+            elif rest != "nothing":
+                await asyncio.sleep(SECONDS if rest == "hang" else 0)
+
+    async with joined(1) as (cluster,):
+        task = asyncio.create_task(cluster.run_task("export", None, work))
+        await until_true(begun.is_set)
+        for _ in range(2):
+            task.cancel()
+            await asyncio.sleep(0)
+        may_end.set()
+        with pytest.raises(asyncio.CancelledError):
+            await task
+        await cluster.run_task("other", None, lambda _: asyncio.sleep(0))
+        last_run = (await cluster.tasks())[0].last_run
+        assert last_run is not None
+        assert last_run.outcome == outcome
+
+
 @pytest.mark.parametrize("is_awaited", [True, False])
 @in_loop
 async def test_a_run_lasts_as_long_as_its_thread(is_awaited: bool) -> None:

@@ -17,6 +17,8 @@ pub(crate) struct Holders {
     threads: Vec<ThreadMark>,
     /// The running functions of `run_as_leader` by their ids. Each reports its own return.
     functions: SortedMap<u64, ThreadMark>,
+    /// The ids of those functions, or 0 for a run or lock, once for each call that nothing can interrupt.
+    blocking: Vec<u64>,
     /// The async task that took the tenure.
     pub(crate) task: Option<ThreadOrTask>,
     /// Whether the application has checked the tenure or awaited its end, and so can stop by itself.
@@ -71,6 +73,9 @@ impl Holders {
         if !self.is_used() {
             return WorkState::NotStarted;
         }
+        if !self.blocking.is_empty() {
+            return WorkState::Blocking;
+        }
         let mut threads = self.threads.iter().chain(self.functions.values());
         let is_running = !self.offers.is_empty() || threads.any(|thread| thread.can_work(callers));
         if is_running { WorkState::Running } else { WorkState::Returned }
@@ -96,7 +101,14 @@ impl Holders {
             Sign::Watches => {}
             Sign::ThreadReturned => self.threads.retain(|thread| *thread != current),
             Sign::FunctionBegan(id) => _ = self.functions.insert(id, current),
-            Sign::FunctionReturned(id) => _ = self.functions.remove(&id),
+            Sign::FunctionReturned(id) => {
+                self.functions.remove(&id);
+                self.blocking.retain(|other| *other != id); // a progress timeout also ends a function that hangs
+            }
+            Sign::Blocks(id, true) => self.blocking.push(id),
+            Sign::Blocks(id, false) => {
+                _ = self.blocking.extract_if(.., |other| *other == id).next()
+            }
             Sign::SteppedDown => {
                 self.threads.clear();
                 self.offers.clear();
@@ -116,6 +128,8 @@ pub(crate) enum Sign {
     /// The calling thread starts the function with this id.
     FunctionBegan(u64),
     FunctionReturned(u64),
+    /// That function begins or ends a call that nothing can interrupt.
+    Blocks(u64, bool),
     /// The application ends the tenure, also for calls that have not taken it yet.
     SteppedDown,
     /// All work other than functions has returned.

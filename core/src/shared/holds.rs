@@ -240,7 +240,7 @@ impl HoldCalls {
         let Some(holders) = self.holders(key, token) else { return WorkState::NotStarted };
         holders.note(sign);
         let work = holders.work(&[]);
-        if work != WorkState::Running {
+        if !work.is_running() || matches!(sign, Sign::Blocks(..)) {
             self.mark_stale(key);
         }
         work

@@ -24,6 +24,8 @@ pub(crate) struct Leaving {
     awaits_work: AtomicBool,
     /// Whether the cluster has closed because the process exits. Its last will then remains in force.
     pub(crate) is_exiting: AtomicBool,
+    /// Whether the cluster closes when a node that has stayed for a blocking function has left.
+    pub(crate) is_close_deferred: AtomicBool,
     /// The reader of each group.
     readers: Mutex<SortedMap<u64, Reader>>,
 }

@@ -251,6 +251,9 @@ impl Shared {
             self.act_on_connections(output.group_actions, output.now);
         }
         if output.left {
+            if self.leaving.is_close_deferred.load(Ordering::Acquire) {
+                self.shut(None);
+            }
             self.report_lost_messages();
             self.waiters.left(&self.leave_result(output.undelivered)).deliver();
         }

@@ -156,7 +156,8 @@ class Cluster(OwnLogger, LiveSetters):
             except SeafoamError as error:
                 records.debug("leaving before close: %s", error)
             finally:
-                await self.close()
+                if not self._defer_close():
+                    await self.close()
 
     async def ready(
         self,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import closing
-from functools import cached_property
+from functools import cached_property, partial
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
@@ -15,7 +15,7 @@ from seafoam._forked import left_to_parent
 from seafoam._locks import BaseLock, is_interruption, reporting_loss, take_block
 from seafoam._loop import result
 from seafoam._loss_watch import LossWatch
-from seafoam._threads_asyncio import call_in_thread, join
+from seafoam._threads_asyncio import join, start_thread
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -44,17 +44,15 @@ class Lock(BaseLock):
         """Call a blocking function as `asyncio.to_thread` does, and keep the lock until it ends.
 
         A thread cannot be interrupted, so a cancellation, the end of the block and `release` wait
-        for the function. The lease can still expire: a long function should check `held()`.
+        for the function, and the lock outlasts `leave`. The lease can still expire: a long function
+        should check `held()`.
 
         Raises LockLost, without calling the function, if the lock is not held.
         """
-
-        def call() -> _T:
-            if not self.held():
-                raise LockLost("the function was not called, because the lock is not held")
-            return function(*args, **kwargs)
-
-        return await call_in_thread(call, self._threads)
+        lost = LockLost("the function was not called, because the lock is not held")
+        thread = start_thread(partial(function, *args, **kwargs), self._run, lost, self._threads)
+        await join([thread])
+        return thread.result()
 
     async def wait_lost(self) -> None:
         """Wait until the caller no longer has the lock, for any reason."""

@@ -6,12 +6,13 @@ import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from seafoam._errors import LeadershipLost
 from seafoam._loop import result
 from seafoam._runs import BaseRun, describe, reject_coroutine
-from seafoam._threads_asyncio import call_in_thread, join
+from seafoam._threads_asyncio import join, start_thread
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
+_FINISHING_SECONDS = 1.0
 
 
 class Run(BaseRun):
@@ -29,6 +31,11 @@ class Run(BaseRun):
         """Create a run. Applications get runs from `run_task` and `run_as_leader`."""
         super().__init__(native)
         self._threads = set[asyncio.Future[Any]]()
+        self._cancelled: asyncio.Future[object] | None = None
+        """The function of a task, if it was cancelled while a thread was running."""
+        self._is_finishing = False
+        """Whether that cancellation is postponed, so that a return counts as a success."""
+        self._has_completed = False
 
     async def to_thread(
         self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
@@ -36,17 +43,34 @@ class Run(BaseRun):
         """Call a blocking function as `asyncio.to_thread` does, and end the run only after it.
 
         A thread cannot be interrupted, so a cancellation and the end of the run wait for the
-        function. The lease can still expire: a long function should check `held()`.
+        function, and the run outlasts `leave`. The lease can still expire: a long function should
+        check `held()`.
+
+        A task that is cancelled during this call gets its result, and succeeds if it returns within
+        1 s, or after a loss without awaiting anything. A further `to_thread` cancels it.
 
         Raises LeadershipLost, without calling the function, if the run is not held.
         """
+        if self._is_finishing:
+            self._is_finishing = False
+            raise asyncio.CancelledError
+        call, lost = partial(function, *args, **kwargs), LeadershipLost(self.token)
+        thread = start_thread(call, self._native, lost, self._threads)
+        try:
+            await join([thread])
+        except asyncio.CancelledError:
+            work = self._cancelled
+            if work is None or work is not asyncio.current_task():
+                raise
+            # If the work were cancelled here, another process would repeat what is complete.
+            self._cancelled, self._is_finishing = None, True
+            delay = _FINISHING_SECONDS if self.held() else 0
+            work.get_loop().call_later(delay, self._cancel_again, work)
+        return thread.result()
 
-        def call() -> _T:
-            if not self.held():
-                raise LeadershipLost(self.token)
-            return function(*args, **kwargs)
-
-        return await call_in_thread(call, self._threads)
+    def _cancel_again(self, work: asyncio.Future[object]) -> None:
+        if self._is_finishing and work.cancel():
+            self._is_finishing = False
 
     async def wait_lost(self) -> None:
         """Wait until this run is no longer held, for any reason."""
@@ -56,7 +80,7 @@ class Run(BaseRun):
 Function = Callable[[Run], Awaitable[object]]
 
 
-async def call_while_held(function: Function, run: Run) -> None:
+async def call_while_held(function: Function, run: Run, *, is_task: bool = True) -> None:
     """Await the function in a task of its own. Raise LeadershipLost if a loss cancels it."""
     awaitable: object = function(run)
     if not inspect.isawaitable(awaitable):
@@ -66,11 +90,15 @@ async def call_while_held(function: Function, run: Run) -> None:
         await asyncio.wait([work, lost], return_when=asyncio.FIRST_COMPLETED)
     finally:
         is_lost = not work.done()
+        run._cancelled = work if is_task and run._threads else None
         work.cancel()
         lost.cancel()
         try:
-            await asyncio.wait([work, lost])  # the run must not end before its work has stopped
+            # The run must not end before its work has stopped.
+            await (join if run._cancelled else asyncio.wait)([work, lost])
         finally:
+            has_result = run._is_finishing and not work.cancelled()
+            run._has_completed = has_result and work.exception() is None
             await join(run._threads)
     if is_lost and work.cancelled():
         raise LeadershipLost(run.token)
@@ -85,11 +113,15 @@ async def drive(runner: NativeRunner, function: Function) -> bool:
     has_run, failure = False, None
     try:
         while await result(runner.ready()):
-            if (run := runner.start()) is None:
+            if (native := runner.start()) is None:
                 continue
-            has_run, failure = True, None
+            has_run, failure, run = True, None, Run(native)
             try:
-                await function(Run(run))
+                await function(run)
+            except asyncio.CancelledError:
+                if run._has_completed:
+                    runner.end(None)
+                raise
             except Exception as error:  # noqa: BLE001 - it is raised below unless a retry succeeds
                 failure = error
             await result(runner.end(describe(failure)))
@@ -117,7 +149,7 @@ class Worker:
     async def _work(self, function: Function) -> None:
         async def call(run: Run) -> None:
             try:
-                await call_while_held(function, run)
+                await call_while_held(function, run, is_task=False)
             except LeadershipLost:
                 if run.held():
                     raise

@@ -5,9 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection
 from contextvars import copy_context
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from seafoam._runs import reject_coroutine
+
+if TYPE_CHECKING:
+    from seafoam._native import NativeRun
 
 T = TypeVar("T")
 
@@ -24,14 +27,27 @@ async def join(threads: Collection[asyncio.Future[Any]]) -> None:
         raise cancellation
 
 
-async def call_in_thread(function: Callable[[], T], threads: set[asyncio.Future[Any]]) -> T:
-    """Call a function in a thread, which is in `threads` until it ends."""
+def start_thread(
+    function: Callable[[], T],
+    run: NativeRun | None,
+    lost: Exception,
+    threads: set[asyncio.Future[Any]],
+) -> asyncio.Future[T]:
+    """Call a function in a thread, which is in `threads` until it ends, and keep `run` for it.
+
+    The result is `lost` if the run is not held when the thread begins.
+    """
 
     def call() -> T:
+        if run is None or not run.is_held():
+            raise lost
+        run.set_blocking(True)
         try:
             value = function()
         except StopIteration as error:  # the future would never complete
             raise RuntimeError("the function raised StopIteration") from error
+        finally:
+            run.set_blocking(False)
         reject_coroutine(value)
         return value
 
@@ -39,5 +55,4 @@ async def call_in_thread(function: Callable[[], T], threads: set[asyncio.Future[
     thread = asyncio.get_running_loop().run_in_executor(None, copy_context().run, call)
     threads.add(thread)
     thread.add_done_callback(threads.discard)
-    await join([thread])
-    return thread.result()
+    return thread

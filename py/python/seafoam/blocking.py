@@ -430,7 +430,8 @@ class Cluster(OwnLogger, LiveSetters):
             except SeafoamError as error:
                 records.debug("leaving before close: %s", error)
             finally:
-                self.close()
+                if not self._defer_close():
+                    self.close()
 
     def ready(
         self,

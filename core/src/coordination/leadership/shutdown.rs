@@ -32,6 +32,20 @@ impl Cluster {
         self.shared.note_work(&key_of(job), term, Sign::Returned);
     }
 
+    /// Returns whether `leave` has completed, but the node stays for a blocking function. The cluster then closes by
+    /// itself after that function.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn defer_close(&self) -> bool {
+        let Self { shared } = self;
+        let deferred = shared.with_engine(|engine, _| {
+            let stays = shared.waiters.has_left() && engine.is_leaving();
+            shared.leaving.is_close_deferred.store(stays, std::sync::atomic::Ordering::Release);
+            Ok(stays)
+        });
+        deferred.unwrap_or(false)
+    }
+
     /// Leaves as [`leave`](Self::leave) does, for a language whose tasks move between threads. The
     /// binding must declare which work makes the call.
     #[doc(hidden)]

@@ -104,7 +104,7 @@ impl Shared {
         }
         let work = self.holds.lock().note(key, term, Sign::SteppedDown);
         // If a function still runs, it may be the caller, which must not wait for itself.
-        if work == WorkState::Running || *key != HoldKey::Lead {
+        if work.is_running() || *key != HoldKey::Lead {
             self.feed(|engine, now| engine.release_hold(now, key, term, None));
             return Pending::ready(Ok(()));
         }

@@ -12,6 +12,7 @@ use super::supervisor::Supervisor;
 use crate::cluster::Cluster;
 use crate::log::logged;
 use crate::shared::Shared;
+use crate::shared::holders::Sign;
 use crate::shared::holds::{Until, Waiter};
 use crate::shared::pending::Pending;
 use crate::{ErrorCode, Result};
@@ -263,6 +264,21 @@ impl Run {
             Source::Engine(id) => self.runner.0.cluster.shared.await_run(*id, Until::Lost),
             Source::Leadership(supervisor) => supervisor.lost(),
         }
+    }
+
+    /// For a binding: the work begins or ends a call that nothing can interrupt. Meanwhile the node keeps the run, even
+    /// after [`Cluster::leave`].
+    #[doc(hidden)]
+    pub fn set_blocking(&self, is_blocking: bool) {
+        let (key, function) = match &self.runner.0.source {
+            Source::Engine(id) => (HoldKey::Run(*id), 0),
+            Source::Leadership(supervisor) => (supervisor.key.clone(), supervisor.id),
+        };
+        self.runner.0.cluster.shared.note_work(
+            &key,
+            self.token,
+            Sign::Blocks(function, is_blocking),
+        );
     }
 
     /// Reports progress, which restarts the progress timeout of a leader's function.

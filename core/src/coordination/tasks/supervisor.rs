@@ -20,9 +20,9 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
 pub(super) struct Supervisor {
     shared: Arc<Shared>,
-    key: HoldKey,
+    pub(super) key: HoldKey,
     /// Distinguishes the functions that share a tenure.
-    id: u64,
+    pub(super) id: u64,
     progress_timeout: Option<Duration>,
     state: Mutex<State>,
 }

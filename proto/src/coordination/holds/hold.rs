@@ -39,8 +39,18 @@ pub enum WorkState {
     NotStarted,
     /// The work may be running.
     Running,
+    /// The work is in a function that nothing can interrupt. The node keeps the hold for it without a time limit.
+    Blocking,
     /// The work has stopped. The node keeps the hold until it is released.
     Returned,
+}
+
+impl WorkState {
+    /// Returns whether the work may be running.
+    #[must_use]
+    pub const fn is_running(self) -> bool {
+        matches!(self, Self::Running | Self::Blocking)
+    }
 }
 
 /// A token that has ended for the application, and whose work may still run.
@@ -54,6 +64,8 @@ struct Stopping {
     latest: Time,
     /// Whether other nodes wait for this work, so that its delay deserves a warning.
     is_awaited: bool,
+    /// Whether a blocking function has outlasted the time to stop.
+    is_overdue: bool,
 }
 
 #[derive(Default)]
@@ -97,8 +109,12 @@ impl LocalHold {
         self.stopping.is_some()
     }
 
-    pub(super) fn is_working(&self) -> bool {
-        self.work == WorkState::Running || self.is_stopping()
+    pub(super) fn is_overdue(&self) -> bool {
+        self.stopping.as_ref().is_some_and(|stopping| stopping.is_overdue)
+    }
+
+    pub(super) const fn is_working(&self) -> bool {
+        self.work.is_running() || self.is_stopping()
     }
 
     /// Applies a grant, a renewal or a loss that the decider reports.
@@ -144,7 +160,15 @@ impl LocalHold {
         if work == WorkState::NotStarted {
             return self.released.push(token);
         }
-        let next = Stopping { token, work, since: now, earliest: now, latest, is_awaited: true };
+        let next = Stopping {
+            token,
+            work,
+            since: now,
+            earliest: now,
+            latest,
+            is_awaited: true,
+            is_overdue: false,
+        };
         self.released.extend(self.stopping.replace(next).map(|earlier| earlier.token));
     }
 
@@ -195,7 +219,7 @@ impl LocalHold {
         if self.lease(now).is_none() {
             self.lose(ctx, now, key, stop_time);
         }
-        let stopped = self.stopping.take_if(|stopping| stopping.is_over(ctx, now, key));
+        let stopped = self.stopping.take_if(|stopping| stopping.is_over(ctx, now, key, stop_time));
         self.released.extend(stopped.map(|stopping| stopping.token));
         // A decider moves a hold that is not requested, so the request outlasts the work.
         let is_used = self.work != WorkState::NotStarted || self.is_stopping();
@@ -225,8 +249,24 @@ impl LocalHold {
 
 impl Stopping {
     /// Returns whether another node can begin. Warns if that is only because the time is up.
-    fn is_over(&self, ctx: &mut Context, now: Time, key: &HoldKey) -> bool {
-        let is_running = self.work == WorkState::Running;
+    fn is_over(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        key: &HoldKey,
+        stop_time: Duration,
+    ) -> bool {
+        if self.work == WorkState::Blocking && self.is_awaited && self.latest <= now {
+            (self.is_overdue, self.latest) = (true, Time::NEVER);
+            ctx.warn(format!(
+                "the work of {key} has not stopped in time: this node keeps it, and stays a member, until \
+                 its blocking function has returned"
+            ));
+        } else if self.work != WorkState::Blocking && self.is_overdue {
+            // The caller of the function needs a moment to record the outcome.
+            self.latest = self.latest.min(now + stop_time);
+        }
+        let is_running = self.work.is_running();
         if now < self.earliest || (is_running && now < self.latest) {
             return false;
         }

@@ -104,7 +104,16 @@ impl Holds {
         self.shutdown_deadline.is_some()
             && self.due.is_empty()
             && !self.awaits_releases
-            && !self.holds.values().any(LocalHold::is_stopping)
+            && self.holds.values().all(|hold| !hold.is_stopping() || hold.is_overdue())
+    }
+
+    /// Returns whether a blocking function still uses a hold after its time to stop.
+    pub(crate) fn has_overdue_work(&self) -> bool {
+        self.holds.values().any(LocalHold::is_overdue)
+    }
+
+    pub(crate) fn first_stopping(&self) -> Option<&HoldKey> {
+        self.holds.iter().find(|(_, hold)| hold.is_stopping()).map(|(key, _)| key)
     }
 
     /// Returns whether the node shuts down, and has time left to wait for work.

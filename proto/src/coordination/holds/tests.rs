@@ -86,6 +86,18 @@ fn a_voluntary_end_waits_for_the_work_until_the_work_timeout() {
 }
 
 #[test]
+fn a_blocking_function_keeps_its_hold_and_its_caller_gets_the_time_to_stop() {
+    let mut node = Fixture::working(job());
+    node.work(WorkState::Blocking);
+    node.holds.release(&node.ctx, at(100), &job(), 5);
+    assert_eq!([node.orders(100), node.orders(20_100), node.orders(90_000)], [NOTHING; 3]);
+    assert_eq!((node.holds.has_overdue_work(), node.ctx.notices.len()), (true, 1));
+    node.work(WorkState::Running);
+    assert_eq!([node.orders(90_000), node.orders(90_999)], [NOTHING; 2]);
+    assert_eq!(node.orders(91_000), ["withdraw", "release"]);
+}
+
+#[test]
 fn an_expired_token_never_continues() {
     for key in [HoldKey::Lead, job()] {
         let mut node = Fixture::working(key);

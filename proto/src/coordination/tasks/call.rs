@@ -151,6 +151,10 @@ impl RunCall {
         self.task().is_some()
     }
 
+    pub(super) const fn is_job(&self) -> bool {
+        matches!(self.subject, CallTarget::Lock(LockRequest { is_job: true, .. }))
+    }
+
     fn retries(&self) -> u32 {
         self.task().map_or(0, |task| task.options.retries)
     }
@@ -191,14 +195,13 @@ impl RunCall {
     /// Returns whether an exit would lose the outcome of a run, or leave an unused hold that blocks others for long.
     pub(super) fn has_open_release(&self) -> bool {
         let is_long = !self.has_lease() || self.lease > BRIEF_LEASE;
-        let is_job = matches!(self.subject, CallTarget::Lock(LockRequest { is_job: true, .. }));
         match self.request {
             Some((Step::End(..), _)) => is_long || self.is_task(),
             Some((Step::Withdraw { .. }, since)) => {
                 is_long && (self.has_written || since < self.expires_at)
             }
             // A shutdown releases each job, but that request follows only in a later step.
-            Some(_) | None => is_long && is_job && self.is_working(),
+            Some(_) | None => is_long && self.is_job() && self.is_working(),
         }
     }
 
@@ -607,6 +610,13 @@ impl RunCall {
         if let Some(start) = self.start.clone().filter(|_| self.expires_at > io.now + time_to_stop)
         {
             self.send(io, Step::Yield(start, time_to_stop), false);
+        }
+    }
+
+    /// Tells the work of a task or lock to stop, and continues to renew its lease.
+    pub(super) fn interrupt(&mut self) {
+        if self.status.is_held() && self.has_lease() && !self.is_job() {
+            self.status = RunStatus::Lost;
         }
     }
 

@@ -259,7 +259,7 @@ impl Tasks {
         if self.is_closed {
             return Err(leaves());
         }
-        let is_lock = matches!(call.subject, CallTarget::Lock(LockRequest { is_job: false, .. }));
+        let is_lock = !call.is_task() && !call.is_job();
         let most = if is_lock { limits::RUN_CALLS } else { limits::ALL_RUN_CALLS };
         if self.calls.len() >= most {
             let text =
@@ -373,6 +373,14 @@ impl Tasks {
         let calls = self.calls.iter().filter(|(_, call)| is_selected(call));
         for id in calls.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.update(io, id, |call, io| call.stop_for_leave(io, leaves(), reports_retries));
+        }
+    }
+
+    /// Tells the work of all runs and locks to stop, but keeps them.
+    pub(crate) fn interrupt(&mut self, io: &mut TaskIo<'_>) {
+        self.close(io);
+        for id in self.calls.keys().copied().collect::<Vec<_>>() {
+            self.update(io, id, |call, _| call.interrupt());
         }
     }
 

@@ -10,6 +10,7 @@ use super::Engine;
 use crate::coordination::tasks::Tasks;
 use crate::limits;
 use crate::messaging::groups::Group;
+use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::Timer;
 use rules::Deadlines;
@@ -94,7 +95,11 @@ impl Engine {
             if is_first { Deadlines::within(timeout) } else { Deadlines::default() };
         self.shutdown.phase = Phase::Draining;
         self.shutdown.deadlines.restart(now);
-        self.coordination.work.drop_jobs(&mut self.membership.ctx, now, None);
+        if is_first && self.coordination.holds.has_overdue_work() {
+            self.with_tasks(now, Tasks::interrupt);
+        } else {
+            self.coordination.work.drop_jobs(&mut self.membership.ctx, now, None);
+        }
         self.coordination.update_job_locks(&mut self.membership.ctx, now);
         self.with_groups(now, |groups, env| groups.each(env, Group::stop_work));
         self.continue_leaving(now);
@@ -116,10 +121,15 @@ impl Engine {
 
     /// Advances each layer whose turn has come. Returns whether the leave waits for any of them.
     fn advance_leave(&mut self, now: Time) -> bool {
+        let is_patient = self.shutdown.deadlines.budget.is_some();
+        let keeps_holds = is_patient && self.coordination.holds.has_overdue_work();
+        let was_keeping = self.shutdown.phase == Phase::Keeping;
+        if keeps_holds && was_keeping {
+            return true;
+        }
         // Work can begin to stop in any phase, so each check starts from the first one.
-        let stops_keys =
-            self.shutdown.deadlines.budget.is_some() && self.coordination.work.is_any_stopping(now);
-        if stops_keys {
+        let stops_keys = is_patient && self.coordination.work.is_any_stopping(now);
+        if stops_keys || was_keeping {
             self.shutdown.deadlines.restart(now);
         }
         let deadlines = self.shutdown.deadlines;
@@ -130,7 +140,7 @@ impl Engine {
         is_waiting |= phase != Phase::Left
             && self.coordination.work.is_giving_back(now)
             && self.coordination.has_work_quorum(&self.membership.ctx);
-        is_waiting |= phase.is_winding_up() && self.with_tasks(now, Tasks::leave);
+        is_waiting |= phase.is_winding_up() && !keeps_holds && self.with_tasks(now, Tasks::leave);
         let silent =
             self.messaging.deliver_before_leave(&mut self.membership.ctx, now, !is_waiting);
         if let Some(silent) = &silent {
@@ -144,10 +154,18 @@ impl Engine {
         if !is_waiting {
             phase = phase.max(Phase::HandingOverClaims);
         }
+        // Renewals can need the registers that this node stores.
         is_waiting |= phase == Phase::HandingOverClaims
+            && !keeps_holds
             && self.with_claims(now, |claims, ctx| claims.hand_over(ctx, now));
+        is_waiting = phase != Phase::Left && (is_waiting || silent.is_some());
+        if keeps_holds && !is_waiting {
+            // The timeout of `leave` is a promise, and the function may wait for that call to return.
+            self.membership.ctx.notices.push_back(Notice::Left);
+            phase = Phase::Keeping;
+        }
         self.shutdown.phase = phase;
-        phase != Phase::Left && (is_waiting || silent.is_some())
+        is_waiting || keeps_holds
     }
 
     /// Returns whether this node is leaving and too few members know it yet.
