@@ -3,11 +3,13 @@
 
 use std::time::Duration;
 
-use seafoam_proto::NodeStatus;
-use seafoam_sim::World;
+use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
+use seafoam_proto::{NodeStatus, Notice};
+use seafoam_sim::{Happening, World};
 
 use crate::steps::Steps;
 use crate::support::{cluster, deaths, millis, plain, seconds, status_events};
+use crate::task_calls::{Call, leased, postgres, voters};
 
 #[test]
 fn a_member_that_leaves_is_reported_as_left_and_never_as_dead() {
@@ -135,4 +137,67 @@ fn a_lone_node_leaves_at_once() {
     world.start(&[]);
     world.leave(0);
     assert!(world.has_left(0));
+}
+
+/// Returns a world in which node 3 has a lock, whose work is in this state, and has begun to shut down.
+fn leaving_with_lock(config: seafoam_proto::Config, work: WorkState) -> (World, Call) {
+    let mut world = World::like_runtime(1, config);
+    world.start_many(4);
+    world.run(seconds(20));
+    let lock = Call::lock(&mut world, 3, "migrate", leased());
+    let token = lock.acquire(&mut world).unwrap().unwrap();
+    world.command(3, |engine, _| engine.report_work(&HoldKey::Run(lock.id), token, work));
+    world.watch();
+    world.shut_down(3);
+    (world, lock)
+}
+
+#[test]
+fn a_slow_leave_logs_its_phase_and_what_it_waits_for() {
+    let (mut world, _) = leaving_with_lock(postgres(), WorkState::Running);
+    world.run(seconds(60));
+    let lines = world.take_happened().into_iter().filter_map(|happened| match happened.what {
+        Happening::Told(Notice::Log(_, line)) if line.contains("has been leaving") => Some(line),
+        _ => None,
+    });
+    let expected = [2, 4, 8, 16].map(|age| {
+        format!("this node has been leaving for {age} s: in the phase StoppingWork, it waits for the work of a task or lock")
+    });
+    assert_eq!(Vec::from_iter(lines), expected);
+    assert!(world.has_left(3));
+}
+
+#[test]
+fn a_node_stays_for_a_blocking_function_although_its_leave_completes() {
+    for config in [postgres(), voters(), plain()] {
+        let (mut world, lock) = leaving_with_lock(config, WorkState::Blocking);
+        let waiter = Call::waiter(&mut world, 0, "migrate", None);
+        world.run(seconds(21));
+        assert!(world.has_left(3), "the call has returned");
+        assert_eq!(lock.status(&mut world), RunStatus::Lost, "the work is told to stop");
+        world.run(seconds(200));
+        assert_eq!(waiter.status(&mut world), RunStatus::Waiting);
+        assert_eq!(world.status(3, 0), Some(NodeStatus::Alive));
+        lock.end(&mut world, None);
+        let ended = world.now;
+        waiter.held(&mut world);
+        assert!(world.now < ended + seconds(1));
+        world.wait_until(seconds(2), |world| world.status(3, 0) == Some(NodeStatus::Left));
+    }
+}
+
+#[test]
+fn only_a_group_that_unwatched_work_serves_ends_before_that_work() {
+    let (mut world, _) = leaving_with_lock(postgres(), WorkState::Running);
+    let groups = ["served", "read"]
+        .map(|name| world.call(3, |engine, now| engine.join_group(now, name, false)));
+    world.command(3, |engine, now| engine.on_unwatched_serving(now, groups[0]));
+    world.run(seconds(5));
+    let has_ended = |group| {
+        let mut seen = world.seen_in_groups.iter();
+        seen.any(|it| {
+            it.group == group && matches!(it.event, seafoam_proto::GroupEvent::Closed { .. })
+        })
+    };
+    assert_eq!(groups.map(has_ended), [true, false]);
 }

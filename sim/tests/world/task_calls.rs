@@ -14,7 +14,7 @@ use crate::support::{listing, millis, plain, seconds, started};
 #[derive(Clone, Copy)]
 pub struct Call {
     pub node: usize,
-    id: RunId,
+    pub id: RunId,
 }
 
 impl Call {

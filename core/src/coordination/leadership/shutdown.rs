@@ -40,7 +40,7 @@ impl Cluster {
         let Self { shared } = self;
         let deferred = shared.with_engine(|engine, _| {
             let stays = shared.waiters.has_left() && engine.is_leaving();
-            shared.leaving.is_close_deferred.store(stays, std::sync::atomic::Ordering::Release);
+            shared.leaving.is_close_deferred.store(stays, Ordering::Release);
             Ok(stays)
         });
         deferred.unwrap_or(false)

@@ -331,6 +331,7 @@ mod tests {
             acquired_millis: u64::MAX,
             lease: *limits::OWN_LEASE_RANGE.end(),
             waiters: vec![Waiter { caller: 8, rank: u64::MAX }; WAITERS],
+            is_only_leased: true,
         };
         let value = entry.encode();
         assert!(value.len() <= VALUE_BYTES && holder_of(&value) != Some(7));

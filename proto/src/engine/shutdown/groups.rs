@@ -3,8 +3,8 @@
 //! Nobody waits for a member that has left the cluster. So a node first leaves its groups, in which its application
 //! finishes what it has begun.
 
+use super::reports::warn_of_undelivered;
 use super::rules::Phase;
-use super::warnings::warn_of_undelivered;
 use crate::engine::Engine;
 use crate::ids::GroupId;
 use crate::membership::members::MemberId;

@@ -1,8 +1,8 @@
 //! The shutdown of a node, as one state machine. It asks each layer what is pending, and `rules` names the phase.
 
 mod groups;
+mod reports;
 mod rules;
-mod warnings;
 
 use std::time::Duration;
 
@@ -13,9 +13,9 @@ use crate::messaging::groups::Group;
 use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::Timer;
+use reports::{Progress, warn_of_undelivered};
 use rules::Deadlines;
 pub(super) use rules::Phase;
-use warnings::warn_of_undelivered;
 
 /// Interval at which the node checks what is pending.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
@@ -32,6 +32,7 @@ pub(super) struct Shutdown {
     /// The timeout of the leave that follows the application's work.
     timeout: Duration,
     deadlines: Deadlines,
+    progress: Progress,
     /// End of the delivery of broadcasts that followed the leave.
     late_handover_until: Option<Time>,
     /// The first warning about messages that the leave could not deliver.
@@ -46,6 +47,7 @@ impl Engine {
     pub(crate) fn shut_down(&mut self, now: Time, timeout: Duration) {
         if self.shutdown.phase == Phase::Running {
             (self.shutdown.phase, self.shutdown.timeout) = (Phase::StoppingWork, timeout);
+            self.shutdown.progress.begin(&mut self.membership.ctx, now);
         }
         self.coordination.holds.shut_down(&self.membership.ctx, now);
         self.with_tasks(now, Tasks::drain);
@@ -107,6 +109,14 @@ impl Engine {
 
     /// Gives up the groups in which nothing is left to do, and then the cluster if the application leaves it.
     pub(super) fn continue_leaving(&mut self, now: Time) {
+        let Self { membership, messaging, coordination, shutdown, .. } = self;
+        shutdown.progress.report(
+            &mut membership.ctx,
+            now,
+            shutdown.phase,
+            &coordination.holds,
+            &messaging.groups,
+        );
         let leaves_cluster = self.shutdown.phase.has_deadline();
         let is_waiting = match leaves_cluster {
             true => self.advance_leave(now),

@@ -1,0 +1,80 @@
+//! What a shutdown logs: why it is slow, and which messages it could not deliver.
+
+use std::time::Duration;
+
+use super::rules::Phase;
+use crate::context::Context;
+use crate::coordination::holds::Holds;
+use crate::messaging::Undelivered;
+use crate::messaging::groups::Groups;
+use crate::time::Time;
+use crate::timers::Timer;
+
+/// Maximum number of members that a warning names.
+const NAMED: usize = 5;
+/// Age of a shutdown at its first report. It doubles for each further one.
+const FIRST_REPORT: Duration = Duration::from_secs(2);
+
+#[derive(Default)]
+pub(super) struct Progress {
+    began: Time,
+    /// Age at the next report. `None` before the shutdown.
+    next_report: Option<Duration>,
+}
+
+impl Progress {
+    pub(super) fn begin(&mut self, ctx: &mut Context, now: Time) {
+        *self = Self { began: now, next_report: Some(FIRST_REPORT) };
+        ctx.timers.arm_by(now + FIRST_REPORT, Timer::LeaveGroups);
+    }
+
+    /// Logs the phase and what it waits for, if that is due.
+    pub(super) fn report(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        phase: Phase,
+        holds: &Holds,
+        groups: &Groups,
+    ) {
+        let Some(next) = self.next_report.as_mut().filter(|_| phase != Phase::Left) else { return };
+        let age = now.since(self.began);
+        if age >= *next {
+            let group = groups.iter().find(|group| group.is_leaving());
+            let awaited = match (holds.first_stopping(), group) {
+                (Some(key), _) => format!("the work of {key}"),
+                (_, Some(group)) => format!("the group {:?}", group.name),
+                _ if phase == Phase::HandingOverMaps => "its maps".to_owned(),
+                _ => "responses of other members or the arbiter".to_owned(),
+            };
+            ctx.info(format!("this node has been leaving for {} s: in the phase {phase:?}, it waits for {awaited}", age.as_secs()));
+            *next = age * 2;
+        }
+        ctx.timers.arm_by(self.began + *next, Timer::LeaveGroups);
+    }
+}
+
+/// Warns of the members in `counts`, which have not acknowledged that many messages of a `kind`. Returns the
+/// warning, if there is one.
+pub(super) fn warn_of_undelivered(
+    ctx: &mut Context,
+    left: &str,
+    kind: &str,
+    counts: &Undelivered,
+) -> Option<String> {
+    if counts.is_empty() {
+        return None;
+    }
+    let mut parts: Vec<_> =
+        counts.iter().take(NAMED).map(|(name, count)| format!("{count} for {name}")).collect();
+    if counts.len() > NAMED {
+        parts.push(format!("and some for {} other members", counts.len() - NAMED));
+    }
+    let text = format!(
+        "this node has left {left} with unacknowledged {kind}: {}. A longer timeout of the \
+             cluster's `leave` gives members more time",
+        parts.join(", ")
+    );
+    ctx.warn(text.clone());
+    Some(text)
+}
