@@ -45,6 +45,8 @@ pub(super) struct Campaign {
     next_round: Time,
     /// Whether a pre-vote succeeded, so that the next round needs none.
     pre_voted: bool,
+    /// Whether the last round was a pre-vote.
+    is_pre_vote: bool,
     /// Whether a voter reported a free lease since the last round began.
     pub(super) lease_free: bool,
     /// Whether a candidate was lost while nobody led, so that the turn of this node may come sooner.
@@ -69,6 +71,7 @@ impl Campaign {
             candidate: None,
             next_round: now,
             pre_voted: false,
+            is_pre_vote: false,
             lease_free: false,
             may_move_up: false,
             resend: Retransmit::every(RESEND),
@@ -259,7 +262,7 @@ impl Campaign {
         }
         self.durable = 0;
         self.lease_free = false;
-        self.pre_voted = false;
+        (self.pre_voted, self.is_pre_vote) = (false, pre_vote);
         self.round_began = io.now;
         self.answered = io.now;
         self.send_round(io);
@@ -387,6 +390,9 @@ impl Campaign {
             // No voter refused, so there is no other candidate to avoid.
             None if unanswered => io.campaign_time(io.now),
             None => {
+                // A first ballot is usually too low. The retry needs no pre-vote and no turn, with which it would
+                // outlast the head start that distant voters give this candidate.
+                self.pre_voted = self.failures == 1 && !self.is_pre_vote;
                 let limit = FIRST_BACK_OFF * (1 << doublings);
                 let delay = io.ctx.below(u64::try_from(limit.as_micros()).unwrap_or(u64::MAX));
                 io.now + Duration::from_micros(delay)
