@@ -279,7 +279,7 @@ config_table! {
     multicast_announce_interval_seconds: u32 = "0", "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL", Accepts::Range(0, 86_400), live, stands,
         "Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member.";
     multicast_address: Option<IpAddr> = "", "SEAFOAM_MULTICAST_ADDRESS", Accepts::MulticastIp, start, stands,
-        "Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`.";
+        "Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`.";
     multicast_port: u16 = "9998", "SEAFOAM_MULTICAST_PORT", Accepts::Range(1, 65_535), start, stands,
         "UDP port of multicast announcements.";
     ping_history_frontload_millis: u32 = "200", "SEAFOAM_PING_HISTORY_FRONTLOAD", Accepts::Range(0, 60_000), live, stands,

@@ -66,3 +66,4 @@ mod validity;
 mod watches;
 mod wills;
 mod work_report;
+mod year_of_deployments;
