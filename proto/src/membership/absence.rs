@@ -2,9 +2,9 @@
 //! longer than other members keep them for the repair.
 //!
 //! A node was absent if it has heard no member for that time. After a partition in which both sides
-//! have several members, each node has heard its own side, but members that were SUSPECTED or DEAD
-//! return together. A single member that returns was probably absent itself; if it has sent
-//! broadcasts meanwhile, their missing indexes show it. These rules
+//! have several members, each node has heard its own side, but a member returns that was SUSPECTED or DEAD
+//! together with others, or is reported to have left meanwhile. A single member that returns was probably absent
+//! itself; if it has sent broadcasts meanwhile, their missing indexes show it. These rules
 //! are quick, and need no origin that still runs. What they overlook, the origin's tally reports later.
 //!
 //! Groups have no repair through other members, so `departures` examines each cut in which a sender can have given up.
@@ -29,7 +29,7 @@ const RETURN_TIME: Duration = Duration::from_secs(30);
 /// Time that a datacenter is silent before its members are declared dead.
 const LOSS_TIME: Duration = Duration::from_secs(5);
 
-/// Time within which two members return from the same partition.
+/// Time within which a node notices the same cut for two members.
 const TOGETHER: Duration = Duration::from_secs(5);
 
 /// State of the reports.
@@ -37,8 +37,6 @@ const TOGETHER: Duration = Duration::from_secs(5);
 pub(super) struct Absence {
     /// When the last absence was reported.
     reported: Option<Time>,
-    /// The last member that returned after it had been separated for long, and when it did.
-    returned: Option<(MemberId, Time)>,
     /// Start and end of a long silence after which only new members were heard so far.
     silence: Option<(Time, Time)>,
     /// Start and end of the last silence of any length.
@@ -104,10 +102,11 @@ impl Membership {
             self.end_cut(layers, now, Some(id), separated);
         }
         let Some(since) = separated.filter(|since| now.since(*since) >= LONG) else { return };
-        let is_together = |(other, at): (MemberId, Time)| other != id && now.since(at) < TOGETHER;
-        let is_second = self.absence.returned.is_some_and(is_together);
-        self.absence.returned = Some((id, now));
-        if is_second {
+        // The others of its side return later, or have exited there without a trace.
+        let is_lost_too = |(other, member): (MemberId, &Member)| {
+            !member.has_exited() && self.separated_since(other) >= Some(since - TOGETHER)
+        };
+        if !self.has_reported(now, since) && self.ctx.members.iter().any(is_lost_too) {
             self.report_absence(layers, now, since);
         }
     }
@@ -131,11 +130,13 @@ impl Membership {
         held.is_some_and(|held| held.witnesses.count(Evidence::Hung) > 0)
     }
 
+    fn has_reported(&self, now: Time, since: Time) -> bool {
+        self.absence.reported.is_some_and(|at| since < at && now.since(at) < RETURN_TIME)
+    }
+
     /// Reports an absence once, if it was long enough to miss broadcasts for good.
-    fn report_absence(&mut self, layers: &mut impl Layers, now: Time, since: Time) {
-        let is_known =
-            self.absence.reported.is_some_and(|at| since < at && now.since(at) < RETURN_TIME);
-        if now.since(since) >= LONG && !is_known {
+    pub(super) fn report_absence(&mut self, layers: &mut impl Layers, now: Time, since: Time) {
+        if now.since(since) >= LONG && !self.has_reported(now, since) {
             self.absence.reported = Some(now);
             layers.on_event(self, now, MembershipEvent::Absent);
         }

@@ -361,6 +361,9 @@ impl Membership {
         record: &MemberRecord,
     ) {
         let before = self.ctx.members.status_of(id).map_or(NodeStatus::Unknown, public_status);
+        if let Some(since) = self.separated_since(id) {
+            self.report_absence(layers, now, since); // it has run behind a cut, and sends no further tally
+        }
         self.set_status(layers, now, id, Status::Left, record.incarnation, 0);
         self.ctx.last_departure = now;
         if !layers.postpones_leave(self, now, id, before) {

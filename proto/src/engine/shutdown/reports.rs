@@ -9,6 +9,7 @@ use crate::messaging::Undelivered;
 use crate::messaging::groups::Groups;
 use crate::time::Time;
 use crate::timers::Timer;
+use crate::wire::Status;
 
 /// Maximum number of members that a warning names.
 const NAMED: usize = 5;
@@ -70,9 +71,14 @@ pub(super) fn warn_of_undelivered(
     if counts.len() > NAMED {
         parts.push(format!("and some for {} other members", counts.len() - NAMED));
     }
+    let advice = match ctx.me().status == Status::Left {
+        true => {
+            "Members that no longer list this node acknowledge nothing: broadcast before `leave`"
+        }
+        false => "A longer timeout of the cluster's `leave` gives members more time",
+    };
     let text = format!(
-        "this node has left {left} with unacknowledged {kind}: {}. A longer timeout of the \
-             cluster's `leave` gives members more time",
+        "this node has left {left} with unacknowledged {kind}: {}. {advice}",
         parts.join(", ")
     );
     ctx.warn(text.clone());
