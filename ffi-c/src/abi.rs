@@ -120,7 +120,7 @@ fn panicked(payload: Box<dyn Any + Send>) -> Error {
         .or_else(|| payload.downcast_ref::<String>().cloned())
         .unwrap_or_else(|| "no further details".to_owned());
     std::mem::forget(payload); // its destructor could panic
-    Error::new(ErrorCode::Internal, format!("a defect in seafoam stopped the call: {what}"))
+    Error::internal(format!("a defect in seafoam stopped the call: {what}"))
 }
 
 /// Returns the number of an error code in the C API.
@@ -130,7 +130,7 @@ pub(crate) fn code_of(code: ErrorCode) -> seafoam_code {
 
 /// Returns an error about an argument that the function does not accept.
 pub(crate) fn bad_argument(name: &str, what: &str) -> Error {
-    Error::new(ErrorCode::InvalidConfig, format!("argument {name} {what}"))
+    Error::invalid(format!("argument {name} {what}"))
 }
 
 /// # Safety

@@ -149,7 +149,7 @@ pub(crate) fn seafoam_completions_fd(
     let mut state = completions.0.lock()?;
     let signal = state.signal.take().map_or_else(Signal::new, Ok).map_err(|fault| {
         let text = format!("no file descriptor for the completion queue: {fault}");
-        Error::new(ErrorCode::Internal, text)
+        Error::internal(text)
     })?;
     if state.is_readable() {
         signal.raise();

@@ -178,7 +178,7 @@ impl seafoam_events {
         }
         let signal = Signal::new().map_err(|fault| {
             let what = format!("no file descriptor for the stream: {fault}");
-            Error::new(ErrorCode::Internal, what)
+            Error::internal(what)
         })?;
         let readiness =
             self.signal.get_or_init(|| Arc::new(Readiness { signal, is_raised: false.into() }));

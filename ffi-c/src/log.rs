@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::ffi::{c_char, c_int, c_void};
 use std::time::Duration;
 
-use seafoam_core::{ClusterLogger, Error, ErrorCode, LogLevel, LogRecord, Result};
+use seafoam_core::{ClusterLogger, Error, LogLevel, LogRecord, Result};
 
 use crate::abi::{UserData, c_string, value_of};
 use crate::cluster::seafoam_cluster;
@@ -36,8 +36,7 @@ thread_local! {
 /// Refuses a change of a logger that would wait for the call that makes it.
 fn check_thread() -> Result<()> {
     if IN_LOGGER.get() {
-        return Err(Error::new(
-            ErrorCode::Busy,
+        return Err(Error::busy(
             "a logger cannot replace itself while it is called; nothing was changed",
         ));
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seafoam_core::{Cluster, Error, ErrorCode, Map, MapCounter, MapEntry, MapOptions, Result};
+use seafoam_core::{Cluster, Error, Map, MapCounter, MapEntry, MapOptions, Result};
 
 use crate::abi::{MaybeOut, Out};
 use crate::call::seafoam_call;
@@ -280,7 +280,7 @@ pub(crate) fn seafoam_map_changes(
     changes: Out<*mut seafoam_changes>,
 ) -> Result<()> {
     let call = map.changes(prefix, cursor);
-    let unchanged = || Error::new(ErrorCode::Timeout, "no watched key has changed in time");
+    let unchanged = || Error::timeout("no watched key has changed in time");
     let result = call.wait_for(timeout).ok_or_else(unchanged)?;
     changes.give(seafoam_changes::new(result?));
     Ok(())

@@ -2,7 +2,7 @@
 
 use std::ffi::CStr;
 
-use seafoam_core::{AllStats, Cluster, Error, ErrorCode, Result};
+use seafoam_core::{AllStats, Cluster, Error, Result};
 
 use crate::abi::Out;
 use crate::words::static_text;
@@ -44,10 +44,7 @@ fn no_row(name: &str) -> Error {
     let short: String = name.chars().take(80).collect();
     let rows: Vec<_> = AllStats::ROWS.iter().map(|(row, ..)| *row).collect();
     let rows = rows.join(", ");
-    Error::new(
-        ErrorCode::InvalidConfig,
-        format!("{short:?} is not a row of the statistics; the rows are {rows}"),
-    )
+    Error::invalid(format!("{short:?} is not a row of the statistics; the rows are {rows}"))
 }
 
 /// Returns the number of counters and gauges, or 0 for NULL.

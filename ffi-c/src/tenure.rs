@@ -5,7 +5,7 @@ use std::ffi::c_void;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_core::{Cluster, Error, ErrorCode, Lease, Pending, Result};
+use seafoam_core::{Cluster, Error, Lease, Pending, Result};
 
 use crate::abi::{MaybeOut, Out, SharedData, UserData};
 use crate::callback::{Installed, installed, no_function, seafoam_callback};
@@ -140,6 +140,6 @@ pub(crate) fn callbacks(
 pub(crate) fn wait<T>(pending: &Pending<T>, timeout: Duration, what: &str) -> Result<T> {
     pending.wait_for(timeout).unwrap_or_else(|| {
         let text = format!("{what}, after {} ms", timeout.as_millis());
-        Err(Error::new(ErrorCode::Timeout, text))
+        Err(Error::timeout(text))
     })
 }

@@ -7,8 +7,7 @@ use std::time::{Duration, Instant};
 use napi::bindgen_prelude::{Buffer, Either};
 use napi_derive::napi;
 use seafoam::{
-    AnyEvent, Error, ErrorCode, Event, GroupEvent, LinkDirection, Node, NodeStatus, Validity,
-    ValidityState,
+    AnyEvent, Error, Event, GroupEvent, LinkDirection, Node, NodeStatus, Validity, ValidityState,
 };
 
 use crate::cluster::NativeCluster;
@@ -42,7 +41,7 @@ impl Repeater {
         });
         guard(|| match thread {
             Ok(_) => Ok(Self(stop)),
-            Err(error) => Err(Error::new(ErrorCode::Internal, error.to_string())),
+            Err(error) => Err(Error::internal(error.to_string())),
         })
     }
 
@@ -180,7 +179,7 @@ fn samples(node: &Arc<Node>) -> Vec<Event> {
         Event::Merged { members: 4 },
         Event::Datacenter { number: 9, lost: true },
         Event::Lagged { missed: 1 << 40 },
-        Event::Closed { error: Some(Arc::new(Error::new(ErrorCode::Internal, "sample"))) },
+        Event::Closed { error: Some(Arc::new(Error::internal("sample"))) },
     ]
 }
 

@@ -1,6 +1,7 @@
 //! The facade's calls, one by one.
 
 use std::collections::BTreeMap;
+use std::mem;
 use std::sync::Arc;
 
 use napi::bindgen_prelude::Buffer;
@@ -44,20 +45,20 @@ impl NativeConfig {
 
     #[napi]
     pub fn set_meta(&mut self, bytes: &[u8]) {
-        self.config = std::mem::take(&mut self.config).meta(bytes);
+        self.config = mem::take(&mut self.config).meta(bytes);
     }
 
     /// Passes `process.env`, after all values are set.
     #[napi]
     pub fn set_environment(&mut self, variables: BTreeMap<String, String>) {
         let variables = variables.into_iter().collect();
-        self.config = std::mem::take(&mut self.config).with_environment_copy(variables);
+        self.config = mem::take(&mut self.config).with_environment_copy(variables);
     }
 
     /// Selects the default ports for the workers of a server.
     #[napi]
     pub fn for_workers(&mut self) {
-        self.config = std::mem::take(&mut self.config).for_workers();
+        self.config = mem::take(&mut self.config).for_workers();
     }
 
     /// A cluster to start later, whose subscriptions and results ring the bell of `host`.

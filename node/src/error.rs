@@ -14,10 +14,7 @@ pub type Result<T> = std::result::Result<T, Failure>;
 pub fn guard<T>(call: impl FnOnce() -> seafoam::Result<T>) -> Result<T> {
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(result) => result.map_err(|error| failure(&error)),
-        Err(_) => Err(failure(&Error::new(
-            ErrorCode::Internal,
-            "the addon panicked: this is a defect in seafoam",
-        ))),
+        Err(_) => Err(failure(&Error::internal("the addon panicked: this is a defect in seafoam"))),
     }
 }
 
@@ -35,8 +32,5 @@ pub fn of_napi(error: &napi::Error) -> Failure {
 pub fn refused(name: &str, value: &str, accepts: &str) -> Error {
     let short: String = value.chars().take(80).collect();
     let dots = if short.len() < value.len() { "..." } else { "" };
-    Error::new(
-        ErrorCode::InvalidConfig,
-        format!("{name} = {short:?}{dots} is refused: it takes {accepts}"),
-    )
+    Error::invalid(format!("{name} = {short:?}{dots} is refused: it takes {accepts}"))
 }

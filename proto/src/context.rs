@@ -130,6 +130,11 @@ impl Context {
         self.me().identity.name
     }
 
+    /// The lease of the leader, from which most times of coordination follow.
+    pub(crate) fn lease(&self) -> Duration {
+        self.settings.leader_lease()
+    }
+
     /// Returns whether the process with this short id is a healthy member.
     pub(crate) fn is_healthy(&self, short_id: u32) -> bool {
         self.members.with_short_id(short_id).is_some_and(Member::is_healthy)

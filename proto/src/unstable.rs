@@ -122,10 +122,8 @@ engine_ext! {
         fn awaits_voters() -> bool;
         fn undelivered() -> Option<&str>;
         fn list_conflict() -> Option<Arc<str>>;
-        fn list_settled() -> Result<()>;
         fn shares_voter_port(name: &str) -> Option<bool>;
         fn key_mismatch(now: Time, name: &str) -> Option<String>;
-        fn claims_copied() -> bool;
         fn awaits_work(now: Time) -> bool;
         fn hold_lease(now: Time, key: &HoldKey) -> Option<Lease>;
         fn follows_work(key: &HoldKey, token: u64) -> bool;

@@ -54,7 +54,7 @@ EXCEPTIONS = {
 }
 MOST_METHODS = 50
 # The types that are larger, and the directories whose files call each other more. Only lower these.
-LARGE_TYPES = {"Membership": 377, "Coordination": 118, "Engine": 288}
+LARGE_TYPES = {"Membership": 377, "Coordination": 118, "Engine": 286}
 LARGE_CYCLES = {"membership": 26, "coordination/layer": 10}
 
 

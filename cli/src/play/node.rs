@@ -70,7 +70,7 @@ fn present(game: &mut Game, name: &str) -> Result<Vec<Event>> {
 
 impl Member for Simulated {
     fn local_node(&self) -> Result<Arc<Node>> {
-        let missing = || Error::new(ErrorCode::Internal, "the node is missing from its own table");
+        let missing = || Error::internal("the node is missing from its own table");
         self.ask_game(move |game, name| game.cluster.node(name, name)?.ok_or_else(missing))
     }
 
@@ -130,7 +130,7 @@ impl Member for Simulated {
 
     fn cluster(&self) -> Result<&Cluster> {
         let text = "a simulated node does not answer this request";
-        Err(Error::new(ErrorCode::NotAvailable, text))
+        Err(Error::not_available(text))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, value_parser};
-use seafoam::{Error, ErrorCode, Result};
+use seafoam::{Error, Result};
 use seafoam_sim::Options;
 use serde::{Deserialize, Serialize};
 
@@ -76,7 +76,7 @@ fn check(name: &str, value: u16, least: u16, most: u16) -> Result<()> {
 }
 
 pub fn refused(text: String) -> Error {
-    Error::new(ErrorCode::InvalidConfig, text)
+    Error::invalid(text)
 }
 
 /// What a person does to the cluster.

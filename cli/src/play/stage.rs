@@ -47,7 +47,7 @@ impl Stage {
             }
         };
         let thread = thread::Builder::new().name("seafoam-play".to_owned()).spawn(run);
-        let no_thread = |error| Error::new(ErrorCode::Busy, format!("no thread: {error}"));
+        let no_thread = |error| Error::busy(format!("no thread: {error}"));
         thread.map(|_| Self(send)).map_err(no_thread)
     }
 

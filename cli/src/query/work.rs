@@ -195,7 +195,7 @@ fn render_group(group: &Group, screen: Screen) -> String {
         "ready" => format!("{} has {}", worker.name, worker.held_count),
         state => format!("{} has {} ({state})", worker.name, worker.held_count),
     });
-    text.push_str(&format!("; {}\n", printable(&workers.collect::<Vec<_>>().join(", "))));
+    text.push_str(&format!("; {}\n", printable(&Vec::from_iter(workers).join(", "))));
     let mut table = Table::new(&["KEY", "WORKER", "TOKEN", "SINCE", "NOTE"]);
     for key in &group.keys {
         for [worker, token, since, note] in cells(&key.holders, key.idle.as_ref()) {

@@ -18,7 +18,7 @@ use super::query::Query;
 use super::routes::Route;
 use super::source::Member;
 use crate::api::endpoint::Address;
-use crate::{Error, ErrorCode, Result, Settings};
+use crate::{Error, Result, Settings};
 
 /// Shortest token, in bytes.
 const TOKEN_BYTES: usize = 16;
@@ -199,13 +199,10 @@ fn read_token(path: &str) -> Result<Zeroizing<Vec<u8>>> {
     let text = narrow(&bytes);
     let text = text.trim_ascii();
     if text.len() < TOKEN_BYTES || !text.iter().all(u8::is_ascii_graphic) {
-        return Err(Error::new(
-            ErrorCode::InvalidConfig,
-            format!(
-                "{what}: it must contain one token of at least {TOKEN_BYTES} printable ASCII characters \
+        return Err(Error::invalid(format!(
+            "{what}: it must contain one token of at least {TOKEN_BYTES} printable ASCII characters \
                  without spaces, such as `openssl rand -hex 32` prints"
-            ),
-        ));
+        )));
     }
     Ok(Zeroizing::new(text.to_vec()))
 }

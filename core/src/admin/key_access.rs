@@ -29,7 +29,7 @@ impl Realm {
         let mut random = [0; 16];
         getrandom::fill(&mut random).map_err(|error| {
             let text = format!("the system provides no random bytes for the endpoint: {error}");
-            Error::new(ErrorCode::Internal, text)
+            Error::internal(text)
         })?;
         Ok(Self { address, random: u128::from_le_bytes(random) })
     }

@@ -1,6 +1,6 @@
 //! The socket of the endpoint: TCP, or a Unix socket.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
@@ -27,11 +27,11 @@ impl Listener {
     /// endpoint.
     pub(super) fn bind(text: &str) -> Result<Self> {
         let addresses = Address::parse_all(text).unwrap_or_default();
-        let mut last = io::Error::from(io::ErrorKind::InvalidInput);
+        let mut last = io::Error::from(ErrorKind::InvalidInput);
         for address in &addresses {
             match Self::bind_one(*address) {
                 Ok(listener) => return Ok(listener),
-                Err(error) if error.kind() == io::ErrorKind::AddrInUse => last = error,
+                Err(error) if error.kind() == ErrorKind::AddrInUse => last = error,
                 Err(error) => return Err(key_refused(text, &error, "")),
             }
         }
@@ -88,7 +88,7 @@ impl Listener {
 
 /// Returns the error for an address that cannot be bound.
 pub(super) fn refused(address: &str, error: &io::Error, advice: &str) -> Error {
-    let in_use = error.kind() == io::ErrorKind::AddrInUse;
+    let in_use = error.kind() == ErrorKind::AddrInUse;
     let code = if in_use { ErrorCode::AddressInUse } else { ErrorCode::InvalidAddress };
     Error::new(code, format!("{address}: {error}{advice}"))
 }

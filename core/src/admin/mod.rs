@@ -40,7 +40,7 @@ use tokio::sync::oneshot;
 
 use crate::cluster::handle::Handle;
 use crate::log::logged;
-use crate::{AllSettings, Error, ErrorCode, Event, Result};
+use crate::{AllSettings, Error, Event, Result};
 use connection::State;
 use guard::Guard;
 use key_access::Realm;
@@ -75,7 +75,7 @@ impl Prepared {
         let requires_key = settings.admin_requires_key && guard.is_open();
         if requires_key && !has_keys {
             let text = "admin_requires_key = true needs a key: set keys or keys_file";
-            return Err(Error::new(ErrorCode::InvalidConfig, text));
+            return Err(Error::invalid(text));
         }
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = OwnRuntime(Some(runtime.map_err(|error| no_thread(&error))?));
@@ -147,7 +147,7 @@ impl Drop for OwnRuntime {
 }
 
 fn no_thread(error: &io::Error) -> Error {
-    Error::new(ErrorCode::Busy, format!("no thread for the admin endpoint: {error}"))
+    Error::busy(format!("no thread for the admin endpoint: {error}"))
 }
 
 /// A running endpoint. It ends when this value is dropped.

@@ -7,7 +7,7 @@ use seafoam_stores::unstable::{Clients, Host, Readiness, StoreFactory};
 use super::in_process::InProcess;
 use super::{ArbiterAddress, ArbiterKind, Store};
 use crate::system::executor::{waiting_for_disk, waiting_for_names};
-use crate::{AllSettings, Error, ErrorCode, Result, log};
+use crate::{AllSettings, Error, Result, log};
 
 pub(crate) fn clients() -> Clients {
     Clients::new(Host {
@@ -34,7 +34,7 @@ pub(crate) fn open_store(
         Some(factory) => factory(settings, address.secret_text()),
         None => built_in(settings, address),
     };
-    store.map(Some).map_err(|why| Error::new(ErrorCode::InvalidConfig, format!("arbiter: {why}")))
+    store.map(Some).map_err(|why| Error::invalid(format!("arbiter: {why}")))
 }
 
 fn built_in(settings: &AllSettings, address: &ArbiterAddress) -> Result<Arc<dyn Store>, String> {

@@ -25,8 +25,8 @@ use crate::log::{ClusterLogger, LogLines};
 use crate::shared::pending::Pending;
 use crate::shared::waiters::Wanted;
 use crate::{
-    AllSettings, AllStats, Error, ErrorCode, EventKinds, Joined, Node, NodeRank, NodeStatus,
-    Receipt, Result, Settings, Stats, Validity, Why,
+    AllSettings, AllStats, Error, EventKinds, Joined, Node, NodeRank, NodeStatus, Receipt, Result,
+    Settings, Stats, Validity, Why,
 };
 
 /// This node's membership in a cluster.
@@ -190,9 +190,9 @@ impl Cluster {
     /// # Errors
     /// `closed`, `forked`.
     pub fn local_node(&self) -> Result<Arc<Node>> {
-        self.shared.local_node()?.ok_or_else(|| {
-            Error::new(ErrorCode::Internal, "the local node is missing from its own table")
-        })
+        self.shared
+            .local_node()?
+            .ok_or_else(|| Error::internal("the local node is missing from its own table"))
     }
 
     /// Returns every node in the member table, sorted by name.
@@ -341,8 +341,7 @@ impl Cluster {
         datacenter: Option<u8>,
     ) -> Result<()> {
         if rank.is_some() || datacenter.is_some() {
-            return Err(Error::new(
-                ErrorCode::InvalidConfig,
+            return Err(Error::invalid(
                 "rank and datacenter of a peer are its own claims: only the peer can change them",
             ));
         }

@@ -10,7 +10,7 @@ use crate::api::config::find;
 use crate::cluster::Cluster;
 use crate::sync::Mutex;
 use crate::system::fork::ForkLocal;
-use crate::{Config, Error, ErrorCode, Result};
+use crate::{Config, Error, Result};
 
 static LAST: ForkLocal<Mutex<Option<(Config, Cluster)>>> = ForkLocal::new(Mutex::default);
 
@@ -56,7 +56,7 @@ impl Cluster {
              first call of shared(), or set them as SEAFOAM_ variables",
             all.join("; ")
         );
-        Err(Error::new(ErrorCode::InvalidConfig, text))
+        Err(Error::invalid(text))
     }
 
     fn difference(&self, config: &Config, key: &str) -> Result<Option<String>> {

@@ -17,7 +17,7 @@ use crate::log::{ClusterLog, logged};
 use crate::sync::Mutex;
 use crate::system::fork::Home;
 use crate::system::thread_mark::ThreadMark;
-use crate::{Error, ErrorCode, Event, EventKind, EventKinds, Node, NodeStatus, Result, limits};
+use crate::{Error, Event, EventKind, EventKinds, Node, NodeStatus, Result, limits};
 
 /// Function that is called for each event of the selected kinds.
 pub type Callback = Box<dyn FnMut(&Event) + Send>;
@@ -147,7 +147,7 @@ pub(crate) fn spawn_for_callbacks(name: &str, run: impl FnOnce() + Send + 'stati
         .stack_size(seafoam_os::usual_stack_bytes());
     thread.spawn(run).map(drop).map_err(|error| {
         let text = format!("the system refuses a thread for callbacks: {error}");
-        Error::new(ErrorCode::Busy, text)
+        Error::busy(text)
     })
 }
 
@@ -187,10 +187,10 @@ impl Callbacks {
             return Err(Error::closed());
         }
         if entries.all.len() >= limits::SUBSCRIPTIONS {
-            return Err(Error::new(
-                ErrorCode::Busy,
-                format!("{} callbacks are installed, which is the limit", limits::SUBSCRIPTIONS),
-            ));
+            return Err(Error::busy(format!(
+                "{} callbacks are installed, which is the limit",
+                limits::SUBSCRIPTIONS
+            )));
         }
         if entries.feed.is_none() {
             let none = EventOptions { kinds: EventKinds::of(&[]), ..EventOptions::default() };

@@ -116,10 +116,7 @@ impl Keyring {
     /// unchanged.
     pub fn reload(&self) -> Result<Vec<KeyInfo>> {
         let Some(path) = self.cluster.settings()?.keys_file else {
-            return Err(Error::new(
-                ErrorCode::InvalidConfig,
-                "keys_file is not set: there is no file to read again",
-            ));
+            return Err(Error::invalid("keys_file is not set: there is no file to read again"));
         };
         let keys: KeyList = crate::runtime::read_keys(&path)?;
         self.change(|engine| engine.replace_keys(&keys))?;

@@ -3,7 +3,8 @@
 //! A frame of length 0 ends a sequence (docs/internals/wire.md, "Streams"). One connection can therefore
 //! carry several requests, each followed by its answer.
 
-use std::io;
+use std::io::{self, ErrorKind};
+use std::mem;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -36,7 +37,7 @@ pub(super) async fn greeting_of(stream: &mut TcpStream) -> io::Result<Option<Gre
     if bytes.is_empty() || bytes == CHECK {
         return Ok(None);
     }
-    let bytes = bytes.try_into().map_err(|_| io::ErrorKind::UnexpectedEof)?;
+    let bytes = bytes.try_into().map_err(|_| ErrorKind::UnexpectedEof)?;
     Ok(Some(Greeting { bytes }))
 }
 
@@ -105,7 +106,7 @@ impl Channel {
             return self.stream.write_all(&tls.encrypt_all(sequence)?).await;
         }
         let Some(seal) = &mut self.seal else { return self.stream.write_all(sequence).await };
-        let sealed = seal.sealer.seal(sequence).ok_or(io::ErrorKind::InvalidInput)?;
+        let sealed = seal.sealer.seal(sequence).ok_or(ErrorKind::InvalidInput)?;
         self.stream.write_all(&sealed).await
     }
 
@@ -146,20 +147,20 @@ impl Channel {
             if let Some(length) = self.end.find(&self.arrived) {
                 self.end = SequenceEnd::default();
                 let rest = self.arrived.split_off(length);
-                return Ok(Some(std::mem::replace(&mut self.arrived, rest)));
+                return Ok(Some(mem::replace(&mut self.arrived, rest)));
             }
             if self.seal.is_none() && Greeting::is_one(&self.arrived) {
-                return Ok(Some(std::mem::take(&mut self.arrived))); // the peer waits for an answer
+                return Ok(Some(mem::take(&mut self.arrived))); // the peer waits for an answer
             }
             if self.arrived.len() > limits::STREAM_BYTES {
-                return Err(io::ErrorKind::FileTooLarge.into());
+                return Err(ErrorKind::FileTooLarge.into());
             }
             // Memory grows with the received bytes, not with the length that a frame announces.
             let into =
                 if self.seal.is_some() || self.has_tls() { &mut sealed } else { &mut self.arrived };
             into.reserve(CHUNK_BYTES);
             if self.stream.read_buf(into).await? == 0 {
-                let cut = std::mem::take(&mut self.arrived);
+                let cut = mem::take(&mut self.arrived);
                 return Ok((!cut.is_empty()).then_some(cut));
             }
             if let Some(tls) = &mut self.tls {
@@ -170,7 +171,7 @@ impl Channel {
             let Some(seal) = &mut self.seal else { continue };
             if let Err(error) = seal.opener.push(&sealed, &mut self.arrived) {
                 shared.feed(|engine, now| engine.refuse_stream(now, self.peer, error));
-                return Err(io::ErrorKind::InvalidData.into());
+                return Err(ErrorKind::InvalidData.into());
             }
             sealed.clear();
             if seal.opener.frames() > 0
@@ -208,7 +209,7 @@ pub(super) fn reject_as_busy(stream: &TcpStream) {
 pub(super) async fn await_response(stream: &TcpStream, written: io::Result<()>) -> io::Result<()> {
     let mut first = [1; 2];
     match stream.peek(&mut first).await {
-        Ok(1) if first[0] == 0 => Err(io::ErrorKind::ResourceBusy.into()),
+        Ok(1) if first[0] == 0 => Err(ErrorKind::ResourceBusy.into()),
         peeked => written.and(peeked.map(drop)),
     }
 }

@@ -27,7 +27,7 @@ use super::state::StateDir;
 use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
 use crate::system::wall_millis;
-use crate::{Error, ErrorCode, LogLevel, Result};
+use crate::{Error, LogLevel, Result};
 
 const NAME: &str = "claims";
 const TITLE: &str = "seafoam claims 1";
@@ -69,7 +69,7 @@ pub(super) fn load(dir: &StateDir) -> Result<WithRegisters<StoredClaims>> {
     let path = dir.path().join(NAME);
     let refused = |why: &dyn std::fmt::Display| {
         let text = format!("{}: {why}; delete the file to forget its claims", path.display());
-        Error::new(ErrorCode::InvalidConfig, text)
+        Error::invalid(text)
     };
     let new = (StoredClaims { memory: Memory::New, rows: Vec::new() }, Vec::new());
     let bytes = match std::fs::read(&path) {

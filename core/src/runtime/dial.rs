@@ -1,6 +1,6 @@
 //! TCP exchanges that this node starts: one request and one answer, within a time limit.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::{Arc, OnceLock};
@@ -142,7 +142,7 @@ impl Dialer {
             let stream = self.connect(shared, to, Attempts::Several).await?;
             shared.seeds.note_connection(to);
             match self.ask_on(shared, stream, to, request).await {
-                Err(error) if error.kind() == io::ErrorKind::ResourceBusy => {}
+                Err(error) if error.kind() == ErrorKind::ResourceBusy => {}
                 answer => return answer.map_err(|_| StreamFailure::Broken),
             }
             shared.seeds.note_busy(to);
@@ -353,13 +353,11 @@ impl Dialer {
             socket.connect(to).await
         };
         connected.await.map_err(|error: io::Error| match error.kind() {
-            io::ErrorKind::ConnectionRefused | io::ErrorKind::ConnectionReset => {
-                StreamFailure::Refused
-            }
-            io::ErrorKind::TimedOut
-            | io::ErrorKind::HostUnreachable
-            | io::ErrorKind::NetworkUnreachable
-            | io::ErrorKind::InvalidInput => StreamFailure::TimedOut, // the last one: from loopback to another host
+            ErrorKind::ConnectionRefused | ErrorKind::ConnectionReset => StreamFailure::Refused,
+            ErrorKind::TimedOut
+            | ErrorKind::HostUnreachable
+            | ErrorKind::NetworkUnreachable
+            | ErrorKind::InvalidInput => StreamFailure::TimedOut, // the last one: from loopback to another host
             _ => {
                 self.failing
                     .warn(format_args!("a TCP connection to {to} could not be opened: {error}"));
@@ -401,12 +399,12 @@ async fn send_request(channel: &mut Channel, request: &[u8]) -> io::Result<()> {
 
 /// Exchanges greetings on a new connection of an encrypted cluster.
 async fn greet(shared: &Shared, mut stream: TcpStream, to: SocketAddr) -> io::Result<Channel> {
-    let own = shared.feed(|engine, _| engine.greet()).flatten().ok_or(io::ErrorKind::Other)?;
+    let own = shared.feed(|engine, _| engine.greet()).flatten().ok_or(ErrorKind::Other)?;
     let written = stream.write_all(&own.bytes).await;
     await_response(&stream, written).await?;
-    let theirs = greeting_of(&mut stream).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
+    let theirs = greeting_of(&mut stream).await?.ok_or(ErrorKind::UnexpectedEof)?;
     let keys = shared.feed(|engine, now| engine.greeted(now, to, &own, &theirs));
-    let (sealer, opener) = keys.and_then(Result::ok).ok_or(io::ErrorKind::InvalidData)?;
+    let (sealer, opener) = keys.and_then(Result::ok).ok_or(ErrorKind::InvalidData)?;
     Ok(Channel::new(stream, to, Some(Seal { greeting: own, sealer, opener })))
 }
 

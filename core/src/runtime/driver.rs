@@ -2,7 +2,8 @@
 
 use std::cell::Cell;
 use std::future::poll_fn;
-use std::io;
+use std::io::{self, ErrorKind};
+use std::iter;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -253,7 +254,7 @@ impl Driver {
         {
             match udp.receive(&mut inbox) {
                 Ok(()) => {}
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
+                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
                 Err(error) if is_truncated(&error) => self.count(LONGEST),
                 // The kernel reports errors of datagrams that were sent earlier. It does not report
                 // their address.
@@ -302,10 +303,10 @@ impl Driver {
         shared.feed(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             input(engine, now);
-            will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
-            watch_out.extend(std::iter::from_fn(|| engine.poll_watch()));
-            out.extend(std::iter::from_fn(|| engine.poll_transmit()));
-            tunneled.extend(std::iter::from_fn(|| engine.poll_tunneled()));
+            will_out.extend(iter::from_fn(|| engine.poll_will(now)));
+            watch_out.extend(iter::from_fn(|| engine.poll_watch()));
+            out.extend(iter::from_fn(|| engine.poll_transmit()));
+            tunneled.extend(iter::from_fn(|| engine.poll_tunneled()));
         });
     }
 
@@ -314,8 +315,7 @@ impl Driver {
         let Self { shared, will, will_out, .. } = self;
         while !will_out.is_empty() {
             will_out.drain(..).for_each(|action| will.act(shared, action));
-            shared
-                .feed(|engine, now| will_out.extend(std::iter::from_fn(|| engine.poll_will(now))));
+            shared.feed(|engine, now| will_out.extend(iter::from_fn(|| engine.poll_will(now))));
         }
         if will.forbids_packets() {
             self.out.clear();
@@ -363,7 +363,7 @@ impl Driver {
         let to = scoped(to, &self.scope);
         let counters = &self.shared.counters;
         let mut sent = udp.try_send_to(bytes, to);
-        if sent.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused) {
+        if sent.as_ref().is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused) {
             sent = udp.try_send_to(bytes, to); // the error belonged to an earlier datagram
         }
         match sent {

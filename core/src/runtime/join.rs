@@ -45,7 +45,7 @@ impl Shared {
                     "{} addresses are being contacted, which is the limit",
                     limits::LOOKUPS
                 );
-                Error::new(ErrorCode::Busy, text)
+                Error::busy(text)
             })?;
             Ok((seeds, places))
         });
@@ -80,7 +80,7 @@ impl Shared {
         if addresses.len() > limits::INITIAL_HOSTS {
             let (count, most) = (addresses.len(), limits::INITIAL_HOSTS);
             let text = format!("{count} addresses were given, and {most} is the most");
-            return Err(Error::new(ErrorCode::InvalidConfig, text));
+            return Err(Error::invalid(text));
         }
         let parse = |text: &str| {
             let seed = Seed::parse(text, self.default_port).ok_or_else(|| {

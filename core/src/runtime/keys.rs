@@ -24,7 +24,7 @@ const RELOAD_PATIENCE: Duration = Duration::from_secs(1);
 /// `internal` if the system provides no random bytes.
 pub(crate) fn generate_key() -> Result<String> {
     let key = Key::generate(&mut System).ok_or_else(|| {
-        Error::new(ErrorCode::Internal, "the system provides no random bytes: no key was created")
+        Error::internal("the system provides no random bytes: no key was created")
     })?;
     Ok(key.secret_text().to_string())
 }
@@ -72,7 +72,7 @@ pub(crate) fn read_secret(path: &str, what: &str) -> Result<Zeroizing<Vec<u8>>> 
 
 /// Like [`read_secret`], and accepts a pipe if there is `patience` to wait for its writer.
 fn read_private(path: &str, what: &str, patience: Option<Duration>) -> Result<Zeroizing<Vec<u8>>> {
-    let refused = |why: String| Error::new(ErrorCode::InvalidConfig, format!("{what}: {why}"));
+    let refused = |why: String| Error::invalid(format!("{what}: {why}"));
     let file = open_at_once(Path::new(path)).map_err(|error| refused(error.to_string()))?;
     let data = file.metadata().map_err(|error| refused(error.to_string()))?;
     let is_accepted = data.is_file() || (is_pipe(&data) && patience.is_some());

@@ -32,7 +32,7 @@ use crate::log::{ClusterLog, logged};
 use crate::shared::{Outlets, Shared, defect};
 use crate::system::executor::{Tasks, waiting_for_disk};
 use crate::system::{System, host, wall_millis};
-use crate::{About, AllSettings, Error, ErrorCode, Result, Settings, limits};
+use crate::{About, AllSettings, Error, Result, Settings, limits};
 
 /// Port of addresses without one if this node listens on any free port.
 const DEFAULT_PORT: u16 = 9999;
@@ -271,7 +271,7 @@ async fn from_disk(
     let read = waiting_for_disk(move || Ok(read())).await;
     read.unwrap_or_else(|error| {
         let panicked = error.kind() == io::ErrorKind::Other;
-        Err(if panicked { defect() } else { Error::new(ErrorCode::Busy, error.to_string()) })
+        Err(if panicked { defect() } else { Error::busy(error.to_string()) })
     })
 }
 

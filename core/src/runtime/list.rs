@@ -10,7 +10,7 @@ use seafoam_proto::election::ListFile;
 use super::state::StateDir;
 use crate::api::rules::check_own_lighthouse;
 use crate::log::logged;
-use crate::{Error, ErrorCode, Result, Settings};
+use crate::{Error, Result, Settings};
 
 pub(super) const NAME: &str = "list";
 
@@ -83,5 +83,5 @@ fn refused(path: &std::path::Path, why: &dyn std::fmt::Display) -> Error {
          unknown; restore the file, or delete it and set lighthouses to the current list",
         path.display()
     );
-    Error::new(ErrorCode::InvalidConfig, text)
+    Error::invalid(text)
 }

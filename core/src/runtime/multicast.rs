@@ -6,7 +6,7 @@
 //! which nodes listen: it would join nodes that have turned multicast off, and disturb other clusters.
 
 use std::future::poll_fn;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -118,7 +118,7 @@ impl Multicast {
             warned: AtomicBool::new(false),
         };
         if !multicast.update(advertised) {
-            multicast.warn_once(&io::ErrorKind::AddrNotAvailable.into());
+            multicast.warn_once(&ErrorKind::AddrNotAvailable.into());
         }
         multicast
     }
@@ -277,7 +277,7 @@ fn join_on(socket: &Socket, group: IpAddr, (number, ip): Interface) -> io::Resul
     match (group, ip) {
         (IpAddr::V4(group), IpAddr::V4(ip)) => socket.join_multicast_v4(&group, &ip),
         (IpAddr::V6(group), _) => socket.join_multicast_v6(&group, number),
-        (IpAddr::V4(_), IpAddr::V6(_)) => Err(io::ErrorKind::InvalidInput.into()),
+        (IpAddr::V4(_), IpAddr::V6(_)) => Err(ErrorKind::InvalidInput.into()),
     }
 }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use seafoam_os::{Inherited, create_private_folder, inherited, replace_file, sync_folder};
 use siphasher::sip::SipHasher24;
 
-use crate::api::error::{Cause, Error, ErrorCode, Result};
+use crate::api::error::{Cause, Error, Result};
 use crate::log::logged;
 use crate::sync::Mutex;
 use crate::system::executor::waiting_for_disk;
@@ -63,7 +63,7 @@ impl StateDir {
     pub(super) fn open(path: &str, cluster: &str) -> Result<Self> {
         let refused = |what: &str, error: &dyn std::fmt::Display| {
             let text = format!("state_dir = {path:?}: it {what}: {error}");
-            Error::new(ErrorCode::InvalidConfig, text)
+            Error::invalid(text)
         };
         make_folder(Path::new(path)).map_err(|error| refused("cannot be created", &error))?;
         let lock = OpenOptions::new()

@@ -1,6 +1,6 @@
 //! TCP exchanges that other nodes start.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -212,7 +212,7 @@ async fn in_time<T>(
         Ok(Err(error)) => Some(error.kind()),
         Err(_) => None,
     };
-    if error == Some(io::ErrorKind::FileTooLarge) {
+    if error == Some(ErrorKind::FileTooLarge) {
         shared.counters.dropped_oversized.one();
     }
     shared.counters.streams_failed.one();
@@ -231,7 +231,7 @@ async fn accept_sealed(
     from: SocketAddr,
 ) -> io::Result<Option<(Channel, Vec<u8>, Slot)>> {
     let shared = &acceptor.shared;
-    let place = acceptor.greetings.place(from.ip()).await.ok_or(io::ErrorKind::Other)?;
+    let place = acceptor.greetings.place(from.ip()).await.ok_or(ErrorKind::Other)?;
     // The place is released when the peer is authenticated or its time has passed.
     let (authentic, is_authentic) = oneshot::channel();
     let (mut greeted, mut offer) = (None, None);
@@ -242,7 +242,7 @@ async fn accept_sealed(
             return Ok(None);
         }
         let called = shared.feed(|engine, now| engine.called(now, from, &theirs));
-        let called = called.and_then(Result::ok).ok_or(io::ErrorKind::InvalidData)?;
+        let called = called.and_then(Result::ok).ok_or(ErrorKind::InvalidData)?;
         let (own, sealer, opener) = called;
         stream.write_all(&own.bytes).await?;
         let seal = Seal { greeting: theirs, sealer, opener };
@@ -262,9 +262,9 @@ async fn accept_sealed(
                     std::future::pending::<()>().await;
                 }
                 shared.counters.streams_refused.one();
-                io::Error::from(io::ErrorKind::ResourceBusy)
+                io::Error::from(ErrorKind::ResourceBusy)
             }
-            Ok(Err(_)) | Err(_) => io::Error::from(io::ErrorKind::TimedOut),
+            Ok(Err(_)) | Err(_) => io::Error::from(ErrorKind::TimedOut),
         }
     };
     let request = first_of(request, watch).await;
@@ -283,11 +283,11 @@ async fn accept_sealed(
         let Some(request) = request else { return Ok(None) };
         // The request may have arrived before `watch` was polled again.
         let slot =
-            slot.or_else(|| acceptor.slots.take(from.ip())).ok_or(io::ErrorKind::ResourceBusy)?;
+            slot.or_else(|| acceptor.slots.take(from.ip())).ok_or(ErrorKind::ResourceBusy)?;
         Ok(Some((request, slot)))
     });
     // A peer whose time has passed is usually on an overloaded host, and may retry as well.
-    let is_busy = [io::ErrorKind::ResourceBusy, io::ErrorKind::TimedOut];
+    let is_busy = [ErrorKind::ResourceBusy, ErrorKind::TimedOut];
     if accepted.as_ref().is_err_and(|error| is_busy.contains(&error.kind())) {
         channel.reject_as_busy();
     }

@@ -6,7 +6,7 @@ use seafoam_proto::election::{StoredTerm, TermFile};
 
 use super::state::StateDir;
 use crate::log::logged;
-use crate::{Error, ErrorCode, Result, Settings};
+use crate::{Error, Result, Settings};
 
 pub(super) const NAME: &str = "term";
 
@@ -43,13 +43,10 @@ pub(super) fn kept_term(
     let Some(dir) = dir.filter(|_| listed) else { return Ok(StoredTerm::NoDisk) };
     match dir.load_term() {
         Ok(kept) => Ok(kept),
-        Err(why) if lighthouses.len() <= 2 => Err(Error::new(
-            ErrorCode::InvalidConfig,
-            format!(
-                "{why}: with fewer than 3 lighthouses, no other one can report the highest term; restore the \
+        Err(why) if lighthouses.len() <= 2 => Err(Error::invalid(format!(
+            "{why}: with fewer than 3 lighthouses, no other one can report the highest term; restore the \
                  file, or delete it if no store keeps terms of this cluster"
-            ),
-        )),
+        ))),
         Err(why) => {
             logged!(Error, "{why}: the other lighthouses are asked for the highest term");
             Ok(StoredTerm::Missing)

@@ -2,7 +2,7 @@
 //! long messages.
 
 use std::collections::BTreeSet;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::ops::{Deref, RangeInclusive};
 use std::sync::Arc;
@@ -131,7 +131,7 @@ pub(super) fn bind(ip: IpAddr, ports: &RangeInclusive<u16>, is_default: bool) ->
 
 /// Returns what a node without peers has instead of sockets.
 pub(super) fn unbound(ip: IpAddr) -> Result<Sockets> {
-    let failed = |error| Error::new(ErrorCode::Busy, format!("cannot create a timer: {error}"));
+    let failed = |error| Error::busy(format!("cannot create a timer: {error}"));
     let alarm = Alarm::new().map_err(failed)?;
     Ok(Sockets {
         udp: None,
@@ -156,7 +156,7 @@ fn bind_at(ip: IpAddr, port: u16, scope: &Scope) -> Result<Sockets> {
 
 fn bind_any(ip: IpAddr, scope: &Scope) -> Result<Sockets> {
     let address = |port: u16| scoped(SocketAddr::new(ip, port), scope);
-    let mut last = io::ErrorKind::AddrInUse.into();
+    let mut last = ErrorKind::AddrInUse.into();
     for _ in 0..PORT_TRIES {
         let bound = bind_udp(address(0)).and_then(|udp| {
             let port = udp.local_addr()?.as_socket().map_or(0, |bound| bound.port());
@@ -240,7 +240,7 @@ fn refused(error: &io::Error, ip: IpAddr, port: u16, protocol: &str) -> Error {
                 port.saturating_add(31)
             ),
         ),
-        io::ErrorKind::AddrNotAvailable => (
+        ErrorKind::AddrNotAvailable => (
             ErrorCode::InvalidAddress,
             format!(
                 "listen_ip = {ip} is no address of this machine: if others reach it there through NAT, set \
@@ -248,7 +248,7 @@ fn refused(error: &io::Error, ip: IpAddr, port: u16, protocol: &str) -> Error {
                 if ip.is_ipv4() { "0.0.0.0" } else { "::" }
             ),
         ),
-        io::ErrorKind::PermissionDenied => {
+        ErrorKind::PermissionDenied => {
             (ErrorCode::InvalidAddress, format!("this process may not listen on {at} ({protocol})"))
         }
         _ if is_exhausted(error) => (

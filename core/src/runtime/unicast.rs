@@ -89,7 +89,7 @@ impl Shared {
         let Ok(place) = Arc::clone(&self.lookups).try_acquire_owned() else {
             let text =
                 format!("{} host names are being looked up, which is the limit", limits::LOOKUPS);
-            let busy = Error::new(ErrorCode::Busy, text);
+            let busy = Error::busy(text);
             self.calls.complete(ticket, Reply::Failed(busy));
             return;
         };

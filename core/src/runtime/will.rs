@@ -12,9 +12,9 @@ use std::task::{Context, Poll};
 use seafoam_os::will::{Children, Listener, Sender, place};
 use seafoam_proto::will::{DROP_NOTE, REVOKE, WillAction};
 
+use crate::Error;
 use crate::log::logged;
 use crate::shared::Shared;
-use crate::{Error, ErrorCode};
 
 /// Enables wills if the configuration and the system allow them, and makes this node a custodian.
 pub(super) fn start(shared: &Arc<Shared>) -> OwnWill {
@@ -125,7 +125,7 @@ impl OwnWill {
         if let Err(error) = self.close() {
             self.is_wrong = true;
             let text = format!("the last will of this node cannot be revoked: {error}");
-            shared.shut(Some(Error::new(ErrorCode::Internal, text)));
+            shared.shut(Some(Error::internal(text)));
         }
     }
 

@@ -323,15 +323,12 @@ fn deliver_receipts(promises: Vec<Promise<Receipt>>, last: Receipt) {
 }
 
 fn wrong_reply() -> Error {
-    Error::new(
-        ErrorCode::Internal,
-        "a defect in seafoam: the call received the reply to another kind of call",
-    )
+    Error::internal("a defect in seafoam: the call received the reply to another kind of call")
 }
 
 fn no_pong(to: &str) -> Error {
     let within = limits::PING_TIME.as_millis();
-    Error::new(ErrorCode::Timeout, format!("no answer from {to} within {within} ms"))
+    Error::timeout(format!("no answer from {to} within {within} ms"))
 }
 
 fn not_acknowledged(to: &str) -> Error {
@@ -340,14 +337,14 @@ fn not_acknowledged(to: &str) -> Error {
         "{to} is dead, has left, was restarted, or did not acknowledge the message within {within} \
          ms; it may have received the message nevertheless"
     );
-    Error::new(ErrorCode::Timeout, text)
+    Error::timeout(text)
 }
 
 fn not_in_group(to: &str) -> Error {
     let text = format!(
         "{to} has died or left the group, or is unreachable; it may have received the message nevertheless"
     );
-    Error::new(ErrorCode::Timeout, text)
+    Error::timeout(text)
 }
 
 pub(super) fn left_group() -> Error {
@@ -357,7 +354,7 @@ pub(super) fn left_group() -> Error {
 fn no_successor() -> Error {
     let text = "the other node did not become the leader in time; this node has given up the lead, \
                 and a new election follows";
-    Error::new(ErrorCode::Timeout, text)
+    Error::timeout(text)
 }
 
 #[cfg(test)]

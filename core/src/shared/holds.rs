@@ -2,9 +2,10 @@
 //! it what the application's threads do, and wakes them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 
 use super::holders::{Holders, Sign};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::validity::Lease;
 use crate::limits;
 use crate::shared::pending::{Delivery, Promise, Sleepers};
@@ -122,7 +123,7 @@ impl Users {
         let lease = engine.hold_lease(now, key);
         let status =
             if let HoldKey::Run(id) = key { Some(engine.run_status(now, *id)) } else { None };
-        for waiter in std::mem::take(&mut self.waiters) {
+        for waiter in mem::take(&mut self.waiters) {
             match (waiter, lease) {
                 (waiter, _) if waiter.is_abandoned() => {}
                 (Waiter::Elected { after, promise }, Some(lease)) if after < lease.term => {
@@ -168,7 +169,7 @@ impl HoldCalls {
             self.update(engine, now, &key);
         }
         self.resignation.take_if(|_| !is_resigning(engine, now));
-        std::mem::take(&mut self.due)
+        mem::take(&mut self.due)
     }
 
     fn update(&mut self, engine: &mut Engine, now: Time, key: &HoldKey) {
@@ -204,7 +205,7 @@ impl HoldCalls {
         let most = limits::TENURE_WAITERS;
         if users.waiters.len() >= most {
             let text = format!("{most} calls wait for {key} to begin or end, which is the limit");
-            return self.due.fail(waiter, Error::new(ErrorCode::Busy, text));
+            return self.due.fail(waiter, Error::busy(text));
         }
         if let Waiter::Elected { after, .. } = waiter {
             if let Err(error) = engine.want_hold(now, key, true) {
@@ -292,11 +293,10 @@ impl HoldCalls {
     /// Ends all waiting calls, because the cluster has closed.
     pub(super) fn close(&mut self, reason: &Error) -> Due {
         self.closed = Some(reason.clone());
-        for waiter in std::mem::take(&mut self.users).into_values().flat_map(|users| users.waiters)
-        {
+        for waiter in mem::take(&mut self.users).into_values().flat_map(|users| users.waiters) {
             self.due.close(waiter, reason);
         }
-        std::mem::take(&mut self.due)
+        mem::take(&mut self.due)
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use super::Shared;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::shared::pending::{Pending, pending};
 use crate::sync::Mutex;
 use crate::system::thread_mark::ThreadMark;
@@ -102,7 +102,7 @@ impl Shared {
     /// Returns the result of a completed leave. The engine has logged what is `undelivered`.
     pub(super) fn leave_result(&self, undelivered: Option<String>) -> Result<()> {
         let failure = undelivered.filter(|_| self.settings.read().policy().fail_undelivered);
-        failure.map_or(Ok(()), |text| Err(Error::new(ErrorCode::Timeout, text)))
+        failure.map_or(Ok(()), |text| Err(Error::timeout(text)))
     }
 
     /// Returns when the driver must next call [`check_waiters`](Self::check_waiters).

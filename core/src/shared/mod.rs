@@ -355,7 +355,7 @@ impl Shared {
             "{what} needs other members, but this node has peers_enabled = false (SEAFOAM_PEERS_ENABLED): only leaders, \
              jobs, tasks, locks and claims work without them"
         );
-        Err(Error::new(ErrorCode::NotAvailable, text))
+        Err(Error::not_available(text))
     }
 
     /// Passes the messages of the outbox to the engine. Returns the reply to them if it refuses them.
@@ -569,8 +569,7 @@ impl Shared {
 /// Returns the error for a panic that was caught. The panic hook of the program has already
 /// reported its message.
 pub(crate) fn defect() -> Error {
-    Error::new(
-        ErrorCode::Internal,
+    Error::internal(
         "a defect in seafoam closed this cluster; the rest of the program is not affected",
     )
 }

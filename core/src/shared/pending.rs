@@ -12,7 +12,7 @@ use crate::shared::cancellation::Canceller;
 use crate::sync::{Condvar, Mutex, MutexGuard};
 use crate::system::fork::Home;
 use crate::system::thread_mark::ThreadMark;
-use crate::{Error, ErrorCode, Result, limits};
+use crate::{Error, Result, limits};
 
 /// Function that is called once when a result arrives. It runs on the engine's thread, so it must
 /// only set a flag or write to an eventfd.
@@ -266,7 +266,7 @@ impl<T> Pending<T> {
     pub fn wait(self) -> Result<T> {
         match self.wait_for(limits::WAIT) {
             Some(result) => result,
-            None => Err(Error::new(ErrorCode::Timeout, "no result arrived in 31 years")),
+            None => Err(Error::timeout("no result arrived in 31 years")),
         }
     }
 
@@ -426,7 +426,7 @@ mod tests {
     fn a_promise_that_is_dropped_delivers_closed() {
         let (promise, pending) = pending::<()>();
         drop(promise);
-        assert_eq!(pending.wait().map_err(|error| error.code()), Err(ErrorCode::Closed));
+        assert_eq!(pending.wait().map_err(|error| error.code()), Err(crate::ErrorCode::Closed));
     }
 
     #[test]
@@ -492,6 +492,8 @@ mod tests {
         assert_eq!(count.0.load(Ordering::Relaxed), 1);
         assert_eq!(Pin::new(&mut pending).poll(&mut context), Poll::Ready(Ok(3)));
         let again = Pin::new(&mut pending).poll(&mut context);
-        assert!(matches!(again, Poll::Ready(Err(error)) if error.code() == ErrorCode::Closed));
+        assert!(
+            matches!(again, Poll::Ready(Err(error)) if error.code() == crate::ErrorCode::Closed)
+        );
     }
 }

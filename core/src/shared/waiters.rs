@@ -1,5 +1,6 @@
 //! Calls that wait for a state of the cluster: `ready`, `settled`, `leave` and `close`.
 
+use std::mem;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -166,7 +167,7 @@ impl Waiters {
         if state.ready.len() >= limits::SUBSCRIPTIONS {
             let text =
                 format!("{} calls wait for `ready`, which is the limit", limits::SUBSCRIPTIONS);
-            return unit(promise, Err(Error::new(ErrorCode::Busy, text)));
+            return unit(promise, Err(Error::busy(text)));
         }
         let next_check = wanted.next_check(now, &current);
         state.ready.push(Ready { wanted, deadline: now + timeout, next_check, timeout, promise });
@@ -194,7 +195,7 @@ impl Waiters {
                 if waiters.len() >= limits::SUBSCRIPTIONS {
                     let text =
                         format!("{} calls of `leave` wait, which is the limit", waiters.len());
-                    return (false, unit(waiter.2, Err(Error::new(ErrorCode::Busy, text))));
+                    return (false, unit(waiter.2, Err(Error::busy(text))));
                 }
                 waiters.push(waiter);
                 (false, Deliveries::default())
@@ -254,7 +255,7 @@ impl Waiters {
     pub(crate) fn left(&self, result: &Result<()>) -> Deliveries {
         let mut state = self.state.lock();
         let mut out = Deliveries::default();
-        if let Leave::Waiting(waiters) = std::mem::replace(&mut state.leave, Leave::Done) {
+        if let Leave::Waiting(waiters) = mem::replace(&mut state.leave, Leave::Done) {
             let answers = waiters.into_iter().map(|(.., promise)| (promise, result.clone()));
             out.0.extend(answers);
         }
@@ -293,7 +294,7 @@ impl Waiters {
         let mut out = Deliveries::default();
         if !state.ready.is_empty() {
             let current = current();
-            for mut ready in std::mem::take(&mut state.ready) {
+            for mut ready in mem::take(&mut state.ready) {
                 if let Some(result) = ready.wanted.outcome(&current) {
                     let Ready { promise, wanted, deadline, .. } = ready;
                     match result {
@@ -332,9 +333,9 @@ impl Waiters {
         let mut state = self.state.lock();
         (state.closed, state.work_check) = (Some(error.clone()), None);
         let mut out = Deliveries::default();
-        let ready = std::mem::take(&mut state.ready).into_iter();
+        let ready = mem::take(&mut state.ready).into_iter();
         out.0.extend(ready.map(|ready| (ready.promise, Err(error.clone()))));
-        if let Leave::Waiting(waiters) = std::mem::take(&mut state.leave) {
+        if let Leave::Waiting(waiters) = mem::take(&mut state.leave) {
             let answers = waiters.into_iter().map(|(.., promise)| (promise, Err(error.clone())));
             out.0.extend(answers);
         }
@@ -345,7 +346,7 @@ impl Waiters {
     pub(crate) fn freed(&self) -> Deliveries {
         let mut state = self.state.lock();
         state.freed = true;
-        all_done(std::mem::take(&mut state.close_inside))
+        all_done(mem::take(&mut state.close_inside))
     }
 
     /// Returns whether everything is released.
@@ -357,7 +358,7 @@ impl Waiters {
     pub(crate) fn released(&self) -> Deliveries {
         let mut state = self.state.lock();
         state.released = true;
-        all_done(std::mem::take(&mut state.close))
+        all_done(mem::take(&mut state.close))
     }
 }
 
@@ -366,11 +367,11 @@ impl State {
         let Leave::Waiting(waiters) = &mut self.leave else {
             return;
         };
-        for (deadline, timeout, promise) in std::mem::take(waiters) {
+        for (deadline, timeout, promise) in mem::take(waiters) {
             if self.work_check.is_some() && timeout.is_zero() {
                 let text =
                     "the application's work has not stopped yet; this node leaves when it has";
-                out.0.push((promise, Err(Error::new(ErrorCode::Timeout, text))));
+                out.0.push((promise, Err(Error::timeout(text))));
             } else if self.work_check.is_none() && deadline <= now {
                 out.0.push((promise, Err(leave_timed_out(timeout))));
             } else {
@@ -404,20 +405,17 @@ impl Ready {
             let all = current.members;
             parts.push(format!("the cluster has {all}, but not all of them have joined the group"));
         }
-        let error = Error::new(ErrorCode::Timeout, parts.join("; "));
+        let error = Error::timeout(parts.join("; "));
         if current.refusal.is_some() { error.with_cause(Cause::TableFull) } else { error }
     }
 }
 
 fn leave_timed_out(timeout: Duration) -> Error {
-    Error::new(
-        ErrorCode::Timeout,
-        format!(
-            "too few members acknowledged within {} ms that this node leaves; it no longer takes part \
+    Error::timeout(format!(
+        "too few members acknowledged within {} ms that this node leaves; it no longer takes part \
              in the cluster nevertheless",
-            timeout.as_millis()
-        ),
-    )
+        timeout.as_millis()
+    ))
 }
 
 fn all_done(waiters: Vec<Promise<()>>) -> Deliveries {

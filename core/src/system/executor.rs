@@ -14,7 +14,7 @@ use crate::events::wakeups;
 use crate::log::{LogLimiter, carried};
 use crate::sync::Mutex;
 use crate::system::fork::{ForkLocal, Home};
-use crate::{Error, ErrorCode, Result};
+use crate::{Error, Result};
 
 /// Maximum number of threads that wait for the system's resolver.
 const LOOKUP_THREADS: usize = 16;
@@ -118,7 +118,7 @@ impl EngineThread {
             none => {
                 let started = start().map_err(|error| {
                     let text = format!("no thread for the engine: {error}");
-                    Error::new(ErrorCode::Busy, text)
+                    Error::busy(text)
                 })?;
                 none.insert(started).handle.clone()
             }

@@ -13,7 +13,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use seafoam_proto::secure::Entropy;
 
-use crate::{Error, ErrorCode, Result};
+use crate::{Error, Result};
 
 /// The system's random number generator.
 pub(crate) struct System;
@@ -36,7 +36,7 @@ pub(crate) fn random() -> Result<u64> {
         let text = format!(
             "the system provides no random bytes (getrandom(2), /dev/random, /dev/urandom): {error}"
         );
-        Error::new(ErrorCode::Internal, text)
+        Error::internal(text)
     })?;
     Ok(u64::from_ne_bytes(bytes))
 }

@@ -54,7 +54,19 @@ pub enum Cause {
 /// Result of a call that can fail.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
+/// Defines a constructor for each of these frequent codes.
+macro_rules! constructors {
+    ($($name:ident: $code:ident),+) => {$(
+        #[doc(hidden)]
+        pub fn $name(message: impl Into<String>) -> Self {
+            Self::new(ErrorCode::$code, message)
+        }
+    )+};
+}
+
 impl Error {
+    constructors!(busy: Busy, timeout: Timeout, invalid: InvalidConfig, internal: Internal, not_available: NotAvailable);
+
     /// Creates an error.
     #[must_use]
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {

@@ -145,10 +145,7 @@ pub(super) fn find_successor<'a>(ctx: &'a Context, node: &str) -> Result<(Member
 
 /// `more` continues the list of conditions.
 pub(super) fn cannot_lead(node: &str, more: &str) -> Error {
-    Error::new(
-        ErrorCode::InvalidConfig,
-        format!("{node:?} cannot lead now: it must be alive and eligible{more}"),
-    )
+    Error::invalid(format!("{node:?} cannot lead now: it must be alive and eligible{more}"))
 }
 
 pub(super) fn not_leader() -> Error {

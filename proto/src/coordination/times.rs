@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use crate::context::Context;
-use crate::time::Time;
+use crate::time::{Time, whole_micros};
 
 /// Time for which a node still asks for the lead after the application has stopped waiting for it. It
 /// covers the pauses of an application that resigns after each piece of work.
@@ -47,7 +47,7 @@ pub(crate) fn beat_of(lease: Duration) -> Duration {
 
 /// Returns the number of those intervals that have passed at `now`.
 pub(crate) fn beat_number(now: Time, lease: Duration) -> u64 {
-    now.0 / u64::try_from(beat_of(lease).as_micros()).unwrap_or(u64::MAX).max(1)
+    now.0 / whole_micros(beat_of(lease)).max(1)
 }
 
 /// Returns the time for which that holder may assign work after it has checked that it has no rival.
@@ -72,7 +72,7 @@ pub(crate) struct PermitTimes {
 impl PermitTimes {
     /// Returns the times of the permits that this node gives as the leader.
     pub(crate) fn of(ctx: &Context, has_arbiter: bool) -> Self {
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         match has_arbiter {
             // They expire within the lease, so the work of a crashed leader moves as soon as its lead.
             true => Self { permit: lease * 7 / 10, hold: lease * 9 / 10 },

@@ -93,7 +93,7 @@ impl OpenCalls {
                 "{CALLS} calls or {} MiB wait for this map, which is the limit; nothing was changed",
                 CALLS_BYTES >> 20
             );
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let awaits_copy = operation.is_none();
         // The primary sends a response after the changes that precede it. No entry has this key.

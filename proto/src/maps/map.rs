@@ -1,5 +1,6 @@
 //! One map on this node: its inputs, and the role that follows from its record.
 
+use std::mem;
 use std::time::Duration;
 
 use super::arguments::{MapCall, check_key, check_operation, check_prefix};
@@ -139,7 +140,7 @@ impl OpenMap {
                 let text = format!(
                     "{WAITERS} watches and calls of ready wait for this map, which is the limit"
                 );
-                Err(Error::new(ErrorCode::Busy, text))
+                Err(Error::busy(text))
             }
             MapCall::Ready { timeout } => {
                 self.session.announce_lasting(true);
@@ -160,7 +161,7 @@ impl OpenMap {
         }
         self.has_rejected_call = true;
         let text = format!("{}; nothing was changed", self.describe(io, "is not available"));
-        Err(Error::new(ErrorCode::NotAvailable, text))
+        Err(Error::not_available(text))
     }
 
     pub(super) fn cancel_wait(&mut self, now: Time, ticket: u64) {
@@ -264,7 +265,7 @@ impl OpenMap {
         if !record.is_newer_than(&self.register.record) {
             return;
         }
-        let before = std::mem::replace(&mut self.register.record, record);
+        let before = mem::replace(&mut self.register.record, record);
         if self.register.record.generation != before.generation && before.generation != 0 {
             self.reset(
                 io,
@@ -398,14 +399,11 @@ impl OpenMap {
         let is_ready = self.works(io.now)
             && self.session.latest.standing.is_ready
             && !self.session.is_loading();
-        for (ticket, deadline) in std::mem::take(&mut self.ready_calls) {
+        for (ticket, deadline) in mem::take(&mut self.ready_calls) {
             if is_ready {
                 io.complete_call(ticket, Ok(MapReply::Ready));
             } else if io.has_come(deadline) {
-                io.complete_call(
-                    ticket,
-                    Err(Error::new(ErrorCode::Timeout, self.describe(io, "is not ready"))),
-                );
+                io.complete_call(ticket, Err(Error::timeout(self.describe(io, "is not ready"))));
             } else {
                 self.ready_calls.insert(ticket, deadline);
             }
@@ -446,10 +444,9 @@ impl OpenMap {
         if !self.session.is_confirmed() || io.now >= self.session.silent_since + 2 * TICK {
             self.session.probe_primary();
         }
-        if self.works(io.now) && std::mem::take(&mut self.has_warned) {
+        if self.works(io.now) && mem::take(&mut self.has_warned) {
             io.ctx.info(format!("the map {:?} is available", self.register.name));
-        } else if io.now > self.worked_at + OUTAGE && !std::mem::replace(&mut self.has_warned, true)
-        {
+        } else if io.now > self.worked_at + OUTAGE && !mem::replace(&mut self.has_warned, true) {
             io.ctx.warn(self.describe(io, "is not available"));
         }
     }

@@ -124,7 +124,7 @@ impl Maps {
             let text = format!(
                 "this node has {MAPS} maps, which is the limit, and cannot open {name:?}; use prefixes in one map"
             );
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         self.open.insert(id, OpenMap::opened_at(now, name, options, machine));
         let members = self.members.clone();

@@ -1,6 +1,7 @@
 //! The member that orders the calls of a map during one epoch.
 
 use std::collections::VecDeque;
+use std::mem;
 use std::time::Duration;
 
 use super::backups::{Backups, responds};
@@ -101,8 +102,7 @@ impl Primary {
     pub(super) fn on_renewal(&mut self, io: &MapIo<'_>, basis: Time) {
         self.lease_until = basis + self.options.lease * 4 / 5;
         // A store that has lost the record must get it back within a lease of the leader.
-        self.renew_at =
-            basis + (self.options.lease / 4).min(io.ctx.settings.leader_lease() * 2 / 5);
+        self.renew_at = basis + (self.options.lease / 4).min(io.ctx.lease() * 2 / 5);
     }
 
     /// Continues the lease of the last primary. A backup's estimate of the map's clock lags by the delay of a packet.
@@ -118,8 +118,7 @@ impl Primary {
         io: &MapIo<'_>,
         register: &MapRegister,
     ) -> Option<MapRecord> {
-        if std::mem::replace(&mut self.has_resigned, true) || !register.keeps_running_copies(io.ctx)
-        {
+        if mem::replace(&mut self.has_resigned, true) || !register.keeps_running_copies(io.ctx) {
             return None;
         }
         let mut copies = register.record.copies.clone();
@@ -218,8 +217,8 @@ impl Primary {
         peers: &MapPeers,
         is_leaving: bool,
     ) {
-        self.needs_review |= std::mem::replace(&mut self.is_leaving, is_leaving) != is_leaving;
-        if std::mem::take(&mut self.needs_review) {
+        self.needs_review |= mem::replace(&mut self.is_leaving, is_leaving) != is_leaving;
+        if mem::take(&mut self.needs_review) {
             let before = self.backups.wanted.clone();
             // There, a paused backup also blocks the register that would replace it. A server would
             // rather lose its cache in a crash than wait for a suspended shell.
@@ -241,7 +240,7 @@ impl Primary {
             self.commit(io.now, replica, register);
         }
         let occasion = match self.flush_at.take_if(|time| io.has_come(*time)) {
-            _ if std::mem::take(&mut self.owes_heartbeat) => Occasion::Heartbeat,
+            _ if mem::take(&mut self.owes_heartbeat) => Occasion::Heartbeat,
             Some(_) => Occasion::Changes,
             None => Occasion::Calls,
         };
@@ -258,7 +257,7 @@ impl Primary {
         let is_cut_off = register
             .open_since()
             .is_some_and(|since| io.now >= since + REGISTER_PATIENCE.min(self.options.lease / 4));
-        let mut feeds = std::mem::take(&mut self.feeds);
+        let mut feeds = mem::take(&mut self.feeds);
         for (&id, feed) in feeds.iter_mut() {
             let is_placed = feed.has_copy()
                 && feed.report.is_lasting

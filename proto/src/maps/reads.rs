@@ -9,7 +9,7 @@ use super::map::{MapDecider, OpenMap};
 use super::row::Row;
 use super::succession::SILENCE;
 use super::table::Table;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::map::{MapEntry, MapInfo};
 use crate::context::Context;
 use crate::coordination::map_record::ListedCopy;
@@ -63,7 +63,7 @@ impl OpenMap {
             "this process has opened the map {:?} without a copy, so it has no local reads or watches",
             self.register.name
         );
-        Err(Error::new(ErrorCode::NotAvailable, text))
+        Err(Error::not_available(text))
     }
 
     /// Returns the local entries, and the map's clock.
@@ -75,7 +75,7 @@ impl OpenMap {
                 "this process has not loaded the map {:?} yet: wait for ready",
                 self.register.name
             );
-            Error::new(ErrorCode::NotAvailable, text)
+            Error::not_available(text)
         })
     }
 
@@ -118,7 +118,7 @@ impl OpenMap {
     /// Returns false if the register shows that no process serves the map: its primary has missed a renewal although
     /// the store has worked, and no other copy is a healthy member.
     fn may_be_held(&self, ctx: &Context, follows_outage: bool) -> bool {
-        let (record, silence) = (&self.register.record, ctx.settings.leader_lease() / 2);
+        let (record, silence) = (&self.register.record, ctx.lease() / 2);
         follows_outage
             || self
                 .succession
@@ -175,8 +175,7 @@ impl OpenMap {
             "it is being created".into()
         } else {
             let names: Vec<_> = copies.iter().map(|copy| name_of(ctx, copy)).collect();
-            let wait = self.succession.held.unwrap_or(self.register.record.lease)
-                + ctx.settings.leader_lease();
+            let wait = self.succession.held.unwrap_or(self.register.record.lease) + ctx.lease();
             format!(
                 "none of its copies responds ({}). Unless one renews its lease, it starts empty within about {} s",
                 names.join(", "),

@@ -10,6 +10,7 @@ use crate::limits::map::BACKLOG_BYTES;
 use crate::time::Time;
 use crate::wire::DecodeError;
 use crate::wire::fields::Reader;
+use std::mem;
 
 /// The map's clock at a local time.
 #[derive(Clone, Copy)]
@@ -121,7 +122,7 @@ impl Session {
     }
 
     pub(super) const fn announce_resignation(&mut self) {
-        self.owes_report |= !std::mem::replace(&mut self.report.has_resigned, true);
+        self.owes_report |= !mem::replace(&mut self.report.has_resigned, true);
     }
 
     pub(super) fn send_report(&mut self, io: &mut MapIo<'_>) {
@@ -130,7 +131,7 @@ impl Session {
             .map_clock(io.now)
             .map(|clock| self.calls.take_unsent(io, clock))
             .unwrap_or_default();
-        if std::mem::take(&mut self.owes_report) || !calls.is_empty() {
+        if mem::take(&mut self.owes_report) || !calls.is_empty() {
             self.report.matched = if self.is_loading() { 0 } else { self.position };
             io.send_packet(primary, &MapPacket::ToPrimary(self.report, &calls));
             (self.report.index, self.report.first_epoch) = (self.report.index + 1, 0);
@@ -206,8 +207,8 @@ impl Session {
                 replica.store_result(WriteResult::decode(fields)?);
             }
             (item::SNAPSHOT_END, _) if is_loading => {
-                discard(io, std::mem::replace(&mut self.replica, self.loading.take()));
-                for number in std::mem::take(&mut self.postponed) {
+                discard(io, mem::replace(&mut self.replica, self.loading.take()));
+                for number in mem::take(&mut self.postponed) {
                     self.on_response(io, number, CallOutcome::Nothing);
                 }
             }

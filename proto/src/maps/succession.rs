@@ -118,7 +118,7 @@ impl MapSuccession {
         is_one_machine: bool,
     ) -> Option<Duration> {
         let ctx = &*io.ctx;
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         let others = || record.copies.iter().filter(|copy| copy.id != ctx.short_id());
         let have_left = others().all(|copy| has_left(ctx, copy));
         let have_exited = others().all(|copy| {

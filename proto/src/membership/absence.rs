@@ -45,6 +45,12 @@ pub(super) struct Absence {
     pub(super) last_loss: Option<Time>,
 }
 
+impl Absence {
+    fn is_reported(&self, now: Time, since: Time) -> bool {
+        self.reported.is_some_and(|at| since < at && now.since(at) < RETURN_TIME)
+    }
+}
+
 impl Membership {
     /// Handles the end of a time in which no member was heard. `since` is zero if none ever was.
     pub(super) fn end_silence(&mut self, now: Time, since: Time) {
@@ -106,7 +112,7 @@ impl Membership {
         let is_lost_too = |(other, member): (MemberId, &Member)| {
             !member.has_exited() && self.separated_since(other) >= Some(since - TOGETHER)
         };
-        if !self.has_reported(now, since) && self.ctx.members.iter().any(is_lost_too) {
+        if !self.absence.is_reported(now, since) && self.ctx.members.iter().any(is_lost_too) {
             self.report_absence(layers, now, since);
         }
     }
@@ -130,13 +136,9 @@ impl Membership {
         held.is_some_and(|held| held.witnesses.count(Evidence::Hung) > 0)
     }
 
-    fn has_reported(&self, now: Time, since: Time) -> bool {
-        self.absence.reported.is_some_and(|at| since < at && now.since(at) < RETURN_TIME)
-    }
-
     /// Reports an absence once, if it was long enough to miss broadcasts for good.
     pub(super) fn report_absence(&mut self, layers: &mut impl Layers, now: Time, since: Time) {
-        if now.since(since) >= LONG && !self.has_reported(now, since) {
+        if now.since(since) >= LONG && !self.absence.is_reported(now, since) {
             self.absence.reported = Some(now);
             layers.on_event(self, now, MembershipEvent::Absent);
         }

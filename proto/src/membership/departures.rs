@@ -17,7 +17,7 @@ use super::layers::{Layers, MembershipEvent};
 use super::members::{Member, MemberId, SELF};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
-use crate::time::Time;
+use crate::time::{Time, short_millis};
 use crate::timers::MembershipTimer;
 use crate::wire::{FrameWriter, Record};
 
@@ -77,7 +77,7 @@ impl Membership {
     /// Adds this node's statement to its side of a table exchange, after the members.
     pub(super) fn write_departures(&self, now: Time, frames: &mut FrameWriter<'_>) {
         let mut write = |peer, time| {
-            let millis = u32::try_from(now.since(time).as_millis()).unwrap_or(u32::MAX);
+            let millis = short_millis(now.since(time));
             frames.push(&Record::Heard { peer, millis });
         };
         let omitted = self.ctx.members.omitted_death();

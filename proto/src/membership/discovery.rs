@@ -285,7 +285,7 @@ impl Membership {
             let text = format!(
                 "the table has {count} nodes, which is max_members; {address} was not added"
             );
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let node = self.named_node(now, address, resolved.first().copied());
         let resend = Retransmit::doubling(FIRST_PAUSE, NAMED_PAUSE).starting_at(now + FIRST_PAUSE);

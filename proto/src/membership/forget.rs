@@ -16,7 +16,7 @@ use crate::limits;
 use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
-use crate::time::Time;
+use crate::time::{Time, short_millis};
 use crate::wire::{Identity, MemberRecord, PacketWriter, Record, Status, Tombstone};
 
 /// Number of incarnations above the last known one that a tombstone also overrides. Other nodes may
@@ -41,7 +41,7 @@ impl ForgetEntry {
     }
 
     fn record(&self, now: Time) -> Record {
-        let age_millis = u32::try_from(self.age(now).as_millis()).unwrap_or(u32::MAX);
+        let age_millis = short_millis(self.age(now));
         Record::Tombstone(Tombstone { age_millis, ..self.tombstone.clone() })
     }
 }

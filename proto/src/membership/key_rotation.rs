@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::members::{Member, MemberId, SELF};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::keys::MemberKeys;
 use crate::context::Context;
 use crate::ids::Ticket;
@@ -87,7 +87,7 @@ impl KeyRotation {
                 "{} keyring calls wait for answers of members, which is the limit",
                 limits::SURVEYS
             );
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let deadline = now + timeout.min(limits::WAIT);
         let (sequence, asked) = (self.next_sequence(), SortedMap::new());
@@ -267,7 +267,7 @@ impl RunningSurvey {
         let parts = [("it is missing on", without_key), ("no answer from", silent)];
         let parts = parts.iter().filter(|(_, names)| !names.is_empty());
         let parts = parts.map(|(what, names)| format!("{what} {}", listed(names)));
-        let members = parts.collect::<Vec<_>>().join("; ");
+        let members = Vec::from_iter(parts).join("; ");
         let text = if self.is_switching {
             format!(
                 "some members do not encrypt with key {key} yet: {members}; rotate again before \
@@ -276,7 +276,7 @@ impl RunningSurvey {
         } else {
             format!("not every member has key {key}, and nothing was changed: {members}")
         };
-        Err(Error::new(ErrorCode::Timeout, text))
+        Err(Error::timeout(text))
     }
 }
 

@@ -18,7 +18,7 @@ use super::merge::UpdateSource;
 use super::receive::Origin;
 use super::rtt::PingHistory;
 use super::turns::Turns;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::validity::Hint;
 use crate::ids::Ticket;
 use crate::limits;
@@ -954,7 +954,7 @@ impl Membership {
         if self.probing.waiting.len() >= limits::PROBES_WAITING {
             let text =
                 format!("{} pings wait for answers, which is the limit", limits::PROBES_WAITING);
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let kind = ProbeKind::User { ticket, until: now + timeout };
         let repeat_after = self.timeout_of(to.member).min(timeout);

@@ -13,7 +13,7 @@ use crate::api::error::{Result, invalid};
 use crate::api::node::{Node, NodeStatus};
 use crate::api::validity::{Hint, Why};
 use crate::limits;
-use crate::time::Time;
+use crate::time::{Time, whole_millis};
 use crate::wire::{Evidence, WitnessSet};
 
 impl From<Evidence> for Hint {
@@ -24,10 +24,6 @@ impl From<Evidence> for Hint {
             Evidence::Gone => Self::Gone,
         }
     }
-}
-
-fn millis(span: Duration) -> u64 {
-    u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }
 
 impl Membership {
@@ -112,13 +108,13 @@ impl Membership {
             return Err(self.unknown(node));
         };
         let source = Arc::clone(member.source_name());
-        let mut why = self.nothing_against(node, source, millis(now.since(member.since)));
+        let mut why = self.nothing_against(node, source, whole_millis(now.since(member.since)));
         why.own_ping_failed = member.suspicion().is_some_and(|held| held.own_failed);
-        why.heard_millis = millis(now.since(member.heard));
+        why.heard_millis = whole_millis(now.since(member.heard));
 
         if let Some(report) = member.suspicion_report() {
             why.accuser = Arc::clone(&report.accuser);
-            why.suspected_millis = millis(now.since(report.began));
+            why.suspected_millis = whole_millis(now.since(report.began));
             why.own_ping_failed |= report.own_failed;
             why.own_hint = report.own_hint;
             why.helpers_failed.clone_from(&report.helpers_failed);
@@ -126,7 +122,7 @@ impl Membership {
             for each in &report.confirmations {
                 why.witnesses.push(Arc::clone(&each.name));
                 why.witness_hints.push(each.evidence.into());
-                why.witness_millis.push(millis(now.since(each.heard)));
+                why.witness_millis.push(whole_millis(now.since(each.heard)));
             }
         }
         Ok(why)

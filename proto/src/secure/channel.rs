@@ -15,6 +15,7 @@ mod local;
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
+use std::mem;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -206,7 +207,7 @@ impl SecureChannel {
         if body.first() == Some(&kind::PING) && peer.unanswered_since.is_none() {
             peer.unanswered_since = Some(now);
         }
-        let gap = self.counter - std::mem::replace(&mut peer.last_sent, self.counter);
+        let gap = self.counter - mem::replace(&mut peer.last_sent, self.counter);
         peer.knows_this_session &= gap < MAX_COUNTER_GAP;
         if peer.knows_this_session && !may_have_restarted {
             let nonce = self.nonce()?;
@@ -289,7 +290,7 @@ impl SecureChannel {
         into: &mut Vec<u8>,
     ) -> bool {
         self.now = now;
-        let mut scratch = std::mem::take(&mut self.scratch);
+        let mut scratch = mem::take(&mut self.scratch);
         let outcome = match bytes.first() {
             Some(&VERSION) => self.open_long(from, bytes, &mut scratch),
             Some(&SHORT_VERSION) => self.open_short(from, bytes, &mut scratch),
@@ -321,7 +322,7 @@ impl SecureChannel {
         into: &mut Vec<u8>,
     ) -> bool {
         self.now = now;
-        let mut scratch = std::mem::take(&mut self.scratch);
+        let mut scratch = mem::take(&mut self.scratch);
         let opened = self.decrypt_long(bytes, &mut scratch);
         let has_packet = opened.is_ok_and(|long| {
             let is_own = long.nonce.session == self.session;

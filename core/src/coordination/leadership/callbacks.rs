@@ -76,7 +76,7 @@ impl LeadershipCallbacks {
         if all.len() >= most {
             let text =
                 format!("{most} pairs of leadership callbacks are installed, which is the limit");
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let pair = Arc::new(Pair {
             key,

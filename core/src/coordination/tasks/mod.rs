@@ -164,7 +164,7 @@ impl Cluster {
         job.map_or(Ok(()), seafoam_proto::check_job_name)?;
         if progress_timeout.is_some_and(|timeout| timeout.is_zero()) {
             let text = "progress_timeout = 0: it must be positive, or be left out";
-            return Err(Error::new(ErrorCode::InvalidConfig, text));
+            return Err(Error::invalid(text));
         }
         self.shared.can_lead()?;
         self.shared.check_container()?;

@@ -175,7 +175,7 @@ impl Supervisor {
             );
             !run.is_lost
         });
-        let busy = || Error::new(ErrorCode::Busy, "too many calls wait for the end of this run");
+        let busy = || Error::busy("too many calls wait for the end of this run");
         if let Some(promise) = promise {
             promise.deliver(if waits == Some(true) { Err(busy()) } else { Ok(true) });
         }

@@ -4,6 +4,7 @@ mod readers;
 #[cfg(test)]
 mod tests;
 
+use std::mem;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
@@ -104,7 +105,7 @@ impl Hub {
         let mut queues = self.queues.lock();
         queues.stage = Stage::Running;
         queues.early = Some(Early::new(capacity));
-        for (queue, options) in std::mem::take(&mut queues.prepared) {
+        for (queue, options) in mem::take(&mut queues.prepared) {
             queue.set_capacity(options.capacity.unwrap_or(capacity));
             let first = if options.initial { initial } else { &[] };
             queues.open(queue, first.iter().cloned());
@@ -132,14 +133,11 @@ impl Hub {
         let capacity = options.capacity.unwrap_or(capacity);
         if !limits::EVENT_CAPACITY.contains(&capacity) {
             let range = limits::EVENT_CAPACITY;
-            return Err(Error::new(
-                ErrorCode::InvalidConfig,
-                format!(
-                    "capacity = {capacity} is refused: it takes a whole number from {} to {}",
-                    range.start(),
-                    range.end()
-                ),
-            ));
+            return Err(Error::invalid(format!(
+                "capacity = {capacity} is refused: it takes a whole number from {} to {}",
+                range.start(),
+                range.end()
+            )));
         }
         Ok(Arc::new(Queue::new(options.kinds, capacity, Arc::clone(&self.lost))))
     }
@@ -181,7 +179,7 @@ impl Hub {
         for event in events {
             has_loss |= matches!(event, Event::Lagged { .. });
             if reusable.is_empty() {
-                std::mem::swap(reusable, &mut *self.recycled.lock());
+                mem::swap(reusable, &mut *self.recycled.lock());
             }
             batch.push((Some(turns.next(&event)), allocate(reusable.pop(), event)));
         }
@@ -226,7 +224,7 @@ impl Hub {
         let mut queues = self.queues.lock();
         (queues.stage, queues.reason) = (Stage::Closed, error);
         queues.early = None;
-        let prepared = std::mem::take(&mut queues.prepared).into_iter().map(|(queue, _)| queue);
+        let prepared = mem::take(&mut queues.prepared).into_iter().map(|(queue, _)| queue);
         for queue in queues.open.drain(..).chain(prepared) {
             queue.push([Arc::clone(&event)]);
         }
@@ -264,7 +262,7 @@ impl Queues {
             return Ok(());
         }
         let text = format!("{} subscriptions are open, which is the limit", limits::SUBSCRIPTIONS);
-        Err(Error::new(ErrorCode::Busy, text))
+        Err(Error::busy(text))
     }
 
     fn open(&mut self, queue: Arc<Queue>, initial: impl IntoIterator<Item = Event>) {
@@ -303,7 +301,7 @@ pub(crate) fn closed(reason: Option<&Error>) -> Error {
 
 fn started() -> Error {
     let text = "the cluster has been started: subscribe to the running cluster";
-    Error::new(ErrorCode::Busy, text)
+    Error::busy(text)
 }
 
 /// Stores the event in the memory of a recycled one, unless that still has other references.

@@ -4,6 +4,7 @@ mod encoded;
 mod requests;
 
 use std::collections::{HashMap, VecDeque};
+use std::mem;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::Waker;
@@ -250,7 +251,7 @@ impl<E> Inner<E> {
 
     /// Wakes the tasks and the event loop. Returns false if the readers were woken already.
     fn wake_tasks(&mut self) -> bool {
-        if std::mem::replace(&mut self.woken, true) {
+        if mem::replace(&mut self.woken, true) {
             return false;
         }
         self.wakers.drain(..).for_each(|waker| call_hook(|| waker.wake()));
@@ -408,7 +409,7 @@ impl<E: EventType> Inner<E> {
     }
 
     fn pop_lagged(&mut self) -> Option<Arc<E>> {
-        E::lagged(std::mem::take(&mut self.missed)).map(Arc::new)
+        E::lagged(mem::take(&mut self.missed)).map(Arc::new)
     }
 
     /// Keeps only the newest state of each key, and sets its `previous` to the status that the
@@ -463,7 +464,7 @@ impl<E: EventType> Queue<E> {
         let freed = inner.freed();
         let is_end = inner.ended && !inner.end_reported;
         inner.end_reported = inner.ended;
-        let is_probed = std::mem::take(&mut inner.is_probed);
+        let is_probed = mem::take(&mut inner.is_probed);
         drop(inner);
         if freed > 0 || is_end || is_probed {
             on_read(freed, is_end);

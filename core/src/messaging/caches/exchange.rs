@@ -18,7 +18,7 @@ use crate::events::{EventOptions, Events};
 use crate::log::logged;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::Mutex;
-use crate::{Error, ErrorCode, EventKind, EventKinds, GroupEvent, Receipt, Result, limits};
+use crate::{Error, EventKind, EventKinds, GroupEvent, Receipt, Result, limits};
 
 /// Interval between retries, and between checks whether a bridge is needed.
 pub(super) const TICK: Duration = Duration::from_millis(500);
@@ -140,7 +140,7 @@ impl Exchange {
                 "{WAITING_CALLS} invalidations wait for their confirmation, which is the limit; \
                  this one is sent without"
             );
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let (promise, pending) = pending();
         self.waiting.push(promise);

@@ -11,7 +11,7 @@ use crate::cluster::Cluster;
 use crate::log::logged;
 use crate::shared::pending::Pending;
 use crate::system::fork::Home;
-use crate::{Error, ErrorCode, Result};
+use crate::{Error, Result};
 
 type Remove = Box<dyn Fn(Option<&str>) + Send + Sync>;
 
@@ -56,9 +56,9 @@ impl Invalidator {
         });
         let served = Arc::clone(&cache);
         let reader = thread::Builder::new().name("seafoam-cache".to_owned());
-        let reader = reader.spawn(move || served.serve()).map_err(|error| {
-            Error::new(ErrorCode::Busy, format!("no thread for the cache {name}: {error}"))
-        })?;
+        let reader = reader
+            .spawn(move || served.serve())
+            .map_err(|error| Error::busy(format!("no thread for the cache {name}: {error}")))?;
         Ok(Self { cache, home: Home::here(), reader: Some(reader) })
     }
 

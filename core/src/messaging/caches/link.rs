@@ -13,7 +13,7 @@ use crate::runtime::spawn;
 use crate::shared::pending::Pending;
 use crate::shared::{Shared, defect};
 use crate::sync::Mutex;
-use crate::{Error, ErrorCode, Result};
+use crate::{Error, Result};
 
 /// Maximum length of the name of a cache. With its prefix, it is also the name of a group.
 const NAME_BYTES: usize = 58;
@@ -165,5 +165,5 @@ fn check_cache_name(name: &str) -> Result<()> {
     let text = format!(
         "name = '{shown}' is refused: it takes up to {NAME_BYTES} letters, digits and ._:/@-"
     );
-    Err(Error::new(ErrorCode::InvalidConfig, text))
+    Err(Error::invalid(text))
 }

@@ -1,6 +1,6 @@
 //! Passes the outcome of a handler to the dispatcher.
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
 use crate::events::queue::EventType;
 use crate::log::logged;
@@ -39,6 +39,6 @@ pub(super) fn complete(group: &Group, event: &GroupEvent, handled: Handled) -> R
             let origin = event.node().map_or("", |node| &node.name);
             let line = dispatcher.fail(event.kind().word(), origin, id, &reason);
             group.shared.log.mark(|| logged!(Error, "{line}: {reason}"));
-            Error::new(ErrorCode::NotAvailable, format!("{line}: {reason}"))
+            Error::not_available(format!("{line}: {reason}"))
         })
 }

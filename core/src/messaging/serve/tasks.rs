@@ -10,7 +10,7 @@ use tokio::task::{JoinSet, yield_now};
 
 use super::outcome::complete;
 use super::{AsyncHandlers, BATCH, Concurrency};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
 use crate::events::Events;
 use crate::messaging::group::Group;
@@ -43,7 +43,7 @@ impl Group {
         let Ok(runtime) = Handle::try_current() else {
             let text =
                 "serve_async needs a tokio runtime: without one, call serve or read the events";
-            return Err(Error::new(ErrorCode::NotAvailable, text));
+            return Err(Error::not_available(text));
         };
         let overdue = self.dispatcher().begin(Concurrency::TASKS)?;
         let server = Arc::new(Server { group: self.clone(), handlers, keys: Mutex::default() });

@@ -6,7 +6,7 @@ use std::thread::Builder;
 
 use super::outcome::{Handled, PANICKED, complete};
 use super::{BATCH, Concurrency};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
 use crate::events::queue::EventType;
 use crate::limits;
@@ -25,7 +25,7 @@ pub fn serve_on_threads(
     overdue: &(dyn Fn(&Arc<GroupEvent>) -> Handled + Sync),
 ) -> Result<()> {
     let requests = group.dispatcher().begin(Concurrency::THREADS)?;
-    let no_thread = |error| Error::new(ErrorCode::Busy, format!("no thread for serve: {error}"));
+    let no_thread = |error| Error::busy(format!("no thread for serve: {error}"));
     std::thread::scope(|scope| {
         let start_overdue = move || {
             while let Ok(Some(event)) = requests.next_timeout(limits::WAIT)

@@ -1,7 +1,7 @@
 //! An open shared connection: reads, writes, and decides when it ends.
 
 use std::cell::Cell;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -96,7 +96,7 @@ impl<'a> Connection<'a> {
         let shared = self.streams.access.shared;
         logged!(Debug, "the connection with {} has ended: {reason}", self.socket.peer);
         count_forgery(shared, self.socket.peer, reason);
-        if self.streams.hello.is_none() || reason.kind() == io::ErrorKind::InvalidData {
+        if self.streams.hello.is_none() || reason.kind() == ErrorKind::InvalidData {
             shared.counters.streams_failed.one();
         }
         shared.groups.remove_socket(self.mailbox);
@@ -120,11 +120,7 @@ impl<'a> Connection<'a> {
     }
 
     fn check_silence(&self) -> io::Result<()> {
-        if self.received_at.elapsed() < SILENCE {
-            Ok(())
-        } else {
-            Err(io::ErrorKind::TimedOut.into())
-        }
+        if self.received_at.elapsed() < SILENCE { Ok(()) } else { Err(ErrorKind::TimedOut.into()) }
     }
 
     /// Writes and reads once. Returns the number of bytes, or is pending if there is nothing to do.

@@ -1,7 +1,8 @@
 //! The received bytes of one stream, on their way to the engine.
 
 use std::collections::VecDeque;
-use std::io;
+use std::io::{self, ErrorKind};
+use std::mem;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -156,8 +157,8 @@ impl<'a> Inflow<'a> {
     /// Continues with an empty buffer, and returns the previous one with the decoded bytes.
     fn move_to(&mut self, mut next: Vec<u8>) -> Vec<u8> {
         next.extend_from_slice(self.bytes());
-        self.buffer.truncate(std::mem::take(&mut self.decoded));
-        std::mem::replace(&mut self.buffer, next)
+        self.buffer.truncate(mem::take(&mut self.decoded));
+        mem::replace(&mut self.buffer, next)
     }
 
     /// Removes the first bytes. They keep their memory, unless fewer bytes are copied otherwise.
@@ -197,7 +198,7 @@ impl<'a> Inflow<'a> {
         let has_grown = blocked > self.counted;
         if blocked != self.counted && self.count(blocked) > BLOCKED_BYTES && has_grown {
             // The sender retransmits these bytes on its next stream.
-            return Poll::Ready(Err(io::ErrorKind::OutOfMemory.into()));
+            return Poll::Ready(Err(ErrorKind::OutOfMemory.into()));
         }
         progress.map(Ok)
     }
@@ -209,14 +210,14 @@ impl<'a> Inflow<'a> {
 
     /// Sets the blocked bytes of this stream, and returns those of the cluster.
     fn count(&mut self, blocked: usize) -> usize {
-        let change = blocked.wrapping_sub(std::mem::replace(&mut self.counted, blocked));
+        let change = blocked.wrapping_sub(mem::replace(&mut self.counted, blocked));
         self.shared.groups.blocked.fetch_add(change, Ordering::Relaxed).wrapping_add(change)
     }
 
     fn compact(&mut self, pool: Option<&Arc<Pool>>) {
-        self.buffer.drain(..std::mem::take(&mut self.decoded));
+        self.buffer.drain(..mem::take(&mut self.decoded));
         if let Some(pool) = pool.filter(|_| self.buffer.is_empty()) {
-            pool.give_back(std::mem::take(&mut self.buffer));
+            pool.give_back(mem::take(&mut self.buffer));
         }
     }
 
@@ -262,8 +263,7 @@ impl<'a> Inflow<'a> {
     fn decode(&mut self) -> io::Result<usize> {
         let from = self.decoded;
         while self.decoded - from < DECODED_BYTES {
-            let head =
-                GroupFrameHead::decode(self.bytes()).map_err(|_| io::ErrorKind::InvalidData)?;
+            let head = GroupFrameHead::decode(self.bytes()).map_err(|_| ErrorKind::InvalidData)?;
             let Some(head) = head else { break };
             let end = GroupFrameHead::BYTES + head.length;
             let Some(payload) = self.bytes().get(GroupFrameHead::BYTES..end) else {
@@ -287,7 +287,7 @@ impl<'a> Inflow<'a> {
                     self.is_held = true;
                     break;
                 }
-                GroupFlow::Close => return Err(io::ErrorKind::ConnectionAborted.into()),
+                GroupFlow::Close => return Err(ErrorKind::ConnectionAborted.into()),
             }
         }
         Ok(())
@@ -328,7 +328,7 @@ impl<'a> Inflow<'a> {
         }
         let has_turn = matches!(&self.room, Some(Room::Taken(share)) if share.is_reserved());
         if self.silence > limits::GROUP_STALLED || has_turn && self.turn > limits::GROUP_TURN {
-            return Err(io::ErrorKind::TimedOut.into());
+            return Err(ErrorKind::TimedOut.into());
         }
         Ok(())
     }

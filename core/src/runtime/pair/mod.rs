@@ -19,7 +19,8 @@ pub(super) mod tls;
 mod tunnel;
 
 use std::future::poll_fn;
-use std::io;
+use std::io::{self, ErrorKind};
+use std::mem;
 use std::net::SocketAddr;
 use std::ops::ControlFlow;
 use std::pin::Pin;
@@ -116,7 +117,7 @@ impl Pairs {
         from: SocketAddr,
         read: Vec<u8>,
     ) -> io::Result<Option<Offer>> {
-        let closed = [io::ErrorKind::UnexpectedEof, io::ErrorKind::ConnectionReset];
+        let closed = [ErrorKind::UnexpectedEof, ErrorKind::ConnectionReset];
         let has_dialed = |peer: u64| {
             let connected_at = self.tasks.lock().get(&peer).and_then(|entry| entry.connected_at);
             connected_at.is_some_and(|at| at.elapsed() < CROSSED_TIME)
@@ -186,9 +187,7 @@ impl Pairs {
         let mut may_be_declined =
             route.has_revision_3 && !self.handshaker.is_chooser(route.instance);
         loop {
-            if let Some(opened) =
-                self.dial_once(route, std::mem::take(&mut may_be_declined)).await?
-            {
+            if let Some(opened) = self.dial_once(route, mem::take(&mut may_be_declined)).await? {
                 return Ok(opened);
             }
             tokio::time::sleep(CROSSED_TIME).await; // the peer's connection usually cancels this dial
@@ -211,7 +210,7 @@ impl Pairs {
                 entry.connected_at = Some(Instant::now());
             }
             match self.handshaker.dial(shared, stream, to, peer, may_be_declined).await {
-                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(None),
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(None),
                 opened => opened.map(Some).inspect_err(|error| count_forgery(shared, to, error)),
             }
         };
@@ -319,7 +318,7 @@ impl<'a> Task<'a> {
     }
 
     fn collect(&mut self, context: &mut Context<'_>) {
-        let take = |entry: &mut Entry| std::mem::take(&mut entry.arrivals);
+        let take = |entry: &mut Entry| mem::take(&mut entry.arrivals);
         let arrivals = self.pairs.tasks.lock().get_mut(&self.mailbox.instance).map(take);
         for arrival in arrivals.into_iter().flatten() {
             match arrival {
@@ -365,7 +364,7 @@ impl<'a> Task<'a> {
             Some(Poll::Ready(Err(failure))) => {
                 self.dial = None;
                 self.pairs.shared.counters.streams_failed.one();
-                std::mem::take(&mut self.waiting).iter().for_each(|it| self.fail(it, failure));
+                mem::take(&mut self.waiting).iter().for_each(|it| self.fail(it, failure));
             }
             Some(Poll::Pending) | None => {}
         }
@@ -377,7 +376,7 @@ impl<'a> Task<'a> {
         self.dial = None;
         self.connection = Some(Connection::new(shared, handshaker, self.mailbox, opened, slot));
         self.with_connection(|it| it.begin(context));
-        for connect in std::mem::take(&mut self.waiting) {
+        for connect in mem::take(&mut self.waiting) {
             if self.with_connection(|it| it.streams.open(&connect)).is_none() {
                 self.fail(&connect, StreamFailure::Broken);
             }

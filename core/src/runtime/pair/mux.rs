@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::mem;
 use std::sync::Arc;
 
 use super::batch::Batch;
@@ -164,7 +165,7 @@ impl Mux {
     pub(super) fn grant(&mut self, id: u32) {
         if let Some(stream) = self.streams.get_mut(&id).filter(|it| it.granted <= it.window / 2) {
             stream.window = (2 * stream.window - stream.granted).min(WINDOW_BYTES);
-            let value = stream.window - std::mem::replace(&mut stream.granted, stream.window);
+            let value = stream.window - mem::replace(&mut stream.granted, stream.window);
             self.control.extend(Head { kind: Kind::Credit, stream: id, value }.encode());
         }
     }
@@ -182,7 +183,7 @@ impl Mux {
 
     /// Fills a batch, after the previous one has been written. Each stream has at most one turn.
     pub(super) fn fill(&mut self, batch: &mut Batch, source: &mut dyn Source) {
-        batch.copy(&std::mem::take(&mut self.control));
+        batch.copy(&mem::take(&mut self.control));
         for _ in 0..self.turns.len() {
             if batch.is_full() {
                 break;
@@ -221,7 +222,7 @@ impl Mux {
             }
             Segment::Accept { stream: id, .. } => {
                 let Some(stream) = self.streams.get_mut(&id) else { return Ok(false) };
-                if std::mem::replace(&mut stream.state, State::Idle) != State::Opening {
+                if mem::replace(&mut stream.state, State::Idle) != State::Opening {
                     return Err(violation("an open stream was accepted"));
                 }
                 self.wake(id);

@@ -1,7 +1,7 @@
 //! TLS on bytes that the caller reads and writes. The unbuffered interface of rustls is used, because its
 //! other one keeps a buffer for each idle connection and reads 4 KiB at a time.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -131,7 +131,7 @@ fn step<Data>(
     unsent: &mut Vec<u8>,
     reader: Reader<'_>,
 ) -> io::Result<(usize, bool)> {
-    let rejected = |error| io::Error::new(io::ErrorKind::PermissionDenied, error);
+    let rejected = |error| io::Error::new(ErrorKind::PermissionDenied, error);
     match state.map_err(rejected)? {
         ConnectionState::ReadTraffic(mut traffic) => {
             while let Some(record) = traffic.next_record().transpose().map_err(rejected)? {
@@ -150,7 +150,7 @@ fn step<Data>(
         ConnectionState::BlockedHandshake | ConnectionState::WriteTraffic(_) => {
             return Ok((discard, false));
         }
-        _ => return Err(io::ErrorKind::UnexpectedEof.into()),
+        _ => return Err(ErrorKind::UnexpectedEof.into()),
     }
     Ok((discard, true))
 }
@@ -161,7 +161,7 @@ fn encrypt<Data>(
     out: &mut [u8],
 ) -> io::Result<usize> {
     let (0, Ok(ConnectionState::WriteTraffic(mut traffic))) = (status.discard, status.state) else {
-        return Err(io::ErrorKind::NotConnected.into());
+        return Err(ErrorKind::NotConnected.into());
     };
     traffic.encrypt(plain, out).map_err(io::Error::other)
 }

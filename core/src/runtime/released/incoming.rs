@@ -1,6 +1,6 @@
 //! The bytes that have arrived on a group connection and do not form a frame yet.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -120,13 +120,13 @@ impl Incoming {
         self.buffer.reserve(room.max(missing.min(LARGE_BYTES)));
         let count = (&mut self.stream).take(room as u64).read_buf(&mut self.buffer).await?;
         if count == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
+            return Err(ErrorKind::UnexpectedEof.into());
         }
         self.is_busy = count >= READ_BYTES;
         self.plain = match &mut self.opener {
             Some(opener) => opener
                 .open_in_place(&mut self.buffer, self.plain)
-                .map_err(|_| io::ErrorKind::InvalidData)?,
+                .map_err(|_| ErrorKind::InvalidData)?,
             None => self.buffer.len(),
         };
         Ok(())

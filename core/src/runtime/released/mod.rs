@@ -5,7 +5,7 @@
 mod incoming;
 mod outgoing;
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -84,9 +84,9 @@ async fn serve(shared: &Shared, token: u64, signals: &Signals, channel: Channel)
     let ended = async {
         let closed = pin!(async {
             signals.close.notified().await;
-            io::Error::from(io::ErrorKind::ConnectionAborted)
+            io::Error::from(ErrorKind::ConnectionAborted)
         });
-        first_of(writer.run(), closed).await.err().unwrap_or_else(|| io::ErrorKind::Other.into())
+        first_of(writer.run(), closed).await.err().unwrap_or_else(|| ErrorKind::Other.into())
     };
     let _end: io::Result<()> = first_of(reader.run(), ended).await;
     shared.feed(|engine, now| engine.group_disconnected(now, token));
@@ -111,7 +111,7 @@ impl Of<'_> {
             let is_current = self.greeting.as_ref().is_none_or(|it| engine.has_key_of(it));
             is_current.then(|| input(engine, now))
         });
-        outcome.flatten().ok_or_else(|| io::ErrorKind::ConnectionAborted.into())
+        outcome.flatten().ok_or_else(|| ErrorKind::ConnectionAborted.into())
     }
 }
 
@@ -148,7 +148,7 @@ impl Writer<'_> {
             unused += limits::GROUP_BRIEFLY_IDLE;
             let is_due = unused >= limits::GROUP_IDLE || self.of.shared.groups.are_many();
             if is_due && self.is_idle()? {
-                return Err(io::ErrorKind::TimedOut.into());
+                return Err(ErrorKind::TimedOut.into());
             }
         }
         Ok(())
@@ -247,7 +247,7 @@ impl<'a> Reader<'a> {
         let mut at = 0;
         let needed = loop {
             let rest = self.incoming.bytes().get(at..).unwrap_or_default();
-            let head = GroupFrameHead::decode(rest).map_err(|_| io::ErrorKind::InvalidData)?;
+            let head = GroupFrameHead::decode(rest).map_err(|_| ErrorKind::InvalidData)?;
             let Some(head) = head else { break GroupFrameHead::BYTES };
             let end = GroupFrameHead::BYTES + head.length;
             let Some(payload) = rest.get(GroupFrameHead::BYTES..end) else { break end };
@@ -277,7 +277,7 @@ impl<'a> Reader<'a> {
                 true
             })?;
             if !is_open {
-                return Err(io::ErrorKind::ConnectionAborted.into());
+                return Err(ErrorKind::ConnectionAborted.into());
             }
             if next.is_some() {
                 self.of.signals.read.notified().await;

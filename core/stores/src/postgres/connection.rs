@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::future::poll_fn;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
@@ -169,7 +169,7 @@ impl Connection {
     fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.output.is_empty() {
             match ready!(Pin::new(&mut self.stream).poll_write(context, &self.output))? {
-                0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
+                0 => return Poll::Ready(Err(ErrorKind::WriteZero.into())),
                 written => self.output.advance(written),
             }
         }
@@ -193,7 +193,7 @@ impl Connection {
                     self.input.reserve(1024);
                     if ready!(pin!(self.stream.read_buf(&mut self.input)).poll(context))? == 0 {
                         return Poll::Ready(Err(io::Error::new(
-                            io::ErrorKind::UnexpectedEof,
+                            ErrorKind::UnexpectedEof,
                             "the server has closed the connection",
                         )));
                     }

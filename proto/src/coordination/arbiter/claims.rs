@@ -20,7 +20,7 @@ use super::rows::claims::Excerpt;
 use super::rows::table::RowOutcome;
 use super::rows::{MARKER, Moved};
 use super::store::{Access, Lane, ReadTime, Record, RecordWrite, Snapshot, StoreResponse};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::claims::{cancelled, check_call, not_decided, not_decided_before_leave};
 use crate::coordination::store_policy::StorePolicy;
@@ -327,7 +327,7 @@ impl StoreClaims {
         let error = match delay {
             Some(Delay { excess, .. }) => {
                 let error = not_decided(&call.name, call.timeout, &excess.to_string());
-                Error::new(ErrorCode::Busy, error.message().to_owned())
+                Error::busy(error.message().to_owned())
             }
             None => not_decided(&call.name, call.timeout, &why),
         };
@@ -543,7 +543,7 @@ impl StoreClaims {
     fn back_off(&mut self, ctx: &mut Context, now: Time, index: u8) {
         let Some(queue) = self.queues.get_mut(&index) else { return };
         if let Some(failure) = self.lane.explain() {
-            let error = Error::new(ErrorCode::Timeout, failure);
+            let error = Error::timeout(failure);
             self.findings.extend(queue.lookups.drain(..).map(|it| (it.ticket, Err(error.clone()))));
         }
         queue.pause = (queue.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
@@ -674,8 +674,7 @@ fn is_abandoned(ctx: &Context, now: Time, call: &mut StoreClaimCall, rival: u64)
     let missing_since = earlier.filter(|_| !is_healthy).map_or(now, |(_, since)| since);
     call.rival = Some((rival, missing_since));
     // A node that has left can still run, and complete its last write.
-    let patience =
-        ctx.settings.leader_lease() / if member.is_some_and(|it| it.has_exited()) { 5 } else { 1 };
+    let patience = ctx.lease() / if member.is_some_and(|it| it.has_exited()) { 5 } else { 1 };
     now.since(missing_since) >= patience
 }
 
@@ -684,5 +683,5 @@ fn full() -> Error {
         "the arbiter remembers more than {} claims, which is the limit: pass a shorter `remember`",
         crate::limits::CLAIMS
     );
-    Error::new(ErrorCode::Busy, text)
+    Error::busy(text)
 }

@@ -36,7 +36,7 @@ impl Contention {
         let earlier = std::mem::take(&mut self.overdue);
         let mut is_overdue = false;
         for (key, row) in &shelf.rows {
-            let lease = row.content(time.earliest).held.min(ctx.settings.leader_lease());
+            let lease = row.content(time.earliest).held.min(ctx.lease());
             let is_own = holder_of(&row.value).is_some_and(|call| call as u32 == ctx.short_id());
             if lease.is_zero() || is_own {
                 continue;
@@ -47,6 +47,6 @@ impl Contention {
             is_overdue |= overdue.contains(&now) && Summary::of(&row.value).has_lease;
             self.overdue.insert((*key, row.held_until), overdue);
         }
-        if is_overdue { self.wrote_at + ctx.settings.leader_lease() / 10 } else { Time::ZERO }
+        if is_overdue { self.wrote_at + ctx.lease() / 10 } else { Time::ZERO }
     }
 }

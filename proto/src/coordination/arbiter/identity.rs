@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::limits;
 use crate::support::sorted::SortedMap;
-use crate::time::Time;
+use crate::time::{Time, short_millis};
 use crate::wire::{LeaderAnnouncement, Record};
 
 /// Number of leases for which a node of another store is remembered after its last message.
@@ -26,7 +26,7 @@ pub(crate) struct StoreStamp {
 impl StoreStamp {
     /// Released versions ignore a piece in a table exchange.
     pub(crate) fn record(self) -> Record {
-        let millis = u32::try_from(self.age.as_millis()).unwrap_or(u32::MAX);
+        let millis = short_millis(self.age);
         Record::Piece([&self.id.to_le_bytes()[..], &millis.to_le_bytes()].concat().into())
     }
 

@@ -122,7 +122,7 @@ impl JobPolicy {
     }
 
     pub(super) fn on_demand(&mut self, ctx: &Context, now: Time) {
-        self.demanded_until = now + ctx.settings.leader_lease() * DEMAND_LEASES;
+        self.demanded_until = now + ctx.lease() * DEMAND_LEASES;
     }
 
     /// Begins an attempt to hold the record. `record` is `None` unless it is reliable.
@@ -151,7 +151,7 @@ impl JobPolicy {
     pub(crate) fn gives_plain_permits(&mut self, ctx: &Context, now: Time) -> bool {
         let has_legacy_worker = self.legacy_worker.is_some_and(|id| ctx.is_healthy(id));
         (has_legacy_worker || !self.wants_locks(now))
-            && self.mode.allow_plain_permit(now + ctx.settings.leader_lease())
+            && self.mode.allow_plain_permit(now + ctx.lease())
     }
 
     /// Completes a write, and returns the terms for its record.
@@ -163,7 +163,7 @@ impl JobPolicy {
     ) -> Option<JobTerms> {
         if !self.wants_locks(write.sent) {
             // Inherited terms stay until the release, because the tokens of permits need a new term.
-            self.mode.allow_plain_permit(write.sent + ctx.settings.leader_lease());
+            self.mode.allow_plain_permit(write.sent + ctx.lease());
             if contender.is_releasing() {
                 self.mode.end();
             }
@@ -173,7 +173,7 @@ impl JobPolicy {
         let clock_micros = (self.clock + elapsed * 499 / 500).as_micros() as u64;
         let floor = (write.entry.term + TERM_STEP).saturating_mul(TOKENS_PER_TERM);
         let offset = self.offset.max(floor.saturating_sub(clock_micros));
-        let own = JobTerms { notice: ctx.settings.leader_lease(), floor, offset };
+        let own = JobTerms { notice: ctx.lease(), floor, offset };
         let terms = self.mode.complete(contender, write, own);
         self.note_terms(write.entry, terms);
         if terms.is_none() && self.mode.terms().is_some() && write.entry.owner.is_none() {

@@ -3,7 +3,7 @@
 
 use super::rows::table::{Page, RowOutcome, RowPosition, RowResponse};
 use super::shelf::name_of;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::tasks::registers::{Finding, Inventory, Listed};
 use crate::ids::Ticket;
@@ -69,7 +69,7 @@ impl Listing {
                 "there are more than {LISTED_ROWS} {kind}, which is the limit of a list: query the table \
                  seafoam_names instead"
             );
-            findings.extend(self.fail(&Error::new(ErrorCode::Busy, text)));
+            findings.extend(self.fail(&Error::busy(text)));
         } else if self.tickets.is_empty() {
             *self = Self::default();
         }

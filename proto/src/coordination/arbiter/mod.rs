@@ -151,7 +151,7 @@ pub(crate) struct Arbiter {
 
 impl Arbiter {
     pub(crate) fn new(ctx: &Context, policy: StorePolicy, host: Option<Arc<str>>) -> Self {
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         let mut arbiter = Self {
             policy,
             host,
@@ -246,7 +246,7 @@ impl Arbiter {
         let lanes = [&self.registers.lane, &self.registers.rows.lane];
         self.may_decide()
             && !self.has_lost_contact
-            && !lanes.into_iter().any(|lane| lane.cannot_write(now, ctx.settings.leader_lease()))
+            && !lanes.into_iter().any(|lane| lane.cannot_write(now, ctx.lease()))
     }
 
     pub(crate) const fn keeps_connection(&self) -> bool {

@@ -179,7 +179,7 @@ impl StoreRegisters {
         if let Some(failure) = self.lane.explain().or(self.rows.lane.explain()) {
             return failure;
         }
-        let responds = now < self.lane.ended + self.lane.timeout(ctx.settings.leader_lease());
+        let responds = now < self.lane.ended + self.lane.timeout(ctx.lease());
         let cause = match self.queues.get(&index_of(key)).filter(|_| responds) {
             Some(queue) if queue.conflicts >= MANY_CONFLICTS || now < queue.yields_until => {
                 format!("several nodes compete for its record {}", name_of(index_of(key)))
@@ -240,7 +240,7 @@ impl StoreRegisters {
         self.queues.retain(|_, queue| !queue.requests.is_empty());
         let ready_at = self.lane.ready_at(FIRST_PAUSE * 25, LONGEST_PAUSE);
         // With a distant store, some renewal is always due. They give way unless that endangers a lease.
-        let longest_wait = ctx.settings.leader_lease() * 2 / 5;
+        let longest_wait = ctx.lease() * 2 / 5;
         let renewals_yield = self.urgent_turns >= URGENT_TURNS
             && !self
                 .queues
@@ -325,7 +325,7 @@ impl StoreRegisters {
                 let Some(StoreResponse::Read(leader)) = parts.next() else {
                     return reads.iter().for_each(|read| self.back_off(ctx, now, read.index));
                 };
-                let (leader, lease) = (leader.record.as_ref(), ctx.settings.leader_lease());
+                let (leader, lease) = (leader.record.as_ref(), ctx.lease());
                 for read in &mut reads {
                     let doubt = recovery::HoldDoubt::of(leader, knew_leader, lease, read.time);
                     read.recovery.get_or_insert(doubt.left);
@@ -356,7 +356,7 @@ impl StoreRegisters {
     fn back_off(&mut self, ctx: &mut Context, now: Time, index: u8) {
         self.last_index = index;
         if let Some(failure) = self.lane.explain() {
-            self.findings.extend(self.listing.fail(&Error::new(ErrorCode::Timeout, failure)));
+            self.findings.extend(self.listing.fail(&Error::timeout(failure)));
         }
         let Some(queue) = self.queues.get_mut(&index) else { return };
         queue.conflicts = queue.conflicts.saturating_add(self.lane.failure().is_none().into());
@@ -433,7 +433,7 @@ impl StoreRegisters {
         }
         let version = snapshot.record.map(|record| record.version);
         let recovery = match has_lost_writes {
-            true => Some(ctx.settings.leader_lease()),
+            true => Some(ctx.lease()),
             false => is_reliable.then_some(Duration::ZERO),
         };
         Some(ShelfRead { index, shelf, version, may_be_stale, recovery, began, time })
@@ -470,7 +470,7 @@ impl StoreRegisters {
         read: ShelfRead,
     ) -> Option<(RecordWrite, ShelfWrite)> {
         let ShelfRead { index, mut shelf, version: expected, may_be_stale, began, time, .. } = read;
-        let recovery = read.recovery.unwrap_or(ctx.settings.leader_lease());
+        let recovery = read.recovery.unwrap_or(ctx.lease());
         let yields_until = self.contention.get_or_default(index).observe(ctx, now, &shelf, time);
         if let Some(queue) = self.queues.get_mut(&index) {
             queue.yields_until = yields_until;

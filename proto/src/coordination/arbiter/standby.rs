@@ -188,7 +188,7 @@ fn takes_at(contender: &Contender<String>, ctx: &Context, now: Time, read_at: Ti
 pub(super) fn confirmation_delay(ctx: &Context, is_standby: bool) -> Duration {
     let own = ctx.short_id();
     let others = || ctx.members.healthy_others().map(|(_, member)| member.short_id);
-    let turn = ctx.settings.leader_lease() / (others().count() as u32).max(100);
+    let turn = ctx.lease() / (others().count() as u32).max(100);
     match is_standby {
         true => Duration::ZERO,
         false => turn * (1 + others().filter(|other| *other < own).count() as u32),

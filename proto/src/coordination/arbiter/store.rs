@@ -293,7 +293,7 @@ impl Lane {
 
     pub(super) fn start(&mut self, ctx: &mut Context, now: Time, access: Access) {
         debug_assert!(self.is_idle(), "a lane has one request in flight");
-        let (token, timeout) = (ctx.next_token(), self.timeout(ctx.settings.leader_lease()));
+        let (token, timeout) = (ctx.next_token(), self.timeout(ctx.lease()));
         self.in_flight = Some(Sent { token, began: now, timeout, is_write: access.is_write() });
         if let Access::Record { name, write: Some(write) } = &access {
             self.expected.insert(Arc::clone(name), write.expected.clone());

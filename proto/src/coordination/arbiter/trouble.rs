@@ -73,7 +73,7 @@ impl TroubleWatch {
         let mut members = ctx.members.iter().map(|(_, member)| member);
         // A dead voter may still run on the other side of a partition.
         let voter = members.find(|it| it.is_lighthouse && it.status != Status::Left);
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         self.voter = match voter {
             Some(voter) => Some((Arc::clone(&voter.identity.name), now)),
             // It can have left just now, and the interval between two checks is below a lease.

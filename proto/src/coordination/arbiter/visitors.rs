@@ -82,7 +82,7 @@ impl Visitors {
             None => seeks || demands_locks || has_peers,
         };
         (is_news && now >= self.next_mark).then(|| {
-            self.next_mark = now + ctx.settings.leader_lease() / 5;
+            self.next_mark = now + ctx.lease() / 5;
             Visitor { label, short_id: ctx.short_id(), has_peers, seeks, demands_locks, needs_keys }
         })
     }

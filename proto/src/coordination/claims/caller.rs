@@ -402,7 +402,7 @@ impl ClaimCall {
                 self.name,
                 limits::CLAIMS
             );
-            return Some(Err(Error::new(ErrorCode::Busy, text)));
+            return Some(Err(Error::busy(text)));
         }
         let blocks = |rival: &Bid| tally.count(ClaimAnswer::Held(*rival)) >= tally.veto;
         let rival =
@@ -467,7 +467,7 @@ fn running_caller(ctx: &Context, bid: Bid) -> Option<&Member> {
 pub(crate) fn not_decided(name: &str, timeout: Duration, why: &str) -> Error {
     let text =
         format!("the claim {name:?} was not decided within {} ms: {why}", timeout.as_millis());
-    Error::new(ErrorCode::Timeout, text)
+    Error::timeout(text)
 }
 
 pub(crate) fn cancelled() -> Error {
@@ -498,9 +498,9 @@ pub(crate) fn check_call(
         format!("remember = {remember:?}: a claim is remembered for {least:?} to {days} days")
     } else if open >= limits::CLAIM_CALLS {
         let text = format!("{} claims are undecided, which is the limit", limits::CLAIM_CALLS);
-        return Err(Error::new(ErrorCode::Busy, text));
+        return Err(Error::busy(text));
     } else {
         return Ok(timeout.min(limits::WAIT));
     };
-    Err(Error::new(ErrorCode::InvalidConfig, text))
+    Err(Error::invalid(text))
 }

@@ -53,7 +53,7 @@ impl Releases {
     ) {
         let Proposal::Accept(content) = proposal else { return };
         let kept = content.held + LINGER;
-        if content.kept > kept + io.ctx.settings.leader_lease()
+        if content.kept > kept + io.ctx.lease()
             && (LockEntry::is_kind_of(&content.value) || is_vacant(&content.value))
             && io.voters.exist()
             && self.0.len() < limits::REGISTERS

@@ -8,7 +8,7 @@ use super::io::{ClaimIo, request};
 use super::keeper::Keeper;
 use super::keepers::healthy;
 use super::registers::next_page;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::register::Register;
 use crate::coordination::tasks::registers::{Finding, Inspection, Inventory};
@@ -178,7 +178,7 @@ impl KeeperSurvey {
                 self.needed,
                 self.silent.join(", ")
             );
-            return Err(Error::new(ErrorCode::Timeout, text));
+            return Err(Error::timeout(text));
         }
         let Inspection::List(listed) = self.inspection else {
             return Ok(Finding::Claim(Some(self.remaining).filter(|time| !time.is_zero())));

@@ -4,6 +4,7 @@
 //! during a write share the next one. The node replaces the file at its first write, and when more
 //! than half of the lines are outdated. It ignores a last line that a crash has cut.
 
+use std::mem;
 use std::time::Duration;
 
 use super::registers::RegisterTable;
@@ -309,8 +310,8 @@ impl ClaimTable {
         let disk = self.disk.as_mut().filter(|_| is_due)?;
         disk.writing = Some(self.revision);
         disk.writes.begin(now);
-        let changed = std::mem::take(&mut disk.changed);
-        let registers = std::mem::take(&mut disk.changed_registers);
+        let changed = mem::take(&mut disk.changed);
+        let registers = mem::take(&mut disk.changed_registers);
         let count = self.rows.len() + self.registers.len();
         let lines = disk.lines.map(|lines| lines + changed.len() + registers.len());
         let lines = lines.filter(|lines| *lines <= 2 * count + SPARE_LINES);
@@ -336,7 +337,7 @@ impl ClaimTable {
     }
 
     pub(crate) fn take_register_write(&mut self) -> Vec<RegisterRow> {
-        self.disk.as_mut().map(|disk| std::mem::take(&mut disk.register_write)).unwrap_or_default()
+        self.disk.as_mut().map(|disk| mem::take(&mut disk.register_write)).unwrap_or_default()
     }
 
     pub(super) fn end_write(&mut self, written: bool) {

@@ -1,5 +1,6 @@
 //! This node as a candidate: the rounds in which it acquires and renews the lease.
 
+use std::mem;
 use std::time::Duration;
 
 use super::io::{Elected, ElectionIo, RESEND};
@@ -19,7 +20,7 @@ use crate::coordination::work::assignment::TERM_STEP;
 use crate::limits::TERMS_PER_MILLI;
 use crate::support::invariant::Invariant;
 use crate::support::retransmit::Retransmit;
-use crate::time::Time;
+use crate::time::{Time, whole_micros};
 use crate::wire::ElectionMessage;
 
 /// Maximum random delay after the first round in which candidates rejected each other. The maximum
@@ -147,7 +148,7 @@ impl Campaign {
     pub(super) fn tick(&mut self, io: &mut ElectionIo<'_>, peers: &Peers) {
         self.check_leadership(io);
         self.leadership.transfer.tick(io);
-        if std::mem::take(&mut self.may_move_up) {
+        if mem::take(&mut self.may_move_up) {
             self.next_round = self.next_round.min(io.campaign_time(io.now));
         }
         let ended = self.end_overdue_round(io.now, io.voters.timing.lease);
@@ -192,7 +193,7 @@ impl Campaign {
 
     /// Starts a pre-vote, or a round if a pre-vote has succeeded.
     fn begin_campaign(&mut self, io: &mut ElectionIo<'_>) {
-        let pre_voted = std::mem::take(&mut self.pre_voted);
+        let pre_voted = mem::take(&mut self.pre_voted);
         if !pre_voted
             && self.leadership.has_leader(io.ctx, io.now)
             && io.candidates.own_rank(io.ctx) >= CANDIDATES_PER_LEASE
@@ -380,7 +381,7 @@ impl Campaign {
             self.renew_at = io.now + RESEND; // the lease has not expired yet
             return;
         }
-        let lease_free = std::mem::take(&mut self.lease_free);
+        let lease_free = mem::take(&mut self.lease_free);
         let unanswered = self.answered == self.round_began;
         self.failures = if held.is_some() { 0 } else { self.failures.saturating_add(1) };
         let doublings = self.failures.saturating_sub(1).min(MAX_DOUBLINGS);
@@ -394,7 +395,7 @@ impl Campaign {
                 // outlast the head start that distant voters give this candidate.
                 self.pre_voted = self.failures == 1 && !self.is_pre_vote;
                 let limit = FIRST_BACK_OFF * (1 << doublings);
-                let delay = io.ctx.below(u64::try_from(limit.as_micros()).unwrap_or(u64::MAX));
+                let delay = io.ctx.below(whole_micros(limit));
                 io.now + Duration::from_micros(delay)
             }
         };

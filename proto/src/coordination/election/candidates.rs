@@ -131,7 +131,7 @@ impl Candidates {
         now: Time,
         is_electable: impl Fn(MemberId) -> bool,
     ) -> Option<Arc<str>> {
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         let others = self.iter(ctx).filter(|(id, member)| {
             *id != SELF && member.candidacy.seeks && now.since(member.healthy_since) >= lease
         });

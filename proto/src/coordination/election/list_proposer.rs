@@ -9,7 +9,7 @@ use super::owners::own_owner;
 use super::peers::{ListSource, Peers};
 use super::rules::Ballot;
 use super::voter_list::{VoterList, bit, healthy_member};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::lighthouses::LighthouseEntry;
 use crate::context::Context;
 use crate::limits;
@@ -264,9 +264,9 @@ fn check_size(ctx: &Context, new: &[LighthouseEntry]) -> Result<()> {
 
 pub(crate) fn refused(why: impl std::fmt::Display) -> Error {
     let text = format!("lighthouses: {why}; nothing was changed");
-    Error::new(ErrorCode::InvalidConfig, text)
+    Error::invalid(text)
 }
 
 fn busy(why: impl std::fmt::Display) -> Error {
-    Error::new(ErrorCode::Busy, format!("lighthouses: {why}; try again later"))
+    Error::busy(format!("lighthouses: {why}; try again later"))
 }

@@ -163,7 +163,7 @@ impl Election {
             });
         }
         let reasons = unable.iter().map(|voter| format!("{} {}", voter.name, voter.state.reason()));
-        let reasons = reasons.collect::<Vec<_>>().join("; ");
+        let reasons = Vec::from_iter(reasons).join("; ");
         let cause =
             format!("{able} of {} voters can vote, {needed} needed: {reasons}", voters.len());
         let mut fixes: Vec<_> = unable.iter().filter_map(|voter| voter.state.fix()).collect();

@@ -72,8 +72,7 @@ pub(crate) struct Holds {
 impl Holds {
     /// Sets whether the leader's tenure expires early enough for its work to stop within the lease.
     pub(crate) fn reserve_stop_time(&mut self, ctx: &Context, reserves: bool) {
-        self.lead_margin =
-            if reserves { stopping_part_of(ctx.settings.leader_lease()) } else { Duration::ZERO };
+        self.lead_margin = if reserves { stopping_part_of(ctx.lease()) } else { Duration::ZERO };
     }
     /// Returns a hold for a change, and marks it as due.
     fn edit(&mut self, key: &HoldKey) -> &mut LocalHold {

@@ -101,7 +101,7 @@ impl JobLeaseRequests {
         index: u8,
     ) -> bool {
         let was_reachable = self.reaches_voters(now);
-        let until = now + ctx.settings.leader_lease();
+        let until = now + ctx.lease();
         self.reachable_until = self.responses.raise(voters, index, until);
         !was_reachable && self.reaches_voters(now)
     }
@@ -123,7 +123,7 @@ impl JobLeaseRequests {
         has_jobs: bool,
         leases: &[(JobLeaseRow, Time)],
     ) -> Option<Vec<JobLeaseRow>> {
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         let is_idle = leases.is_empty() && self.reaches_voters(now);
         let interval = lease / if is_idle { PROBES } else { RENEWALS };
         let is_due = has_jobs && (now >= self.renewed + interval || self.renewed == Time::ZERO);

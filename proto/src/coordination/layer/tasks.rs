@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::Coordination;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::holds::HoldKey;
 use crate::coordination::tasks::registers::{Inspection, Registers};
@@ -90,7 +90,7 @@ impl Coordination {
         self.with_tasks(ctx, now, |_, io| {
             if io.registers.inspections() >= limits::SURVEYS {
                 let text = format!("{} requests about tasks and claims are open", limits::SURVEYS);
-                return Err(Error::new(ErrorCode::Busy, text));
+                return Err(Error::busy(text));
             }
             io.registers.inspect(io.ctx, now, ticket, inspection);
             Ok(())

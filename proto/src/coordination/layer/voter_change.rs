@@ -53,7 +53,7 @@ impl Coordination {
         if requests.len() >= limits::SURVEYS {
             let most = limits::SURVEYS;
             let text = format!("{most} changes of voters wait for the leader, which is the limit");
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let ctx = &mut membership.ctx;
         let token = ctx.next_token();

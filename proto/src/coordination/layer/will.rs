@@ -60,7 +60,7 @@ impl Coordination {
         ctx.stats.wills_executed += 1;
         self.apply_will(membership, now, &will);
         if let Some(wills) = &mut self.wills {
-            wills.executions.add(now, will, membership.ctx.settings.leader_lease() * LEASES_SENT);
+            wills.executions.add(now, will, membership.ctx.lease() * LEASES_SENT);
         }
         self.send_wills(&mut membership.ctx, now);
     }

@@ -188,8 +188,7 @@ impl Coordination {
         if let Some(mut answer) = self.work.leader.assign(ctx, now, short_id, name, request) {
             if let Some(arbiter) = &self.arbiter {
                 let permit = &mut answer.assignment.permit;
-                *permit =
-                    arbiter.holder.longest_permit(now, ctx.settings.leader_lease()).min(*permit);
+                *permit = arbiter.holder.longest_permit(now, ctx.lease()).min(*permit);
             }
             self.tell_worker(ctx, now, worker, name, &answer);
         }

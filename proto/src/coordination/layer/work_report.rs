@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Coordination;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::work_report::{
     Coverage, Survey, SurveyedMember, WorkGauges, WorkQuery, WorkSubject,
@@ -43,13 +43,13 @@ impl Coordination {
                  and ._:/@-",
                 limits::GROUP_NAME_BYTES
             );
-            return Err(Error::new(ErrorCode::InvalidConfig, text));
+            return Err(Error::invalid(text));
         }
         let callers = self.work_reports.surveys.iter().filter(|(ticket, _)| ticket.is_some());
         if callers.count() >= limits::WORK_SURVEYS {
             let most = limits::WORK_SURVEYS;
             let text = format!("{most} surveys of the work wait for members, which is the limit");
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         self.begin_work_survey(
             membership,

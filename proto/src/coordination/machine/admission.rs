@@ -39,7 +39,7 @@ impl MachineAdmission {
         let voter = voters.max_by_key(|it| it.is_healthy() || !it.address().ip().is_loopback());
         let is_dead = voter.is_some_and(|it| !it.is_healthy() && it.address().ip().is_loopback());
         self.voters_dead_since = is_dead.then(|| self.voters_dead_since.unwrap_or(now));
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         let is_over = self.voters_dead_since.is_some_and(|at| now >= at + lease + hold_of(lease));
         voter.filter(|_| !is_over).map(|it| Arc::clone(&it.identity.name))
     }

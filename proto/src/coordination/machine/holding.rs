@@ -91,7 +91,7 @@ impl Holding {
 
     /// Starts a new lease, and reports it to the application if that leads.
     fn renew(&mut self, ctx: &mut Context, leases: &mut LeaseChanges, now: Time, term: u64) {
-        let until = now + ctx.settings.leader_lease();
+        let until = now + ctx.lease();
         self.phase = Phase::Active { term, until };
         if self.leads {
             leases.report(
@@ -180,7 +180,7 @@ impl MachineLock {
             keeps_until: if was_named { now + TRANSFER_PAUSE } else { now },
         });
         // A deputy may have replaced this node while it was taking the lock.
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         if now.since(self.checked_at) >= silence_of(lease) - beat_of(lease) {
             self.release(ctx, 0, None);
         }
@@ -203,7 +203,7 @@ impl MachineLock {
         let Some(holding) = &mut self.holding else { return };
         let term = status.term;
         if status.has_term && holding.phase == (Phase::Publishing { term }) {
-            holding.phase = Phase::Active { term, until: now + ctx.settings.leader_lease() };
+            holding.phase = Phase::Active { term, until: now + ctx.lease() };
             self.knows_last_term = true;
             if holding.is_deputy {
                 holding.since = now;
@@ -265,7 +265,7 @@ impl MachineLock {
             Phase::Choosing { at, .. } if now < at => return at,
             Phase::Choosing { floor, .. } => {
                 self.term = floor.max(self.term.saturating_add(TERM_STEP));
-                let deadline = now + ctx.settings.leader_lease();
+                let deadline = now + ctx.lease();
                 holding.phase = Phase::Storing { term: self.term, deadline };
                 return self.update_holding(ctx, now, obstacle);
             }
@@ -308,7 +308,7 @@ impl MachineLock {
         let Some(holding) = self.holding.as_mut().invariant("only a holder is active") else {
             return Time::NEVER;
         };
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         let keeps = !holding.leads || ctx.me().candidacy.seeks || now < holding.keeps_until;
         if let Some(successor) = holding.first_waiting(ctx).filter(|_| !keeps) {
             self.release(ctx, successor, Some((LogLevel::Info, "another program waits")));
@@ -333,7 +333,7 @@ impl MachineLock {
         };
         // The holder that a deputy replaces may still give permits after a node has reported.
         let is_complete = holding.is_complete() && !holding.is_deputy;
-        let deadline = holding.since + authority_of(ctx.settings.leader_lease());
+        let deadline = holding.since + authority_of(ctx.lease());
         // Children that exit soon spare the wait for all permits, which outlast this delay.
         let deadline = match self.lingering.lead(now) {
             (SuccessorWait::Children, until) if !holding.is_deputy => deadline.max(until),

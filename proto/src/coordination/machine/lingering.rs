@@ -79,8 +79,7 @@ impl Lingering {
     /// Starts the waits from now. The last status says what to wait for, but not until when: its holder
     /// may have renewed its lease and permits, and exited before it wrote another one.
     pub(super) fn on_locked(&mut self, ctx: &Context, now: Time) {
-        let (own, lease) =
-            (SuccessorWait::of(&ctx.settings), self.lease.max(ctx.settings.leader_lease()));
+        let (own, lease) = (SuccessorWait::of(&ctx.settings), self.lease.max(ctx.lease()));
         let wait = match self.lead {
             None => own,
             // This wait ends as soon as all slots have responded, so it need not rely on any status.

@@ -39,6 +39,7 @@ mod status;
 mod tests;
 mod waiting;
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -50,7 +51,7 @@ use crate::coordination::times::{authority_of, beat_number, beat_of, hold_of, si
 use crate::coordination::work::Permits;
 use crate::limits::{self};
 use crate::secure::{Key, KeyList};
-use crate::time::Time;
+use crate::time::{Time, whole_micros};
 use crate::timers::CoordinationTimer;
 use crate::wire::Candidacy;
 use admission::MachineAdmission;
@@ -280,7 +281,7 @@ impl MachineLock {
 
     /// Returns whether the plan has changed since the last call.
     pub(crate) fn take_plan_change(&mut self) -> bool {
-        std::mem::take(&mut self.is_plan_new)
+        mem::take(&mut self.is_plan_new)
     }
 
     /// Stores an observation of the driver. [`update`](Self::update) must follow.
@@ -289,7 +290,7 @@ impl MachineLock {
             Input::Basic(input) => self.on_basic_input(ctx, now, input),
             Input::Checked(at) => {
                 self.checked_at = at;
-                self.authority_until = at + authority_of(ctx.settings.leader_lease());
+                self.authority_until = at + authority_of(ctx.lease());
             }
             Input::Deputized { wall_millis, slots } => {
                 self.on_locked(ctx, now, wall_millis, &slots, true);
@@ -369,7 +370,7 @@ impl MachineLock {
         is_staying: bool,
         names: Vec<u64>,
     ) -> MachineEffects {
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         self.permits.hold = self.permits.hold.max(hold_of(lease));
         self.permits.names = if self.has_asked { names } else { Vec::new() };
         self.note_workers_without_will(ctx, now);
@@ -414,7 +415,7 @@ impl MachineLock {
         self.plan = plan;
         debug_assert!(next > now, "everything that was due is done");
         ctx.timers.arm(next, CoordinationTimer::MachineLock);
-        std::mem::take(&mut self.effects)
+        mem::take(&mut self.effects)
     }
 
     /// Returns why this node may not hold the lock, or `None` if it may.
@@ -453,7 +454,7 @@ impl MachineLock {
         let others = holding.occupants().filter(|it| it.lacks_will);
         let own = (!ctx.settings.last_will).then_some((ctx.short_id(), &self.permits));
         for (short_id, permits) in others.map(|it| (it.short_id, &it.permits)).chain(own) {
-            let until = now + permits.hold + beat_of(ctx.settings.leader_lease());
+            let until = now + permits.hold + beat_of(ctx.lease());
             self.lingering.note_worker(short_id, (!permits.names.is_empty()).then_some(until));
         }
     }
@@ -464,14 +465,14 @@ impl MachineLock {
     }
 
     fn next_beat(&self, lease: Duration) -> Time {
-        let beat = u64::try_from(beat_of(lease).as_micros()).unwrap_or(u64::MAX);
+        let beat = whole_micros(beat_of(lease));
         Time((self.beats(lease) + 1).saturating_mul(beat))
     }
 
     fn status(&self, ctx: &Context, now: Time, candidacy: Candidacy) -> LockStatus {
         let holding = self.holding.as_ref();
         let leads = holding.is_some_and(Holding::leads);
-        let beats = self.beats(ctx.settings.leader_lease());
+        let beats = self.beats(ctx.lease());
         let (own, inherited) = (SuccessorWait::of(&ctx.settings), self.lingering.lead(now).0);
         let waits = match holding {
             _ if leads => own,
@@ -512,11 +513,10 @@ impl MachineLock {
         };
         let holder = holder.filter(|(short_id, ..)| ctx.is_healthy(*short_id));
         let assigner = holder.and_then(|(id, term, _, assigns)| assigns.then_some((id, term)));
-        self.effects.assigner_changed |=
-            std::mem::replace(&mut self.assigner, assigner) != assigner;
+        self.effects.assigner_changed |= mem::replace(&mut self.assigner, assigner) != assigner;
         self.has_asked |= assigner.is_some();
         let reported = holder.and_then(|(id, term, leads, _)| leads.then_some((id, term)));
-        let before = std::mem::replace(&mut self.reported, reported);
+        let before = mem::replace(&mut self.reported, reported);
         let Some((_, term)) = reported.or(before).filter(|_| before != reported) else { return };
         let mut mark = |leader: Option<(u32, u64)>, is_leader| {
             let id = ctx.members.by_short_id(leader?.0)?;

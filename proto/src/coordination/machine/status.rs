@@ -28,6 +28,7 @@ use std::time::Duration;
 
 use super::lingering::SuccessorWait;
 use crate::coordination::work::Permits;
+use crate::time::short_millis;
 use crate::wire::fields::Reader;
 use crate::wire::{Candidacy, DecodeError};
 
@@ -94,7 +95,7 @@ impl LockStatus {
         bytes.extend(self.successor.to_le_bytes());
         bytes.extend(self.lease_millis.to_le_bytes());
         let Permits { hold, names } = &self.permits;
-        bytes.extend(u32::try_from(hold.as_millis()).unwrap_or(u32::MAX).to_le_bytes());
+        bytes.extend(short_millis(hold).to_le_bytes());
         bytes.extend(u16::try_from(names.len()).unwrap_or(u16::MAX).to_le_bytes());
         bytes.extend(names.iter().flat_map(|name| name.to_le_bytes()));
         bytes.extend([self.successor_waits as u8, self.beat]);

@@ -118,7 +118,7 @@ impl Waiting {
     /// Logs why this node knows no leader, after one lease and then once a minute. `obstacle` is why
     /// it does not take the lock itself.
     pub(super) fn explain(&mut self, ctx: &mut Context, now: Time, obstacle: Option<&str>) {
-        if now < *self.warn_at.get_or_insert(now + ctx.settings.leader_lease()) {
+        if now < *self.warn_at.get_or_insert(now + ctx.lease()) {
             return;
         }
         self.warn_at = Some(now + WARNING_INTERVAL);

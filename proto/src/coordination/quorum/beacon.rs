@@ -12,7 +12,7 @@ use crate::api::validity::ValidityBasis;
 use crate::context::Context;
 use crate::membership::layers::Piggyback;
 use crate::membership::members::{MemberId, SELF};
-use crate::time::Time;
+use crate::time::{Time, short_millis};
 use crate::wire::{PacketWriter, Status};
 
 /// Minimum time between two beacons of a lighthouse.
@@ -94,7 +94,7 @@ pub(crate) fn beacon_interval(settings: &Settings) -> Duration {
 /// wakes the process and sends a datagram anyway. If the beacon interval is no multiple of the
 /// probe interval, beacons are a little more frequent.
 pub(super) fn ticks_per_beacon(settings: &Settings) -> u32 {
-    let interval = u32::try_from(beacon_interval(settings).as_millis()).unwrap_or(u32::MAX);
+    let interval = short_millis(beacon_interval(settings));
     (interval / settings.heartbeat_millis.max(1)).max(1)
 }
 

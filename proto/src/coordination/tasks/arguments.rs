@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::task::{LockOptions, TaskOptions};
 use crate::limits;
 
@@ -12,7 +12,7 @@ const EARLIEST_MILLIS: u64 = 1_000_000_000_000;
 const AHEAD: Duration = Duration::from_secs(86_400);
 
 fn reject(text: String) -> Result<()> {
-    Err(Error::new(ErrorCode::InvalidConfig, text))
+    Err(Error::invalid(text))
 }
 
 pub(super) fn check_name(kind: &str, name: &str, most: usize) -> Result<()> {

@@ -219,7 +219,7 @@ impl RunCall {
     /// Returns the lease that paces the requests. A longer one is renewed as often as that of the leader, so that it
     /// is whole when an outage begins, and is written again while a record recovers.
     fn short_lease(&self, io: &TaskIo<'_>) -> Duration {
-        self.lease.min(io.ctx.settings.leader_lease())
+        self.lease.min(io.ctx.lease())
     }
 
     /// Returns how long before the end of a hold its work is told to stop. `try_lock` promises the whole maximum
@@ -453,7 +453,7 @@ impl RunCall {
     /// Returns why the call has not become the holder.
     fn obstacle(&self, io: &TaskIo<'_>) -> Error {
         if let Some(delay) = io.registers.explain_delay(self.key, self.caller) {
-            return Error::new(ErrorCode::Busy, delay);
+            return Error::busy(delay);
         }
         let age = self.request.as_ref().map(|(_, since)| io.now.since(*since));
         let why = match (&self.search.obstacle, age) {
@@ -462,7 +462,7 @@ impl RunCall {
             _ if self.grant.is_some() => "the application did not take the result".to_owned(),
             _ => "its timeout leaves no time for a request".to_owned(),
         };
-        Error::new(ErrorCode::Timeout, why)
+        Error::timeout(why)
     }
 
     /// Ends the search at its deadline.
@@ -641,7 +641,7 @@ impl RunCall {
         let (false, CallTarget::Lock(lock)) = (self.has_lease(), &mut self.subject) else {
             let text =
                 format!("{} has a lease: only a maximum hold time can be extended", self.title());
-            return Err(Error::new(ErrorCode::InvalidConfig, text));
+            return Err(Error::invalid(text));
         };
         let options = LockOptions { at_least, at_most: Some(at_most), ..lock.options };
         check_lock(&lock.name, &options)?;

@@ -97,7 +97,7 @@ impl Draft {
             self.held = Duration::ZERO;
         } else if *state == LockState::Revoked && has_exited(ctx, *holder) {
             // It has not yielded the hold, and never will.
-            self.held = self.held.min(self.entry.lease.max(ctx.settings.leader_lease()));
+            self.held = self.held.min(self.entry.lease.max(ctx.lease()));
         }
     }
 
@@ -283,7 +283,7 @@ pub(super) fn revoke(
     // A living holder shortens the hold itself, once it has told its work to stop. Any other has a lease in which
     // to read the register.
     if !is_living(ctx, lock.entry.holder) {
-        lock.held = lock.held.min(lock.entry.lease.max(ctx.settings.leader_lease()));
+        lock.held = lock.held.min(lock.entry.lease.max(ctx.lease()));
     }
     lock.entry.state = LockState::Revoked;
     (record.is_revoked, record.remaining_millis) = (true, lock.held.as_millis() as u64);

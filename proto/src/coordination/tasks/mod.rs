@@ -137,7 +137,7 @@ impl Tasks {
             name: name.into(),
             first: Attempt { scheduled, number: 1, is_extra },
             options,
-            lease: options.lease.unwrap_or(io.ctx.settings.leader_lease() + self.extra_lease),
+            lease: options.lease.unwrap_or(io.ctx.lease() + self.extra_lease),
             last_attempt: 0,
         };
         let search = Search::for_task(io.now, deadline, &options);
@@ -159,7 +159,7 @@ impl Tasks {
             member: self.short_label(io.ctx),
             name: name.into(),
             options,
-            lease: options.lease.unwrap_or(io.ctx.settings.leader_lease()),
+            lease: options.lease.unwrap_or(io.ctx.lease()),
             waits: wait.is_some(),
             rank: None,
             is_job: false,
@@ -177,7 +177,7 @@ impl Tasks {
             member: self.short_label(io.ctx),
             name: format!("job:{job}").into(),
             options: LockOptions::default(),
-            lease: io.ctx.settings.leader_lease(),
+            lease: io.ctx.lease(),
             waits: true,
             rank: None,
             is_job: true,
@@ -264,7 +264,7 @@ impl Tasks {
         if self.calls.len() >= most {
             let text =
                 format!("this node has {most} open calls for tasks and locks, which is the limit");
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         self.calls.insert(id, call);
         self.advance_call(io, id);

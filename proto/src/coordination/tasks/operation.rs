@@ -223,7 +223,7 @@ impl<'a> Found<'a> {
 
     /// Returns whether this operation has met an outage.
     fn was_interrupted(self, ctx: &Context) -> bool {
-        self.own_delay > ctx.settings.leader_lease() / 2 || !self.recovery.is_zero()
+        self.own_delay > ctx.lease() / 2 || !self.recovery.is_zero()
     }
 
     /// Returns whether an outage of the store, and not a crash, may have let the lease expire.
@@ -239,7 +239,7 @@ impl<'a> Found<'a> {
     /// The holder may be unable to reach the register for good, so it gets another one only if a further outage
     /// has interrupted the first.
     pub(super) fn lease_left(self, ctx: &Context, holder: u64, is_overdue: &mut bool) -> Duration {
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         let earns_reprieve =
             if *is_overdue { self.was_interrupted(ctx) } else { self.content.held.is_zero() };
         // Without peers, no crash is detected. The slow login of each new process must not protect a dead one, nor

@@ -6,7 +6,7 @@ use super::entry::LockEntry;
 use super::lock_rules::lock_record;
 use super::operation::{Operation, StoreState, Verdict};
 use super::task_rules::task_record;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::task::{LockRecord, TaskRecord};
 use crate::context::Context;
 use crate::coordination::register::Content;
@@ -167,5 +167,5 @@ pub(crate) fn full() -> Error {
          names; use `claim` for names that occur only once",
         limits::REGISTERS
     );
-    Error::new(ErrorCode::Busy, text)
+    Error::busy(text)
 }

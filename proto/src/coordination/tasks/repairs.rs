@@ -6,7 +6,7 @@ use super::RunId;
 use super::call::TaskIo;
 use super::operation::{Action, Operation, Verdict};
 use super::registers::{Finding, Request};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::task::LockRecord;
 use crate::ids::Ticket;
 use crate::limits;
@@ -43,7 +43,7 @@ impl Repairs {
     ) -> Result<()> {
         if self.open.len() >= limits::SURVEYS {
             let text = format!("{} releases and removals are open", limits::SURVEYS);
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let is_removal = matches!(action, Action::Remove);
         self.open.insert(id, Repair { ticket, key, is_removal, hold: None });
@@ -63,7 +63,7 @@ impl Repairs {
             Ok(Verdict::Inspected(hold)) => Ok(Finding::Released(Some(*hold))),
             Ok(Verdict::Blocked(_)) => {
                 let text = "the task is running or about to be retried, so its record stays";
-                Err(Error::new(ErrorCode::Busy, text))
+                Err(Error::busy(text))
             }
             Ok(verdict) if repair.is_removal => Ok(Finding::Removed(verdict == Verdict::Removed)),
             Ok(_) => Ok(Finding::Released(repair.hold.take())),
@@ -82,7 +82,7 @@ impl Repairs {
             false => "nothing was changed",
         };
         let text = format!("no decision within {:?}, and {effect}: {why}", limits::LOCK_TIMEOUT);
-        self.findings.push_back((ticket, Err(Error::new(ErrorCode::Timeout, text))));
+        self.findings.push_back((ticket, Err(Error::timeout(text))));
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode};
+use crate::api::error::Error;
 use crate::api::task::TaskOptions;
 use crate::context::Context;
 use crate::limits;
@@ -160,7 +160,7 @@ impl Search {
 
     pub(super) fn wait_behind_own_call(&mut self) {
         let text = "an earlier call of this process holds it or waits for it";
-        self.note_obstacle(Error::new(ErrorCode::Timeout, text));
+        self.note_obstacle(Error::timeout(text));
     }
 
     // The following functions return the time of the next read.
@@ -180,7 +180,7 @@ impl Search {
             self.deadline = (now + left + PATIENCE).clamp(self.deadline, latest);
         }
         let text = "the arbiter has restarted or lost a record, or an earlier run has expired: nothing is granted for one lease";
-        self.note_obstacle(Error::new(ErrorCode::Timeout, text));
+        self.note_obstacle(Error::timeout(text));
         now + left.clamp(FIRST_SLOW_POLL, LONGEST_POLL)
     }
 
@@ -194,12 +194,12 @@ impl Search {
         ahead: u32,
         polls_slowly: bool,
     ) -> Time {
-        self.note_obstacle(Error::new(ErrorCode::Timeout, format!("{holder} holds it")));
+        self.note_obstacle(Error::timeout(format!("{holder} holds it")));
         if std::mem::replace(&mut self.awaited_token, token) != token {
             self.awaited_since = now;
         }
         if now.since(self.awaited_since) > self.lasting_from {
-            return now + LONGEST_POLL.min(ctx.settings.leader_lease() / 5);
+            return now + LONGEST_POLL.min(ctx.lease() / 5);
         }
         let least = if polls_slowly { FIRST_SLOW_POLL } else { FIRST_POLL };
         let interval = (now.since(self.awaited_since) / 4).clamp(least, LONGEST_POLL / 4);

@@ -7,6 +7,7 @@
 //! expired. A new leader gives nothing away while a permit of a predecessor can be valid whose holder
 //! has not reported to it.
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -112,7 +113,7 @@ impl Worker {
 
     /// Returns the question for the leader of `term`. `now` must be later than [`asked`](Self::asked).
     pub fn ask(&mut self, now: Time, term: u64, offer: Offer) -> Ask {
-        let (before, earlier_term) = std::mem::replace(&mut self.asked, (now, term));
+        let (before, earlier_term) = mem::replace(&mut self.asked, (now, term));
         if term != earlier_term {
             // The new leader relies on this report, so a late answer of the last one must add no keys.
             self.answered = before;
@@ -471,14 +472,14 @@ impl Assigner {
             return Vec::new();
         }
         self.divide();
-        if !std::mem::take(&mut self.has_changed) {
+        if !mem::take(&mut self.has_changed) {
             return Vec::new();
         }
         let taken = self.workers.values().fold(KeySet::default(), |all, it| all.union(&it.held));
         let woken = self.workers.iter_mut().filter_map(|(id, record)| {
             let gains = !record.wanted.without(&taken).is_empty();
             let loses = !record.told.1.without(&record.wanted).is_empty();
-            ((gains || loses) && !std::mem::replace(&mut record.is_woken, true)).then_some(*id)
+            ((gains || loses) && !mem::replace(&mut record.is_woken, true)).then_some(*id)
         });
         woken.collect()
     }
@@ -496,7 +497,7 @@ impl Assigner {
     /// Decides which keys each worker should have. A slot goes to a worker that does not decline it, and
     /// a single key that this worker declines goes to another one.
     fn divide(&mut self) {
-        if std::mem::replace(&mut self.is_divided, true) {
+        if mem::replace(&mut self.is_divided, true) {
             return;
         }
         self.has_changed = true;

@@ -13,7 +13,7 @@ use crate::coordination::work_report::{Coverage, LastCandidate, WorkGauges, Work
 use crate::hash::score;
 use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedSet;
-use crate::time::Time;
+use crate::time::{Time, whole_millis};
 use crate::wire::report::{Assigning, Fact, Held, Permit, Share, Statement, digest};
 
 /// Returns the hash under which a report has a key.
@@ -95,13 +95,13 @@ impl Work {
                 records.filter(|it| !it.held.is_empty() || job.is_some() && is_candidate(it));
             let permits = records.map(|record| Permit {
                 member: Arc::clone(&record.name),
-                silent_millis: silence(now, assigner, record).map_or(0, millis),
-                remaining_millis: millis(record.until.since(now)),
+                silent_millis: silence(now, assigner, record).map_or(0, whole_millis),
+                remaining_millis: whole_millis(record.until.since(now)),
                 held: bitmap(&record.held),
                 stopping: bitmap(&record.held.without(&record.told.1)),
             });
             let wait_millis =
-                assigner.waits_until(now).map_or(0, |end| millis(end.since(now)).max(1));
+                assigner.waits_until(now).map_or(0, |end| whole_millis(end.since(now)).max(1));
             let assigning = Assigning { wait_millis, permits: permits.collect() };
             match job {
                 Some(_) if assigning.permits.is_empty() => None,
@@ -219,7 +219,7 @@ fn held_job(job: &Job, now: Time) -> Option<Held> {
 }
 
 fn held(now: Time, token: u64, since: Time) -> Held {
-    Held { token, since_millis: millis(now.since(since)) }
+    Held { token, since_millis: whole_millis(now.since(since)) }
 }
 
 /// Encodes the slots of which a set has a key, without zeros at the end.
@@ -228,8 +228,4 @@ fn bitmap(keys: &KeySet) -> Vec<u8> {
     keys.write_slots(&mut bytes);
     bytes.truncate(bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1));
     bytes
-}
-
-fn millis(span: Duration) -> u64 {
-    u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }

@@ -50,7 +50,7 @@ impl JobLock {
 
     /// Ends a call that cannot lead to a tenure, and delays the next one.
     pub(super) fn retry_later(&mut self, tasks: &mut Tasks, io: &mut TaskIo<'_>) {
-        self.retry_at = io.now + io.ctx.settings.leader_lease() / 5;
+        self.retry_at = io.now + io.ctx.lease() / 5;
         self.release();
         self.end_released(tasks, io);
     }

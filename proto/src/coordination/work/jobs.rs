@@ -15,7 +15,7 @@ use super::job_lock::JobLock;
 use super::outputs::WorkOutputs;
 use super::permit::PermitRenewal;
 use super::wire::WorkResponse;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::arbiter::jobs::{Interest, JobView, TokenSource};
 use crate::coordination::job_leases::rules::{Intent, Lessee};
@@ -196,7 +196,7 @@ impl Job {
         } else if self.needs_lock {
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
         } else if !is_nominated {
-            let length = working_part_of(ctx.settings.leader_lease());
+            let length = working_part_of(ctx.lease());
             self.lease = Some(Lessee::new(answer.version, answer.sent, length));
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
@@ -223,13 +223,12 @@ impl Job {
     ) -> Interest {
         let now = io.now;
         self.expire(io.ctx, out, now);
-        if view.is_failing && self.lock.waited(now) > io.ctx.settings.leader_lease() * 2 {
+        if view.is_failing && self.lock.waited(now) > io.ctx.lease() * 2 {
             self.end_permit(io.ctx, out, now); // another nominee may be able to write
         }
         let before = self.until();
         self.cleared_until = view.clearance.until();
-        let is_alone =
-            view.policy.lacks_peers || now >= self.answered_at + io.ctx.settings.leader_lease();
+        let is_alone = view.policy.lacks_peers || now >= self.answered_at + io.ctx.lease();
         let is_cleared = now < self.cleared_until && matches!(view.tokens, TokenSource::Lock(_));
         let is_working = self.tenure.is_some() || self.stopping.is_some();
         let is_wanted = (self.needs_lock && self.has_key())
@@ -315,7 +314,7 @@ impl Jobs {
         if self.jobs.len() >= limits::JOBS {
             let most = limits::JOBS;
             let text = format!("this node waits for {most} jobs or holds them, which is the limit");
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let (id, name) = (ctx.next_token(), Arc::<str>::from(format!("{MARK}{name}")));
         let permit = departures.resume(ctx, now, &name, id);
@@ -418,7 +417,7 @@ impl Jobs {
     ) -> Interest {
         self.dropped_locks.drain(..).for_each(|id| tasks.remove(io, id));
         let mut interest = Interest::None;
-        let regular = io.now + io.ctx.settings.leader_lease() / 10;
+        let regular = io.now + io.ctx.lease() / 10;
         for job in self.jobs.values_mut() {
             interest = interest.max(job.update_lock(tasks, io, out, view));
             let end = if job.tenure.is_some() { job.until() } else { Time::NEVER };
@@ -460,5 +459,5 @@ pub fn check_job_name(name: &str) -> Result<()> {
     let most = limits::GROUP_NAME_BYTES;
     let text =
         format!("job name {name:?} is refused: it takes 1 to {most} letters, digits and ._:/@-");
-    Err(Error::new(ErrorCode::InvalidConfig, text))
+    Err(Error::invalid(text))
 }

@@ -122,7 +122,7 @@ impl PermitRenewal {
 }
 
 fn warn_of_other_lease(ctx: &mut Context, permit: Duration) {
-    let own = ctx.settings.leader_lease();
+    let own = ctx.lease();
     if permit != PermitTimes::of(ctx, false).permit {
         ctx.warn(format!(
             "leader_lease_millis is {} here and {} at the leader: exclusive work and jobs use the \

@@ -4,6 +4,7 @@
 //! keys until then, so each key always has a worker.
 
 use std::cmp::Reverse;
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -95,7 +96,7 @@ impl Sharing {
     fn choose_companions(&mut self, workers: &[&GroupMember]) -> bool {
         let coming = workers.iter().filter(|worker| !worker.role.works());
         let coming: Vec<_> = coming.map(|worker| worker.instance).collect();
-        if std::mem::replace(&mut self.has_begun, true) {
+        if mem::replace(&mut self.has_begun, true) {
             self.companions.retain(|instance| coming.contains(instance));
             return false;
         }
@@ -141,8 +142,7 @@ impl Sharing {
     /// Takes all keys from the program, and returns them.
     pub(super) fn release(&mut self) -> Vec<Arc<str>> {
         self.workers = Workers::new();
-        let take =
-            |key: &mut SharedKey| std::mem::take(&mut key.is_mine).then(|| Arc::clone(&key.text));
+        let take = |key: &mut SharedKey| mem::take(&mut key.is_mine).then(|| Arc::clone(&key.text));
         self.keys.iter_mut().filter_map(take).collect()
     }
 
@@ -167,7 +167,7 @@ impl Sharing {
             key.best = best
                 .max_by(|one, other| (one.0, Reverse(&one.1)).cmp(&(other.0, Reverse(&other.1))));
             let is_mine = key.best.as_ref().is_some_and(|(_, name)| **name == *me);
-            match (std::mem::replace(&mut key.is_mine, is_mine), is_mine) {
+            match (mem::replace(&mut key.is_mine, is_mine), is_mine) {
                 (false, true) => gained.push(Arc::clone(&key.text)),
                 (true, false) => lost.push(Arc::clone(&key.text)),
                 (true, true) | (false, false) => {}
@@ -211,7 +211,7 @@ impl<'a> WeightedWorker<'a> {
 /// # Errors
 /// `invalid_config` if there are too many keys, or one is not accepted.
 pub(super) fn checked_keys(texts: Vec<Arc<str>>) -> Result<Vec<Arc<str>>> {
-    let refuse = |text| Err(Error::new(ErrorCode::InvalidConfig, text));
+    let refuse = |text| Err(Error::invalid(text));
     if texts.len() > limits::GROUP_KEYS {
         let (count, most) = (texts.len(), limits::GROUP_KEYS);
         return refuse(format!("{count} keys are too many: a group can share {most}"));
@@ -235,7 +235,7 @@ pub(super) fn check_weight(weight: u8) -> Result<()> {
         return Ok(());
     }
     let text = format!("weight {weight} is refused: it takes 1 to {}", limits::GROUP_WEIGHT);
-    Err(Error::new(ErrorCode::InvalidConfig, text))
+    Err(Error::invalid(text))
 }
 
 /// The error of a group that shares its keys in the other way.

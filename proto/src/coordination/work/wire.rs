@@ -30,7 +30,7 @@ use super::jobs::is_valid_work_name;
 use crate::context::Context;
 use crate::coordination::job_leases::LeaseStanding;
 use crate::membership::members::MemberId;
-use crate::time::Time;
+use crate::time::{Time, short_millis};
 use crate::wire::{Message, Record, RecordIter};
 
 /// Flag of a question: the worker accepts sets with exceptions.
@@ -111,7 +111,7 @@ pub(crate) fn send_answer(
     let (address, to) = (worker.address(), worker.short_id);
     let (sent, version) = (answer.sent.0, answer.version);
     let message = Message::WorkTell { from: ctx.short_id(), to, sent, version };
-    let millis = u32::try_from(answer.permit.as_millis()).unwrap_or(u32::MAX);
+    let millis = short_millis(answer.permit);
     let (mut piece, mut details) = (Vec::new(), millis.to_le_bytes().to_vec());
     answer.keys.write_slots(&mut piece);
     answer.keys.write_exceptions(&mut details);

@@ -3,6 +3,7 @@
 //! The leader's table only suggests that work is idle, and it lacks the names of keys. The watch
 //! therefore asks for a survey, and logs its result.
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -87,13 +88,13 @@ impl IdleWatch {
             let is_idle = subjects.get(subject).map(|coverage| coverage.may_be_idle);
             if is_idle != Some(true) {
                 period.since = None;
-                if std::mem::take(&mut period.idle_count) > 0 {
+                if mem::take(&mut period.idle_count) > 0 {
                     ctx.info(recovery(subject, is_idle.is_some()));
                 }
             }
         }
         self.idle_periods.retain(|_, period| period.since.is_some() || now < period.next_survey);
-        let patience = MIN_PATIENCE.max(ctx.settings.leader_lease() * 10 / 3);
+        let patience = MIN_PATIENCE.max(ctx.lease() * 10 / 3);
         let mut names = Vec::new();
         for (WorkSubject::Group(name) | WorkSubject::Job(name), period) in
             self.idle_periods.iter_mut()
@@ -111,12 +112,12 @@ impl IdleWatch {
     /// Logs the idle work that a survey has confirmed.
     pub(crate) fn on_report(&mut self, ctx: &mut Context, now: Time, report: &WorkReport) {
         for (subject, period) in self.idle_periods.iter_mut() {
-            let is_surveyed = std::mem::take(&mut period.is_surveyed);
+            let is_surveyed = mem::take(&mut period.is_surveyed);
             let Some(since) = period.since.filter(|_| is_surveyed) else { continue };
             if let Some((count, text)) = warning(subject, now.since(since).as_secs(), report) {
                 (period.idle_count, period.next_survey) = (count, now + WARNING_INTERVAL);
                 ctx.warn(text);
-            } else if std::mem::take(&mut period.idle_count) > 0 {
+            } else if mem::take(&mut period.idle_count) > 0 {
                 ctx.info(recovery(subject, true));
             }
         }

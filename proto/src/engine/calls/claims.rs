@@ -41,10 +41,6 @@ impl Engine {
         self.coordination.claims.votes()
     }
 
-    pub(crate) fn claims_copied(&self) -> bool {
-        self.coordination.claims_copied()
-    }
-
     /// Takes the claims that the disk holds. Call this once, before any other input, if there is a
     /// disk. The node then votes only for what [`poll_claim_write`](Self::poll_claim_write) has
     /// stored.

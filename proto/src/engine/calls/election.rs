@@ -77,10 +77,6 @@ impl Engine {
         self.coordination.election.as_ref()?.peers().shares_port(&self.membership.ctx, name)
     }
 
-    pub(crate) fn list_settled(&self) -> Result<()> {
-        self.coordination.list_settled(&self.membership)
-    }
-
     /// Returns the state of the election on this node, or `None` if there is no election.
     #[must_use]
     pub fn election_view(&self, now: Time) -> Option<ElectionView> {

@@ -6,7 +6,7 @@ use crate::api::error::Result;
 use crate::api::validity::Lease;
 use crate::coordination::holds::{HoldAction, HoldKey, WorkState};
 use crate::engine::Engine;
-use crate::time::Time;
+use crate::time::{Time, whole_millis};
 
 impl Engine {
     /// Makes the engine follow the application's work. Call this before any input.
@@ -71,8 +71,7 @@ impl Engine {
     /// Returns the lease under which the application may work as the leader, or on a job.
     pub(crate) fn hold_lease(&self, now: Time, key: &HoldKey) -> Option<Lease> {
         let lease = self.coordination.holds.lease(now, key)?;
-        let remaining_millis =
-            u64::try_from(lease.until.since(now).as_millis()).unwrap_or(u64::MAX);
+        let remaining_millis = whole_millis(lease.until.since(now));
         Some(Lease { term: lease.token, remaining_millis, term_quality: lease.quality })
     }
 

@@ -3,6 +3,7 @@
 //! It offers them as in a repair, the oldest first, and sends what the member requests. Each offer also names an
 //! index that does not exist. Every version requests that one, so a request for nothing else is an acknowledgement.
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -89,7 +90,7 @@ impl BroadcastHandover {
             .retain(|index| *index <= progress.offered.unwrap_or(next.saturating_add(OFFERED - 1)));
         indexes.reverse();
         let is_retransmission =
-            std::mem::replace(&mut progress.offered, indexes.first().copied()).is_some();
+            mem::replace(&mut progress.offered, indexes.first().copied()).is_some();
         progress.resend.on_sent(now);
         let (to, origin) = (member.address(), ctx.short_id());
         let mark = IndexSet { origin, highest: progress.mark, below: 0 };
@@ -135,7 +136,7 @@ impl Broadcasts {
     /// Adds the broadcasts so far to those that the leave delivers.
     pub(crate) fn extend_handover(&mut self, ctx: &Context, now: Time) {
         let BroadcastHandover { records, has_unsent, .. } = &mut self.handover;
-        if std::mem::replace(&mut self.handed_over, self.last_index) == self.last_index {
+        if mem::replace(&mut self.handed_over, self.last_index) == self.last_index {
             return;
         }
         *has_unsent |= self.queue.own_len() > 0;
@@ -209,7 +210,7 @@ impl Broadcasts {
     }
 
     pub(crate) fn end_handover(&mut self, ctx: &mut Context, now: Time) -> Undelivered {
-        let handover = std::mem::take(&mut self.handover);
+        let handover = mem::take(&mut self.handover);
         handover.warn_of_silent_members(ctx);
         let counts = ctx.members.healthy_others().map(|(id, member)| {
             (id, (Arc::clone(&member.identity.name), handover.owed(member).count() as u64))

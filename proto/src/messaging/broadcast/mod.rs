@@ -108,7 +108,7 @@ impl Broadcasts {
                  nothing was sent",
                 self.queue.own_len()
             );
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         self.last_index = self.last_index.wrapping_add(1);
         let index = self.last_index;

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::Ticket;
@@ -68,7 +68,7 @@ impl Receipts {
             "{} broadcasts are waiting for receipts, which is the limit; nothing was sent",
             limits::RECEIPTS
         );
-        Err(Error::new(ErrorCode::Busy, text))
+        Err(Error::busy(text))
     }
 
     /// Waits for the receipts of all members that are healthy now.

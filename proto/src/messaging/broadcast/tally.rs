@@ -18,7 +18,7 @@ use crate::messaging::broadcast::{Broadcasts, losses};
 use crate::messaging::ready::{Ready, is_owed};
 use crate::support::paged::PagedMap;
 use crate::support::window::is_newer;
-use crate::time::Time;
+use crate::time::{Time, short_millis};
 use crate::timers::MessagingTimer;
 use crate::wire::{Record, Tally};
 
@@ -109,7 +109,7 @@ impl Broadcasts {
         let earlier = self.tallies.earlier.get(&member).copied();
         let (at, last) = earlier.or(self.tallies.settled)?;
         let after = self.tallies.confirmed.get(&member).copied().unwrap_or(self.tallies.initial);
-        let age_millis = u32::try_from(now.since(at).as_millis()).unwrap_or(u32::MAX);
+        let age_millis = short_millis(now.since(at));
         let tally = Tally { origin: ctx.short_id(), member, after, last, age_millis };
         (earlier.is_some() || is_newer(last, after)).then_some(Record::Tally(tally))
     }

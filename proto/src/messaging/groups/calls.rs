@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode};
+use crate::api::error::Error;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::context::Context;
@@ -144,7 +144,7 @@ impl Calls {
             self.finish_delivery(ctx, ticket);
         } else {
             let text = format!("{} is gone and did not answer", node.name);
-            let error = Error::new(ErrorCode::Timeout, text);
+            let error = Error::timeout(text);
             self.end_answer(ctx, ticket, id, node, Err(error));
         }
     }
@@ -162,7 +162,7 @@ impl Calls {
             "{} is healthy, but this node cannot reach it. It may still handle the request",
             node.name
         );
-        self.end_answer(ctx, ticket, id, node, Err(Error::new(ErrorCode::Timeout, text)));
+        self.end_answer(ctx, ticket, id, node, Err(Error::timeout(text)));
         is_call
     }
 
@@ -177,7 +177,7 @@ impl Calls {
     ) {
         let answer = answer.map_err(|reason| {
             let text = format!("{} does not answer: {reason}", node.name);
-            Error::new(ErrorCode::NotAvailable, text)
+            Error::not_available(text)
         });
         self.end_answer(ctx, ticket, id, node, answer);
     }
@@ -207,7 +207,7 @@ impl Calls {
         for id in &remaining {
             if let Some(node) = ctx.node(*id) {
                 let text = format!("{} did not answer in time", node.name);
-                self.end_answer(ctx, ticket, *id, &node, Err(Error::new(ErrorCode::Timeout, text)));
+                self.end_answer(ctx, ticket, *id, &node, Err(Error::timeout(text)));
             }
         }
         self.requests.remove(ticket);

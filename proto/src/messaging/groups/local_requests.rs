@@ -8,7 +8,7 @@ use super::group::{Group, GroupIo};
 use super::left;
 use super::questions::{GroupQuestion, Purpose};
 use super::sending::{check_payload, too_many};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
 use crate::ids::Ticket;
 use crate::limits;
@@ -27,7 +27,7 @@ pub(crate) fn ask_self(
     let sender = io.ctx.node(SELF).filter(|_| !group.is_closed()).ok_or_else(left)?;
     if group.only_sends {
         let text = format!("{} has joined the group {:?} only to send", sender.name, group.name);
-        return Err(Error::new(ErrorCode::NotAvailable, text));
+        return Err(Error::not_available(text));
     }
     if io.questions.is_full(group.at(SELF)) {
         return Err(too_many(io.ctx, "requests wait for answers of", SELF));
@@ -35,7 +35,7 @@ pub(crate) fn ask_self(
     if group.inbox.unread >= limits::GROUP_QUEUE_BYTES {
         let (most, name) = (limits::GROUP_QUEUE_BYTES >> 20, &sender.name);
         let text = format!("{most} MiB wait for {name}, which is the limit; nothing was sent");
-        return Err(Error::new(ErrorCode::Busy, text));
+        return Err(Error::busy(text));
     }
     let id = io.questions.add(io.ctx, io.now, group.at(SELF), Purpose::Answer(ticket.0));
     let request =

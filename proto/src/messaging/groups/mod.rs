@@ -172,7 +172,7 @@ impl Groups {
             let text = format!(
                 "this node is in {most} groups, which is the limit, and cannot join {name:?}"
             );
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         let mut group = Group::new(GroupId(ctx.next_token()), name.into(), how, now);
         group.routing.is_active = self.left_with_subjects.contains(&group.name);

@@ -7,7 +7,7 @@ use super::local_requests;
 use super::peer::Peer;
 use super::questions::{GroupQuestion, Purpose};
 use super::state;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::SELF;
@@ -68,6 +68,6 @@ impl Peer {
             "{} MiB of answers wait for this member, which is the limit",
             limits::GROUP_QUEUE_BYTES >> 20
         );
-        Err(Error::new(ErrorCode::Busy, text))
+        Err(Error::busy(text))
     }
 }

@@ -8,7 +8,7 @@ use super::group::{Group, GroupIo, Inbox};
 use super::left;
 use super::peer::Peer;
 use super::sending::{Audience, Sender};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::ids::Ticket;
@@ -301,7 +301,7 @@ impl Router<'_> {
             let until = request.as_ref().map_or(Time::NEVER, |(_, until)| *until);
             if until <= io.now {
                 let text = format!("the subscribers of {subject:?} were not known in time");
-                return Err(Error::new(ErrorCode::Timeout, text));
+                return Err(Error::timeout(text));
             }
             io.ctx.timers.arm_by(
                 until.min(io.now + CHECK_INTERVAL),
@@ -319,7 +319,7 @@ impl Router<'_> {
                 "no other member of the group {:?} has subscribed to {subject:?}{unknown}",
                 self.sender.name
             );
-            return Err(Error::new(ErrorCode::NotAvailable, text));
+            return Err(Error::not_available(text));
         }
         if let Some(name) = unknown.filter(|_| self.routing.warning.take(io.now)) {
             let group = self.sender.name;

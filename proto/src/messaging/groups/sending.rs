@@ -250,7 +250,7 @@ impl Sender<'_> {
             }
             if !peer.is_some_and(Peer::reads) {
                 let text = format!("{} has joined the group {group:?} only to send", name(to));
-                return Err(Error::new(ErrorCode::NotAvailable, text));
+                return Err(Error::not_available(text));
             }
         }
         let listed = to.listed().unwrap_or_default().iter();
@@ -271,7 +271,7 @@ impl Sender<'_> {
                     limits::GROUP_QUEUE_BYTES >> 20,
                     name(*id),
                 );
-                return Err(Error::new(ErrorCode::Busy, text));
+                return Err(Error::busy(text));
             }
         }
         Ok(receivers)
@@ -281,10 +281,7 @@ impl Sender<'_> {
 pub(super) fn too_many(ctx: &Context, what: &str, member: MemberId) -> Error {
     let name = ctx.members.get(member).map_or("", |member| &*member.identity.name);
     let most = limits::GROUP_REQUESTS;
-    Error::new(
-        ErrorCode::Busy,
-        format!("{most} {what} {name}, which is the limit; nothing was sent"),
-    )
+    Error::busy(format!("{most} {what} {name}, which is the limit; nothing was sent"))
 }
 
 /// # Errors

@@ -164,7 +164,7 @@ impl Router<'_> {
                 "{calls} calls or {} MiB wait for the subscriptions of a new member, which is the limit",
                 bytes >> 20
             );
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         self.routing.query_cost += query.cost();
         self.routing.queries.push(query);

@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::node::Node;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
@@ -107,7 +107,7 @@ impl Subjects {
                 "cannot announce {key:?}: this application has {} presence entries in the group, which is the limit",
                 limits::PRESENCE_ENTRIES
             );
-            return Err(Error::new(ErrorCode::Busy, text));
+            return Err(Error::busy(text));
         }
         self.log.append(TableChange {
             item: UpdateItem::Entry(name.clone()),

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::slice::Slice;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::hash;
 use crate::limits::{SUBJECT_BYTES, SUBJECT_PATTERNS, SUBJECT_SHAPES, SUBJECT_TOKENS};
 
@@ -57,10 +57,7 @@ pub(super) struct Pattern<'a> {
 fn invalid(text: &str, reason: &str) -> Error {
     let shown: String = text.chars().take(80).collect();
     let dots = if shown.len() < text.len() { "..." } else { "" };
-    Error::new(
-        ErrorCode::InvalidConfig,
-        format!("the subject {shown:?}{dots} is invalid: {reason}"),
-    )
+    Error::invalid(format!("the subject {shown:?}{dots} is invalid: {reason}"))
 }
 
 impl<'a> Pattern<'a> {
@@ -191,7 +188,7 @@ impl PatternSet {
             "cannot add {:?}: this application has {reached} in the group, which is the limit",
             pattern.text
         );
-        Err(Error::new(ErrorCode::Busy, text))
+        Err(Error::busy(text))
     }
 
     /// Removes a pattern. Returns its fingerprint if no other pattern has the same.
@@ -299,6 +296,9 @@ mod tests {
             set.insert(Pattern::parse(&tokens.join(".")).unwrap()).map_err(|error| error.code())
         };
         assert!((0..SUBJECT_SHAPES).all(|stars| insert(stars, "a") == Ok(true)));
-        assert_eq!([insert(SUBJECT_SHAPES, "a"), insert(1, "b")], [Err(ErrorCode::Busy), Ok(true)]);
+        assert_eq!(
+            [insert(SUBJECT_SHAPES, "a"), insert(1, "b")],
+            [Err(crate::ErrorCode::Busy), Ok(true)]
+        );
     }
 }

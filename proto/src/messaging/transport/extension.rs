@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use super::frame::GroupFrameKind;
 use crate::limits;
+use crate::time::whole_micros;
 
 const MESSAGE: u8 = 1;
 const REQUEST: u8 = 2;
@@ -73,9 +74,7 @@ impl<'a> Extension<'a> {
                 join(&[&[REQUEST, subject.len() as u8], subject.as_bytes(), bytes])
             }
             Self::Update(update) => join(&[&[UPDATE], update]),
-            Self::Start { age } => {
-                join(&[&[START], &u64::try_from(age.as_micros()).unwrap_or(u64::MAX).to_le_bytes()])
-            }
+            Self::Start { age } => join(&[&[START], &whole_micros(age).to_le_bytes()]),
             Self::End => join(&[&[END]]),
             Self::Map(packet) => join(&[&[MAP], packet]),
         }

@@ -174,7 +174,7 @@ impl Unicast {
         match self.queues.exceeded_limit(to, length) {
             Some(limit) => {
                 let text = format!("{limit}, which is the limit; nothing was sent");
-                Err(Error::new(ErrorCode::Busy, text))
+                Err(Error::busy(text))
             }
             None => Ok(()),
         }

@@ -8,6 +8,7 @@
 //! after the operation was submitted. A holder counts from the moment at which it sent its write.
 
 use std::collections::VecDeque;
+use std::mem;
 use std::time::Duration;
 
 use super::table::{
@@ -185,7 +186,7 @@ impl RowRegisters {
         let name = self.names.get_or_default(key);
         if key == PROBE || name.requests.iter().any(|request| request.operation.is_urgent()) {
             self.ready.insert(key);
-        } else if !std::mem::replace(&mut name.is_queued, true) {
+        } else if !mem::replace(&mut name.is_queued, true) {
             self.queue.push_back(key);
         }
     }
@@ -219,7 +220,7 @@ impl RowRegisters {
 
     /// Sends what is due. Returns the time of the next thing to do.
     pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, store: &StoreState) -> Time {
-        self.prune(now, ctx.settings.leader_lease());
+        self.prune(now, ctx.lease());
         let wanted = if self.has_waiting_names() { self.due } else { Time::NEVER };
         let due =
             wanted.min(self.lane.probe_at()).max(self.lane.ready_at(FIRST_PAUSE, LONGEST_PAUSE));
@@ -254,18 +255,18 @@ impl RowRegisters {
         let sample = &mut self.sample;
         if self.ready.iter().filter_map(|key| self.names.get(key)).any(|name| name.is_overtaken) {
             // The estimate of the clock is a round trip old when the write arrives. A recovery outlasts this lead.
-            let lead = (self.last_duration * 3 / 2).min(ctx.settings.leader_lease() / 5);
+            let lead = (self.last_duration * 3 / 2).min(ctx.lease() / 5);
             sample.token = sample.token.max(sample.clock_at(now + lead).as_micros() as u64);
         }
         let mut rows = Vec::new();
-        for key in std::mem::take(&mut self.ready) {
+        for key in mem::take(&mut self.ready) {
             let Some(name) = self.names.get_mut(&key) else { continue };
             if name.requests.is_empty() && key != PROBE {
                 continue;
             }
             let is_new = |request: &Request| request.operation.is_seeking() && !request.has_written;
             // The version that was read is likely to be outdated again, but the row to be vacant.
-            let expects_vacancy = std::mem::take(&mut name.is_overtaken)
+            let expects_vacancy = mem::take(&mut name.is_overtaken)
                 && name.requests.iter().all(|request| request.operation.is_seeking());
             let known = name.known.take().filter(|_| !expects_vacancy);
             let can_guess = expects_vacancy || known.is_some() || name.requests.iter().all(is_new);
@@ -290,7 +291,7 @@ impl RowRegisters {
         let tokens = rows.iter().flat_map(|row| &row.write).map(|row| row.token);
         sample.token = tokens.fold(least_token, u64::max);
         let premise = Premise { least_token, is_recovering: !sample.header.recovery.is_zero() };
-        let timeout = self.lane.timeout(ctx.settings.leader_lease());
+        let timeout = self.lane.timeout(ctx.lease());
         let deadline = sample.clock_at(now) + timeout.min(LINGER);
         let keys = rows.iter().map(|row| row.key).collect();
         let request = RowRequest::Exchange(Exchange { rows, deadline, premise: Some(premise) });
@@ -311,7 +312,7 @@ impl RowRegisters {
         response: StoreResponse,
         store: &StoreState,
     ) {
-        let lease = ctx.settings.leader_lease();
+        let lease = ctx.lease();
         match (self.in_flight.take().invariant("a response has a request"), response) {
             (Some(RowsInFlight::Exchange(keys)), StoreResponse::Rows(response)) => {
                 self.on_exchange(ctx, store, began, now, keys, response);
@@ -371,7 +372,7 @@ impl RowRegisters {
                 let access = Access::Record { name: LEADER.into(), write: None };
                 self.send(ctx, now, access, RowsInFlight::Doubt(header, knows_leader));
             }
-            Integrity::Lost => self.recover(ctx, now, header, ctx.settings.leader_lease()),
+            Integrity::Lost => self.recover(ctx, now, header, ctx.lease()),
         }
     }
 

@@ -1,5 +1,6 @@
 //! The durations of leases and records, derived from the maximum clock drift.
 
+use crate::time::whole_micros;
 use std::time::Duration;
 
 /// Maximum difference between the clock rates of two machines, in parts per million.
@@ -30,7 +31,7 @@ impl Timing {
     /// even if the leader's clock is slow and the lighthouse's clock is fast by the maximum drift.
     #[must_use]
     pub fn of(lease: Duration) -> Self {
-        let micros = u64::try_from(lease.as_micros()).unwrap_or(u64::MAX);
+        let micros = whole_micros(lease);
         let stretched = micros.saturating_mul(1_000_000 + MAX_DRIFT_PPM);
         let outlasts = Duration::from_micros(stretched.div_ceil(1_000_000 - MAX_DRIFT_PPM));
         let record = outlasts + MARGIN;

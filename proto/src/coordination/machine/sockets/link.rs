@@ -1,7 +1,7 @@
 //! A connection between a holder and the slot of another node. Each side writes its status, after its
 //! length as u16.
 
-use std::io;
+use std::io::{self, ErrorKind};
 
 use super::host::LockHost;
 
@@ -70,7 +70,7 @@ impl<S> LockLink<S> {
             match host.read(&self.socket, &mut bytes) {
                 Ok(0) => return false,
                 Ok(count) => self.partial.extend(bytes.iter().take(count)),
-                Err(error) => return error.kind() == io::ErrorKind::WouldBlock,
+                Err(error) => return error.kind() == ErrorKind::WouldBlock,
             }
             let mut unread = self.partial.as_slice();
             while let Some((length, rest)) = unread.split_first_chunk()
@@ -111,7 +111,7 @@ impl<S> LockLink<S> {
 
 /// Returns whether a connection on which nothing is written is still open.
 pub(super) fn is_open<H: LockHost>(host: &H, socket: &H::Socket) -> bool {
-    host.read(socket, &mut [0]).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+    host.read(socket, &mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
 }
 
 /// Returns the connections that wait. Fails if more of them may wait.
@@ -123,9 +123,9 @@ pub(super) fn accept_all<H: LockHost>(
     while accepted.len() < MAX_ACCEPTS {
         match host.accept(listener) {
             Ok(socket) => accepted.push(socket),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return (accepted, Ok(())),
+            Err(error) if error.kind() == ErrorKind::WouldBlock => return (accepted, Ok(())),
             Err(error) => return (accepted, Err(error)),
         }
     }
-    (accepted, Err(io::ErrorKind::WouldBlock.into()))
+    (accepted, Err(ErrorKind::WouldBlock.into()))
 }

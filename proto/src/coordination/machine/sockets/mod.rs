@@ -10,7 +10,7 @@ mod link;
 mod names;
 mod slot;
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::time::Duration;
 
 use super::{Input, MachineInput, Plan};
@@ -274,8 +274,8 @@ impl<S> LockSockets<S> {
             let names = &self.place.names;
             let name = key.map_or_else(|| names.common.clone(), |key| names.lock(key));
             let socket = match host.connect(&name) {
-                Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => continue,
-                Err(error) if error.kind() != io::ErrorKind::WouldBlock => return Err(error),
+                Err(error) if error.kind() == ErrorKind::ConnectionRefused => continue,
+                Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
                 socket => socket,
             };
             if key.is_some() {
@@ -354,7 +354,7 @@ impl<S> LockSockets<S> {
 }
 
 fn has_lost_name(accepted: &io::Result<()>) -> bool {
-    accepted.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
+    accepted.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
 }
 
 fn report<H: LockHost>(host: &H, inputs: Vec<Input>) -> Option<Plan> {

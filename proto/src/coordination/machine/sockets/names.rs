@@ -15,7 +15,7 @@
 //! name after its length as u32, with the key `seafoam elector1`. `KEY` is the first 8 bytes of the
 //! HKDF-SHA256 of the key with the info `seafoam lock 1`, or 0 without keys. Other numbers are decimal.
 
-use std::io;
+use std::io::{self, ErrorKind};
 
 use super::host::LockHost;
 use crate::{hash, limits};
@@ -81,8 +81,8 @@ impl Names {
         }
         match host.connect(&self.slot(slot)) {
             Ok(socket) => Ok(Occupant::Connected(socket)),
-            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Ok(Occupant::None),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(Occupant::Backlogged),
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => Ok(Occupant::None),
+            Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(Occupant::Backlogged),
             Err(error) => Err(error),
         }
     }
@@ -116,7 +116,7 @@ impl Names {
 /// Turns the error that another socket has a name into `None`.
 pub(super) fn unless_taken<S>(result: io::Result<S>) -> io::Result<Option<S>> {
     match result {
-        Err(error) if error.kind() == io::ErrorKind::AddrInUse => Ok(None),
+        Err(error) if error.kind() == ErrorKind::AddrInUse => Ok(None),
         other => other.map(Some),
     }
 }
