@@ -9,22 +9,35 @@ pub(crate) struct WriteWatch {
     /// The start of the first write since the last result.
     since: Option<Time>,
     has_failed: bool,
+    /// Until when a write counts that has taken too long for an election.
+    slow_until: Time,
 }
 
 impl WriteWatch {
     #[cfg(test)]
-    pub(super) const IDLE: Self = Self { since: None, has_failed: false };
+    pub(super) const IDLE: Self = Self { since: None, has_failed: false, slow_until: Time::ZERO };
 
     pub(super) fn begin(&mut self, now: Time) {
         self.since.get_or_insert(now);
     }
 
-    pub(super) fn end(&mut self, is_written: bool) {
-        *self = Self { since: None, has_failed: !is_written };
+    pub(super) const fn end(&mut self, is_written: bool) {
+        (self.since, self.has_failed) = (None, !is_written);
     }
 
-    /// Returns whether the last write has failed, or the disk has not responded for a lease.
+    /// Ends a write of the term. A lease counts from before that write, so after a slow one it is over when it is won.
+    /// The next election follows within two leases, and repeats the write.
+    pub(super) fn end_for_term(&mut self, now: Time, lease: Duration, is_written: bool) {
+        if self.since.is_some_and(|since| now.since(since) > lease * 2 / 3) {
+            self.slow_until = now + lease * 3;
+        }
+        self.end(is_written);
+    }
+
+    /// Returns whether the last write has failed or was too slow, or the disk has not responded for a lease.
     pub(super) fn is_failing(self, now: Time, lease: Duration) -> bool {
-        self.has_failed || self.since.is_some_and(|since| now.since(since) > lease)
+        self.has_failed
+            || now < self.slow_until
+            || self.since.is_some_and(|since| now.since(since) > lease)
     }
 }

@@ -4,7 +4,7 @@ use seafoam_proto::unstable::{EngineExt, VoteState};
 use seafoam_sim::World;
 
 use crate::steps::Steps;
-use crate::support::{listing, seconds, with_disks};
+use crate::support::{listing, millis, seconds, with_disks};
 
 /// The nodes that have once asked for the voters' states, as those with an admin endpoint do.
 const WATCHERS: [usize; 3] = [0, 2, 4];
@@ -41,6 +41,21 @@ fn voters_with_full_disks_are_reported_until_they_can_write() {
     assert_states(&mut world, [VoteState::DiskError, VoteState::DiskError, VoteState::Ready]);
     (0..2).for_each(|voter| world.fill_disk(voter, false));
     world.run(seconds(3));
+    assert_states(&mut world, [VoteState::Ready; 3]);
+}
+
+#[test]
+fn voters_are_reported_while_their_disks_are_too_slow_for_an_election() {
+    let mut world = watched();
+    world.slow_disks(millis(2600));
+    world.call(world.leader(), |engine, now| engine.resign(now, 1));
+    world.run(seconds(5));
+    for _ in 0..4 {
+        world.run(seconds(1));
+        assert_states(&mut world, [VoteState::DiskError; 3]);
+    }
+    world.slow_disks(millis(10));
+    world.run(seconds(20));
     assert_states(&mut world, [VoteState::Ready; 3]);
 }
 

@@ -314,7 +314,7 @@ impl Voter {
         file: &TermFile,
         written: bool,
     ) -> bool {
-        self.writes.end(written);
+        self.writes.end_for_term(io.now, self.timing.lease, written);
         if self.writing == Some(file.floor) {
             self.writing = None; // if the write failed, the next Accept repeats it
         }
