@@ -65,10 +65,10 @@ groups:
       - alert: SeafoamJobVanished
         expr: >-
           max by (job, name) (max_over_time(seafoam_job_held[1h])) > 0
-          unless on (job, name) (seafoam_job_held or seafoam_job_idle)
+          unless on (job, name) (seafoam_job_held > 0 or seafoam_job_idle)
         for: 2m
         annotations:
-          summary: "no process wants the job {{ $labels.name }} any more"
+          summary: "no process that reaches the leader wants the job {{ $labels.name }}"
       - alert: SeafoamLockHeldLong
         expr: max by (job, lock, holder) (seafoam_lock_age_seconds) > 3600
         annotations:

@@ -175,6 +175,17 @@ fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
 }
 
 #[test]
+fn a_holder_that_wakes_from_a_pause_does_not_interrupt_its_successor() {
+    for seed in 0..8 {
+        let (mut world, follower) = led(seed, false);
+        give(&mut world, follower, JOB);
+        world.pause(follower, seconds(9));
+        world.run(millis(9001));
+        assert_kept(&mut world, JOB, seconds(5));
+    }
+}
+
+#[test]
 fn a_node_that_reaches_only_the_leader_is_not_nominated() {
     let (mut world, follower) = led(6, true);
     let leader = world.leader();
