@@ -184,8 +184,9 @@ func (c *Cluster) Leave(ctx context.Context) error {
 // Close stops the node and releases its sockets, timers and threads.
 //
 // Without an earlier [Cluster.Leave], the other members report the node as StatusDead. A leave that
-// is in progress has another 500 ms to reach them. The call does not wait for the application's
-// work, which has only the rest of its lease to stop.
+// is in progress has another 500 ms to reach them, and broadcasts that followed the leave are
+// delivered in the same time. The call does not wait for the application's work, which has only the
+// rest of its lease to stop.
 //
 // Closing takes much less than a second, or up to 2 s if the disk of state_dir does not respond.
 // Waiting and later calls fail with ErrClosed, and subscriptions end with a ClosedEvent. Callbacks

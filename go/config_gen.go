@@ -212,7 +212,7 @@ var configKeys = []ConfigKey{
 	{"udp", "SEAFOAM_UDP", "true", "true or false", false, true, false, "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast."},
 	{"multicast_enabled", "SEAFOAM_MULTICAST_ENABLED", "true", "true or false", false, true, false, "Announce this node by multicast at start, and listen for announcements of others. Default: `true`, or `false` with an `arbiter`."},
 	{"multicast_announce_interval_seconds", "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL", "0", "a whole number from 0 to 86400", true, true, false, "Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member."},
-	{"multicast_address", "SEAFOAM_MULTICAST_ADDRESS", "", "an IPv4 or IPv6 multicast address", false, true, false, "Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`."},
+	{"multicast_address", "SEAFOAM_MULTICAST_ADDRESS", "", "an IPv4 or IPv6 multicast address", false, true, false, "Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`."},
 	{"multicast_port", "SEAFOAM_MULTICAST_PORT", "9998", "a whole number from 1 to 65535", false, true, false, "UDP port of multicast announcements."},
 	{"ping_history_frontload_millis", "SEAFOAM_PING_HISTORY_FRONTLOAD", "200", "a whole number from 0 to 60000", true, true, false, "Round-trip time that is assumed before there are measurements, in milliseconds. 0 restores the default."},
 	{"min_ping_time_millis", "SEAFOAM_MIN_PING_TIME", "150", "a whole number from 1 to 60000", true, true, false, "Lower bound of the timeout of a ping, in milliseconds."},
@@ -338,7 +338,7 @@ func WithMulticastAnnounceIntervalSeconds(value int) Option {
 	return With("multicast_announce_interval_seconds", strconv.Itoa(value))
 }
 
-// WithMulticastAddress sets multicast_address. Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0 or ff02::1, by the family of listen_ip.
+// WithMulticastAddress sets multicast_address. Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of listen_ip.
 //
 // Takes an IPv4 or IPv6 multicast address.
 func WithMulticastAddress(value string) Option {

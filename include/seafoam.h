@@ -429,7 +429,7 @@ enum {
 #define SEAFOAM_DEFAULT_MULTICAST_ANNOUNCE_INTERVAL_SECONDS "0"
 
 /**
- * Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`.
+ * Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`.
  * Takes an IPv4 or IPv6 multicast address; fixed at start.
  */
 #define SEAFOAM_KEY_MULTICAST_ADDRESS "multicast_address"
@@ -1516,8 +1516,9 @@ seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
  * Stops the node and releases its sockets, timers and threads.
  *
  * Without an earlier `seafoam_cluster_leave`, the other members report the node as
- * `SEAFOAM_STATUS_DEAD`. A leave that is in progress has another 500 ms to reach them. The call
- * does not wait for the application's work, which has only the rest of its lease to stop.
+ * `SEAFOAM_STATUS_DEAD`. A leave that is in progress has another 500 ms to reach them, and
+ * broadcasts that followed the leave are delivered in the same time. The call does not wait for
+ * the application's work, which has only the rest of its lease to stop.
  *
  * Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
  * Waiting and later calls fail with `SEAFOAM_CLOSED`, and subscriptions end with a

@@ -4,8 +4,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use seafoam_core::{
-    Callback, CallbackHandle, Cluster, ClusterLogger, Config, Error, ErrorCode, EventKinds,
-    EventOptions, Events, Node, NodeStatus, Prepared, Result,
+    Callback, CallbackHandle, Cluster, ClusterLogger, Config, Error, EventKinds, EventOptions,
+    Events, Node, NodeStatus, Prepared, Result,
 };
 
 use crate::abi::Out;
@@ -30,7 +30,7 @@ impl seafoam_cluster {
         self.running.get().ok_or_else(|| {
             let text =
                 "the cluster was prepared, but not started: call seafoam_cluster_start_prepared";
-            Error::new(ErrorCode::Closed, text)
+            Error::closed_because(text)
         })
     }
 
@@ -205,8 +205,9 @@ pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Res
 /// Stops the node and releases its sockets, timers and threads.
 ///
 /// Without an earlier `seafoam_cluster_leave`, the other members report the node as
-/// `SEAFOAM_STATUS_DEAD`. A leave that is in progress has another 500 ms to reach them. The call
-/// does not wait for the application's work, which has only the rest of its lease to stop.
+/// `SEAFOAM_STATUS_DEAD`. A leave that is in progress has another 500 ms to reach them, and
+/// broadcasts that followed the leave are delivered in the same time. The call does not wait for
+/// the application's work, which has only the rest of its lease to stop.
 ///
 /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
 /// Waiting and later calls fail with `SEAFOAM_CLOSED`, and subscriptions end with a

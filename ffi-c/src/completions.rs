@@ -129,9 +129,7 @@ pub(crate) fn seafoam_completions_next(
             tag.put(completed);
             Ok(OK)
         }
-        None if state.is_closed => {
-            Err(Error::new(ErrorCode::Closed, "the completion queue is closed"))
-        }
+        None if state.is_closed => Err(Error::closed_because("the completion queue is closed")),
         None => Ok(code_of(ErrorCode::Timeout)),
     })
 }

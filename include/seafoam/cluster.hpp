@@ -143,8 +143,9 @@ public:
   /// Stops the node and releases its sockets, timers and threads.
   ///
   /// Without an earlier `leave`, the other members report the node as `dead`. A leave that is in
-  /// progress has another 500 ms to reach them. The call does not wait for the application's work,
-  /// which has only the rest of its lease to stop.
+  /// progress has another 500 ms to reach them, and broadcasts that followed the leave are
+  /// delivered in the same time. The call does not wait for the application's work, which has only
+  /// the rest of its lease to stop.
   ///
   /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
   /// respond. Waiting and later calls fail with `closed`, and subscriptions end with a `closed`

@@ -95,8 +95,8 @@ public:
     return self().set("multicast_announce_interval_seconds", std::to_string(value));
   }
 
-  /// Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0
-  /// or ff02::1, by the family of `listen_ip`.
+  /// Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or
+  /// ff02::1, by the family of `listen_ip`.
   /// Takes an IPv4 or IPv6 multicast address; fixed at start.
   Self& multicast_address(std::string_view value) {
     return self().set("multicast_address", value);

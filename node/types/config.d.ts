@@ -29,7 +29,7 @@ export interface Settings {
   multicastEnabled: boolean
   /** Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member. Environment: `SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL`. Default: `0`. Takes a whole number from 0 to 86400. */
   multicastAnnounceIntervalSeconds: number
-  /** Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`. Environment: `SEAFOAM_MULTICAST_ADDRESS`. Takes an IPv4 or IPv6 multicast address. */
+  /** Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`. Environment: `SEAFOAM_MULTICAST_ADDRESS`. Takes an IPv4 or IPv6 multicast address. */
   multicastAddress: string
   /** UDP port of multicast announcements. Environment: `SEAFOAM_MULTICAST_PORT`. Default: `9998`. Takes a whole number from 1 to 65535. */
   multicastPort: number

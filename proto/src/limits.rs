@@ -1,5 +1,6 @@
 //! Limits of all queues, tables and sizes. Each name includes the unit, where there is one.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 /// Maximum length of a node name, in bytes: that of a host name.
@@ -231,7 +232,7 @@ pub const CLAIM_NAME_BYTES: usize = 1024;
 /// Default time for which a claim is remembered. It outlasts a name that stands for a month.
 pub const CLAIM_REMEMBER: Duration = Duration::from_secs(35 * 86_400);
 /// Range of the time for which a claim is remembered.
-pub const CLAIM_REMEMBER_RANGE: std::ops::RangeInclusive<Duration> =
+pub const CLAIM_REMEMBER_RANGE: RangeInclusive<Duration> =
     Duration::from_secs(1)..=Duration::from_secs(3650 * 86_400);
 /// Default timeout of a claim.
 pub const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -251,14 +252,14 @@ pub const TASK_NAME_BYTES: usize = 100;
 /// Default grace period of a task.
 pub const TASK_GRACE: Duration = Duration::from_secs(60);
 /// Range of the grace period of a task.
-pub const TASK_GRACE_RANGE: std::ops::RangeInclusive<Duration> =
+pub const TASK_GRACE_RANGE: RangeInclusive<Duration> =
     Duration::from_secs(1)..=Duration::from_secs(30 * 86_400);
 /// Maximum number of retries of one occurrence of a task.
 pub const TASK_RETRIES: u32 = 100;
 /// Time for which the record of a task outlives its last change. It exceeds every grace period.
 pub const TASK_REMEMBER: Duration = Duration::from_secs(35 * 86_400);
 /// Range of the lease that a call gives its task or lock.
-pub(crate) const OWN_LEASE_RANGE: std::ops::RangeInclusive<Duration> =
+pub(crate) const OWN_LEASE_RANGE: RangeInclusive<Duration> =
     Duration::from_secs(1)..=Duration::from_secs(3600);
 /// Default timeout of an attempt to acquire a lock.
 pub const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
@@ -343,7 +344,7 @@ pub const STATES: usize = 2 * 16_384;
 /// their kind. The limits of a subscription apply to them.
 pub const EARLY_EVENTS: Duration = Duration::from_secs(60);
 /// Range of `event_capacity`, the number of events that can wait in one subscription.
-pub const EVENT_CAPACITY: std::ops::RangeInclusive<usize> = 1..=1_048_576;
+pub const EVENT_CAPACITY: RangeInclusive<usize> = 1..=1_048_576;
 /// Maximum number of subscriptions, and of callbacks, of one cluster.
 pub const SUBSCRIPTIONS: usize = 1024;
 /// Maximum number of events that are kept per cluster after they were read, so that their memory

@@ -9,7 +9,7 @@ import json
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
@@ -282,7 +282,7 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str) -> None
         seen.append("successor")
         await asyncio.sleep(0)
 
-    async def hold(cluster: seafoam.Cluster, work: Any, at: float) -> object:
+    async def hold(cluster: seafoam.Cluster, work: Callable[[Any], Any], at: float) -> object:
         if kind == "task":
             return await cluster.run_task("migrate", at, work, retries=2)
         if kind == "job":
@@ -306,6 +306,8 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str) -> None
             may_end.set()
         await until_true(lambda: "successor" in seen and node.is_closed())
         assert seen[:3] == ["begins", "ends", "successor"]
-        assert [it.status for it in voter.all_nodes() if it.name != voter.local_node().name] == ["left"]
+        assert [it.status for it in voter.all_nodes() if it.name != voter.local_node().name] == [
+            "left"
+        ]
         assert await first is (True if kind == "task" else None)
         second.cancel()

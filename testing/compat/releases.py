@@ -294,7 +294,9 @@ _LATER_DEFAULTS: dict[str, tuple[str, ...]] = {
 }
 
 # More of the module `unstable`, as the simulators of versions 0.3.0 and 0.4.0 use it.
-_HOLD_CHANGES: dict[str, tuple[str, ...]] = {"sim/src/run.rs": ("poll_hold_change", "advance_holds")}
+_HOLD_CHANGES: dict[str, tuple[str, ...]] = {
+    "sim/src/run.rs": ("poll_hold_change", "advance_holds")
+}
 _NO_PIPELINING = (", pipelines: true", "")
 _PIPELINED = {
     "sim/tests/world/store_load.rs::one_request_renews_a_thousand_rows_and_a_lock_takes_one_round_trip": (  # noqa: E501
@@ -636,7 +638,10 @@ RELEASES = (
             **_HOLD_CHANGES,
             **_NOTES,
             "sim/src/coordination/store/rows.rs": _NO_PIPELINING,
-            "sim/tests/world/map_calls.rs": ("as_cache(self.id.unwrap())", "as_cache(self.id.unwrap(), false)"),
+            "sim/tests/world/map_calls.rs": (
+                "as_cache(self.id.unwrap())",
+                "as_cache(self.id.unwrap(), false)",
+            ),
         },
     ),
 )

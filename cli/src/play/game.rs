@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
 use seafoam::play::Links;
-use seafoam::{Error, ErrorCode, Event, NodeStatus, Result};
+use seafoam::{Error, Event, NodeStatus, Result};
 use seafoam_sim::{Cluster, Seen};
 use serde::Serialize;
 
@@ -457,7 +457,7 @@ fn running(cluster: &Cluster, node: &str) -> Result<()> {
     if cluster.is_running(node)? {
         return Ok(());
     }
-    Err(Error::new(ErrorCode::Closed, format!("{node} does not run")))
+    Err(Error::closed_because(format!("{node} does not run")))
 }
 
 #[cfg(test)]

@@ -6,8 +6,8 @@ use std::task::{Context, Poll};
 
 use seafoam::play::{Feed, Leader, Links, Member};
 use seafoam::{
-    AllSettings, Cluster, Error, ErrorCode, Event, EventKind, EventKinds, EventOptions, Node,
-    NodeStatus, Result, Validity, Why,
+    AllSettings, Cluster, Error, Event, EventKind, EventKinds, EventOptions, Node, NodeStatus,
+    Result, Validity, Why,
 };
 use tokio::sync::mpsc::Receiver;
 
@@ -30,7 +30,7 @@ impl Simulated {
         let mut name = self.name.clone();
         self.stage.ask(move |player| {
             if name.is_empty() {
-                let none = || Error::new(ErrorCode::Closed, "no node runs");
+                let none = || Error::closed_because("no node runs");
                 player.game.cluster.running().next().ok_or_else(none)?.clone_into(&mut name);
             }
             question(player, &name)

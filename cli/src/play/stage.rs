@@ -6,7 +6,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use seafoam::{Error, ErrorCode, Event, Result};
+use seafoam::{Error, Event, Result};
 use serde::Serialize;
 use tokio::sync::mpsc as feeds;
 
@@ -61,7 +61,7 @@ impl Stage {
     ) -> Result<T> {
         let (answer, answered) = mpsc::sync_channel(1);
         let asked = self.0.send(Box::new(move |player| drop(answer.send(question(player)))));
-        let failed = || Error::new(ErrorCode::Closed, "the simulation has failed");
+        let failed = || Error::closed_because("the simulation has failed");
         asked.map_err(|_| failed())?;
         answered.recv().map_err(|_| failed())?
     }

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use crate::log::logged;
 use crate::shared::Shared;
-use crate::{Error, ErrorCode, Result};
+use crate::{Error, Result};
 
 /// The consequence for the application, and its fix.
 pub(crate) const CONTAINER_ADVICE: &str = "Replicas in other containers would get the same leads, \
@@ -23,7 +23,7 @@ impl Shared {
         let text = || format!("no arbiter is set inside a container. {CONTAINER_ADVICE}");
         let was_reported = self.machine.is_container_reported.swap(true, Ordering::Relaxed);
         if self.settings.read().policy().reject_unsafe_setups {
-            return Err(Error::new(ErrorCode::NotValid, text()));
+            return Err(Error::not_valid(text()));
         }
         if !was_reported {
             logged!(Warn, "{}: {}", self.local_name(), text());

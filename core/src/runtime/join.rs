@@ -16,7 +16,7 @@ use crate::shared::Shared;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::shared::seeds::{Failure, loopback_hint};
 use crate::system::host::is_elsewhere;
-use crate::{Error, ErrorCode, JoinFailure, JoinReason, Joined, Node, NodeStatus, Result, limits};
+use crate::{Error, JoinFailure, JoinReason, Joined, Node, NodeStatus, Result, limits};
 
 /// Delay before an address is contacted again that gave no answer.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -70,7 +70,7 @@ impl Shared {
         self.check()?;
         if self.local_node()?.is_some_and(|node| node.status == NodeStatus::Left) {
             let text = "this node has left the cluster and cannot join again: close it and start a new one";
-            return Err(Error::new(ErrorCode::Closed, text));
+            return Err(Error::closed_because(text));
         }
         Ok(())
     }
@@ -88,7 +88,7 @@ impl Shared {
                     "{:?} is not an address: use host, host:port, ip:port, [ipv6]:port, srv:name or file:path",
                     short(text)
                 );
-                Error::new(ErrorCode::InvalidAddress, text)
+                Error::invalid_address(text)
             })?;
             if let Seed::Host(host) = &seed {
                 self.check_family(text, host.target.literal())?;

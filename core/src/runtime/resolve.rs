@@ -13,7 +13,7 @@ use crate::log::logged;
 use crate::shared::Shared;
 use crate::system::address::plain;
 use crate::system::executor::waiting_for_names;
-use crate::{Error, ErrorCode, Node, NodeStatus, Result, limits};
+use crate::{Error, Node, NodeStatus, Result, limits};
 
 /// A host and a port, as a user specified them.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -143,7 +143,7 @@ impl Shared {
                 "{:?} is not an address: use host, host:port, ip:port or [ipv6]:port",
                 short(text)
             );
-            Error::new(ErrorCode::InvalidAddress, text)
+            Error::invalid_address(text)
         })
     }
 
@@ -155,7 +155,7 @@ impl Shared {
         let family = if own.is_ipv4() { "IPv4" } else { "IPv6" };
         let text =
             format!("{:?} is of another address family: this node uses {family}", short(text));
-        Err(Error::new(ErrorCode::InvalidAddress, text))
+        Err(Error::invalid_address(text))
     }
 }
 

@@ -18,8 +18,8 @@ use crate::shared::cancellation::{Cancellations, Canceller};
 use crate::shared::pending::Promise;
 use crate::sync::Mutex;
 use crate::{
-    Error, ErrorCode, GroupEvent, Label, LockRecord, MapChanges, MapCounter, MapEntry, MemberKeys,
-    Receipt, Result, TaskRecord, limits,
+    Error, GroupEvent, Label, LockRecord, MapChanges, MapCounter, MapEntry, MemberKeys, Receipt,
+    Result, TaskRecord, limits,
 };
 
 /// A waiting call, with the destination of its result.
@@ -348,7 +348,7 @@ fn not_in_group(to: &str) -> Error {
 }
 
 pub(super) fn left_group() -> Error {
-    Error::new(ErrorCode::Closed, "this cluster has left the group")
+    Error::closed_because("this cluster has left the group")
 }
 
 fn no_successor() -> Error {
@@ -389,7 +389,7 @@ mod tests {
 
     #[test]
     fn closing_fails_waiting_calls_and_later_ones_with_the_reason() {
-        let (calls, reason) = (Calls::default(), Error::new(ErrorCode::Conflict, "name in use"));
+        let (calls, reason) = (Calls::default(), Error::conflict("name in use"));
         let (_, earlier) = claim(&calls);
         calls.close(Some(&reason));
         for call in [earlier, claim(&calls).1] {

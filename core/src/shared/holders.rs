@@ -107,7 +107,7 @@ impl Holders {
             }
             Sign::Blocks(id, true) => self.blocking.push(id),
             Sign::Blocks(id, false) => {
-                _ = self.blocking.extract_if(.., |other| *other == id).next()
+                _ = self.blocking.extract_if(.., |other| *other == id).next();
             }
             Sign::SteppedDown => {
                 self.threads.clear();

@@ -46,7 +46,7 @@ use crate::sync::{Mutex, RwLock};
 use crate::system::clock::Clock;
 use crate::system::executor::Tasks;
 use crate::system::fork::Home;
-use crate::{AllSettings, Error, ErrorCode, EventKinds, Node, Receipt, Result, Stats, limits};
+use crate::{AllSettings, Error, EventKinds, Node, Receipt, Result, Stats, limits};
 use batching::Batching;
 use calls::{Call, Calls, Reply};
 use connections::GroupConnections;
@@ -540,7 +540,7 @@ impl Shared {
             | ValidityRule::Number(_) => return Ok(()),
         };
         let text = format!("this cluster can never be valid: {text}");
-        Err(Error::new(ErrorCode::NotValid, text))
+        Err(Error::not_valid(text))
     }
 
     pub(crate) fn ready(&self, wanted: Wanted, timeout: Duration) -> Pending<()> {

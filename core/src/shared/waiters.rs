@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::calls::left_group;
-use crate::api::error::{Cause, Error, ErrorCode, Result};
+use crate::api::error::{Cause, Error, Result};
 use crate::api::validity::Validity;
 use crate::limits;
 use crate::shared::pending::Promise;
@@ -270,7 +270,7 @@ impl Waiters {
         );
         let mut state = self.state.lock();
         if state.scheduled_close.is_none() {
-            state.scheduled_close = Some((at, Error::new(ErrorCode::Conflict, text)));
+            state.scheduled_close = Some((at, Error::conflict(text)));
         }
     }
 

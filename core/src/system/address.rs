@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use seafoam_proto::unstable::CompactSort;
 
 use super::host;
-use crate::{Error, ErrorCode, Result};
+use crate::{Error, Result};
 
 /// Number of the interface on which this node reaches link-local IPv6 addresses, or 0 if there is
 /// none. It changes when the node advertises an address of another interface.
@@ -226,7 +226,7 @@ pub(crate) fn advertised(listen: IpAddr, host: &Host) -> Result<Choice> {
             ),
             Err(error) => unlisted(&format!("listen_ip = {listen}"), error),
         };
-        Error::new(ErrorCode::InvalidAddress, text)
+        Error::invalid_address(text)
     })
 }
 
@@ -243,7 +243,7 @@ pub(crate) fn local_ip() -> Result<Option<IpAddr>> {
     let locals = host::locals();
     let routes: Vec<IpAddr> = [false, true].into_iter().filter_map(host::default_source).collect();
     if let (Err(error), true) = (&locals, routes.is_empty()) {
-        return Err(Error::new(ErrorCode::InvalidAddress, unlisted("local_ip", error)));
+        return Err(Error::invalid_address(unlisted("local_ip", error)));
     }
     let host = Host { locals, routes, default: None };
     let by_route = host.routes.iter().filter_map(|ip| Some((*ip, host.reach(*ip)?)));

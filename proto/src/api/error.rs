@@ -56,7 +56,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// Defines a constructor for each of these frequent codes.
 macro_rules! constructors {
-    ($($name:ident: $code:ident),+) => {$(
+    ($($name:ident: $code:ident,)+) => {$(
         #[doc(hidden)]
         pub fn $name(message: impl Into<String>) -> Self {
             Self::new(ErrorCode::$code, message)
@@ -65,7 +65,19 @@ macro_rules! constructors {
 }
 
 impl Error {
-    constructors!(busy: Busy, timeout: Timeout, invalid: InvalidConfig, internal: Internal, not_available: NotAvailable);
+    constructors! {
+        busy: Busy,
+        timeout: Timeout,
+        invalid: InvalidConfig,
+        internal: Internal,
+        not_available: NotAvailable,
+        closed_because: Closed,
+        conflict: Conflict,
+        not_valid: NotValid,
+        not_leader: NotLeader,
+        too_large: PayloadTooLarge,
+        invalid_address: InvalidAddress,
+    }
 
     /// Creates an error.
     #[must_use]

@@ -260,7 +260,7 @@ pub fn tags_text(tags: &std::collections::BTreeMap<String, String>) -> Result<St
 #[doc(hidden)]
 pub fn check_meta(settings: &Settings, meta: &[u8]) -> Result<()> {
     let (most, length) = (META_BYTES, meta.len());
-    let too_large = |text| Err(Error::new(ErrorCode::PayloadTooLarge, text));
+    let too_large = |text| Err(Error::too_large(text));
     if length > most {
         return too_large(format!("metadata has {length} bytes and {most} is the most"));
     }

@@ -149,5 +149,5 @@ pub(super) fn cannot_lead(node: &str, more: &str) -> Error {
 }
 
 pub(super) fn not_leader() -> Error {
-    Error::new(ErrorCode::NotLeader, "this node does not lead; nothing was changed")
+    Error::not_leader("this node does not lead; nothing was changed")
 }

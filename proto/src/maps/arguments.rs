@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::change::MapOperation;
-use crate::api::error::{Error, ErrorCode, Result, invalid};
+use crate::api::error::{Error, Result, invalid};
 use crate::api::map::MapOptions;
 use crate::limits::{self, map};
 use crate::membership::roles::is_valid_group_name;
@@ -84,7 +84,7 @@ pub(super) fn check_operation(operation: MapOperation<'_>) -> Result<()> {
                 value.len(),
                 map::VALUE_BYTES
             );
-            Err(Error::new(ErrorCode::PayloadTooLarge, text))
+            Err(Error::too_large(text))
         }
         MapOperation::Set { ttl, .. }
         | MapOperation::Add { ttl, .. }

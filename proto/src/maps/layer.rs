@@ -3,7 +3,7 @@
 use super::io::RegisterAccess;
 use super::map::MapDecider;
 use super::{MapId, Maps};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::Coordination;
 use crate::coordination::lead::Decider;
@@ -23,7 +23,7 @@ pub(crate) fn check_decider(ctx: &Context, coordination: &Coordination, name: &s
         false => coordination.lacks_lighthouses(ctx),
     };
     let text = format!("nobody can decide who has the map {name:?}: {why}");
-    Err(Error::new(ErrorCode::NotValid, text))
+    Err(Error::not_valid(text))
 }
 
 impl Maps {

@@ -13,7 +13,7 @@ use super::replica::Replica;
 use super::session::Session;
 use super::succession::{MapSuccession, SILENCE};
 use super::watches::Watches;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::map::MapOptions;
 use crate::coordination::map_record::{MapIntent, MapRecord};
 use crate::coordination::tasks::registers::Response;
@@ -540,5 +540,5 @@ impl OpenMap {
 }
 
 pub(crate) fn has_left() -> Error {
-    Error::new(ErrorCode::Closed, "this node has left the cluster and its maps")
+    Error::closed_because("this node has left the cluster and its maps")
 }

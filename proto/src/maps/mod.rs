@@ -24,7 +24,7 @@ mod succession;
 mod table;
 mod watches;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::fill::{Fill, FilledTable};
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::context::Context;
@@ -118,7 +118,7 @@ impl Maps {
             let text = format!(
                 "this node has opened the map {name:?} with other options: max_bytes {max_bytes}, evict {evict}, copy {copy}, lease {lease:?}"
             );
-            return Err(Error::new(ErrorCode::Conflict, text));
+            return Err(Error::conflict(text));
         }
         if self.open.len() >= MAPS {
             let text = format!(

@@ -364,12 +364,9 @@ impl Membership {
         }
         let id = self.find(node)?;
         if id == SELF {
-            return Err(Error::new(
-                ErrorCode::InvalidAddress,
-                format!(
-                    "{node} is the local node, which cannot be removed: leave or close instead"
-                ),
-            ));
+            return Err(Error::invalid_address(format!(
+                "{node} is the local node, which cannot be removed: leave or close instead"
+            )));
         }
         let snapshot = self.ctx.members.snapshot(id, 0).ok_or_else(|| self.unknown(node))?;
         layers.on_event(self, now, MembershipEvent::Forgotten(&snapshot.name));

@@ -2,7 +2,6 @@
 //! it.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::Membership;
 use super::layers::Admission;

@@ -64,6 +64,8 @@ class ClusterBase:
         r"""Returns None if the cluster is not running. If a start is in progress, the cluster closes
         when the start completes.
         """
+    def _defer_close(self) -> bool:
+        r"""Returns whether the cluster closes by itself, after a function of `to_thread`."""
     def _join(self, addresses: Sequence[str], timeout: float | None) -> Pending:
         ...
     def _elected(self, after_term: int) -> Pending:
@@ -1017,6 +1019,8 @@ class NativeMap:
         ...
     def serve_as_cache(self) -> None:
         ...
+    def may_be_held(self) -> bool:
+        ...
     @staticmethod
     def accepts_key(key: str) -> bool:
         r"""A text with a lone surrogate has no UTF-8."""
@@ -1342,6 +1346,8 @@ class NativeRun:
     def is_held(self) -> bool:
         ...
     def lost(self) -> Pending:
+        ...
+    def set_blocking(self, is_blocking: bool) -> None:
         ...
     def progress(self) -> None:
         ...

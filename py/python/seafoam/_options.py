@@ -93,8 +93,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL. Default: 0.
     """
     multicast_address: IPv4Address | IPv6Address | str | None
-    """Multicast group. Announcements do not leave the subnet, whatever the group. Default:
-    224.0.0.0 or ff02::1, by the family of `listen_ip`.
+    """Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or
+    ff02::1, by the family of `listen_ip`.
 
     Environment: SEAFOAM_MULTICAST_ADDRESS.
     """

@@ -27,6 +27,7 @@ fn deploy(world: &mut World, member: usize) -> usize {
     successor
 }
 
+#[allow(clippy::print_stdout)] // the figure for the measurements
 fn live(days: u32) {
     let config =
         listing(0..VOTERS).heartbeat_millis(500 * SLOWER).leader_lease_millis(3000 * SLOWER);

@@ -20,7 +20,7 @@ use crate::shared::Shared;
 use crate::shared::holders::Sign;
 use crate::shared::pending::Pending;
 use crate::system::thread_mark::ThreadOrTask;
-use crate::{Error, ErrorCode, Lease, Node, Result};
+use crate::{Error, Lease, Node, Result};
 
 pub(crate) use callbacks::LeadershipCallbacks;
 pub use callbacks::LeadershipHandle;
@@ -200,7 +200,7 @@ impl Shared {
             (false, false) => "none of the lighthouses votes in its datacenter".to_owned(),
         };
         let text = format!("this node can never lead: {why}");
-        Err(Error::new(ErrorCode::NotValid, text))
+        Err(Error::not_valid(text))
     }
 }
 
@@ -338,7 +338,7 @@ impl Tenure {
                 format!("{key} of term {} was lost", self.term)
             }
         };
-        Error::new(ErrorCode::NotLeader, text)
+        Error::not_leader(text)
     }
 }
 

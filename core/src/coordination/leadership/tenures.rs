@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seafoam_proto::unstable::{EngineExt, HoldKey, WorkState};
+use seafoam_proto::unstable::{EngineExt, HoldKey};
 
 use crate::Lease;
 use crate::shared::Shared;

@@ -8,7 +8,7 @@ use seafoam_proto::unstable::EngineExt;
 use super::{Closing, Run, Runner, while_held};
 use crate::cluster::Cluster;
 use crate::shared::pending::{Pending, pending};
-use crate::{Error, ErrorCode, LockOptions, Result};
+use crate::{Error, LockOptions, Result};
 
 /// The result of an attempt to acquire a lock.
 #[derive(Debug)]
@@ -88,7 +88,7 @@ pub(super) fn lost_lock(name: &str) -> Error {
         "the lock {name:?} was lost before its block ended, so another holder may have begun: it \
          has expired or was released, or the cluster was closed"
     );
-    Error::new(ErrorCode::NotLeader, text)
+    Error::not_leader(text)
 }
 
 /// **Locks**
@@ -131,7 +131,7 @@ impl Cluster {
         let runner = Closing(self.waiting_lock_runner(name, timeout, options)?);
         let TryLock::Acquired(lock) = acquire(runner.0.clone()).await? else {
             let text = format!("the wait for the lock {name:?} was cancelled");
-            return Err(Error::new(ErrorCode::Closed, text).into());
+            return Err(Error::closed_because(text).into());
         };
         let result = while_held(&lock.run, function(&lock)).await;
         runner.0.unlock().await?;

@@ -12,7 +12,7 @@ use crate::cluster::Cluster;
 use crate::coordination::leadership::{key_of, run_until_lost};
 use crate::shared::calls::Call;
 use crate::shared::pending::Pending;
-use crate::{Error, ErrorCode, Result, TaskOptions, TaskRecord};
+use crate::{Error, Result, TaskOptions, TaskRecord};
 pub use lock::{Lock, TryLock};
 use runner::Source;
 pub use runner::{Run, Runner};
@@ -57,7 +57,7 @@ async fn while_held<T>(run: &Run, work: impl Future<Output = T>) -> Option<T> {
 
 fn lost(run: &Run) -> Error {
     let text = format!("the run with the token {} has lost its lease", run.token());
-    Error::new(ErrorCode::NotLeader, text)
+    Error::not_leader(text)
 }
 
 /// **Scheduled tasks**

@@ -15,7 +15,7 @@ use crate::events::turns::Turns;
 use crate::events::{EventOptions, Events};
 use crate::log::ClusterLog;
 use crate::sync::{Condvar, Mutex};
-use crate::{Error, ErrorCode, Event, EventKinds, Result, limits};
+use crate::{Error, Event, EventKinds, Result, limits};
 
 #[derive(Default)]
 struct Queues {
@@ -296,7 +296,7 @@ fn is_same<E>(queue: &Queue, other: &Queue<E>) -> bool {
 pub(crate) fn closed(reason: Option<&Error>) -> Error {
     let Some(reason) = reason else { return Error::closed() };
     let text = format!("the cluster closed itself ({reason}): start a new one to continue");
-    Error::new(ErrorCode::Closed, text)
+    Error::closed_because(text)
 }
 
 fn started() -> Error {

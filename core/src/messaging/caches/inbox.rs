@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::format::Entries;
 use crate::shared::pending::{Pending, Promise, pending};
-use crate::{Error, ErrorCode, Result, limits};
+use crate::{Error, Result, limits};
 
 /// An entry that the application must remove.
 #[derive(Debug)]
@@ -85,7 +85,7 @@ impl Inbox {
     pub(super) fn check(&self) -> Result<()> {
         if self.is_closed {
             let text = "the invalidator is closed, or its node has left the cluster";
-            return Err(Error::new(ErrorCode::Closed, text));
+            return Err(Error::closed_because(text));
         }
         Ok(())
     }

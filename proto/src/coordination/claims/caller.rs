@@ -20,7 +20,7 @@ use std::time::Duration;
 use super::io::{ClaimAttempt, ClaimIo, VOTE_RESEND, VOTE_VALID};
 use super::reports::{AttemptEnd, Reports};
 use super::table::ClaimTable;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::ids::Ticket;
 use crate::membership::members::{Member, MemberId};
@@ -471,14 +471,11 @@ pub(crate) fn not_decided(name: &str, timeout: Duration, why: &str) -> Error {
 }
 
 pub(crate) fn cancelled() -> Error {
-    Error::new(ErrorCode::Closed, "the claim was cancelled")
+    Error::closed_because("the claim was cancelled")
 }
 
 pub(crate) fn not_decided_before_leave(name: &str) -> Error {
-    Error::new(
-        ErrorCode::Closed,
-        format!("{name:?} was not claimed: this node has left the cluster"),
-    )
+    Error::closed_because(format!("{name:?} was not claimed: this node has left the cluster"))
 }
 
 /// Checks a new call while `open` others are undecided. Returns the timeout that applies.

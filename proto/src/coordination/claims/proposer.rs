@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::io::{ClaimIo, KeeperMessage, RESEND, VOTE_RESEND, VOTE_VALID};
 use super::keepers::{RegisterKeepers, Voters};
 use super::releases::{Releases, RoundId};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::register::{Ballot, Content, LINGER, Reading, Register, RegisterState};
 use crate::coordination::tasks::operation::{Found, Verdict};
@@ -416,7 +416,7 @@ impl Proposer {
         } else if outdated.len() >= veto {
             let names = outdated.join(", ");
             let text = format!("it needs version 0.2.0 of seafoam on {names}, where it is stored");
-            self.complete(io.ctx, key, io.now, Err(Error::new(ErrorCode::NotValid, text)));
+            self.complete(io.ctx, key, io.now, Err(Error::not_valid(text)));
         } else if round.verdict.is_some() {
             let rejections = count(|vote| matches!(vote, Vote::Rejected(_)));
             let has_failed = rejections >= veto || (rejections > 0 && is_late);

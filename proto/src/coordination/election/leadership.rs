@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::io::ElectionIo;
 use super::list_proposer::ListProposer;
 use super::transfer::LeadershipTransfer;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::event::Event;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
@@ -138,6 +138,6 @@ impl Leadership {
             |(short_id, _)| format!("{} leads", ctx.members.name_of(short_id)),
         );
         let text = format!("the lighthouses can only be changed by the leader: {leader}");
-        Err(Error::new(ErrorCode::NotLeader, text))
+        Err(Error::not_leader(text))
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Coordination;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::claims::Claims;
 use crate::coordination::tasks::TaskIo;
@@ -61,7 +61,7 @@ impl Coordination {
     ) -> Result<()> {
         if self.claims.is_leaving() {
             let text = "this node has left the cluster: start a new one to claim a name";
-            return Err(Error::new(ErrorCode::Closed, text));
+            return Err(Error::closed_because(text));
         }
         let Some(arbiter) = &mut self.arbiter else {
             return self.with_claims(&mut membership.ctx, now, |claims, ctx| {

@@ -95,7 +95,7 @@ impl LockStatus {
         bytes.extend(self.successor.to_le_bytes());
         bytes.extend(self.lease_millis.to_le_bytes());
         let Permits { hold, names } = &self.permits;
-        bytes.extend(short_millis(hold).to_le_bytes());
+        bytes.extend(short_millis(*hold).to_le_bytes());
         bytes.extend(u16::try_from(names.len()).unwrap_or(u16::MAX).to_le_bytes());
         bytes.extend(names.iter().flat_map(|name| name.to_le_bytes()));
         bytes.extend([self.successor_waits as u8, self.beat]);

@@ -25,7 +25,7 @@ pub use operation::Grant;
 
 use crate::api::config::AllSettings;
 use crate::api::defaults::has_arbiter_or_voters;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::task::{LockOptions, TaskOptions};
 use crate::context::Context;
 use crate::coordination::map_record::MapRequest;
@@ -508,5 +508,5 @@ fn lock_key(name: &str) -> ClaimKey {
 }
 
 fn leaves() -> Error {
-    Error::new(ErrorCode::Closed, "this node leaves the cluster, and starts no task or lock")
+    Error::closed_because("this node leaves the cluster, and starts no task or lock")
 }

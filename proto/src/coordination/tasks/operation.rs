@@ -11,7 +11,7 @@ use super::encoding::{holder_of, token_of};
 use super::entry::{LockEntry, TaskEntry};
 use super::lock_rules::{self, LockRequest};
 use super::task_rules::{self, TaskRequest};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::task::{LockRecord, RunOutcome};
 use crate::context::Context;
 use crate::coordination::map_record::{MapIntent, MapReading, MapRequest, StoredMap};
@@ -314,7 +314,7 @@ impl Operation {
         let found = Found { own_delay: found.basis.since(self.submitted), ..found };
         let unreadable = |_| {
             let text = "its record is damaged, or needs a later version of seafoam";
-            Error::new(ErrorCode::NotValid, text)
+            Error::not_valid(text)
         };
         let lock = || LockEntry::decode(&found.content.value).map_err(unreadable);
         let task = || TaskEntry::decode(&found.content.value).map_err(unreadable);

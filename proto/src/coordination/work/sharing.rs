@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::group::GroupKeys;
 use super::key_lists::KeyLists;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::hash::score;
 use crate::limits;
@@ -243,7 +243,7 @@ pub(super) fn shares_otherwise(group: &str) -> Error {
     let text = format!(
         "the group {group:?} shares keys already, in the other way: end that with an empty list first"
     );
-    Error::new(ErrorCode::Conflict, text)
+    Error::conflict(text)
 }
 
 impl GroupKeys {

@@ -21,7 +21,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::event::Event;
 use crate::api::label::Label;
 use crate::api::node::Node;
@@ -100,7 +100,7 @@ impl Broadcasts {
                 "the payload has {} bytes and max_broadcast_bytes is {most}; nothing was sent",
                 bytes.len()
             );
-            return Err(Error::new(ErrorCode::PayloadTooLarge, text));
+            return Err(Error::too_large(text));
         }
         if self.queue.is_full(bytes.len()) {
             let text = format!(

@@ -12,7 +12,7 @@ use super::map_frames::MapInbox;
 use super::peer::Peer;
 use super::questions::Questions;
 use super::routing::Routing;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::ids::{ConnectionId, GroupId, PeerRef};
@@ -120,7 +120,7 @@ pub(super) struct SentMessages {
 #[derive(Default)]
 pub(crate) struct Group {
     pub(super) id: GroupId,
-    pub(super) name: Arc<str>,
+    pub(crate) name: Arc<str>,
     pub(super) only_sends: bool,
     /// Whether the application has no handle any more, and the node stays for its presence entries.
     pub(crate) is_orphan: bool,
@@ -215,6 +215,6 @@ impl Group {
             "this program has joined the group {:?} only to send, so it cannot share work there",
             self.name
         );
-        Err(Error::new(ErrorCode::Conflict, text))
+        Err(Error::conflict(text))
     }
 }

@@ -32,7 +32,7 @@ mod turn;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::api::error::{Error, ErrorCode, Result, invalid};
+use crate::api::error::{Error, Result, invalid};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::ids::{GroupId, PeerRef, Ticket};
@@ -165,7 +165,7 @@ impl Groups {
         }
         if self.find(name).is_some() {
             let text = format!("this cluster has joined the group {name:?} already");
-            return Err(Error::new(ErrorCode::Conflict, text));
+            return Err(Error::conflict(text));
         }
         if self.joined.len() >= limits::GROUPS {
             let most = limits::GROUPS;
@@ -366,5 +366,5 @@ impl Groups {
 
 /// The error of a call in a group that the application has left.
 pub(crate) fn left() -> Error {
-    Error::new(ErrorCode::Closed, "this cluster has left the group")
+    Error::closed_because("this cluster has left the group")
 }

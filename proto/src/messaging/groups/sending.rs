@@ -294,5 +294,5 @@ pub(crate) fn check_payload(length: usize) -> Result<()> {
         "the payload has {length} bytes, and the limit is {}; nothing was sent",
         limits::GROUP_MESSAGE_BYTES
     );
-    Err(Error::new(ErrorCode::PayloadTooLarge, text))
+    Err(Error::too_large(text))
 }

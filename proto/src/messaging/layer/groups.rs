@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Messaging;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::{ConnectionId, GroupId, Ticket};
@@ -100,7 +100,7 @@ impl Messaging {
         // The members have replaced this process, and would drop its messages without a report.
         if membership.name_taken && membership.established {
             let text = "this node is closing, because another process has its name";
-            return Err(Error::new(ErrorCode::Closed, text));
+            return Err(Error::closed_because(text));
         }
         self.with_group(&mut membership.ctx, work, now, group, send).unwrap_or_else(|| Err(left()))
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::pattern::{Pattern, PatternSet, check_subject};
 use super::slice::Slice;
-use crate::api::error::{Error, ErrorCode, Result, invalid};
+use crate::api::error::{Error, Result, invalid};
 use crate::api::node::Node;
 use crate::limits::{PRESENCE_KEY_BYTES, PRESENCE_VALUE_BYTES};
 use crate::membership::members::MemberId;
@@ -45,7 +45,7 @@ pub(super) fn checked_value(value: &[u8]) -> Result<Arc<[u8]>> {
         "the presence value has {} bytes, and the limit is {PRESENCE_VALUE_BYTES}",
         value.len()
     );
-    Err(Error::new(ErrorCode::PayloadTooLarge, text))
+    Err(Error::too_large(text))
 }
 
 /// An entry that exists, or that was removed.

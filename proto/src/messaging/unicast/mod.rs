@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, Result};
 use crate::api::event::Event;
 use crate::context::Context;
 use crate::ids::Ticket;
@@ -169,7 +169,7 @@ impl Unicast {
                 "the message has {length} bytes, and the limit is {}; nothing was sent",
                 limits::MESSAGE_BYTES
             );
-            return Err(Error::new(ErrorCode::PayloadTooLarge, text));
+            return Err(Error::too_large(text));
         }
         match self.queues.exceeded_limit(to, length) {
             Some(limit) => {

@@ -130,8 +130,8 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Multicast group. Announcements do not leave the subnet, whatever the group. Default: 224.0.0.0
-   * or ff02::1, by the family of <code>listen_ip</code>. Takes an IPv4 or IPv6 multicast address.
+   * Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or
+   * ff02::1, by the family of <code>listen_ip</code>. Takes an IPv4 or IPv6 multicast address.
    * Variable: <code>SEAFOAM_MULTICAST_ADDRESS</code>.
    */
   public Config multicastAddress(String value) {
