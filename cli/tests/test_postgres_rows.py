@@ -141,7 +141,7 @@ def test_a_later_role_needs_only_a_grant_on_the_records(
     assert not may(role, "DELETE")  # doctor changes nothing
     assert not start_with_new_defaults(url)  # it finds the first claim
     with node(url, "north") as north, north.lock("migrate"):
-        until(lambda: may(role, "DELETE"))
+        until("the role may delete", lambda: may(role, "DELETE"))
     assert "uses rows" in store(postgres.url())
     assert not may(f"{role}_reader", "SELECT")
     postgres.ask(f"REVOKE DELETE ON seafoam_names FROM {role}; DROP FUNCTION seafoam_copy_grants")

@@ -245,7 +245,10 @@ mod tests {
         let polls = code.split("fn poll_").skip(1).filter_map(|rest| rest.split('(').next());
         let hashed =
             ["transmit", "notice", "work_notice", "change"].into_iter().chain(RECORDED_OUTPUTS);
-        assert_eq!(BTreeSet::from_iter(polls.chain(["group_frame"])), hashed.collect());
+        assert_eq!(
+            BTreeSet::from_iter(polls.chain(["group_frame", "hold_change"])),
+            hashed.collect()
+        );
         for name in RECORDED_OUTPUTS {
             let hash = |value: u8| record(|| Trace::default().output(name, &value)).hash;
             assert!(hash(1) == hash(1) && hash(1) != hash(2));

@@ -638,6 +638,7 @@ RELEASES = (
             **_HOLD_CHANGES,
             **_NOTES,
             "sim/src/coordination/store/rows.rs": _NO_PIPELINING,
+            "sim/src/trace.rs": ('(["group_frame"])', '(["group_frame", "hold_change"])'),
             "sim/tests/world/map_calls.rs": (
                 "as_cache(self.id.unwrap())",
                 "as_cache(self.id.unwrap(), false)",

@@ -60,12 +60,12 @@ class Run(BaseRun):
             await join([thread])
         except asyncio.CancelledError:
             work = self._cancelled
-            if work is None or work is not asyncio.current_task():
+            if work is None or work != asyncio.current_task():
                 raise
             # If the work were cancelled here, another process would repeat what is complete.
             self._cancelled, self._is_finishing = None, True
             delay = _FINISHING_SECONDS if self.held() else 0
-            work.get_loop().call_later(delay, self._cancel_again, work)
+            thread.get_loop().call_later(delay, self._cancel_again, work)
         return thread.result()
 
     def _cancel_again(self, work: asyncio.Future[object]) -> None:

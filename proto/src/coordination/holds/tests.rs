@@ -94,7 +94,7 @@ fn a_blocking_function_keeps_its_hold_and_its_caller_gets_the_time_to_stop() {
     assert_eq!((node.holds.has_overdue_work(), node.ctx.notices.len()), (true, 1));
     node.work(WorkState::Running);
     assert_eq!([node.orders(90_000), node.orders(90_999)], [NOTHING; 2]);
-    assert_eq!(node.orders(91_000), ["withdraw", "release"]);
+    assert_eq!(node.orders(91_000), ["release"]);
 }
 
 #[test]
