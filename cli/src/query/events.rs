@@ -107,9 +107,8 @@ fn line(event: &Event, screen: Screen) -> String {
         "merged" => format!("{} dead members have returned", event.members),
         "datacenter" if event.lost => format!("datacenter {} does not respond", event.number),
         "datacenter" => format!("datacenter {} responds again", event.number),
-        "lagged" => {
-            format!("{} events were lost, because they were not read in time", event.missed)
-        }
+        "lagged" if event.missed == 0 => "events may have been lost".to_owned(),
+        "lagged" => format!("{} events were lost", event.missed),
         "closed" => "the node has closed".to_owned(),
         _ => String::new(),
     };

@@ -37,6 +37,8 @@ const TOGETHER: Duration = Duration::from_secs(5);
 pub(super) struct Absence {
     /// When the last absence was reported.
     reported: Option<Time>,
+    /// Since when the last process was separated whose name another one has taken, unless its exit is known.
+    pub(super) replaced: Option<Time>,
     /// Start and end of a long silence after which only new members were heard so far.
     silence: Option<(Time, Time)>,
     /// Start and end of the last silence of any length.
@@ -109,10 +111,13 @@ impl Membership {
         }
         let Some(since) = separated.filter(|since| now.since(*since) >= LONG) else { return };
         // The others of its side return later, or have exited there without a trace.
+        let earliest = Some(since - TOGETHER);
         let is_lost_too = |(other, member): (MemberId, &Member)| {
-            !member.has_exited() && self.separated_since(other) >= Some(since - TOGETHER)
+            !member.has_exited() && self.separated_since(other) >= earliest
         };
-        if !self.absence.is_reported(now, since) && self.ctx.members.iter().any(is_lost_too) {
+        if !self.absence.is_reported(now, since)
+            && (self.absence.replaced >= earliest || self.ctx.members.iter().any(is_lost_too))
+        {
             self.report_absence(layers, now, since);
         }
     }

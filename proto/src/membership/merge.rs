@@ -229,6 +229,9 @@ impl Membership {
         // The process has only raised its generation, to override an earlier instance. It keeps
         // running.
         let goes_on = old.identity.instance == record.identity.instance;
+        if !old.has_exited() {
+            self.absence.replaced = self.absence.replaced.max(self.separated_since(id));
+        }
         if was.is_healthy() && !goes_on {
             self.set_status(layers, now, id, Status::Dead, old.incarnation, 0);
             self.emit_status(layers, now, id, was);

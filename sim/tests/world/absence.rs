@@ -62,7 +62,7 @@ fn a_member_that_was_cut_off_for_seconds_gets_the_missed_broadcasts() {
 #[test]
 fn a_sender_that_exits_behind_a_long_cut_causes_lagged_if_its_side_has_a_survivor() {
     for seed in 0..10 {
-        for leaves in [true, false] {
+        for (leaves, restarts) in [(true, false), (false, false), (true, true), (false, true)] {
             let mut world = in_some_phase(seed, 4);
             world.network.partition(&[0, 1], &[2, 3]);
             world.run(seconds(1));
@@ -71,13 +71,17 @@ fn a_sender_that_exits_behind_a_long_cut_causes_lagged_if_its_side_has_a_survivo
                 true => _ = world.leave_and_exit(0, seconds(6)),
                 false => world.vanish(0),
             }
-            world.run(seconds(15));
+            world.run(seconds(3));
+            if restarts {
+                world.restart(0, &[1, 2]);
+            }
+            world.run(seconds(12));
             world.network.heal();
             world.run(seconds(45));
             let told = lagged(&world);
             assert!(
                 told.contains_key(&2) && told.contains_key(&3),
-                "seed {seed}, {leaves}: {told:?}"
+                "seed {seed}, {leaves}, {restarts}: {told:?}"
             );
         }
     }

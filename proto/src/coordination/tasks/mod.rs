@@ -370,27 +370,34 @@ impl Tasks {
 
     fn stop_seeking(&mut self, io: &mut TaskIo<'_>, is_selected: fn(&RunCall) -> bool) {
         let reports_retries = self.reports_retries;
+        self.update_all(io, is_selected, |call, io| {
+            call.stop_for_leave(io, leaves(), reports_retries)
+        });
+    }
+
+    fn update_all(
+        &mut self,
+        io: &mut TaskIo<'_>,
+        is_selected: fn(&RunCall) -> bool,
+        change: impl Fn(&mut RunCall, &mut TaskIo<'_>),
+    ) {
         let calls = self.calls.iter().filter(|(_, call)| is_selected(call));
-        for id in calls.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.update(io, id, |call, io| call.stop_for_leave(io, leaves(), reports_retries));
+        for id in Vec::from_iter(calls.map(|(id, _)| *id)) {
+            self.update(io, id, &change);
         }
     }
 
     /// Tells the work of all runs and locks to stop, but keeps them.
     pub(crate) fn interrupt(&mut self, io: &mut TaskIo<'_>) {
         self.close(io);
-        for id in self.calls.keys().copied().collect::<Vec<_>>() {
-            self.update(io, id, |call, _| call.interrupt());
-        }
+        self.update_all(io, |_| true, |call, _| call.interrupt());
     }
 
     /// Ends all calls and leases. Returns whether the leave should wait for requests.
     pub(crate) fn leave(&mut self, io: &mut TaskIo<'_>) -> bool {
         if !std::mem::replace(&mut self.has_left, true) {
             self.close(io);
-            for id in self.calls.keys().copied().collect::<Vec<_>>() {
-                self.update(io, id, RunCall::abandon);
-            }
+            self.update_all(io, |_| true, RunCall::abandon);
         }
         let mut requests = self.calls.values().filter_map(|call| call.request.as_ref());
         requests.any(|(_, since)| io.now.since(*since) < PATIENCE)
