@@ -9,13 +9,15 @@ pub(crate) struct WriteWatch {
     /// The start of the first write since the last result.
     since: Option<Time>,
     has_failed: bool,
-    /// Until when a write counts that has taken too long for an election.
+    was_slow: bool,
+    /// Until when writes count that have taken too long for an election.
     slow_until: Time,
 }
 
 impl WriteWatch {
     #[cfg(test)]
-    pub(super) const IDLE: Self = Self { since: None, has_failed: false, slow_until: Time::ZERO };
+    pub(super) const IDLE: Self =
+        Self { since: None, has_failed: false, was_slow: false, slow_until: Time::ZERO };
 
     pub(super) fn begin(&mut self, now: Time) {
         self.since.get_or_insert(now);
@@ -26,11 +28,11 @@ impl WriteWatch {
     }
 
     /// Ends a write of the term. A lease counts from before that write, so after a slow one it is over when it is won.
-    /// The next election follows within two leases, and repeats the write.
+    /// The next election follows within two leases, and repeats the write. A single stall stops nothing.
     pub(super) fn end_for_term(&mut self, now: Time, lease: Duration, is_written: bool) {
-        if self.since.is_some_and(|since| now.since(since) > lease * 2 / 3) {
-            self.slow_until = now + lease * 3;
-        }
+        let is_slow = self.since.is_some_and(|since| now.since(since) > lease / 2);
+        let is_repeated = std::mem::replace(&mut self.was_slow, is_slow) && is_slow;
+        self.slow_until = if is_repeated { now + lease * 3 } else { Time::ZERO };
         self.end(is_written);
     }
 
