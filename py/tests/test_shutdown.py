@@ -263,17 +263,20 @@ def test_a_job_that_can_stop_by_itself_gets_messages_during_a_leave(kind: str) -
         assert received == [b"done"]
 
 
-@pytest.mark.parametrize("kind", ["lock", "task", "job"])
+@pytest.mark.parametrize(
+    ("kind", "checks"), [("lock", True), ("task", True), ("task", False), ("job", True)]
+)
 @lease_is_renewed(LEASE_MILLIS)
 @in_loop
-async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str) -> None:
+async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks: bool) -> None:
     seen: list[str] = []
     told_to_stop, may_end = threading.Event(), threading.Event()
     scheduled = time.time()
 
     def migrate(hold: seafoam.Run | seafoam.Lock) -> None:
         seen.append("begins")
-        until(lambda: not hold.held())
+        if checks:
+            until(lambda: not hold.held())
         told_to_stop.set()
         may_end.wait(SECONDS)
         seen.append("ends")
@@ -309,5 +312,9 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str) -> None
         assert [it.status for it in voter.all_nodes() if it.name != voter.local_node().name] == [
             "left"
         ]
-        assert await first is (True if kind == "task" else None)
+        if kind == "task" and checks:  # it may have stopped early
+            with pytest.raises(seafoam.LeadershipLost):
+                await first
+        else:
+            assert await first is (True if kind == "task" else None)
         second.cancel()

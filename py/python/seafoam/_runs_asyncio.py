@@ -36,6 +36,13 @@ class Run(BaseRun):
         self._is_finishing = False
         """Whether that cancellation is postponed, so that a return counts as a success."""
         self._has_completed = False
+        self._has_seen_loss = False
+        """Whether the function has learned of a loss, and may therefore have returned early."""
+
+    def held(self) -> bool:
+        """Return whether this run still excludes all others. Each call reads the clock."""
+        self._has_seen_loss |= not self._native.is_held()
+        return not self._has_seen_loss
 
     async def to_thread(
         self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
@@ -47,7 +54,8 @@ class Run(BaseRun):
         check `held()`.
 
         A task that is cancelled during this call gets its result, and succeeds if it returns within
-        1 s, or after a loss without awaiting anything. A further `to_thread` cancels it.
+        1 s, or after a loss without awaiting anything. A further `to_thread` cancels it, and so does a
+        loss that it has seen.
 
         Raises LeadershipLost, without calling the function, if the run is not held.
         """
@@ -60,11 +68,11 @@ class Run(BaseRun):
             await join([thread])
         except asyncio.CancelledError:
             work = self._cancelled
-            if work is None or work != asyncio.current_task():
+            if self._has_seen_loss or work is None or work != asyncio.current_task():
                 raise
             # If the work were cancelled here, another process would repeat what is complete.
             self._cancelled, self._is_finishing = None, True
-            delay = _FINISHING_SECONDS if self.held() else 0
+            delay = _FINISHING_SECONDS if self._native.is_held() else 0
             thread.get_loop().call_later(delay, self._cancel_again, work)
         return thread.result()
 
@@ -75,6 +83,7 @@ class Run(BaseRun):
     async def wait_lost(self) -> None:
         """Wait until this run is no longer held, for any reason."""
         await result(self._native.lost())
+        self._has_seen_loss = True
 
 
 Function = Callable[[Run], Awaitable[object]]
@@ -85,7 +94,7 @@ async def call_while_held(function: Function, run: Run, *, is_task: bool = True)
     awaitable: object = function(run)
     if not inspect.isawaitable(awaitable):
         return
-    work, lost = asyncio.ensure_future(awaitable), asyncio.create_task(run.wait_lost())
+    work, lost = asyncio.ensure_future(awaitable), asyncio.ensure_future(result(run._native.lost()))
     try:
         await asyncio.wait([work, lost], return_when=asyncio.FIRST_COMPLETED)
     finally:
