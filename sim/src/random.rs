@@ -47,7 +47,6 @@ impl Random {
     }
 
     /// Returns a random one of these values. There must be at least one.
-    #[cfg(feature = "command")]
     pub(crate) fn one_of<T: Copy>(&mut self, values: &[T]) -> T {
         values[self.place(values.len())]
     }
