@@ -53,7 +53,7 @@ impl Applied {
 fn value(settings: &AllSettings, key: &ConfigKey) -> String {
     if key.name == "lighthouses" {
         let entries = settings.lighthouse_entries();
-        return entries.iter().map(LighthouseEntry::render).collect::<Vec<_>>().join(",");
+        return Vec::from_iter(entries.iter().map(LighthouseEntry::render)).join(",");
     }
     if let Some(arbiter) = settings.arbiter.as_ref().filter(|_| key.name == "arbiter") {
         return arbiter.secret_text().to_owned(); // only compared: it cannot change at run time

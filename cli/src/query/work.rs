@@ -158,7 +158,7 @@ fn render(report: &Report, screen: Screen) -> String {
     }
     parts.extend(report.groups.iter().map(|it| (it.idle_count == 0, render_group(it, screen))));
     parts.sort_by_key(|(is_busy, _)| *is_busy);
-    parts.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join("\n")
+    Vec::from_iter(parts.into_iter().map(|(_, text)| text)).join("\n")
 }
 
 fn render_jobs(jobs: &[Job], screen: Screen) -> String {

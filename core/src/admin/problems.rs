@@ -171,7 +171,7 @@ fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
 
 /// The title has both lists, because `seafoam status` prints only the first detail.
 fn of_list(own: &[Arc<str>], other: &OtherList) -> Problem {
-    let mut members = other.members.iter().take(NAMED).cloned().collect::<Vec<_>>().join(", ");
+    let mut members = Vec::from_iter(other.members.iter().take(NAMED).cloned()).join(", ");
     if other.members.len() > NAMED {
         members += &format!(" and {} more", other.members.len() - NAMED);
     }

@@ -72,7 +72,7 @@ impl Query {
         name: &str,
         all: &[T],
     ) -> Result<Vec<T>, Failure> {
-        let known = || all.iter().map(T::to_string).collect::<Vec<_>>().join(", ");
+        let known = || Vec::from_iter(all.iter().map(T::to_string)).join(", ");
         let given = self
             .all(name)
             .flat_map(|text| text.split(','))

@@ -139,7 +139,7 @@ mod tests {
                     held.fetch_sub(length, Ordering::Relaxed);
                 })
             });
-            for task in tasks.collect::<Vec<_>>() {
+            for task in Vec::from_iter(tasks) {
                 task.await.expect("it ends");
             }
         });

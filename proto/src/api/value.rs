@@ -258,7 +258,7 @@ impl Setting for KeyList {
     }
     fn render(&self) -> String {
         let texts = self.0.iter().map(|key| key.secret_text().to_string());
-        texts.collect::<Vec<_>>().join(",")
+        Vec::from_iter(texts).join(",")
     }
 }
 
@@ -267,7 +267,7 @@ impl Setting for Vec<u8> {
         list_items(text).map(|item| item.parse().ok().filter(|number| *number != 255)).collect()
     }
     fn render(&self) -> String {
-        self.iter().map(u8::to_string).collect::<Vec<_>>().join(",")
+        Vec::from_iter(self.iter().map(u8::to_string)).join(",")
     }
 }
 
@@ -296,7 +296,7 @@ impl Setting for BTreeMap<String, String> {
                 trimmed(value) == value && quoted(value).is_none() && !value.contains(LINE_ENDS);
             if kept { format!("{key}={value}") } else { format!("{key}=\"{value}\"") }
         };
-        self.iter().map(pair).collect::<Vec<_>>().join(",")
+        Vec::from_iter(self.iter().map(pair)).join(",")
     }
 }
 

@@ -37,7 +37,7 @@ impl Cluster {
     #[doc(hidden)]
     #[must_use]
     pub fn defer_close(&self) -> bool {
-        let Self { shared } = self;
+        let shared = &self.shared;
         let deferred = shared.with_engine(|engine, _| {
             let stays = shared.waiters.has_left() && engine.is_leaving();
             shared.leaving.is_close_deferred.store(stays, Ordering::Release);

@@ -339,7 +339,7 @@ impl StoreClaims {
         let calls = self.queues.iter().flat_map(|(index, queue)| {
             queue.calls.iter().map(|(caller, call)| (*index, *caller, Arc::clone(&call.name)))
         });
-        for (index, caller, name) in calls.collect::<Vec<_>>() {
+        for (index, caller, name) in Vec::from_iter(calls) {
             self.finish(ctx, index, caller, Err(not_decided_before_leave(&name)));
         }
     }

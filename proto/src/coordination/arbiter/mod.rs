@@ -260,7 +260,7 @@ impl Arbiter {
     }
 
     pub(crate) fn has_request(&self) -> bool {
-        self.lanes().iter().any(|lane| !lane.output.is_empty())
+        self.lanes().iter().any(|lane| lane.output.is_some())
     }
 
     pub(crate) fn poll_request(&mut self) -> Option<StoreRequest> {
@@ -270,7 +270,7 @@ impl Arbiter {
             &mut self.registers.lane,
             &mut self.claims.lane,
         ];
-        lanes.into_iter().find_map(|lane| lane.output.pop_front())
+        lanes.into_iter().find_map(|lane| lane.output.take())
     }
 
     pub(crate) fn time_out_claim(&mut self, ctx: &mut Context, index: u8, caller: u64) {

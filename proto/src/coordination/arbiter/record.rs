@@ -222,7 +222,7 @@ pub(super) fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
 }
 
 fn join(items: &[impl Display]) -> String {
-    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+    Vec::from_iter(items.iter().map(ToString::to_string)).join(",")
 }
 
 fn list<T: FromStr>(text: &str, most: usize) -> Option<Vec<T>> {

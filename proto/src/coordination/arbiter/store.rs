@@ -1,6 +1,5 @@
 //! What the engine asks of a store, and the state of one sequence of such requests.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -209,8 +208,8 @@ struct Sent {
 /// The requests for one purpose, one at a time, with backoff after failures.
 #[derive(Default)]
 pub(super) struct Lane {
-    /// The requests that the driver has yet to take.
-    pub(super) output: VecDeque<StoreRequest>,
+    /// The request that the driver has yet to take.
+    pub(super) output: Option<StoreRequest>,
     in_flight: Option<Sent>,
     /// Why the last request failed, and whether it was a write.
     failure: Option<(Arc<str>, bool)>,
@@ -302,7 +301,7 @@ impl Lane {
                 self.expected.insert(Arc::clone(name), write.expected.clone());
             }
         }
-        self.output.push_back(StoreRequest { token, access, timeout });
+        self.output = Some(StoreRequest { token, access, timeout });
     }
 
     /// Ends the request with this token, and returns when it began. Returns `None` for another token.

@@ -421,7 +421,7 @@ impl ClaimCall {
             let state = describe(io, answer.map(|last| last.answer), member.is_healthy());
             Some(format!("{} {state}", member.identity.name))
         });
-        let states = asked.chain(io.voters.describe_absent(io.ctx)).collect::<Vec<_>>().join("; ");
+        let states = Vec::from_iter(asked.chain(io.voters.describe_absent(io.ctx))).join("; ");
         let why = match io.obstacle() {
             Some(obstacle) => obstacle.to_owned(),
             None if !self.is_active => "earlier claims of this node are undecided".to_owned(),

@@ -141,7 +141,7 @@ impl Pulls {
             io.now.since(pull.progress) < ABANDON && (!is_crowded || io.ctx.is_healthy(*source))
         });
         let late = self.0.keys().filter(|source| self.is_stalled(io.now, **source, RESEND));
-        for source in late.copied().collect::<Vec<_>>() {
+        for source in Vec::from_iter(late.copied()) {
             self.request_datagram(io, source);
         }
     }

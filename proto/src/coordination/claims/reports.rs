@@ -97,7 +97,7 @@ impl Reports {
         let message = ClaimMessage::End { key: report.key, bid, taken, won };
         let receivers = report.unacknowledged(io);
         let receivers = receivers.iter().filter(|member| is_quick || member.is_healthy());
-        for short_id in receivers.map(|member| member.short_id).collect::<Vec<_>>() {
+        for short_id in Vec::from_iter(receivers.map(|member| member.short_id)) {
             if let Some(id) = io.ctx.members.by_short_id(short_id) {
                 io.send(id, message);
             }
@@ -116,7 +116,7 @@ impl Reports {
     }
 
     pub(super) fn transmit_all(&mut self, io: &mut ClaimIo<'_>) {
-        for caller in self.0.keys().copied().collect::<Vec<_>>() {
+        for caller in Vec::from_iter(self.0.keys().copied()) {
             self.transmit(io, caller);
         }
     }

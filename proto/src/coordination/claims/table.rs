@@ -166,7 +166,7 @@ impl ClaimTable {
     /// Removes all rows of a claim.
     pub(super) fn remove_claim(&mut self, key: ClaimKey) {
         let all = self.rows.range(RowId { key, caller: 0 }..=RowId { key, caller: RowId::TAKEN });
-        for id in all.map(|(id, _)| *id).collect::<Vec<_>>() {
+        for id in Vec::from_iter(all.map(|(id, _)| *id)) {
             self.rows.remove(&id);
             self.note_change(id);
         }

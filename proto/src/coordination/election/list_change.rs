@@ -28,7 +28,7 @@ pub(super) fn compare<'a>(
         all.iter().filter(|entry| !others.contains(entry)).collect()
     };
     let names = |entries: &[&LighthouseEntry]| -> String {
-        entries.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>().join(", ")
+        Vec::from_iter(entries.iter().map(|entry| entry.name.as_str())).join(", ")
     };
     let (added, removed) = (without(new, old), without(old, new));
     match (&added[..], &removed[..]) {

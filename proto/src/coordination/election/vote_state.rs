@@ -17,7 +17,8 @@ pub enum VoteState {
     LostTerm,
     /// The list was changed at run time, and it cannot store that.
     NoStateDir,
-    /// The last write of its term, list or claims has failed, or has been pending for a lease.
+    /// The last write of its term, list or claims has failed or has been pending for a lease, or its last
+    /// two writes of the term have each taken over half a lease.
     DiskError,
     /// It has stopped because of another voter list.
     ListConflict,

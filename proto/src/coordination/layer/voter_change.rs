@@ -199,7 +199,7 @@ fn changed(list: &[LighthouseEntry], change: &VoterChange) -> Result<Vec<Lightho
 }
 
 fn names(list: &[LighthouseEntry]) -> String {
-    list.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>().join(", ")
+    Vec::from_iter(list.iter().map(|entry| entry.name.as_str())).join(", ")
 }
 
 fn no_leader() -> VoterProgress {

@@ -348,7 +348,7 @@ impl Jobs {
         name: Option<&str>,
     ) {
         let jobs = self.jobs.iter().filter(|(_, job)| name.is_none() || job_of(&job.name) == name);
-        for id in jobs.map(|(id, _)| *id).collect::<Vec<_>>() {
+        for id in Vec::from_iter(jobs.map(|(id, _)| *id)) {
             let Some(mut job) = self.jobs.remove(&id) else { continue };
             job.end_tenure(ctx, out, now);
             job.confirm_stop(ctx, now);

@@ -114,7 +114,7 @@ fn entries(all: impl Iterator<Item = String>, last: &str) -> Vec<String> {
 
 fn join(mut entries: Vec<String>, marks: &[&str]) -> String {
     entries.compact_sort();
-    entries.iter().map(String::as_str).chain(marks.iter().copied()).collect::<Vec<_>>().join(" ")
+    Vec::from_iter(entries.iter().map(String::as_str).chain(marks.iter().copied())).join(" ")
 }
 
 fn render_entry(name: &str, role: Role) -> String {
