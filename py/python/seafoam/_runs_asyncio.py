@@ -54,8 +54,8 @@ class Run(BaseRun):
         check `held()`.
 
         A task that is cancelled during this call gets its result, and succeeds if it returns within
-        1 s, or after a loss without awaiting anything. A further `to_thread` cancels it, and so does a
-        loss that it has seen.
+        1 s, or after a loss without awaiting anything. A further `to_thread` cancels it, and so
+        does a loss that it has seen.
 
         Raises LeadershipLost, without calling the function, if the run is not held.
         """
