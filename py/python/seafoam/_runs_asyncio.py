@@ -67,8 +67,8 @@ class Run(BaseRun):
         try:
             await join([thread])
         except asyncio.CancelledError:
-            work = self._cancelled
-            if self._has_seen_loss or work is None or work != asyncio.current_task():
+            work = asyncio.current_task()
+            if self._has_seen_loss or work is None or work is not self._cancelled:
                 raise
             # If the work were cancelled here, another process would repeat what is complete.
             self._cancelled, self._is_finishing = None, True
