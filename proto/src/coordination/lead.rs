@@ -130,9 +130,11 @@ pub(super) fn log_end(ctx: &mut Context, level: LogLevel, term: u64, why: &str) 
     ctx.log(level, format!("{}: stopped leading (term {term}): {why}", ctx.name()));
 }
 
-/// Returns the lowest term that a new leader may use at `now`.
+/// Returns the lowest term that a new leader may use at `now`. A clock beyond the year 2109 does not count: terms never
+/// fall, and jobs cannot use such a term.
 pub(super) const fn clock_term(ctx: &Context, now: Time) -> u64 {
-    ctx.wall_millis(now).saturating_mul(TERMS_PER_MILLI)
+    let term = ctx.wall_millis(now).saturating_mul(TERMS_PER_MILLI);
+    if term < MAX_TERM_JUMP { term } else { 0 }
 }
 
 /// Returns the member that the application names as its successor.

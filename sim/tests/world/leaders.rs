@@ -381,6 +381,26 @@ fn a_node_whose_clock_is_years_behind_learns_of_the_leader() {
 }
 
 #[test]
+fn a_leader_whose_clock_is_wrong_by_decades_does_not_slow_down_later_elections() {
+    for (seed, years) in [(0, 0), (1, 20), (2, 40), (3, -50), (4, 100)] {
+        let (mut world, first) = led(seed, 5);
+        let wrong = if first == 3 { 4 } else { 3 };
+        world.crash(wrong);
+        world.set_wall(wrong, years * 365 * 24 * 3_600_000);
+        world.restart(wrong, &[first]);
+        world.run(seconds(12));
+        hand_over(&mut world, first, wrong);
+        assert_eq!(successor(&mut world, first, seconds(2)).0, wrong, "{years} years");
+        world.run(seconds(2));
+        world.crash(wrong);
+        successor(&mut world, wrong, seconds(6));
+        let term = world.tenures().last().unwrap().term;
+        assert!(term < 1 << 46, "{years} years: jobs cannot use the term {term}");
+        world.assert_sound_leaders();
+    }
+}
+
+#[test]
 fn the_node_with_the_highest_priority_leads_a_new_cluster() {
     let first = (0..20).filter(|seed| {
         let mut world = World::new(*seed, listing(0..3));

@@ -8,7 +8,7 @@ use super::timing::Timing;
 use crate::time::Time;
 use crate::wire::votes::{Accept, Accepted, Answer, Ballot, Owner, Prepare, Promise, Verdict};
 
-/// Maximum amount by which one message can raise the term: the terms of one year, 16 for each
+/// Maximum amount by which one response can raise the term: the terms of one year, 16 for each
 /// millisecond.
 const MAX_TERM_JUMP: u64 = 16 * 366 * 24 * 3_600_000;
 
@@ -152,9 +152,9 @@ impl Candidate {
     }
 
     /// Notes that another node leads in this term. The next term that this candidate proposes is
-    /// higher.
+    /// higher. The limit for responses does not apply, because announcements have their own.
     pub fn learn_term(&mut self, term: u64) {
-        self.term = raise_term(self.term, term);
+        self.term = self.term.max(term);
     }
 
     /// Starts a pre-vote: it asks whether a majority would give a promise, and changes no state of
