@@ -183,13 +183,11 @@ impl LeaderAnnouncements {
         }))
     }
 
-    /// Asks the receiver of a packet for its announcement, if that of this node has expired. Otherwise the few
+    /// Asks the receiver of a packet for its announcement, unless this node has one that counts. Otherwise the few
     /// datagrams that carry each renewal could miss this node every time. No node stores one with the term 0.
-    pub(crate) fn write_request(&self, now: Time, packet: &mut PacketWriter<'_>) {
-        if let Some((latest, received)) = self.latest
-            && now.since(received) > self.lifetime()
-        {
-            let request = LeaderAnnouncement { term: 0, sequence: 0, ..latest };
+    pub(crate) fn write_request(&self, now: Time, scope: u8, packet: &mut PacketWriter<'_>) {
+        if self.latest.is_none_or(|(_, received)| now.since(received) > self.lifetime()) {
+            let request = LeaderAnnouncement { scope, term: 0, sequence: 0, leader: 0 };
             packet.push(&Record::LeaderAnnouncement(request));
         }
     }

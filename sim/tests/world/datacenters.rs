@@ -445,3 +445,9 @@ fn distant_candidates_do_not_block_each_other_for_a_lease() {
 fn the_candidates_of_a_datacenter_that_cannot_receive_do_not_delay_the_others() {
     assert_eq!(swarm_regions::run(38).violations, [""; 0]);
 }
+
+/// The node has no announcement at all after its restart, and is alone in its datacenter.
+#[test]
+fn a_leader_that_restarts_far_away_learns_of_its_successor() {
+    assert_eq!(swarm_regions::run(9102).violations, [""; 0]);
+}

@@ -171,10 +171,13 @@ impl Election {
         &self.node.campaign.leadership.announcements
     }
 
-    /// Returns the announcements, if they concern the members of `datacenter`.
-    pub(crate) fn announcements_for(&mut self, datacenter: u8) -> Option<&mut LeaderAnnouncements> {
+    /// Returns the scope and the announcements, if they concern the members of `datacenter`.
+    pub(crate) fn announcements_for(
+        &mut self,
+        datacenter: u8,
+    ) -> Option<(u8, &mut LeaderAnnouncements)> {
         let is_in_scope = self.voters.is_for_cluster() || self.voters.scope == datacenter;
-        is_in_scope.then_some(&mut self.node.campaign.leadership.announcements)
+        is_in_scope.then_some((self.voters.scope, &mut self.node.campaign.leadership.announcements))
     }
 
     /// Stores the lease that came with an announcement, if that is of the latest tenure.
