@@ -12,6 +12,7 @@ With `task`, it runs one occurrence of a task that never ends, with a retry.
 program. With --close, SIGTERM closes the node, but the program goes on with its keys for a moment.
 --child starts a child that goes on as the leader for a second after the program was killed.
 --job=NAME leads that job instead of the cluster, and --user=ID runs the node as another user.
+--members=COUNT writes the subject `ready` when the cluster has that many members.
 """
 
 from __future__ import annotations
@@ -150,6 +151,9 @@ async def main(path: str, kind: str, *options: str) -> None:
     if user := value_of("--user", options):
         os.setuid(int(user))
     async with cluster:
+        if members := value_of("--members", options):
+            await cluster.ready(min_members=int(members))
+            note(book, "ready", lambda: 1)
         kinds = {"lead": lead, "work": work, "all": everything, "task": task}
         await kinds[kind](cluster, book, options)
 

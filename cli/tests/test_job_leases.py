@@ -26,8 +26,9 @@ def test_a_job_continues_without_the_leader_and_moves_when_its_holder_is_killed(
         start("b", "lead", "--job=mailer", SEAFOAM_LEADER_ELIGIBLE="false")
         first = made.latest("mailer")
         assert made.latest().process == leading
-        start("c", "lead", "--job=mailer")
+        start("c", "lead", "--job=mailer", "--members=3")
         made.program("lead", "--job=mailer")
+        made.latest("ready")
         time.sleep(SILENCE)
 
         killed = made.kill(leading)
