@@ -14,7 +14,7 @@ impl Query {
     /// # Errors
     /// Names a parameter that is not among the accepted ones.
     pub(super) fn parse(text: &str, accepted: &[Parameter]) -> Result<Self, Failure> {
-        let pairs = form_urlencoded::parse(text.as_bytes()).into_owned().collect::<Vec<_>>();
+        let pairs = Vec::from_iter(form_urlencoded::parse(text.as_bytes()).into_owned());
         for (name, _) in &pairs {
             if !accepted.iter().any(|(known, _)| known == name) {
                 let known: Vec<_> = accepted.iter().map(|(known, _)| *known).collect();

@@ -207,7 +207,7 @@ impl GroupConnections {
                 engine.is_group_connection_idle(*token)
                     || signals.is_incoming && *used + QUIET < now
             };
-            all.into_iter().filter(is_unused).take(most).collect::<Vec<_>>()
+            Vec::from_iter(all.into_iter().filter(is_unused).take(most))
         };
         unused.iter().for_each(|(.., signals)| signals.close.notify_one());
         !unused.is_empty()

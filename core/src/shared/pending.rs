@@ -142,7 +142,7 @@ impl<T> Promise<T> {
 
     fn put_all(results: impl Iterator<Item = (Self, Stored<T>)>) {
         let sleepers = results.filter_map(|(mut promise, result)| promise.put(result));
-        sleepers.collect::<Vec<_>>().into_iter().for_each(Sleepers::wake);
+        Vec::from_iter(sleepers).into_iter().for_each(Sleepers::wake);
     }
 
     /// Returns whether the [`Pending`] was dropped.

@@ -428,7 +428,7 @@ impl Proposer {
             let states = votes
                 .iter()
                 .filter_map(|vote| if let Vote::State(state) = vote { Some(state) } else { None });
-            let reading = Reading::of(&states.collect::<Vec<_>>(), round.ballot, quorum);
+            let reading = Reading::of(&Vec::from_iter(states), round.ballot, quorum);
             let ballot = round.ballot;
             return reading
                 .is_some_and(|reading| self.on_reading(io, key, ballot, reading, is_late));

@@ -47,7 +47,7 @@ impl<'a> GroupFacts<'a> {
         let members = || listers.iter().flat_map(|lister| &lister.members);
         let calling = |is_exclusive| {
             let members = members().filter(|(_, share)| share.is_exclusive == is_exclusive);
-            members.map(|(name, _)| &***name).collect::<Vec<_>>()
+            Vec::from_iter(members.map(|(name, _)| &***name))
         };
         let (shared, exclusive) = (calling(false), calling(true));
         let mixed = (!shared.is_empty() && !exclusive.is_empty()).then(|| {
@@ -84,7 +84,7 @@ impl<'a> GroupFacts<'a> {
             return reason.or_else(|| self.misplaced(hash, slot)).unwrap_or_else(moving);
         }
         if !self.unanswered.is_empty() && !self.is_exclusive {
-            return unknown(&self.unanswered.iter().map(|name| &***name).collect::<Vec<_>>());
+            return unknown(&Vec::from_iter(self.unanswered.iter().map(|name| &***name)));
         }
         if ready().next().is_none() {
             return unable(self.members_with(hash).map(|(name, share)| (&***name, share.state)));
@@ -187,7 +187,7 @@ fn unable<'a>(members: impl Iterator<Item = (&'a str, WorkerState)>) -> Idle {
         WorkerState::Paused | WorkerState::Ready => format!("{name} pauses after a failure"),
     };
     let members: Vec<_> = members.map(describe).collect();
-    let members = listed(&members.iter().map(String::as_str).collect::<Vec<_>>());
+    let members = listed(&Vec::from_iter(members.iter().map(String::as_str)));
     idle(IdleReason::Unable, format!("no process that lists it can work: {members}"))
 }
 

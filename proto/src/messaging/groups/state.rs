@@ -132,7 +132,7 @@ impl Group {
             let has_state = peer.role.state == SharedState::Present;
             Other { id: *id, has_state, began: began(*id), origin: peer.role.origin }
         });
-        let (others, me) = (others.collect::<Vec<_>>(), began(SELF));
+        let (others, me) = (Vec::from_iter(others), began(SELF));
         let is_lost = is_searching || io.ctx.members.healthy_others().next().is_none();
         let next = match self.exchange.next(io.now, &others, me, is_lost, io.ctx.below(u64::MAX)) {
             ExchangeStep::Wait(at) => at,

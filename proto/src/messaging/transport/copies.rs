@@ -230,7 +230,7 @@ impl Channel {
         if !self.sending.has_queued() {
             let most = self.room_for_copies(ctx) / GroupFrameHead::BYTES;
             let numbers = std::iter::once(0).chain(self.sending.unanswered());
-            self.send_copy(ctx, &numbers.take(most).map(GroupFrame::want).collect::<Vec<_>>());
+            self.send_copy(ctx, &Vec::from_iter(numbers.take(most).map(GroupFrame::want)));
         }
     }
 
