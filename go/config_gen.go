@@ -234,7 +234,7 @@ var configKeys = []ConfigKey{
 	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, true, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`."},
 	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, true, false, "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node."},
 	{"keys", "SEAFOAM_KEYS", "", "32-byte keys in base64 or hexadecimal with commas between", false, true, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
-	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, true, false, "File with one key per line, instead of `keys`. Only its owner may be able to read it (mode 0600)."},
+	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, true, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
 	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit."},
 	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, true, false, "Allow listening on non-loopback addresses without a key."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, true, false, "Key and value pairs that all members see."},
@@ -247,11 +247,11 @@ var configKeys = []ConfigKey{
 	{"forget_dead_after_seconds", "SEAFOAM_FORGET_DEAD_AFTER", "0", "a whole number from 0 to 31536000", false, true, false, "Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`."},
 	{"log_level", "SEAFOAM_LOG_LEVEL", "info", "one of all, trace, debug, info, warn, error, fatal, off", true, true, false, "Threshold of the log. It applies to the whole process: the last cluster that sets it wins."},
 	{"profile", "SEAFOAM_PROFILE", "fast", "one of fast, patient, one_second", false, true, false, "Set of defaults for the timing of the failure detector."},
-	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, true, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390` its first free port; `admin_address` then returns the address in use."},
-	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, true, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600)."},
+	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, true, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use."},
+	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, true, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
 	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, true, false, "Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`."},
 	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path", false, true, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
-	{"defaults", "SEAFOAM_DEFAULTS", "0.2", "one of 0.2, 0.3, 0.4, 0.5", false, true, false, "The version whose defaults apply. Set it to the version that you run. That selects the recommended defaults, which reject unsafe setups instead of warning. Explicit settings take precedence, and nodes can switch one by one."},
+	{"defaults", "SEAFOAM_DEFAULTS", "0.2", "one of 0.2, 0.3, 0.4, 0.5", false, true, false, "The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one."},
 }
 
 // WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters.
@@ -492,7 +492,7 @@ func WithKeys(values ...string) Option {
 	return With("keys", joinTexts(values))
 }
 
-// WithKeysFile sets keys_file. File with one key per line, instead of keys. Only its owner may be able to read it (mode 0600).
+// WithKeysFile sets keys_file. File with one key per line, instead of keys. Other users must not be able to read it (mode 0600). If root owns it, its group may.
 //
 // Takes a path.
 func WithKeysFile(value string) Option {
@@ -583,14 +583,14 @@ func WithProfile(value Profile) Option {
 	return With("profile", value.String())
 }
 
-// WithAdminAddress sets admin_address. Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as 127.0.0.1:7373-7390 its first free port; admin_address then returns the address in use.
+// WithAdminAddress sets admin_address. Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as 127.0.0.1:7373-7404 its first free port; admin_address then returns the address in use.
 //
 // Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390.
 func WithAdminAddress(value string) Option {
 	return With("admin_address", value)
 }
 
-// WithAdminTokenFile sets admin_token_file. File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600).
+// WithAdminTokenFile sets admin_token_file. File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may.
 //
 // Takes a path.
 func WithAdminTokenFile(value string) Option {
@@ -611,7 +611,7 @@ func WithArbiterPasswordFile(value string) Option {
 	return With("arbiter_password_file", value)
 }
 
-// WithDefaults sets defaults. The version whose defaults apply. Set it to the version that you run. That selects the recommended defaults, which reject unsafe setups instead of warning. Explicit settings take precedence, and nodes can switch one by one.
+// WithDefaults sets defaults. The version whose defaults apply. Set it to the version that you run, 0.5. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one.
 //
 // Takes one of 0.2, 0.3, 0.4, 0.5; 0.2 by default.
 func WithDefaults(value string) Option {

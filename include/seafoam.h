@@ -605,7 +605,7 @@ enum {
 #define SEAFOAM_DEFAULT_KEYS ""
 
 /**
- * File with one key per line, instead of `keys`. Only its owner may be able to read it (mode 0600).
+ * File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may.
  * Takes a path; fixed at start.
  */
 #define SEAFOAM_KEY_KEYS_FILE "keys_file"
@@ -709,7 +709,7 @@ enum {
 #define SEAFOAM_DEFAULT_PROFILE "fast"
 
 /**
- * Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390` its first free port; `admin_address` then returns the address in use.
+ * Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use.
  * Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390; fixed at start.
  */
 #define SEAFOAM_KEY_ADMIN_ADDRESS "admin_address"
@@ -717,7 +717,7 @@ enum {
 #define SEAFOAM_DEFAULT_ADMIN_ADDRESS ""
 
 /**
- * File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600).
+ * File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may.
  * Takes a path; fixed at start.
  */
 #define SEAFOAM_KEY_ADMIN_TOKEN_FILE "admin_token_file"
@@ -741,7 +741,7 @@ enum {
 #define SEAFOAM_DEFAULT_ARBITER_PASSWORD_FILE ""
 
 /**
- * The version whose defaults apply. Set it to the version that you run. That selects the recommended defaults, which reject unsafe setups instead of warning. Explicit settings take precedence, and nodes can switch one by one.
+ * The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one.
  * Takes one of 0.2, 0.3, 0.4, 0.5; fixed at start.
  */
 #define SEAFOAM_KEY_DEFAULTS "defaults"

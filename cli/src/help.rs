@@ -42,7 +42,7 @@ presence chat room.lobby --watch
 announce chat room.lobby ann online
 lead --job beat -- celery -A shop beat
 once migrate-42 -- ./migrate
-once backup --task -- ./backup
+once backup --task --config app.toml -- ./backup
 work mailer
 tasks --remove report
 locks --release migrate

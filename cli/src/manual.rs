@@ -29,10 +29,9 @@ the default.
 
 Signals: SIGTERM and SIGINT leave the cluster. SIGHUP reads the file and the keys again.
 
-A program of --on also gets SEAFOAM_EVENT (the kind or status) and SEAFOAM_NODE. Four programs run \
-concurrently, but those for the changes of one member run in order. Beyond 65,536 waiting runs, the agent keeps the \
-last status of each member and logs the loss. After --on-timeout, or 3 s after the agent stops, \
-the process group gets SIGTERM, and SIGKILL 2 s later.
+A program of --on also gets SEAFOAM_EVENT (the kind or status) and SEAFOAM_NODE. Beyond 65,536 \
+waiting runs, the agent keeps the last status of each member and logs the loss. After \
+--on-timeout, or 3 s after the agent stops, the process group gets SIGTERM, and SIGKILL 2 s later.
 
 If another node has SEAFOAM_ADMIN_ADDRESS, the agent uses the admin_address of its file, or logs \
 the free port that it takes.";

@@ -248,8 +248,8 @@ public:
     return self().set("keys", value.text());
   }
 
-  /// File with one key per line, instead of `keys`. Only its owner may be able to read it (mode
-  /// 0600).
+  /// File with one key per line, instead of `keys`. Other users must not be able to read it (mode
+  /// 0600). If root owns it, its group may.
   /// Takes a path; fixed at start.
   Self& keys_file(std::string_view value) {
     return self().set("keys_file", value);
@@ -338,7 +338,7 @@ public:
   }
 
   /// Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live
-  /// page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390`
+  /// page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404`
   /// its first free port; `admin_address` then returns the address in use.
   /// Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64
   /// ports such as 7373-7390; fixed at start.
@@ -347,7 +347,7 @@ public:
   }
 
   /// File with the token that clients of the admin endpoint must send. Required beyond loopback.
-  /// Only its owner may be able to read it (mode 0600).
+  /// Other users must not be able to read it (mode 0600). If root owns it, its group may.
   /// Takes a path; fixed at start.
   Self& admin_token_file(std::string_view value) {
     return self().set("admin_token_file", value);
@@ -368,9 +368,10 @@ public:
     return self().set("arbiter_password_file", value);
   }
 
-  /// The version whose defaults apply. Set it to the version that you run. That selects the
-  /// recommended defaults, which reject unsafe setups instead of warning. Explicit settings take
-  /// precedence, and nodes can switch one by one.
+  /// The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the
+  /// recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps
+  /// the defaults of older applications. Explicit settings take precedence, and nodes can switch
+  /// one by one.
   /// Takes one of 0.2, 0.3, 0.4, 0.5; default `0.2`; fixed at start.
   Self& defaults(std::string_view value) {
     return self().set("defaults", value);

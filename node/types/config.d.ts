@@ -73,7 +73,7 @@ export interface Settings {
   stateDir: string
   /** Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown. Environment: `SEAFOAM_KEYS`. Takes 32-byte keys in base64 or hexadecimal with commas between. */
   keys: string[]
-  /** File with one key per line, instead of `keys`. Only its owner may be able to read it (mode 0600). Environment: `SEAFOAM_KEYS_FILE`. Takes a path. */
+  /** File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may. Environment: `SEAFOAM_KEYS_FILE`. Takes a path. */
   keysFile: string
   /** Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
   workTimeoutMillis: number
@@ -99,15 +99,15 @@ export interface Settings {
   logLevel: LogLevelWord
   /** Set of defaults for the timing of the failure detector. Environment: `SEAFOAM_PROFILE`. Default: `fast`. Takes one of fast, patient, one_second. */
   profile: ProfileWord
-  /** Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390` its first free port; `admin_address` then returns the address in use. Environment: `SEAFOAM_ADMIN_ADDRESS`. Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390. */
+  /** Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use. Environment: `SEAFOAM_ADMIN_ADDRESS`. Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390. */
   adminAddress: string
-  /** File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600). Environment: `SEAFOAM_ADMIN_TOKEN_FILE`. Takes a path. */
+  /** File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may. Environment: `SEAFOAM_ADMIN_TOKEN_FILE`. Takes a path. */
   adminTokenFile: string
   /** Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`. Environment: `SEAFOAM_ADMIN_REQUIRES_KEY`. Takes true or false. */
   adminRequiresKey: boolean
   /** File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart. Environment: `SEAFOAM_ARBITER_PASSWORD_FILE`. Takes a path. */
   arbiterPasswordFile: string
-  /** The version whose defaults apply. Set it to the version that you run. That selects the recommended defaults, which reject unsafe setups instead of warning. Explicit settings take precedence, and nodes can switch one by one. Environment: `SEAFOAM_DEFAULTS`. Default: `0.2`. Takes one of 0.2, 0.3, 0.4, 0.5. */
+  /** The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one. Environment: `SEAFOAM_DEFAULTS`. Default: `0.2`. Takes one of 0.2, 0.3, 0.4, 0.5. */
   defaults: string
   // End of keys.
 }

@@ -57,7 +57,7 @@ async fn examine(
         }
         Err(failure) => {
             let text = format!("the node cannot ping {name}: {failure}");
-            Finding::problem("udp", text, "read the log of the node")
+            Finding::problem("udp", text, "set SEAFOAM_KEYS if it needs a key, or read its log")
         }
     })
 }

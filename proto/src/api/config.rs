@@ -323,7 +323,7 @@ config_table! {
     keys: KeyList = "", "SEAFOAM_KEYS", Accepts::Keys, start, secret,
         "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown.";
     keys_file: Option<String> = "", "SEAFOAM_KEYS_FILE", Accepts::Path, start, stands,
-        "File with one key per line, instead of `keys`. Only its owner may be able to read it (mode 0600).";
+        "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may.";
     work_timeout_millis: u32 = "20000", "SEAFOAM_WORK_TIMEOUT_MILLIS", Accepts::Range(0, 86_400_000), start, stands,
         "Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.";
     insecure: bool = "false", "SEAFOAM_INSECURE", Accepts::Bool, start, stands,
@@ -349,15 +349,15 @@ config_table! {
     profile: Profile = "fast", "SEAFOAM_PROFILE", Accepts::OneOf(&["fast", "patient", "one_second"]), start, stands,
         "Set of defaults for the timing of the failure detector.";
     admin_address: Option<String> = "", "SEAFOAM_ADMIN_ADDRESS", Accepts::Endpoint, start, stands,
-        "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390` its first free port; `admin_address` then returns the address in use.";
+        "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use.";
     admin_token_file: Option<String> = "", "SEAFOAM_ADMIN_TOKEN_FILE", Accepts::Path, start, stands,
-        "File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600).";
+        "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may.";
     #[later] admin_requires_key: bool = "false", "SEAFOAM_ADMIN_REQUIRES_KEY", Accepts::Bool, start, stands,
         "Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`.";
     #[later] arbiter_password_file: Option<String> = "", "SEAFOAM_ARBITER_PASSWORD_FILE", Accepts::Path, start, stands,
         "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart.";
     #[later] defaults: String = FIRST_DEFAULTS, "SEAFOAM_DEFAULTS", Accepts::OneOf(&["0.2", "0.3", "0.4", "0.5"]), start, stands,
-        "The version whose defaults apply. Set it to the version that you run. That selects the recommended defaults, which reject unsafe setups instead of warning. Explicit settings take precedence, and nodes can switch one by one.";
+        "The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one.";
 }
 
 /// Configuration of a cluster that is about to start.

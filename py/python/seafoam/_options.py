@@ -223,8 +223,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_KEYS.
     """
     keys_file: PathLike[str] | str | None
-    """File with one key per line, instead of `keys`. Only its owner may be able to read it (mode
-    0600).
+    """File with one key per line, instead of `keys`. Other users must not be able to read it (mode
+    0600). If root owns it, its group may.
 
     Environment: SEAFOAM_KEYS_FILE.
     """
@@ -298,14 +298,14 @@ class Options(TypedDict, total=False):
     """
     admin_address: str | None
     """Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live
-    page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390`
+    page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404`
     its first free port; `admin_address` then returns the address in use.
 
     Environment: SEAFOAM_ADMIN_ADDRESS.
     """
     admin_token_file: PathLike[str] | str | None
     """File with the token that clients of the admin endpoint must send. Required beyond loopback.
-    Only its owner may be able to read it (mode 0600).
+    Other users must not be able to read it (mode 0600). If root owns it, its group may.
 
     Environment: SEAFOAM_ADMIN_TOKEN_FILE.
     """
@@ -323,9 +323,10 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_ARBITER_PASSWORD_FILE.
     """
     defaults: str | None
-    """The version whose defaults apply. Set it to the version that you run. That selects the
-    recommended defaults, which reject unsafe setups instead of warning. Explicit settings take
-    precedence, and nodes can switch one by one.
+    """The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the
+    recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps
+    the defaults of older applications. Explicit settings take precedence, and nodes can switch
+    one by one.
 
     Environment: SEAFOAM_DEFAULTS. Default: 0.2.
     """

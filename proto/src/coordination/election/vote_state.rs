@@ -100,7 +100,7 @@ impl VoteState {
             Self::NoStateDir => {
                 ("no_state_dir", "has no state_dir to store the list that was changed at run time")
             }
-            Self::DiskError => ("disk_error", "cannot write to its state_dir"),
+            Self::DiskError => ("disk_error", "cannot write to its state_dir in time"),
             Self::ListConflict => ("list_conflict", "has stopped because the voter lists conflict"),
             Self::NameInDoubt => ("name_in_doubt", "may share its name with another process"),
             Self::Leaving => ("leaving", "is leaving the cluster"),

@@ -348,8 +348,9 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * File with one key per line, instead of <code>keys</code>. Only its owner may be able to read it
-   * (mode 0600). Takes a path. Variable: <code>SEAFOAM_KEYS_FILE</code>.
+   * File with one key per line, instead of <code>keys</code>. Other users must not be able to read
+   * it (mode 0600). If root owns it, its group may. Takes a path. Variable:
+   * <code>SEAFOAM_KEYS_FILE</code>.
    */
   public Config keysFile(Path value) {
     return set("keys_file", value.toString());
@@ -467,7 +468,7 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live
    * page. Not set by default. Port 0 takes any free port, a range such as
-   * <code>127.0.0.1:7373-7390</code> its first free port; <code>admin_address</code> then returns
+   * <code>127.0.0.1:7373-7404</code> its first free port; <code>admin_address</code> then returns
    * the address in use. Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a
    * range of at most 64 ports such as 7373-7390. Variable: <code>SEAFOAM_ADMIN_ADDRESS</code>.
    */
@@ -477,8 +478,8 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * File with the token that clients of the admin endpoint must send. Required beyond loopback.
-   * Only its owner may be able to read it (mode 0600). Takes a path. Variable:
-   * <code>SEAFOAM_ADMIN_TOKEN_FILE</code>.
+   * Other users must not be able to read it (mode 0600). If root owns it, its group may. Takes a
+   * path. Variable: <code>SEAFOAM_ADMIN_TOKEN_FILE</code>.
    */
   public Config adminTokenFile(Path value) {
     return set("admin_token_file", value.toString());
@@ -504,10 +505,11 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * The version whose defaults apply. Set it to the version that you run. That selects the
-   * recommended defaults, which reject unsafe setups instead of warning. Explicit settings take
-   * precedence, and nodes can switch one by one. Takes one of 0.2, 0.3, 0.4, 0.5. Default:
-   * <code>0.2</code>. Variable: <code>SEAFOAM_DEFAULTS</code>.
+   * The version whose defaults apply. Set it to the version that you run, <code>0.5</code>. That
+   * selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a
+   * node keeps the defaults of older applications. Explicit settings take precedence, and nodes can
+   * switch one by one. Takes one of 0.2, 0.3, 0.4, 0.5. Default: <code>0.2</code>. Variable:
+   * <code>SEAFOAM_DEFAULTS</code>.
    */
   public Config defaults(String value) {
     return set("defaults", value);
