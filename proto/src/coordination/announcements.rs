@@ -183,13 +183,9 @@ impl LeaderAnnouncements {
         }))
     }
 
-    /// Asks the receiver of a packet for its announcement, unless this node has one that counts. Otherwise the few
-    /// datagrams that carry each renewal could miss this node every time. No node stores one with the term 0.
-    pub(crate) fn write_request(&self, now: Time, scope: u8, packet: &mut PacketWriter<'_>) {
-        if self.latest.is_none_or(|(_, received)| now.since(received) > self.lifetime()) {
-            let request = LeaderAnnouncement { scope, term: 0, sequence: 0, leader: 0 };
-            packet.push(&Record::LeaderAnnouncement(request));
-        }
+    /// Returns true if the latest announcement is too old to count, or if there is none.
+    pub(crate) fn has_expired(&self, now: Time) -> bool {
+        self.latest.is_none_or(|(_, received)| now.since(received) > self.lifetime())
     }
 
     /// Adds the latest announcement to a packet, if it has transmits left or is so old that this node

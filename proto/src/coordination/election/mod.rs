@@ -47,7 +47,7 @@ use crate::membership::members::MemberId;
 use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
-use crate::wire::{LeaderAnnouncement, Status};
+use crate::wire::{LeaderAnnouncement, PacketWriter, Record, Status};
 use candidates::Candidates;
 use conflict::Conflicts;
 use leadership::Leadership;
@@ -171,13 +171,22 @@ impl Election {
         &self.node.campaign.leadership.announcements
     }
 
-    /// Returns the scope and the announcements, if they concern the members of `datacenter`.
-    pub(crate) fn announcements_for(
-        &mut self,
-        datacenter: u8,
-    ) -> Option<(u8, &mut LeaderAnnouncements)> {
+    /// Asks the receiver of a packet for its announcement, if this node has none that counts and a member may lead.
+    /// Otherwise the few datagrams that carry each renewal could miss this node every time. No node stores one with the term 0.
+    pub(crate) fn write_request(&self, ctx: &Context, now: Time, packet: &mut PacketWriter<'_>) {
+        if self.node.campaign.leadership.announcements.has_expired(now)
+            && self.candidates.iter(ctx).next().is_some()
+        {
+            let request =
+                LeaderAnnouncement { scope: self.voters.scope, term: 0, sequence: 0, leader: 0 };
+            packet.push(&Record::LeaderAnnouncement(request));
+        }
+    }
+
+    /// Returns the announcements, if they concern the members of `datacenter`.
+    pub(crate) fn announcements_for(&mut self, datacenter: u8) -> Option<&mut LeaderAnnouncements> {
         let is_in_scope = self.voters.is_for_cluster() || self.voters.scope == datacenter;
-        is_in_scope.then_some((self.voters.scope, &mut self.node.campaign.leadership.announcements))
+        is_in_scope.then_some(&mut self.node.campaign.leadership.announcements)
     }
 
     /// Stores the lease that came with an announcement, if that is of the latest tenure.

@@ -137,12 +137,13 @@ impl Coordination {
             return;
         };
         let always = is_at_rest || outgoing.is_response && self.uses_hubs(membership);
+        if let Some(election) = &self.election
+            && !outgoing.is_response
+        {
+            election.write_request(&membership.ctx, now, packet);
+        }
         let of_election =
             self.election.as_mut().and_then(|it| it.announcements_for(member.datacenter));
-        if let Some((scope, all)) = of_election.as_ref().filter(|_| !outgoing.is_response) {
-            all.write_request(now, *scope, packet);
-        }
-        let of_election = of_election.map(|(_, all)| all);
         if let Some(all) = of_election.or(self.arbiter.as_mut().map(|it| &mut it.announcements)) {
             all.write(now, always, packet);
         }
