@@ -193,8 +193,7 @@ impl Seeds {
 
     /// Reports an exchange that has ended, after the engine has handled it.
     pub(crate) fn report(&self, at: SocketAddr, failure: Option<Failure>) {
-        let ended =
-            self.watchers.lock().extract_if(.., |(other, _)| *other == at).collect::<Vec<_>>();
+        let ended = Vec::from_iter(self.watchers.lock().extract_if(.., |(other, _)| *other == at));
         for (_, watcher) in ended {
             let _ = watcher.send(failure); // fails if the call does not wait any more
         }

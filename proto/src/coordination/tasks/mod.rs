@@ -371,7 +371,7 @@ impl Tasks {
     fn stop_seeking(&mut self, io: &mut TaskIo<'_>, is_selected: fn(&RunCall) -> bool) {
         let reports_retries = self.reports_retries;
         self.update_all(io, is_selected, |call, io| {
-            call.stop_for_leave(io, leaves(), reports_retries)
+            call.stop_for_leave(io, leaves(), reports_retries);
         });
     }
 

@@ -514,7 +514,7 @@ impl Assigner {
             let hashes = record.offer.declined.exceptions().iter();
             hashes.filter(|hash| record.wanted.contains(**hash)).map(move |hash| (id, *hash))
         });
-        for (from, hash) in declined.take(MAX_EXCEPTIONS).collect::<Vec<_>>() {
+        for (from, hash) in Vec::from_iter(declined.take(MAX_EXCEPTIONS)) {
             let takes = |offer: &Offer| offer.takes_exceptions && !offer.declined.contains(hash);
             let Some(to) = self.best(slot_of(hash), takes).filter(|to| *to != from) else {
                 continue;
