@@ -47,13 +47,14 @@ fn voters_with_full_disks_are_reported_until_they_can_write() {
 #[test]
 fn voters_are_reported_while_their_disks_are_too_slow_for_an_election() {
     let mut world = watched();
-    world.slow_disks(millis(2600));
+    world.slow_disks(millis(2990));
     world.call(world.leader(), |engine, now| engine.resign(now, 1));
     world.run(seconds(4));
     assert_states(&mut world, [VoteState::Ready; 3]); // this could be a single stall
     world.run(seconds(10));
     for _ in 0..8 {
         world.run(seconds(1));
+        assert_eq!(world.leading().next(), None);
         assert_states(&mut world, [VoteState::DiskError; 3]);
     }
     world.slow_disks(millis(10));
