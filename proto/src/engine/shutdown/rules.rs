@@ -52,7 +52,7 @@ impl Phase {
 pub(super) struct Deadlines {
     /// Time from the end of the application's work to the announcement. `None` if the leave waits for nothing.
     pub(super) budget: Option<Duration>,
-    /// When the node announces its leave, whatever is pending.
+    /// The deadline. At this time the node announces its leave, even if steps are still pending.
     end: Time,
 }
 
