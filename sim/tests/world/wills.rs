@@ -116,8 +116,10 @@ fn moves_soon(
 #[test]
 fn a_run_or_lock_ends_when_its_process_provably_has() {
     let long = leased().lease(seconds(90));
-    for config in [voters(), postgres()] {
+    for by_default in [voters(), postgres()] {
+        let config = by_default.clone().last_will_awaits_children(true);
         for lock in [None, Some(long)] {
+            assert!(!moves_soon(by_default.clone(), 2, lock, World::crash), "a child can work");
             assert!(moves_soon(config.clone(), 2, lock, World::crash), "{lock:?}");
             assert!(!moves_soon(config.clone(), 1, lock, World::crash), "no custodian");
             assert!(!moves_soon(config.clone().last_will(false), 2, lock, World::crash));

@@ -99,7 +99,7 @@ impl LockEntry {
                 out.put(&waiter.caller.to_le_bytes());
                 out.put_varint(waiter.rank);
             }
-            out.extend(self.is_only_leased.then_some(1));
+            out.extend(self.ends_with_process.then_some(1));
         }
         out.into()
     }
@@ -121,7 +121,7 @@ impl LockEntry {
             for _ in 0..usize::from(fields.u8()?).min(WAITERS) {
                 entry.waiters.push(Waiter { caller: fields.u64()?, rank: fields.varint()? });
             }
-            entry.is_only_leased = fields.u8() == Ok(1);
+            entry.ends_with_process = fields.u8() == Ok(1);
         }
         Ok(entry)
     }
@@ -152,7 +152,8 @@ impl TaskEntry {
         out.put_varint(self.undecided.latest);
         out.put(&[self.undecided.gaps.len() as u8]);
         put_gaps(&mut out, &self.undecided.gaps);
-        out.put(&[self.is_overdue.into()]);
+        // Version 0.4.0 reads 2 as "not overdue".
+        out.put(&[if self.is_overdue { 1 } else { 2 * u8::from(self.ends_with_process) }]);
         if let Some(caller) = self.unconfirmed {
             out.put(&caller.to_le_bytes());
         }
@@ -181,8 +182,18 @@ impl TaskEntry {
             missed: fields.varint_u32()?,
         };
         let undecided = Undecided { latest: fields.varint()?, gaps: take_gaps(&mut fields)? };
-        let (is_overdue, unconfirmed) = (fields.u8() == Ok(1), fields.u64().ok());
-        Ok(Self { holder, token, reserved, undecided, record, is_overdue, unconfirmed })
+        let (lease, unconfirmed) = (fields.u8(), fields.u64().ok());
+        let (is_overdue, ends_with_process) = (lease == Ok(1), lease == Ok(2));
+        Ok(Self {
+            holder,
+            token,
+            reserved,
+            undecided,
+            record,
+            is_overdue,
+            ends_with_process,
+            unconfirmed,
+        })
     }
 }
 
@@ -297,6 +308,7 @@ mod tests {
             undecided: Undecided { latest: LATE, gaps: vec![(900, 1000), (5, 70)] },
             record,
             is_overdue: true,
+            ends_with_process: false,
             unconfirmed: Some(u64::MAX),
         }
     }
@@ -331,7 +343,7 @@ mod tests {
             acquired_millis: u64::MAX,
             lease: *limits::OWN_LEASE_RANGE.end(),
             waiters: vec![Waiter { caller: 8, rank: u64::MAX }; WAITERS],
-            is_only_leased: true,
+            ends_with_process: true,
         };
         let value = entry.encode();
         assert!(value.len() <= VALUE_BYTES && holder_of(&value) != Some(7));

@@ -77,10 +77,10 @@ impl Draft {
 
     /// Returns whether a caller can ignore the hold time.
     fn is_open_to(&self, ctx: &Context, is_job: bool) -> bool {
-        let LockEntry { holder, state, is_only_leased, .. } = self.entry;
+        let LockEntry { holder, state, ends_with_process, .. } = self.entry;
         // Hold times outlast a process. Jobs have none, also in version 0.4.0, which does not store that.
         let is_abandoned =
-            is_proved_gone(ctx, holder) && (is_job || (is_only_leased && state.has_lease()));
+            is_proved_gone(ctx, holder) && (is_job || (ends_with_process && state.has_lease()));
         let is_offered = state == LockState::Promised
             || (state == LockState::Released && holder as u32 != ctx.short_id());
         is_abandoned || (is_job && is_offered)
@@ -151,7 +151,7 @@ impl LockRequest {
             _ if !lock.is_held_by(self.caller) => lock.entry.dequeue(self.caller),
             // The hold stays until the caller yields it, because this response can be lost.
             Step::Renew(_) | Step::Verify(..) if is_revoked => verdict = Verdict::Revoked,
-            Step::Renew(start) => verdict = self.hold(&mut lock, minimum(start)),
+            Step::Renew(start) => verdict = self.hold(ctx, &mut lock, minimum(start)),
             Step::Verify(_, until) => {
                 // The store may have lost an extension, or its clock may have jumped.
                 let left = until.since(found.basis);
@@ -217,7 +217,7 @@ impl LockRequest {
         if lock.held.is_zero() || lock.is_held_by(self.caller) {
             let wall_millis = ctx.wall_millis(found.basis);
             self.enter(&mut lock.entry, found.token_after(token), wall_millis);
-            return self.hold(lock, self.options.at_least);
+            return self.hold(ctx, lock, self.options.at_least);
         }
         let holder = lock.holder_name(ctx);
         if !self.waits {
@@ -245,14 +245,14 @@ impl LockRequest {
             name: cut(Arc::clone(&self.name), LOCK_NAME_BYTES),
             acquired_millis,
             lease: self.lease,
-            is_only_leased: false,
+            ends_with_process: false,
             waiters: std::mem::take(&mut entry.waiters),
         };
     }
 
-    fn hold(&self, lock: &mut Draft, minimum: Duration) -> Verdict {
+    fn hold(&self, ctx: &Context, lock: &mut Draft, minimum: Duration) -> Verdict {
         lock.entry.state = self.state();
-        lock.entry.is_only_leased = lock.entry.state.has_lease() && minimum.is_zero();
+        lock.entry.ends_with_process = ctx.settings.awaits_children() && minimum.is_zero();
         lock.held = self.options.at_most.unwrap_or(self.lease.max(minimum));
         Verdict::Held { grant: Grant { token: lock.entry.token, attempt: 1 }, held: lock.held }
     }

@@ -42,7 +42,7 @@ impl TaskRequest {
             if found.has_lost(start, entry.token) {
                 let attempt = Attempt { number: start.grant.attempt, ..self.first };
                 entry.expire(ctx);
-                entry.reserve(self.caller, start.grant.token, attempt);
+                entry.reserve(ctx, self.caller, start.grant.token, attempt);
             }
             if entry.holder == self.caller {
                 entry.confirm(start.wall_millis, ctx.name(), Arc::clone(&start.host));
@@ -101,7 +101,7 @@ impl TaskRequest {
                 (was_reserved.then_some(held), Verdict::Recovering(found.recovery))
             }
             Ok(attempt) => {
-                entry.reserve(self.caller, found.token_after(entry.token), attempt);
+                entry.reserve(ctx, self.caller, found.token_after(entry.token), attempt);
                 let grant = Grant { token: entry.token, attempt: attempt.number };
                 (Some(self.lease), Verdict::Held { grant, held: self.lease })
             }
@@ -192,7 +192,7 @@ fn review_holder(ctx: &Context, found: Found<'_>, entry: &mut TaskEntry) -> Dura
     if !entry.has_lease() {
         return found.content.held;
     }
-    let held = match is_proved_gone(ctx, entry.holder) {
+    let held = match entry.ends_with_process && is_proved_gone(ctx, entry.holder) {
         true => Duration::ZERO,
         false => found.lease_left(ctx, entry.holder, &mut entry.is_overdue),
     };
