@@ -445,7 +445,10 @@ impl Assigner {
     fn keys_for(&mut self, id: u32, ask: &Ask) -> Option<KeySet> {
         self.divide();
         let others = self.workers().filter(|(other, _)| *other != id);
-        let taken = others.fold(KeySet::default(), |all, (_, record)| all.union(&record.held));
+        // A process that wakes from a pause still stops keys that have moved. Their new holder keeps them.
+        let taken = others.fold(KeySet::default(), |all, (_, record)| {
+            all.union(&record.held.without(&ask.keys)).union(&record.told.1)
+        });
         // Its program must have stopped before it can begin again: another worker may have changed
         // what it read.
         let stopping = ask.stopping.without(&ask.keys);
