@@ -363,10 +363,12 @@ impl Campaign {
     /// Continues after a successful pre-vote.
     ///
     /// If the voters were silent at first, as after a start of the whole cluster, all
-    /// candidates get their responses at the same moment. So each of them waits for its turn again.
+    /// candidates get their responses at the same moment. So each of them waits for its turn again. So does a
+    /// late candidate: it has not followed the lease, so it can ask together with the first one, and split the votes.
     fn campaign_in_turn(&mut self, io: &mut ElectionIo<'_>) {
         let waited = io.now.since(self.round_began) >= RESEND;
-        if io.candidates.own_rank(io.ctx) == 0 || !waited {
+        let starting = if waited { 1 } else { CANDIDATES_PER_LEASE };
+        if io.candidates.own_rank(io.ctx) < starting {
             self.begin_round(io, false);
             return;
         }
