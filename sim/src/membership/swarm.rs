@@ -250,9 +250,10 @@ impl Swarm {
     /// Checks the healthy cluster: no running node may be reported as dead, and every broadcast and
     /// message must arrive.
     fn settle(&mut self) {
-        // A slow uplink can still hold packets from the time of the faults, which may be minutes
-        // old.
-        let drained = self.world.now.max(self.world.network.drained());
+        // A slow uplink, or the socket of a slow process, can still hold packets from the time of the
+        // faults, which may be minutes old.
+        let read = self.world.hosts.iter().map(|host| host.busy_until);
+        let drained = read.fold(self.world.now.max(self.world.network.drained()), Time::max);
         self.pass(drained + Duration::from_secs(3));
         // Those packets can contain updates about processes that have ended. An isolated node also
         // needs time before it reports a death.
