@@ -267,7 +267,7 @@ config_table! {
     heartbeat_millis: u32 = "500", "SEAFOAM_HEARTBEAT_MILLIS", Accepts::Range(10, 60_000), live, stands,
         "Probe interval of the failure detector, in milliseconds.";
     initial_hosts: Vec<String> = "", "SEAFOAM_INITIAL_HOSTS", Accepts::Hosts(limits::INITIAL_HOSTS), start, stands,
-        "Members to join by: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt.";
+        "Members that this node contacts to join: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt.";
     max_broadcast_bytes: u32 = "256", "SEAFOAM_MAX_BROADCAST_BYTES", Accepts::Range(0, limits::BROADCAST_BYTES as u64), live, stands,
         "Longest broadcast payload that this node sends, in bytes. With keys and the default `max_datagram_bytes`, at most 972.";
     max_datagram_bytes: u32 = "1200", "SEAFOAM_MAX_DATAGRAM_BYTES", Accepts::Range(508, limits::DATAGRAM_BYTES as u64), start, stands,
@@ -279,7 +279,7 @@ config_table! {
     multicast_announce_interval_seconds: u32 = "0", "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL", Accepts::Range(0, 86_400), live, stands,
         "Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member.";
     multicast_address: Option<IpAddr> = "", "SEAFOAM_MULTICAST_ADDRESS", Accepts::MulticastIp, start, stands,
-        "Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`.";
+        "Multicast group. Announcements never leave the subnet. Default: 224.0.0.0 if `listen_ip` is IPv4, otherwise ff02::1.";
     multicast_port: u16 = "9998", "SEAFOAM_MULTICAST_PORT", Accepts::Range(1, 65_535), start, stands,
         "UDP port of multicast announcements.";
     ping_history_frontload_millis: u32 = "200", "SEAFOAM_PING_HISTORY_FRONTLOAD", Accepts::Range(0, 60_000), live, stands,
@@ -289,15 +289,15 @@ config_table! {
     datacenter: u8 = "255", "SEAFOAM_DATACENTER", Accepts::Range(0, 255), start, stands,
         "Datacenter of this node. 255 means none.";
     is_lighthouse: bool = "false", "SEAFOAM_IS_LIGHTHOUSE", Accepts::Bool, start, stands,
-        "Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is set.";
+        "Whether this node is a lighthouse, that is, a voter. Must agree with `lighthouses` if that is set.";
     lighthouses: Vec<String> = "", "SEAFOAM_LIGHTHOUSES", Accepts::Lighthouses(limits::LIGHTHOUSES), live, stands,
-        "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs.";
+        "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one while the cluster runs.";
     #[later] arbiter: Option<ArbiterAddress> = "", "SEAFOAM_ARBITER", Accepts::Bytes(1, arbiter::MAX_BYTES), start, secret,
-        "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown.";
+        "The store that decides leaders, jobs and claims instead of voters, and in which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown.";
     #[later] peers_enabled: bool = "true", "SEAFOAM_PEERS_ENABLED", Accepts::Bool, start, stands,
         "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`.";
     validity_rule: String = "majority", "SEAFOAM_VALIDITY_RULE", Accepts::Rule, start, stands,
-        "Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.";
+        "Number of lighthouses that a side of a partition must reach to have a quorum.";
     fallback: bool = "false", "SEAFOAM_FALLBACK", Accepts::Bool, start, stands,
         "Membership only: no quorum and no leader.";
     leader_eligible: bool = "true", "SEAFOAM_LEADER_ELIGIBLE", Accepts::Bool, live, stands,
@@ -313,19 +313,19 @@ config_table! {
     #[later] job_leases: bool = "false", "SEAFOAM_JOB_LEASES", Accepts::Bool, start, stands,
         "With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value.";
     last_will: bool = "true", "SEAFOAM_LAST_WILL", Accepts::Bool, start, stands,
-        "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only.";
+        "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only.";
     last_will_awaits_children: bool = "false", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", Accepts::Bool, start, stands,
-        "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this.";
+        "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this. Its tasks and locks then also end without waiting for their lease.";
     #[later] wait_for_name: bool = "false", "SEAFOAM_WAIT_FOR_NAME", Accepts::Bool, start, stands,
         "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`.";
     state_dir: Option<String> = "", "SEAFOAM_STATE_DIR", Accepts::Path, start, stands,
-        "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node.";
+        "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own.";
     keys: KeyList = "", "SEAFOAM_KEYS", Accepts::Keys, start, secret,
         "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown.";
     keys_file: Option<String> = "", "SEAFOAM_KEYS_FILE", Accepts::Path, start, stands,
         "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may.";
     work_timeout_millis: u32 = "20000", "SEAFOAM_WORK_TIMEOUT_MILLIS", Accepts::Range(0, 86_400_000), start, stands,
-        "Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.";
+        "Time in which the application must stop its work, in milliseconds. An exclusive key or job then moves regardless, and after `leave` so does the lead. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.";
     insecure: bool = "false", "SEAFOAM_INSECURE", Accepts::Bool, start, stands,
         "Allow listening on non-loopback addresses without a key.";
     tags: BTreeMap<String, String> = "", "SEAFOAM_TAGS", Accepts::Tags(limits::TAGS_BYTES), live, stands,
@@ -345,7 +345,7 @@ config_table! {
     forget_dead_after_seconds: u32 = "0", "SEAFOAM_FORGET_DEAD_AFTER", Accepts::Range(0, 31_536_000), start, stands,
         "Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`.";
     log_level: LogLevel = "info", "SEAFOAM_LOG_LEVEL", Accepts::OneOf(&["all", "trace", "debug", "info", "warn", "error", "fatal", "off"]), live, stands,
-        "Threshold of the log. It applies to the whole process: the last cluster that sets it wins.";
+        "Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins.";
     profile: Profile = "fast", "SEAFOAM_PROFILE", Accepts::OneOf(&["fast", "patient", "one_second"]), start, stands,
         "Set of defaults for the timing of the failure detector.";
     admin_address: Option<String> = "", "SEAFOAM_ADMIN_ADDRESS", Accepts::Endpoint, start, stands,

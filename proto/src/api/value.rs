@@ -66,19 +66,21 @@ impl fmt::Display for Accepts {
             ),
             Self::Bool => f.write_str("true or false"),
             Self::Bytes(low, high) => write!(f, "a text of {low} to {high} bytes"),
-            Self::NodeName => f.write_str("1 to 253 bytes of A-Z a-z 0-9 . _ : % [ ] -"),
+            Self::NodeName => {
+                f.write_str("1 to 253 bytes of ASCII letters, digits and the characters ._:%[]-")
+            }
             Self::Ip => f.write_str("an IPv4 or IPv6 address"),
             Self::MulticastIp => f.write_str("an IPv4 or IPv6 multicast address"),
             Self::HostPort => f.write_str("host:port, ip:port or [ipv6]:port, or only the host"),
             Self::Hosts(most) => {
                 write!(
                     f,
-                    "a comma list of at most {most} of host, host:port, ip:port, [ipv6]:port, srv:name, file:path"
+                    "a comma list of at most {most} entries, each host, host:port, ip:port, [ipv6]:port, srv:name or file:path"
                 )
             }
             Self::Lighthouses(most) => write!(
                 f,
-                "a comma list of at most {most} of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted"
+                "a comma list of at most {most} entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter"
             ),
             Self::Datacenters => f.write_str("a comma list of whole numbers from 0 to 254"),
             Self::Tags(most) => {
@@ -92,7 +94,7 @@ impl fmt::Display for Accepts {
                 "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most {} ports such as 7373-7390",
                 crate::limits::LISTEN_PORTS
             ),
-            Self::Keys => f.write_str("32-byte keys in base64 or hexadecimal with commas between"),
+            Self::Keys => f.write_str("comma-separated 32-byte keys in base64 or hexadecimal"),
         }
     }
 }
