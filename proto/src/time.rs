@@ -42,6 +42,11 @@ impl Sub<Duration> for Time {
     }
 }
 
+/// Converts the milliseconds of a setting or a packet.
+pub(crate) const fn from_millis(millis: u32) -> Duration {
+    Duration::from_millis(millis as u64)
+}
+
 /// Returns the microseconds of a span, or the highest value if they do not fit.
 #[inline]
 pub(crate) fn whole_micros(span: Duration) -> u64 {

@@ -6,7 +6,8 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
@@ -175,7 +176,7 @@ impl Callbacks {
         open: impl FnOnce(&EventOptions) -> Result<Events>,
     ) -> Result<CallbackHandle> {
         let entry = Arc::new(Entry {
-            number: self.next.fetch_add(1, Ordering::Relaxed),
+            number: self.next.fetch_add(1, Relaxed),
             kinds,
             removed: AtomicBool::new(false),
             abandoned: AtomicBool::new(false),
@@ -197,11 +198,11 @@ impl Callbacks {
             let feed = Arc::new(open(&none)?);
             feed.feed_callbacks(true);
             // The thread of callbacks that were removed may still run. It switches to the new feed.
-            if !self.running.load(Ordering::Acquire) {
+            if !self.running.load(Acquire) {
                 let (all, feed) = (Arc::clone(self), Arc::clone(&feed));
                 let run = move || all.log.mark(|| all.dispatch(feed));
                 spawn_for_callbacks("seafoam-calls", run)?;
-                self.running.store(true, Ordering::Release);
+                self.running.store(true, Release);
             }
             entries.runs.clear();
             entries.feed = Some(feed);
@@ -286,7 +287,7 @@ impl Callbacks {
     /// that.
     fn end_thread(&self, _entries: &Entries) {
         *self.thread.lock() = None;
-        self.running.store(false, Ordering::Release);
+        self.running.store(false, Release);
         self.ended.notify_one();
     }
 
@@ -295,7 +296,7 @@ impl Callbacks {
     pub(crate) async fn join(&self) {
         let deadline = tokio::time::Instant::now() + limits::CALLBACK_WAIT;
         // `ended` may still hold the notification of an earlier thread, so check again.
-        while self.running.load(Ordering::Acquire) {
+        while self.running.load(Acquire) {
             if tokio::time::timeout_at(deadline, self.ended.notified()).await.is_err() {
                 return self.detach();
             }
@@ -304,7 +305,7 @@ impl Callbacks {
 
     /// Prevents further calls. A running call continues.
     pub(crate) fn detach(&self) {
-        self.detached.store(true, Ordering::Release);
+        self.detached.store(true, Release);
     }
 
     /// Returns whether the current thread calls the callbacks.
@@ -324,7 +325,7 @@ impl Entry {
         let mut slot = self.call.lock();
         let Some(call) = slot.as_mut() else { return };
         for event in events.iter().filter(|event| self.wants(event)) {
-            if self.removed.load(Ordering::Acquire) || detached.load(Ordering::Acquire) {
+            if self.removed.load(Acquire) || detached.load(Acquire) {
                 break;
             }
             if let Err(panic) = catch_unwind(AssertUnwindSafe(|| call(event))) {
@@ -335,14 +336,14 @@ impl Entry {
             }
         }
         drop(slot);
-        if self.abandoned.load(Ordering::Acquire) {
+        if self.abandoned.load(Acquire) {
             self.end(); // the callback removed itself, or the removal has stopped waiting
         }
     }
 
     /// Drops the callback, after a running call has returned.
     fn end(&self) {
-        self.removed.store(true, Ordering::Release);
+        self.removed.store(true, Release);
         let call = self.call.lock().take();
         Self::drop_callback(call);
     }
@@ -388,7 +389,7 @@ impl Drop for CallbackHandle {
         if !self.removes || !self.all.home.is_here() {
             return;
         }
-        self.entry.removed.store(true, Ordering::Release);
+        self.entry.removed.store(true, Release);
         let number = self.entry.number;
         let unused = {
             let mut entries = self.all.entries.lock();
@@ -405,7 +406,7 @@ impl Drop for CallbackHandle {
             // The callback is running. If it removes itself, or if time is up, the dispatch thread
             // drops it after the call.
             if self.all.is_own_thread() || Instant::now() >= deadline {
-                self.entry.abandoned.store(true, Ordering::Release);
+                self.entry.abandoned.store(true, Release);
                 self.entry.try_end(); // the call may have returned in the meantime
                 return;
             }

@@ -1,6 +1,7 @@
 //! The first search of a node for other members. `settled` waits for its end.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::Ordering::{AcqRel, Acquire, Release};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::time::Duration;
 
 /// Time after the start at which a node that has found other members stops to wait for further seeds.
@@ -38,31 +39,31 @@ impl Search {
     /// time within this interval.
     pub(crate) fn begin(&self, sources: usize, heartbeat_millis: Option<u32>) {
         let window = heartbeat_millis.map_or(0, |millis| u64::from(millis) + ANSWER_MILLIS);
-        self.untried.store(sources, Ordering::Release);
-        self.window_millis.store(window, Ordering::Release);
+        self.untried.store(sources, Release);
+        self.window_millis.store(window, Release);
     }
 
     /// One source of addresses has made its first attempt. The exchange may still be in progress.
     pub(crate) fn tried(&self) {
-        self.untried.fetch_sub(1, Ordering::AcqRel);
+        self.untried.fetch_sub(1, AcqRel);
     }
 
     pub(crate) fn set_exchanging(&self, is_exchanging: bool) {
-        self.is_exchanging.store(is_exchanging, Ordering::Release);
+        self.is_exchanging.store(is_exchanging, Release);
     }
 
     pub(crate) fn has_announced(&self) -> bool {
-        self.window_millis.load(Ordering::Acquire) > 0
+        self.window_millis.load(Acquire) > 0
     }
 
     /// Returns whether a seed may still answer. Read this before the members: an exchange adds them first.
     pub(crate) fn awaits_seeds(&self) -> bool {
-        self.untried.load(Ordering::Acquire) > 0 || self.is_exchanging.load(Ordering::Acquire)
+        self.untried.load(Acquire) > 0 || self.is_exchanging.load(Acquire)
     }
 
     /// Returns whether the node has found the other members, or knows that there are none.
     pub(crate) fn is_over(&self, awaits_seeds: bool, found: &Found<'_>) -> bool {
-        let window = self.window_millis.load(Ordering::Acquire);
+        let window = self.window_millis.load(Acquire);
         // A member that has started at the same time may not know the older ones yet.
         let awaits_answers = found.age < Duration::from_millis(window)
             && (found.oldest)() >= found.generation.saturating_sub(window);

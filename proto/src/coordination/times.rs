@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use crate::context::Context;
-use crate::time::{Time, whole_micros};
+use crate::time::{Time, from_millis, whole_micros};
 
 /// Time for which a node still asks for the lead after the application has stopped waiting for it. It
 /// covers the pauses of an application that resigns after each piece of work.
@@ -90,7 +90,7 @@ impl PermitTimes {
 impl Context {
     /// Returns the time that work has to stop while its node renews the hold. Zero means no limit.
     pub(crate) fn work_timeout(&self) -> Duration {
-        Duration::from_millis(self.settings.work_timeout_millis.into())
+        from_millis(self.settings.work_timeout_millis)
     }
 
     /// Returns when the [`work_timeout`](Self::work_timeout) ends that begins at `since`.

@@ -17,7 +17,7 @@ use super::layers::{Layers, MembershipEvent};
 use super::members::{Member, MemberId, SELF};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
-use crate::time::{Time, short_millis};
+use crate::time::{Time, from_millis, short_millis};
 use crate::timers::MembershipTimer;
 use crate::wire::{FrameWriter, Record};
 
@@ -96,7 +96,7 @@ impl Membership {
 
     /// Handles one record of the statement of `speaker`.
     pub(super) fn read_departure(&mut self, now: Time, speaker: u32, peer: u32, millis: u32) {
-        let (departures, time) = (&mut self.departures, now - Duration::from_millis(millis.into()));
+        let (departures, time) = (&mut self.departures, now - from_millis(millis));
         if speaker == self.ctx.short_id() {
             return; // a seed has led to this node
         }

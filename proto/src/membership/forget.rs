@@ -16,7 +16,7 @@ use crate::limits;
 use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
-use crate::time::{Time, short_millis};
+use crate::time::{Time, from_millis, short_millis};
 use crate::wire::{Identity, MemberRecord, PacketWriter, Record, Status, Tombstone};
 
 /// Number of incarnations above the last known one that a tombstone also overrides. Other nodes may
@@ -37,7 +37,7 @@ struct ForgetEntry {
 
 impl ForgetEntry {
     fn age(&self, now: Time) -> Duration {
-        Duration::from_millis(self.tombstone.age_millis.into()) + now.since(self.received)
+        from_millis(self.tombstone.age_millis) + now.since(self.received)
     }
 
     fn record(&self, now: Time) -> Record {
@@ -187,7 +187,7 @@ impl Membership {
         source: UpdateSource,
     ) {
         let (identity, incarnation) = (&tombstone.identity, tombstone.incarnation);
-        let age = Duration::from_millis(tombstone.age_millis.into());
+        let age = from_millis(tombstone.age_millis);
         if !self.is_plausible(now, identity)
             || age >= limits::TOMBSTONE_AGE
             || self.forgotten.covers(now, identity, incarnation)

@@ -11,7 +11,7 @@ use super::gossip::Attachments;
 use super::layers::Layers;
 use super::members::{Member, MemberId};
 use super::probe::{Probe, ProbeKind};
-use crate::time::Time;
+use crate::time::{Time, from_millis};
 use crate::timers::MembershipTimer;
 use crate::wire::{Record, Status};
 
@@ -35,7 +35,7 @@ pub(super) struct Repeat {
 
 impl Repeat {
     fn interval(self) -> Duration {
-        Duration::from_millis(u64::from(self.millis))
+        from_millis(self.millis)
     }
 }
 
@@ -179,7 +179,7 @@ impl Membership {
         let is_calm = self.is_at_rest(layers) && self.heartbeats.watched.is_some() && !is_bridge;
         let millis = self.ctx.settings.heartbeat_millis;
         let millis = if is_calm { self.rest_interval_millis() } else { millis };
-        Duration::from_millis(u64::from(millis))
+        from_millis(millis)
     }
 
     /// Handles a PING of a member. If it asks for heartbeats, this node sends them to that member

@@ -23,7 +23,7 @@ use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
 use crate::support::sorted::SortedMap;
-use crate::time::Time;
+use crate::time::{Time, from_millis};
 use crate::timers::MembershipTimer;
 use crate::wire::{Record, Status};
 
@@ -276,7 +276,7 @@ impl LinkMonitor {
             && peer == ctx.short_id()
             && millis != NEVER_MILLIS
         {
-            link.reached = link.reached.max(now - Duration::from_millis(u64::from(millis)));
+            link.reached = link.reached.max(now - from_millis(millis));
         }
         link.good = 0;
         link.failed += 1;

@@ -25,7 +25,7 @@ use crate::limits;
 use crate::output::Notice;
 use crate::support::compact_sort::CompactSort;
 use crate::support::ordered::Ordered;
-use crate::time::Time;
+use crate::time::{Time, from_millis};
 use crate::timers::MembershipTimer;
 use crate::wire::{Evidence, MemberRecord, Message, Status};
 
@@ -276,7 +276,7 @@ impl Membership {
 
     /// The configured interval.
     pub(super) fn probe_interval(&self) -> Duration {
-        Duration::from_millis(u64::from(self.ctx.settings.heartbeat_millis))
+        from_millis(self.ctx.settings.heartbeat_millis)
     }
 
     fn probe_periodically(
@@ -373,7 +373,7 @@ impl Membership {
 
     /// The ping times of a datacenter.
     fn history_of(&mut self, datacenter: u8) -> &mut PingHistory {
-        let frontload = Duration::from_millis(u64::from(self.ctx.settings.frontload_millis()));
+        let frontload = from_millis(self.ctx.settings.frontload_millis());
         self.histories.get_or_insert_with(datacenter, || PingHistory::shared(frontload))
     }
 
@@ -393,7 +393,7 @@ impl Membership {
         let factor = self.awareness.factor() << doublings;
         let timeout = Duration::from_secs_f64(millis / 1000.0);
         let slowest = least.max(self.ctx.settings.frontload_millis());
-        (timeout * factor).min(LONGEST_TIMEOUT.max(Duration::from_millis(slowest.into())))
+        (timeout * factor).min(LONGEST_TIMEOUT.max(from_millis(slowest)))
     }
 
     /// Starts a probe, unless one of the same kind is in progress.
@@ -759,7 +759,7 @@ impl Membership {
     /// Returns whether an answer came as soon as expected. The time of a later one is measured only
     /// if [`Late::ping_time`] confirms it. After failed probes, the timeout is longer than expected.
     fn is_in_time(&self, probe: &Probe, round_trip: Duration) -> bool {
-        let least = Duration::from_millis(u64::from(self.ctx.settings.min_ping_time_millis));
+        let least = from_millis(self.ctx.settings.min_ping_time_millis);
         let member = probe.target.and_then(|id| self.ctx.members.get(id));
         let has_failed = member.is_some_and(|member| member.timeouts > 0);
         round_trip <= least || !has_failed && round_trip <= probe.timeout
@@ -888,7 +888,7 @@ impl Membership {
         self.begin_probe(layers, now, to, timeout, kind);
         // The requester does not wait longer if this node is unhealthy or has measured a slow
         // target, so the plain timeout counts.
-        let plain = Duration::from_millis(u64::from(self.ctx.settings.min_ping_time_millis));
+        let plain = from_millis(self.ctx.settings.min_ping_time_millis);
         let at = now + plain.min(timeout).mul_f64(0.8);
         self.ctx.timers.arm(at, MembershipTimer::Nack(self.probing.sequence));
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::limits;
 use crate::support::sorted::SortedMap;
-use crate::time::{Time, short_millis};
+use crate::time::{Time, from_millis, short_millis};
 use crate::wire::{LeaderAnnouncement, Record};
 
 /// Number of leases for which a node of another store is remembered after its last message.
@@ -33,7 +33,7 @@ impl StoreStamp {
     pub(crate) fn decode(piece: &[u8]) -> Option<Self> {
         let (id, rest) = piece.split_first_chunk()?;
         let millis = u32::from_le_bytes(*rest.first_chunk()?);
-        Some(Self { id: u64::from_le_bytes(*id), age: Duration::from_millis(millis.into()) })
+        Some(Self { id: u64::from_le_bytes(*id), age: from_millis(millis) })
     }
 }
 

@@ -4,14 +4,12 @@
 //! It does not wait for members that join later. They copy for themselves, and no member removes a row
 //! because it is no longer a keeper.
 
-use std::time::Duration;
-
 use super::copying::Pulls;
 use super::io::ClaimIo;
 use super::keepers::{SEARCH_INTERVALS, candidates};
 use crate::membership::members::Member;
 use crate::support::paged::PagedSet;
-use crate::time::Time;
+use crate::time::{Time, from_millis};
 use crate::wire::Status;
 
 #[derive(Default)]
@@ -40,7 +38,7 @@ impl FirstCopy {
     }
 
     fn restart(&mut self, io: &ClaimIo<'_>, pulls: &mut Pulls) {
-        let interval = Duration::from_millis(io.ctx.settings.heartbeat_millis.into());
+        let interval = from_millis(io.ctx.settings.heartbeat_millis);
         let cutoff = io.now.max(io.voters.started + interval * SEARCH_INTERVALS);
         *self = Self::Running { cutoff, copied: PagedSet::new(), awaited: Vec::new() };
         *pulls = Pulls::default(); // their earlier pages may lack rows

@@ -2,14 +2,13 @@
 
 use std::cmp::Reverse;
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::context::Context;
 use crate::coordination::election::rules::majority;
 use crate::hash;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::compact_sort::CompactSort;
-use crate::time::Time;
+use crate::time::{Time, from_millis};
 use crate::wire::{ClaimKey, Status};
 
 /// Number of members that keep a claim if there are no voters, besides its caller.
@@ -151,7 +150,7 @@ impl Voters {
         }
         let lacks_seeds = !ctx.settings.initial_hosts.is_empty() && ctx.members.len() == 1;
         let intervals = if lacks_seeds { SEED_SEARCH_INTERVALS } else { SEARCH_INTERVALS };
-        let interval = Duration::from_millis(ctx.settings.heartbeat_millis.into());
+        let interval = from_millis(ctx.settings.heartbeat_millis);
         let is_new = now < self.started + interval * intervals;
         self.unreached_seeds
             .as_deref()

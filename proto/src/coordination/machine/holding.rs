@@ -161,6 +161,7 @@ impl MachineLock {
         is_deputy: bool,
     ) {
         self.knows_last_term &= !is_deputy; // the silent holder may have chosen a term
+        // Unlike `clock_term`, this follows a clock beyond 2109: nothing else keeps the terms of one machine rising.
         let clock = wall_millis.saturating_mul(TERMS_PER_MILLI);
         let last = if self.knows_last_term { self.term } else { clock };
         let floor = last.saturating_add(TERM_STEP).max(clock);

@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use super::lingering::SuccessorWait;
 use crate::coordination::work::Permits;
-use crate::time::short_millis;
+use crate::time::{from_millis, short_millis};
 use crate::wire::fields::Reader;
 use crate::wire::{Candidacy, DecodeError};
 
@@ -74,7 +74,7 @@ pub(super) struct LockStatus {
 
 impl LockStatus {
     pub(super) fn lease(&self) -> Duration {
-        Duration::from_millis(self.lease_millis.into())
+        from_millis(self.lease_millis)
     }
 
     pub(super) fn to_bytes(&self) -> Vec<u8> {

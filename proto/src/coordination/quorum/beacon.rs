@@ -12,7 +12,7 @@ use crate::api::validity::ValidityBasis;
 use crate::context::Context;
 use crate::membership::layers::Piggyback;
 use crate::membership::members::{MemberId, SELF};
-use crate::time::{Time, short_millis};
+use crate::time::{Time, from_millis, short_millis};
 use crate::wire::{PacketWriter, Status};
 
 /// Minimum time between two beacons of a lighthouse.
@@ -109,7 +109,7 @@ pub(super) fn doublings(ctx: &Context) -> u32 {
 }
 
 fn probe_interval(settings: &Settings) -> Duration {
-    Duration::from_millis(u64::from(settings.heartbeat_millis))
+    from_millis(settings.heartbeat_millis)
 }
 
 /// The age as a beacon record has it. Rounded up, so that a beacon never gets younger on its way.

@@ -18,7 +18,7 @@ use crate::messaging::broadcast::{Broadcasts, losses};
 use crate::messaging::ready::{Ready, is_owed};
 use crate::support::paged::PagedMap;
 use crate::support::window::is_newer;
-use crate::time::{Time, short_millis};
+use crate::time::{Time, from_millis, short_millis};
 use crate::timers::MessagingTimer;
 use crate::wire::{Record, Tally};
 
@@ -155,7 +155,7 @@ impl Broadcasts {
         }
         let is_meant = (tally.origin, tally.member) == (sender, ctx.short_id());
         let Some(member) = ctx.members.with_short_id(sender).filter(|_| is_meant) else { return };
-        let sent = now - Duration::from_millis(tally.age_millis.into());
+        let sent = now - from_millis(tally.age_millis);
         let has_joined =
             ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < sent);
         let is_owed = is_owed(self.tallies.ready.as_ref(), has_joined, sender, sent, now);

@@ -16,7 +16,7 @@ use std::time::Duration;
 use super::{Input, MachineInput, Plan};
 use crate::coordination::times::beat_number;
 use crate::support::invariant::Invariant;
-use crate::time::Time;
+use crate::time::{Time, from_millis};
 use held::HeldNames;
 pub use host::LockHost;
 use link::is_open;
@@ -210,7 +210,7 @@ impl<S> LockSockets<S> {
         if !is_deputy && !held.take_names(host, &self.place).unwrap_or(false) {
             return Ok(HolderStanding::Lost("it cannot take the locks of all its keys"));
         }
-        let lease = Duration::from_millis(self.place.lease_millis.into());
+        let lease = from_millis(self.place.lease_millis);
         let is_new_beat = held.begin_step(beat_number(began, lease));
         let outcome = held.read(host, &self.place, self.slot.number, inputs);
         if has_lost_name(&outcome) || has_lost_name(&visits.outcome) {
