@@ -160,8 +160,6 @@ fn short_lived(mut config: Config, settings: &Settings) -> Outcome<Config> {
     let tags = settings.get("tags")?;
     let tags = [&*tags, &format!("{TAG}={WAITING}")].join(",");
     config.set("tags", tags.trim_start_matches(','))?;
-    // The guard and the command of a task outlive a member that is killed.
-    let config = config.last_will_awaits_children(true);
     Ok(config.leader_eligible(false).admin_address("").admin_token_file(""))
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::api::task::{LockOptions, TaskOptions};
+use seafoam_proto::api::task::TaskOptions;
 use seafoam_proto::hash::cluster_tag;
 use seafoam_proto::secure::{Key, KeyList};
 use seafoam_proto::unstable::RunStatus;
@@ -15,7 +15,7 @@ use seafoam_sim::World;
 
 use crate::steps::Steps;
 use crate::support::{listing, millis, name_of, seconds, total};
-use crate::task_calls::{Call, leased, postgres, timed, voters};
+use crate::task_calls::{Call, leased, postgres, voters};
 
 const NODES: usize = 6;
 const KEYS: usize = 40;
@@ -82,29 +82,23 @@ fn the_lease_decides_for_a_lone_leader_and_if_wills_are_off() {
     }
 }
 
-/// Returns whether a node on another machine gets a run, or a lock with these options, within 10 s of a fault of its holder.
-fn moves_soon(
-    config: Config,
-    per_machine: usize,
-    lock: Option<LockOptions>,
-    fault: fn(&mut World, usize),
-) -> bool {
+/// Returns whether a node on another machine gets a run or a lock within 10 s of a crash that a custodian sees.
+fn moves_soon_after_a_crash(config: Config, is_lock: bool, lease: Duration) -> bool {
     let mut world = World::new(1, config);
-    world.share_machines(per_machine);
+    world.share_machines(2);
     world.start_many(NODES);
     world.run(LONG);
-    let call = |world: &mut World, node| match lock {
-        Some(options) => Call::lock(world, node, "migrate", options),
-        None => Call::report(
-            world,
-            node,
-            world.wall_millis(),
-            TaskOptions::default().lease(seconds(90)),
-        ),
+    let call = |world: &mut World, node| match is_lock {
+        true => Call::lock(world, node, "migrate", leased().lease(lease)),
+        false => {
+            Call::report(world, node, world.wall_millis(), TaskOptions::default().lease(lease))
+        }
     };
+    // Only a leader or a worker has a will.
+    world.call(5, |engine, now| engine.want_job(now, "mailer", true));
     call(&mut world, 5).held(&mut world);
     world.run(seconds(1));
-    fault(&mut world, 5);
+    world.crash(5);
     world.run(seconds(5));
     let next = call(&mut world, 3);
     (0..100).any(|_| {
@@ -113,20 +107,16 @@ fn moves_soon(
     })
 }
 
+/// A child process of the holder can still do the work, and need not have inherited any descriptor.
 #[test]
-fn a_run_or_lock_ends_when_its_process_provably_has() {
-    let long = leased().lease(seconds(90));
-    for by_default in [voters(), postgres()] {
-        let config = by_default.clone().last_will_awaits_children(true);
-        for lock in [None, Some(long)] {
-            assert!(!moves_soon(by_default.clone(), 2, lock, World::crash), "a child can work");
-            assert!(moves_soon(config.clone(), 2, lock, World::crash), "{lock:?}");
-            assert!(!moves_soon(config.clone(), 1, lock, World::crash), "no custodian");
-            assert!(!moves_soon(config.clone().last_will(false), 2, lock, World::crash));
-            assert!(!moves_soon(config.clone(), 2, lock, |world, node| world.pause(node, LONG)));
-        }
-        for with_hold_time in [long.at_least(seconds(60)), timed()] {
-            assert!(!moves_soon(config.clone(), 2, Some(with_hold_time), World::crash));
+fn a_run_or_lock_outlasts_its_process_until_its_lease_has_expired() {
+    for config in [voters(), postgres()] {
+        for awaits_children in [false, true] {
+            let config = config.clone().last_will_awaits_children(awaits_children);
+            for is_lock in [false, true] {
+                assert!(!moves_soon_after_a_crash(config.clone(), is_lock, seconds(90)));
+                assert!(moves_soon_after_a_crash(config.clone(), is_lock, seconds(5)));
+            }
         }
     }
 }

@@ -30,8 +30,8 @@ const BUFFER: usize = 1;
 
 /// Name of the property that two processes never act as the leader at once.
 pub const ONE_LEADER: &str = "one process at most acts as the leader";
-/// Name of the property that a will never frees a task or lock under which a process works.
-pub const ONE_HOLDER: &str = "a will ends a run or lock only after its work";
+/// Name of the property that a will is never executed while its process or an awaited child works.
+pub const ONE_HOLDER: &str = "a will is executed only after the work";
 /// Name of the property that a successor never misses a permit of the leader.
 pub const COMPLETE_NOTE: &str = "the voter's note lists every permit";
 
@@ -256,7 +256,7 @@ impl Model for Wills {
             Property::always(ONE_LEADER, |_, state: &WillState| {
                 (0..OWNERS.len()).filter(|who| state.acts(*who)).count() <= 1
             }),
-            // Their leases can be of any length, and each receiver of the will takes them over.
+            // Permits can outlast the lease, so its expiry must not be needed.
             Property::always(ONE_HOLDER, |_, state: &WillState| {
                 state.executed.is_empty() || !state.lives()
             }),

@@ -50,7 +50,6 @@ impl Coordination {
         let grant = self.with_tasks(&mut membership.ctx, now, |tasks, io| {
             tasks.start(io, id, host.unwrap_or_default())
         })?;
-        self.require_will(&mut membership.ctx, now);
         if self.work.outputs.leases.is_some() && self.tasks.is_working(id) {
             self.holds.on_run_started(&mut membership.ctx, now, &HoldKey::Run(id), grant.token);
         }

@@ -6,7 +6,6 @@ use super::Coordination;
 use crate::context::Context;
 use crate::coordination::election::own_owner;
 use crate::coordination::will::{Executions, OwnWill, Place, Will, WillAction, Wills};
-use crate::limits;
 use crate::membership::Membership;
 use crate::time::Time;
 use crate::wire::Message;
@@ -65,7 +64,7 @@ impl Coordination {
         self.send_wills(&mut membership.ctx, now);
     }
 
-    /// Makes sure that this node has a will, because it leads, asks for work, or has a run or lock.
+    /// Makes sure that this node has a will, because it leads or asks for work.
     pub(super) fn require_will(&mut self, ctx: &mut Context, now: Time) {
         if let Some(wills) = &mut self.wills {
             wills.own.require(ctx, now);
@@ -73,17 +72,11 @@ impl Coordination {
     }
 
     pub(super) fn send_wills(&mut self, ctx: &mut Context, now: Time) {
-        let mut receivers = match (&self.election, &self.arbiter) {
+        let receivers = match (&self.election, &self.arbiter) {
             (Some(election), _) => election.receivers_of_wills(ctx),
             (None, Some(arbiter)) => arbiter.receivers_of_wills(ctx),
             (None, None) => return,
         };
-        // Any member can wait for a task or lock of the process.
-        let others =
-            ctx.members.healthy_others().map(|(id, _)| id).filter(|id| !receivers.contains(id));
-        receivers.extend(Vec::from_iter(
-            others.take(limits::WILL_RECEIVERS.saturating_sub(receivers.len())),
-        ));
         if let Some(wills) = &mut self.wills {
             wills.executions.send(ctx, now, &receivers);
         }

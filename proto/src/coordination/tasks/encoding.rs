@@ -5,15 +5,15 @@
 //!
 //! | value | fields |
 //! | --- | --- |
-//! | lock | 1 as u8, holder u64, token varint, member text; state u8, and unless it is free: name text, time of the grant, lease in milliseconds varint, number of waiters u8, waiters; 1 as u8 if only the lease applies, or nothing |
+//! | lock | 1 as u8, holder u64, token varint, member text; state u8, and unless it is free: name text, time of the grant, lease in milliseconds varint, number of waiters u8, waiters |
 //! | waiter | caller u64, rank varint |
 //! | task | 2 as u8, holder u64, token varint, name text, reservation, last run, the times of the last success, failure and miss, number of misses varint, latest decided time, number of gaps u8, gaps; 1 as u8 if overdue, and optionally the unconfirmed caller u64 |
 //! | reservation | number of the attempt as varint, or 0 and nothing more; scheduled time, 1 as u8 for an extra run |
 //! | last run | number of the attempt as varint, or 0 and nothing more; outcome u8, scheduled time, start time, duration in milliseconds plus 1 as varint or 0, member text, host text |
 //! | gap | distance of its start from the end of the previous gap as zigzag varint, length varint |
 //!
-//! A reader rejects other kinds, and never overwrites them. Version 0.2.0 ignores the fields after the first semicolon of a
-//! lock or task, and drops them when it writes. Versions up to 0.4.0 do so with those after the second.
+//! A reader rejects other kinds, and never overwrites them. Version 0.2.0 ignores the fields after the semicolon of a
+//! lock or task, and drops them when it writes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -99,7 +99,6 @@ impl LockEntry {
                 out.put(&waiter.caller.to_le_bytes());
                 out.put_varint(waiter.rank);
             }
-            out.extend(self.ends_with_process.then_some(1));
         }
         out.into()
     }
@@ -121,7 +120,6 @@ impl LockEntry {
             for _ in 0..usize::from(fields.u8()?).min(WAITERS) {
                 entry.waiters.push(Waiter { caller: fields.u64()?, rank: fields.varint()? });
             }
-            entry.ends_with_process = fields.u8() == Ok(1);
         }
         Ok(entry)
     }
@@ -152,8 +150,7 @@ impl TaskEntry {
         out.put_varint(self.undecided.latest);
         out.put(&[self.undecided.gaps.len() as u8]);
         put_gaps(&mut out, &self.undecided.gaps);
-        // Version 0.4.0 reads 2 as "not overdue".
-        out.put(&[if self.is_overdue { 1 } else { 2 * u8::from(self.ends_with_process) }]);
+        out.put(&[self.is_overdue.into()]);
         if let Some(caller) = self.unconfirmed {
             out.put(&caller.to_le_bytes());
         }
@@ -182,18 +179,8 @@ impl TaskEntry {
             missed: fields.varint_u32()?,
         };
         let undecided = Undecided { latest: fields.varint()?, gaps: take_gaps(&mut fields)? };
-        let (lease, unconfirmed) = (fields.u8(), fields.u64().ok());
-        let (is_overdue, ends_with_process) = (lease == Ok(1), lease == Ok(2));
-        Ok(Self {
-            holder,
-            token,
-            reserved,
-            undecided,
-            record,
-            is_overdue,
-            ends_with_process,
-            unconfirmed,
-        })
+        let (is_overdue, unconfirmed) = (fields.u8() == Ok(1), fields.u64().ok());
+        Ok(Self { holder, token, reserved, undecided, record, is_overdue, unconfirmed })
     }
 }
 
@@ -308,7 +295,6 @@ mod tests {
             undecided: Undecided { latest: LATE, gaps: vec![(900, 1000), (5, 70)] },
             record,
             is_overdue: true,
-            ends_with_process: false,
             unconfirmed: Some(u64::MAX),
         }
     }
@@ -343,7 +329,6 @@ mod tests {
             acquired_millis: u64::MAX,
             lease: *limits::OWN_LEASE_RANGE.end(),
             waiters: vec![Waiter { caller: 8, rank: u64::MAX }; WAITERS],
-            ends_with_process: true,
         };
         let value = entry.encode();
         assert!(value.len() <= VALUE_BYTES && holder_of(&value) != Some(7));

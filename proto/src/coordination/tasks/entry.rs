@@ -63,8 +63,6 @@ pub(crate) struct LockEntry {
     pub(crate) lease: Duration,
     /// Sorted by rank, and then by arrival.
     pub(crate) waiters: Vec<Waiter>,
-    /// As [for a task](TaskEntry::ends_with_process), and only if no hold time applies.
-    pub(crate) ends_with_process: bool,
 }
 
 impl LockEntry {
@@ -102,9 +100,6 @@ pub(crate) struct TaskEntry {
     pub(crate) record: TaskRecord,
     /// Whether the lease has expired, and the holder has its reprieve.
     pub(crate) is_overdue: bool,
-    /// Whether the proof of the holder's exit will cover its child processes. Otherwise a child can still do the work, and
-    /// only the lease protects it. The holder states this, because other nodes can have other settings.
-    pub(crate) ends_with_process: bool,
     /// The last call whose reservation of a first attempt has expired, unless that attempt was retried.
     pub(crate) unconfirmed: Option<u64>,
 }
@@ -119,7 +114,7 @@ impl TaskEntry {
         self.reserved.is_some() || self.outcome() == Some(RunOutcome::Running)
     }
 
-    pub(crate) fn reserve(&mut self, ctx: &Context, caller: u64, token: u64, attempt: Attempt) {
+    pub(crate) fn reserve(&mut self, caller: u64, token: u64, attempt: Attempt) {
         match self.outcome() {
             Some(RunOutcome::Running) => self.end(RunOutcome::Overlapped, None),
             Some(RunOutcome::Lost) if attempt.number > 1 => self.unconfirmed = None,
@@ -127,7 +122,6 @@ impl TaskEntry {
         }
         (self.holder, self.token) = (caller, token);
         (self.reserved, self.is_overdue) = (Some(attempt), false);
-        self.ends_with_process = ctx.settings.awaits_children();
     }
 
     /// Turns the reservation into the last run.

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use super::entry::{LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, WAITERS, Waiter, cut};
 use super::operation::{
-    Applied, Found, Grant, Start, Step, StoreState, Verdict, has_exited, is_living, is_proved_gone,
-    member_of,
+    Applied, Found, Grant, Start, Step, StoreState, Verdict, has_exited, is_living, member_of,
 };
 use crate::api::task::{LockOptions, LockRecord};
 use crate::context::Context;
@@ -75,15 +74,13 @@ impl Draft {
         (self.entry.state, self.held) = (LockState::Released, TURN / 2);
     }
 
-    /// Returns whether a caller can ignore the hold time.
-    fn is_open_to(&self, ctx: &Context, is_job: bool) -> bool {
-        let LockEntry { holder, state, ends_with_process, .. } = self.entry;
-        // Hold times outlast a process. Jobs have none, also in version 0.4.0, which does not store that.
-        let is_abandoned =
-            is_proved_gone(ctx, holder) && (is_job || (ends_with_process && state.has_lease()));
+    /// Returns whether a node that waits for a job can ignore the hold time.
+    fn is_open_to_job(&self, ctx: &Context) -> bool {
+        let LockEntry { holder, state, .. } = self.entry;
         let is_offered = state == LockState::Promised
             || (state == LockState::Released && holder as u32 != ctx.short_id());
-        is_abandoned || (is_job && is_offered)
+        // Other locks, and tasks, wait for their lease even after a proved exit: a child process can still do their work.
+        is_offered || ctx.exited.contains(&(holder as u32))
     }
 
     /// Corrects the hold time by what this node knows about the holder's process.
@@ -151,7 +148,7 @@ impl LockRequest {
             _ if !lock.is_held_by(self.caller) => lock.entry.dequeue(self.caller),
             // The hold stays until the caller yields it, because this response can be lost.
             Step::Renew(_) | Step::Verify(..) if is_revoked => verdict = Verdict::Revoked,
-            Step::Renew(start) => verdict = self.hold(ctx, &mut lock, minimum(start)),
+            Step::Renew(start) => verdict = self.hold(&mut lock, minimum(start)),
             Step::Verify(_, until) => {
                 // The store may have lost an extension, or its clock may have jumped.
                 let left = until.since(found.basis);
@@ -182,7 +179,7 @@ impl LockRequest {
 
     fn acquire(&self, ctx: &Context, found: Found<'_>, lock: &mut Draft) -> Verdict {
         if !lock.is_held_by(self.caller) {
-            if lock.is_open_to(ctx, self.is_job) {
+            if self.is_job && lock.is_open_to_job(ctx) {
                 lock.held = Duration::ZERO;
             } else if !found.policy().lacks_peers && !self.is_job
                 || lock.entry.state != LockState::Leased
@@ -217,7 +214,7 @@ impl LockRequest {
         if lock.held.is_zero() || lock.is_held_by(self.caller) {
             let wall_millis = ctx.wall_millis(found.basis);
             self.enter(&mut lock.entry, found.token_after(token), wall_millis);
-            return self.hold(ctx, lock, self.options.at_least);
+            return self.hold(lock, self.options.at_least);
         }
         let holder = lock.holder_name(ctx);
         if !self.waits {
@@ -245,14 +242,12 @@ impl LockRequest {
             name: cut(Arc::clone(&self.name), LOCK_NAME_BYTES),
             acquired_millis,
             lease: self.lease,
-            ends_with_process: false,
             waiters: std::mem::take(&mut entry.waiters),
         };
     }
 
-    fn hold(&self, ctx: &Context, lock: &mut Draft, minimum: Duration) -> Verdict {
+    fn hold(&self, lock: &mut Draft, minimum: Duration) -> Verdict {
         lock.entry.state = self.state();
-        lock.entry.ends_with_process = ctx.settings.awaits_children() && minimum.is_zero();
         lock.held = self.options.at_most.unwrap_or(self.lease.max(minimum));
         Verdict::Held { grant: Grant { token: lock.entry.token, attempt: 1 }, held: lock.held }
     }

@@ -341,12 +341,6 @@ pub(super) fn member_of(ctx: &Context, caller: u64) -> Option<&Member> {
     ctx.members.with_short_id(caller as u32)
 }
 
-/// Returns whether the process of a caller has provably exited, so that its lease protects nothing. A member that is
-/// only declared dead, or whose port is closed, can still work.
-pub(super) fn is_proved_gone(ctx: &Context, caller: u64) -> bool {
-    ctx.exited.contains(&(caller as u32))
-}
-
 pub(super) fn is_living(ctx: &Context, caller: u64) -> bool {
     ctx.is_healthy(caller as u32)
 }

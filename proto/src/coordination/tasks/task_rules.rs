@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::entry::{Attempt, TaskEntry};
-use super::operation::{Applied, Found, Grant, Step, Verdict, is_living, is_proved_gone};
+use super::operation::{Applied, Found, Grant, Step, Verdict, is_living};
 use crate::api::task::{Overlap, RunOutcome, RunRecord, TaskOptions, TaskRecord};
 use crate::context::Context;
 use crate::coordination::register::{Content, LINGER};
@@ -42,7 +42,7 @@ impl TaskRequest {
             if found.has_lost(start, entry.token) {
                 let attempt = Attempt { number: start.grant.attempt, ..self.first };
                 entry.expire(ctx);
-                entry.reserve(ctx, self.caller, start.grant.token, attempt);
+                entry.reserve(self.caller, start.grant.token, attempt);
             }
             if entry.holder == self.caller {
                 entry.confirm(start.wall_millis, ctx.name(), Arc::clone(&start.host));
@@ -101,7 +101,7 @@ impl TaskRequest {
                 (was_reserved.then_some(held), Verdict::Recovering(found.recovery))
             }
             Ok(attempt) => {
-                entry.reserve(ctx, self.caller, found.token_after(entry.token), attempt);
+                entry.reserve(self.caller, found.token_after(entry.token), attempt);
                 let grant = Grant { token: entry.token, attempt: attempt.number };
                 (Some(self.lease), Verdict::Held { grant, held: self.lease })
             }
@@ -192,10 +192,7 @@ fn review_holder(ctx: &Context, found: Found<'_>, entry: &mut TaskEntry) -> Dura
     if !entry.has_lease() {
         return found.content.held;
     }
-    let held = match entry.ends_with_process && is_proved_gone(ctx, entry.holder) {
-        true => Duration::ZERO,
-        false => found.lease_left(ctx, entry.holder, &mut entry.is_overdue),
-    };
+    let held = found.lease_left(ctx, entry.holder, &mut entry.is_overdue);
     if held.is_zero() {
         entry.expire(ctx);
     }

@@ -3,7 +3,7 @@
 //!
 //! The node that gives a will keeps a local connection to one other member,
 //! its *custodian*, and writes the will to it. The kernel closes the connection when the process ends,
-//! and the custodian then *executes* the will: it sends it to the voters, the leader and other members.
+//! and the custodian then *executes* the will: it sends it to the voters and the leader.
 //!
 //! 1. Each node that takes part in an election listens on an abstract Unix socket, which members in
 //!    its network namespace can reach.
@@ -16,7 +16,7 @@
 //! 4. When the connection and the process have ended, the custodian sends the will until it is
 //!    acknowledged, for three leases at most.
 //! 5. A voter releases the record of that instance, as if it had resigned. The leader gives the keys
-//!    and jobs of the instance to others. Each receiver regards the leases of its runs and locks as expired.
+//!    and jobs of the instance to others.
 //!
 //! A node that closes without leaving, or whose engine panics, revokes its will, because the program
 //! may still be working. A forked child closes its copy of the connection. After an exec, only a
