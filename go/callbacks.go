@@ -51,7 +51,8 @@ type callback struct {
 
 // OnStatus calls a function at each change of a node's status.
 //
-// The function gets the node and its new status. Otherwise it works like [Cluster.OnEvent].
+// The function gets the node and its new status. In all other respects, this call works like
+// [Cluster.OnEvent].
 //
 // Errors: ErrBusy if too many subscriptions and callbacks are open; ErrClosed.
 func (c *Cluster) OnStatus(call func(node *Node, status NodeStatus)) (remove func(), err error) {
@@ -67,7 +68,8 @@ func (c *Cluster) OnStatus(call func(node *Node, status NodeStatus)) (remove fun
 
 // OnBroadcast calls a function for each broadcast of another member.
 //
-// The function gets the sender and the payload. Otherwise it works like [Cluster.OnEvent].
+// The function gets the sender and the payload. In all other respects, this call works like
+// [Cluster.OnEvent].
 //
 // Errors: ErrBusy if too many subscriptions and callbacks are open; ErrClosed.
 func (c *Cluster) OnBroadcast(call func(origin *Node, payload []byte)) (remove func(), err error) {
@@ -83,12 +85,13 @@ func (c *Cluster) OnBroadcast(call func(origin *Node, payload []byte)) (remove f
 
 // OnEvent calls a function for each event of the selected kinds.
 //
-// The function gets one event at a time, and can make any call of the cluster. The returned handle
-// removes the callback.
+// The function gets one event at a time, and can make any call on the cluster. Use the returned
+// handle to remove the callback.
 //
-// The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
-// events and has not selected the LaggedEvent, each callback and subscription that has selected it
-// gets one. Without any, the loss is logged.
+// All callbacks of a cluster get the events in the same order, unless one callback is slow. A
+// callback can miss events without having selected the LaggedEvent, which reports such a loss. That
+// event then goes to each callback and subscription that has selected it. If none has selected it,
+// the node logs the loss.
 //
 // Note: Without kinds, the function gets all events. It runs on a goroutine of its own, until
 // remove or Close. If it panics, the panic is logged or passed to the function of

@@ -10,7 +10,7 @@ import (
 // AllNodes returns every node in the member table, sorted by name.
 //
 // A node that has left stays in the table for 60 s. A dead node stays for
-// forget_dead_after_seconds, or forever if that is 0.
+// forget_dead_after_seconds, or forever if that setting is 0.
 //
 // Errors: ErrClosed.
 func (c *Cluster) AllNodes() ([]*Node, error) {
@@ -29,12 +29,12 @@ func (c *Cluster) HealthyNodes() ([]*Node, error) {
 // AddNode adds a node by its address, and contacts it until it responds.
 //
 // The address is "host", "host:port" or "[v6]:port". The default port is the listen_port of this
-// node, or 9999 if that is 0.
+// node, or 9999 if that setting is 0.
 //
 // The call returns the node immediately. Until the node responds, its status is StatusUnknown and
-// its address serves as its name. A NodeEvent reports the response.
+// its address serves as its name. When the node responds, the application receives a NodeEvent.
 //
-// Errors: ErrInvalidAddress; ErrBusy if the table is full; ErrClosed.
+// Errors: ErrInvalidAddress; ErrBusy if the member table is full; ErrClosed.
 func (c *Cluster) AddNode(address string) (*Node, error) {
 	result, err := c.get(seafoamClusterAddNode, pass().text("address", address))
 	return takeNode(result), err
@@ -42,8 +42,9 @@ func (c *Cluster) AddNode(address string) (*Node, error) {
 
 // RemoveNode removes a node from this node's member table only, and returns it.
 //
-// Gossip about the removed process does not bring it back, but a packet from the process itself
-// does. The call causes no event, so a list that the application builds from events keeps the node.
+// The removed node returns to the table if a packet arrives directly from it, but not if other
+// members gossip about it. The call emits no event, so if the application builds its own member
+// list from events, that list still contains the node.
 //
 // The argument node is a name or an address.
 //
@@ -55,8 +56,9 @@ func (c *Cluster) RemoveNode(node string) (*Node, error) {
 
 // Forget removes a member that is dead or has left from all tables, and returns it.
 //
-// Members that are cut off remove it when they return, within 24 hours. Gossip does not bring the
-// member back, but if its process still runs or starts again, it joins as usual.
+// Members that are unreachable during the call remove the member too, if they become reachable
+// again within 24 hours. Gossip does not bring the removed member back, but if its process still
+// runs or starts again, it joins as usual.
 //
 // The argument node is a name or an address.
 //
@@ -92,12 +94,13 @@ func (c *Cluster) TouchNode(node string) error {
 
 // Resign gives up the lead.
 //
-// This node does not lead from the moment of the call. The call completes when the arbiter or a
+// This node stops leading as soon as the call is made. The call completes when the arbiter or a
 // majority of the voters has confirmed the resignation, so that another node can be elected
 // immediately.
 //
-// The lead moves when the leader's work has stopped. With the recommended defaults, that work has
-// work_timeout_millis. Otherwise it has 1 s with the default lease, or 2 s on Kubernetes.
+// Another node takes over when the application has stopped the work that it did as the leader. With
+// the recommended defaults, that work has up to work_timeout_millis to stop. Without those
+// defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
 //
 // Errors: ErrNotLeader, ErrClosed, the context's error.
 func (c *Cluster) Resign(ctx context.Context) error {
@@ -109,13 +112,15 @@ func (c *Cluster) Resign(ctx context.Context) error {
 
 // TransferLeadership hands the lead over to another node, and waits until that node leads.
 //
-// The leader's work stops first, as in [Cluster.Resign].
+// As with [Cluster.Resign], the work that the application does as the leader stops before the other
+// node takes over.
 //
 // The argument node is a name or an address.
 //
-// Errors: ErrNotLeader, ErrUnknownNode; ErrInvalidConfig if the node is not alive or not eligible;
-// ErrTimeout if the node did not become the leader within 3 s; ErrClosed, the context's error.
-// After a timeout, this node no longer leads either, and a new election follows.
+// Errors: ErrNotLeader, ErrUnknownNode; ErrInvalidConfig if the other node is not alive, or is not
+// eligible to lead; ErrTimeout if the other node did not become the leader within 3 s; ErrClosed,
+// the context's error. After a timeout, this node no longer leads either, and a new election
+// follows.
 func (c *Cluster) TransferLeadership(ctx context.Context, node string) error {
 	start := func(call uintptr) error {
 		return c.callWith(seafoamClusterTransferLeadershipAsync, pass().text("node", node).word(call))
@@ -135,20 +140,21 @@ func (c *Cluster) SetTag(name string, value string) error {
 
 // RemoveTag removes one tag of this node, if it has one with this name.
 //
-// Errors: ErrInvalidConfig if no tag can have this name; ErrClosed.
+// Errors: ErrInvalidConfig if the name is not a valid name for a tag; ErrClosed.
 func (c *Cluster) RemoveTag(name string) error {
 	return c.callWith(seafoamClusterRemoveTag, pass().text("name", name))
 }
 
 // SetMeta sets the metadata of this node: up to 512 bytes, which all members see.
 //
-// The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of this
-// node, with a NodeEvent. An empty payload removes the metadata. If it is configured as meta, no
-// member ever sees the node without it.
+// The bytes can be anything, such as JSON or a protobuf message. The members receive a NodeEvent,
+// and find the bytes unchanged in the "Node" value that describes this node. An empty payload
+// removes the metadata. If you configure the metadata with the setting meta instead, no member ever
+// sees this node without its metadata.
 //
-// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value. Metadata
-// takes 6 more than its length, and a third more if it is not UTF-8, so the longest leaves 127
-// bytes for tags.
+// Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
+// value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third more
+// if it is not UTF-8. In the worst case, the metadata therefore leaves 127 bytes for tags.
 //
 // Errors: ErrPayloadTooLarge, ErrClosed. On failure, the metadata is unchanged.
 func (c *Cluster) SetMeta(payload []byte) error {
@@ -157,12 +163,12 @@ func (c *Cluster) SetMeta(payload []byte) error {
 
 // Send sends up to 64 KiB to one node, and waits for its acknowledgement.
 //
-// The node can be a member, or the address of a node that is not a member yet. It receives the
-// payload at most once, as a MessageEvent.
+// The node can be a member, or the address of a node that is not a member yet. That node receives
+// the payload at most once, as a MessageEvent.
 //
-// The message is retransmitted for 5 s, or until the node is dead or has left. Messages can arrive
-// out of order. If the receiving application reads too slowly, its queue can still drop the message
-// and report a LaggedEvent.
+// An unacknowledged message is retransmitted for 5 s, or until the receiver is dead or has left.
+// Messages can arrive out of order. If the receiving application reads too slowly, its event queue
+// can drop even an acknowledged message, and that application then gets a LaggedEvent.
 //
 // The argument node is a name or an address.
 //

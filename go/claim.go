@@ -22,20 +22,22 @@ func RememberFor(span time.Duration) ClaimOption {
 
 // Claim claims a name, which only the first caller in the cluster wins.
 //
-// The name has 1 to 1024 bytes. The result is true for the winner, and false for all other callers
-// while the claim is remembered, by default for 35 days. Two calls in one process are two callers.
+// The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
+// callers for as long as the cluster remembers the claim, by default 35 days. Two calls in one
+// process count as two callers, so at most one of them wins.
 //
-// The arbiter decides, or a majority of the voters. Without either, the healthy members decide, and
-// each side of a network partition can have a winner.
+// The arbiter or a majority of the voters decides which caller wins. In a cluster that has neither,
+// the healthy members decide, so each side of a network partition can have its own winner.
 //
-// The name stays claimed if the winner crashes. A call that is abandoned can still win, although no
-// caller gets true.
+// The name stays claimed if the winner crashes. A call that its caller has stopped waiting for can
+// still win the name, and in that case no caller gets the result true.
 //
 // Note: [RememberFor] sets another time. Without a deadline in ctx, Claim waits for up to 30 s.
 //
 // Errors: ErrTimeout; ErrInvalidConfig for a name or a time that is not accepted; ErrBusy if too
-// many claims are remembered or undecided; ErrNotValid if a container needs arbiter; ErrClosed, the
-// context's error. In these cases the call has not won, and can be retried.
+// many claims are remembered or undecided; ErrNotValid if the node runs in a container and needs
+// the setting arbiter there; ErrClosed, the context's error. In these cases the call has not won,
+// and can be retried.
 func (c *Cluster) Claim(ctx context.Context, name string, options ...ClaimOption) (bool, error) {
 	var chosen claimOptions
 	for _, option := range options {

@@ -204,38 +204,38 @@ var configKeys = []ConfigKey{
 	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, true, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`."},
 	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, true, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise `9999`."},
 	{"advertise_address", "SEAFOAM_ADVERTISE_ADDRESS", "", "host:port, ip:port or [ipv6]:port, or only the host", false, true, false, "The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address."},
-	{"name", "SEAFOAM_NAME", "", "1 to 253 bytes of A-Z a-z 0-9 . _ : % [ ] -", false, true, false, "Name of this node, unique in the cluster. Default: the advertised address."},
+	{"name", "SEAFOAM_NAME", "", "1 to 253 bytes of ASCII letters, digits and the characters ._:%[]-", false, true, false, "Name of this node, unique in the cluster. Default: the advertised address."},
 	{"heartbeat_millis", "SEAFOAM_HEARTBEAT_MILLIS", "500", "a whole number from 10 to 60000", true, true, false, "Probe interval of the failure detector, in milliseconds."},
-	{"initial_hosts", "SEAFOAM_INITIAL_HOSTS", "", "a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port, srv:name, file:path", false, true, false, "Members to join by: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt."},
+	{"initial_hosts", "SEAFOAM_INITIAL_HOSTS", "", "a comma list of at most 256 entries, each host, host:port, ip:port, [ipv6]:port, srv:name or file:path", false, true, false, "Members that this node contacts to join: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt."},
 	{"max_broadcast_bytes", "SEAFOAM_MAX_BROADCAST_BYTES", "256", "a whole number from 0 to 1024", true, true, false, "Longest broadcast payload that this node sends, in bytes. With keys and the default `max_datagram_bytes`, at most 972."},
 	{"max_datagram_bytes", "SEAFOAM_MAX_DATAGRAM_BYTES", "1200", "a whole number from 508 to 65000", false, true, false, "Largest UDP payload that this node sends, in bytes."},
 	{"udp", "SEAFOAM_UDP", "true", "true or false", false, true, false, "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast."},
 	{"multicast_enabled", "SEAFOAM_MULTICAST_ENABLED", "true", "true or false", false, true, false, "Announce this node by multicast at start, and listen for announcements of others. Default: `true`, or `false` with an `arbiter`."},
 	{"multicast_announce_interval_seconds", "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL", "0", "a whole number from 0 to 86400", true, true, false, "Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member."},
-	{"multicast_address", "SEAFOAM_MULTICAST_ADDRESS", "", "an IPv4 or IPv6 multicast address", false, true, false, "Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`."},
+	{"multicast_address", "SEAFOAM_MULTICAST_ADDRESS", "", "an IPv4 or IPv6 multicast address", false, true, false, "Multicast group. Announcements never leave the subnet. Default: 224.0.0.0 if `listen_ip` is IPv4, otherwise ff02::1."},
 	{"multicast_port", "SEAFOAM_MULTICAST_PORT", "9998", "a whole number from 1 to 65535", false, true, false, "UDP port of multicast announcements."},
 	{"ping_history_frontload_millis", "SEAFOAM_PING_HISTORY_FRONTLOAD", "200", "a whole number from 0 to 60000", true, true, false, "Round-trip time that is assumed before there are measurements, in milliseconds. 0 restores the default."},
 	{"min_ping_time_millis", "SEAFOAM_MIN_PING_TIME", "150", "a whole number from 1 to 60000", true, true, false, "Lower bound of the timeout of a ping, in milliseconds."},
 	{"datacenter", "SEAFOAM_DATACENTER", "255", "a whole number from 0 to 255", false, true, false, "Datacenter of this node. 255 means none."},
-	{"is_lighthouse", "SEAFOAM_IS_LIGHTHOUSE", "false", "true or false", false, true, false, "Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is set."},
-	{"lighthouses", "SEAFOAM_LIGHTHOUSES", "", "a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted", true, true, false, "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs."},
-	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, true, "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown."},
+	{"is_lighthouse", "SEAFOAM_IS_LIGHTHOUSE", "false", "true or false", false, true, false, "Whether this node is a lighthouse, that is, a voter. Must agree with `lighthouses` if that is set."},
+	{"lighthouses", "SEAFOAM_LIGHTHOUSES", "", "a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter", true, true, false, "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one while the cluster runs."},
+	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, true, "The store that decides leaders, jobs and claims instead of voters, and in which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown."},
 	{"peers_enabled", "SEAFOAM_PEERS_ENABLED", "true", "true or false", false, true, false, "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`."},
-	{"validity_rule", "SEAFOAM_VALIDITY_RULE", "majority", "majority, all, any, or a number from 1 to 15", false, true, false, "Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum."},
+	{"validity_rule", "SEAFOAM_VALIDITY_RULE", "majority", "majority, all, any, or a number from 1 to 15", false, true, false, "Number of lighthouses that a side of a partition must reach to have a quorum."},
 	{"fallback", "SEAFOAM_FALLBACK", "false", "true or false", false, true, false, "Membership only: no quorum and no leader."},
 	{"leader_eligible", "SEAFOAM_LEADER_ELIGIBLE", "true", "true or false", true, true, false, "Whether this node may become the leader."},
 	{"leader_scope", "SEAFOAM_LEADER_SCOPE", "global", "one of global, datacenter", false, true, false, "Elect one leader for the whole cluster, or one for each datacenter."},
 	{"leader_priority", "SEAFOAM_LEADER_PRIORITY", "0", "a whole number from 0 to 255", true, true, false, "Candidates with a higher priority campaign first."},
 	{"prefer_datacenters", "SEAFOAM_PREFER_DATACENTERS", "", "a comma list of whole numbers from 0 to 254", false, true, false, "Datacenters in which the leader should run, in order of preference. Does not affect safety."},
 	{"leader_lease_millis", "SEAFOAM_LEADER_LEASE_MILLIS", "3000", "a whole number from 500 to 600000", false, true, false, "Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes."},
-	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, true, false, "With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value."},
-	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, true, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only."},
+	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, true, false, "With voters, give each job a lease of its own, so that it moves sooner after a crash. In return, a shorter pause of its holder also ends it. All nodes need the same value."},
+	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, true, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only."},
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, true, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
 	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, true, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`."},
-	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, true, false, "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node."},
-	{"keys", "SEAFOAM_KEYS", "", "32-byte keys in base64 or hexadecimal with commas between", false, true, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
+	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, true, false, "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own."},
+	{"keys", "SEAFOAM_KEYS", "", "comma-separated 32-byte keys in base64 or hexadecimal", false, true, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, true, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
-	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit."},
+	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time in which the application must stop its work, in milliseconds. An exclusive key or job then moves regardless, and after `leave` so does the lead. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit."},
 	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, true, false, "Allow listening on non-loopback addresses without a key."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, true, false, "Key and value pairs that all members see."},
 	{"meta", "SEAFOAM_META", "", "a text of 0 to 512 bytes", false, true, false, "Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later."},
@@ -245,7 +245,7 @@ var configKeys = []ConfigKey{
 	{"hung_patience_millis", "SEAFOAM_HUNG_PATIENCE", "", "a whole number from 50 to 600000", false, true, false, "Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient."},
 	{"max_members", "SEAFOAM_MAX_MEMBERS", "16384", "a whole number from 2 to 16384", false, true, false, "Maximum number of nodes in the table, including the local node."},
 	{"forget_dead_after_seconds", "SEAFOAM_FORGET_DEAD_AFTER", "0", "a whole number from 0 to 31536000", false, true, false, "Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`."},
-	{"log_level", "SEAFOAM_LOG_LEVEL", "info", "one of all, trace, debug, info, warn, error, fatal, off", true, true, false, "Threshold of the log. It applies to the whole process: the last cluster that sets it wins."},
+	{"log_level", "SEAFOAM_LOG_LEVEL", "info", "one of all, trace, debug, info, warn, error, fatal, off", true, true, false, "Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins."},
 	{"profile", "SEAFOAM_PROFILE", "fast", "one of fast, patient, one_second", false, true, false, "Set of defaults for the timing of the failure detector."},
 	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, true, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use."},
 	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, true, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
@@ -284,7 +284,7 @@ func WithAdvertiseAddress(value string) Option {
 
 // WithName sets name. Name of this node, unique in the cluster. Default: the advertised address.
 //
-// Takes 1 to 253 bytes of A-Z a-z 0-9 . _ : % [ ] -.
+// Takes 1 to 253 bytes of ASCII letters, digits and the characters ._:%[]-.
 func WithName(value string) Option {
 	return With("name", value)
 }
@@ -296,9 +296,9 @@ func WithHeartbeatMillis(value int) Option {
 	return With("heartbeat_millis", strconv.Itoa(value))
 }
 
-// WithInitialHosts sets initial_hosts. Members to join by: addresses, DNS names, srv:NAME for the SRV records of a name, or file:PATH for a file with one address per line. Names and files are read again at each attempt.
+// WithInitialHosts sets initial_hosts. Members that this node contacts to join: addresses, DNS names, srv:NAME for the SRV records of a name, or file:PATH for a file with one address per line. Names and files are read again at each attempt.
 //
-// Takes a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port, srv:name, file:path.
+// Takes a comma list of at most 256 entries, each host, host:port, ip:port, [ipv6]:port, srv:name or file:path.
 func WithInitialHosts(values ...string) Option {
 	return With("initial_hosts", joinTexts(values))
 }
@@ -338,7 +338,7 @@ func WithMulticastAnnounceIntervalSeconds(value int) Option {
 	return With("multicast_announce_interval_seconds", strconv.Itoa(value))
 }
 
-// WithMulticastAddress sets multicast_address. Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of listen_ip.
+// WithMulticastAddress sets multicast_address. Multicast group. Announcements never leave the subnet. Default: 224.0.0.0 if listen_ip is IPv4, otherwise ff02::1.
 //
 // Takes an IPv4 or IPv6 multicast address.
 func WithMulticastAddress(value string) Option {
@@ -373,21 +373,21 @@ func WithDatacenter(value int) Option {
 	return With("datacenter", strconv.Itoa(value))
 }
 
-// WithIsLighthouse sets is_lighthouse. Whether this node is a lighthouse, that is a voter. Must agree with lighthouses if that is set.
+// WithIsLighthouse sets is_lighthouse. Whether this node is a lighthouse, that is, a voter. Must agree with lighthouses if that is set.
 //
 // Takes true or false; false by default.
 func WithIsLighthouse(value bool) Option {
 	return With("is_lighthouse", strconv.FormatBool(value))
 }
 
-// WithLighthouses sets lighthouses. The lighthouses (voters) of the cluster: the same list on every node, in any order, each as ip:port or name=host:port. Nodes also join by them. The leader can add or remove one while the cluster runs.
+// WithLighthouses sets lighthouses. The lighthouses (voters) of the cluster: the same list on every node, in any order, each as ip:port or name=host:port. They also serve as seeds. The leader can add or remove one while the cluster runs.
 //
-// Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted.
+// Takes a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter.
 func WithLighthouses(values ...string) Option {
 	return With("lighthouses", joinTexts(values))
 }
 
-// WithArbiter sets arbiter. The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, kubernetes, or in-process for tests. none states that having no store is intended. Only its kind is ever shown.
+// WithArbiter sets arbiter. The store that decides leaders, jobs and claims instead of voters, and in which nodes find each other: the URL of a PostgreSQL database, kubernetes, or in-process for tests. none states that having no store is intended. Only its kind is ever shown.
 //
 // Takes a text of 1 to 8192 bytes.
 func WithArbiter(value string) Option {
@@ -401,7 +401,7 @@ func WithPeersEnabled(value bool) Option {
 	return With("peers_enabled", strconv.FormatBool(value))
 }
 
-// WithValidityRule sets validity_rule. Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.
+// WithValidityRule sets validity_rule. Number of lighthouses that a side of a partition must reach to have a quorum.
 //
 // Takes majority, all, any, or a number from 1 to 15; majority by default.
 func WithValidityRule(value string) Option {
@@ -450,14 +450,14 @@ func WithLeaderLeaseMillis(value int) Option {
 	return With("leader_lease_millis", strconv.Itoa(value))
 }
 
-// WithJobLeases sets job_leases. With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value.
+// WithJobLeases sets job_leases. With voters, give each job a lease of its own, so that it moves sooner after a crash. In return, a shorter pause of its holder also ends it. All nodes need the same value.
 //
 // Takes true or false; false by default.
 func WithJobLeases(value bool) Option {
 	return With("job_leases", strconv.FormatBool(value))
 }
 
-// WithLastWill sets last_will. Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only.
+// WithLastWill sets last_will. Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only.
 //
 // Takes true or false; true by default.
 func WithLastWill(value bool) Option {
@@ -478,7 +478,7 @@ func WithWaitForName(value bool) Option {
 	return With("wait_for_name", strconv.FormatBool(value))
 }
 
-// WithStateDir sets state_dir. Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node.
+// WithStateDir sets state_dir. Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own.
 //
 // Takes a path.
 func WithStateDir(value string) Option {
@@ -487,7 +487,7 @@ func WithStateDir(value string) Option {
 
 // WithKeys sets keys. Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown.
 //
-// Takes 32-byte keys in base64 or hexadecimal with commas between.
+// Takes comma-separated 32-byte keys in base64 or hexadecimal.
 func WithKeys(values ...string) Option {
 	return With("keys", joinTexts(values))
 }
@@ -499,7 +499,7 @@ func WithKeysFile(value string) Option {
 	return With("keys_file", value)
 }
 
-// WithWorkTimeoutMillis sets work_timeout_millis. Time that the application has to stop its work before an exclusive key, a job or, after leave, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.
+// WithWorkTimeoutMillis sets work_timeout_millis. Time in which the application must stop its work, in milliseconds. An exclusive key or job then moves regardless, and after leave so does the lead. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.
 //
 // Takes a whole number from 0 to 86400000; 20000 by default.
 func WithWorkTimeoutMillis(value int) Option {
@@ -569,7 +569,7 @@ func WithForgetDeadAfterSeconds(value int) Option {
 	return With("forget_dead_after_seconds", strconv.Itoa(value))
 }
 
-// WithLogLevel sets log_level. Threshold of the log. It applies to the whole process: the last cluster that sets it wins.
+// WithLogLevel sets log_level. Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins.
 //
 // Takes one of all, trace, debug, info, warn, error, fatal, off; info by default.
 func WithLogLevel(value LogLevel) Option {
@@ -653,9 +653,9 @@ func (c *Cluster) SetMinPingTimeMillis(value int) error {
 	return c.Set("min_ping_time_millis", strconv.Itoa(value))
 }
 
-// SetLighthouses changes lighthouses. The lighthouses (voters) of the cluster: the same list on every node, in any order, each as ip:port or name=host:port. Nodes also join by them. The leader can add or remove one while the cluster runs.
+// SetLighthouses changes lighthouses. The lighthouses (voters) of the cluster: the same list on every node, in any order, each as ip:port or name=host:port. They also serve as seeds. The leader can add or remove one while the cluster runs.
 //
-// Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted. Fails as Set does.
+// Takes a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter. Fails as Set does.
 func (c *Cluster) SetLighthouses(values ...string) error {
 	return c.Set("lighthouses", joinTexts(values))
 }
@@ -674,7 +674,7 @@ func (c *Cluster) SetLeaderPriority(value int) error {
 	return c.Set("leader_priority", strconv.Itoa(value))
 }
 
-// SetLogLevel changes log_level. Threshold of the log. It applies to the whole process: the last cluster that sets it wins.
+// SetLogLevel changes log_level. Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins.
 //
 // Takes one of all, trace, debug, info, warn, error, fatal, off. Fails as Set does.
 func (c *Cluster) SetLogLevel(value LogLevel) error {

@@ -2,11 +2,11 @@ package seafoam
 
 import "context"
 
-// Owner returns the member that owns a key, among those of the group that read.
+// Owner returns the group's member that owns a key, skipping those that do not read events.
 //
 // The owner is chosen as in [Cluster.Owner].
 //
-// Errors: ErrNotFound if no member reads; ErrClosed.
+// Errors: ErrNotFound if the group has no member that reads messages; ErrClosed.
 func (g *Group) Owner(key string) (*Node, error) {
 	owner, err := g.get(seafoamGroupOwner, pass().key(key))
 	return orNotFound(takeNode(owner), err, "no member of the group reads")
@@ -14,8 +14,8 @@ func (g *Group) Owner(key string) (*Node, error) {
 
 // PublishTo sends a message as [Group.Publish] does, but only to some members.
 //
-// They are given by name or address. This node and names that are not those of members are skipped,
-// so an empty list sends nothing.
+// Specify the members by name or address. The call skips this node, and any name that does not
+// belong to a member of the group. With an empty list, it sends nothing.
 //
 // Errors: the same as [Group.Publish].
 func (g *Group) PublishTo(ctx context.Context, members []string, payload []byte) (*Receipt, error) {

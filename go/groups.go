@@ -49,7 +49,8 @@ func OnlySends() GroupOption {
 
 // Group joins a group, whose members exchange ordered messages and requests.
 //
-// The name has 1 to 64 letters, digits and "._:/@-". A node can be in 1024 groups.
+// The name has 1 to 64 characters, which can be letters, digits and "._:/@-". A node can be in up
+// to 1024 groups.
 //
 // Note: The options are [SharesState] and [OnlySends]. Both together give ErrInvalidConfig.
 //
@@ -106,12 +107,13 @@ func (g *Group) Members() ([]*Node, error) {
 // Ready waits until the group has minMembers members, including this node.
 //
 // If the group shares state and has other members, the call also waits until this application has
-// merged the state of one.
+// merged the state of one of those members.
 //
-// The call then waits up to 1 s until the members know this one. After the call has returned, each
-// message arrives or a LaggedEvent follows.
+// Before it returns, the call waits up to 1 s for the other members to learn that this node is in
+// the group. After it has returned, this node receives every message, or a LaggedEvent reports that
+// some are missing.
 //
-// Errors: ErrTimeout, with the number of members in the message; ErrClosed, the context's error.
+// Errors: ErrTimeout, whose message gives the number of members; ErrClosed, the context's error.
 func (g *Group) Ready(ctx context.Context, minMembers int) error {
 	if minMembers < 0 {
 		return badArgument("minMembers", fmt.Sprintf("= %d is negative", minMembers))
@@ -123,10 +125,10 @@ func (g *Group) Ready(ctx context.Context, minMembers int) error {
 
 // Settled waits until the other members are found, or it is clear that there are none.
 //
-// Use it instead of [Group.Ready] if the number of members is not known. If the group shares state
-// and has other members, the call also waits until this application has merged the state of one. A
-// message that is published afterwards reaches the members that were running when this node
-// started.
+// Use this call instead of [Group.Ready] if the number of members is not known. If the group shares
+// state and has other members, the call also waits until this application has merged the state of
+// one of those members. A message that is published afterwards reaches the members that were
+// running when this node started.
 //
 // Errors: ErrTimeout, ErrClosed, the context's error.
 func (g *Group) Settled(ctx context.Context) error {
@@ -138,9 +140,9 @@ func (g *Group) Settled(ctx context.Context) error {
 // Publish sends up to 64 MiB to all other members, in order, and returns a receipt.
 //
 // The call applies backpressure: it completes when each member has queued the message for its
-// application, or is gone. It waits only 0.1 s for a member whose application does not read, and
-// 4 s for one that this node cannot reach. The receipt then names that member as missing, and the
-// message stays queued for it.
+// application, or has died or left. The call waits only 0.1 s for a member whose application is not
+// reading its messages, and 4 s for a member that this node cannot reach. The receipt lists such a
+// member as missing, and the message stays queued for that member.
 //
 // Note: If ctx has a deadline, Publish waits until then for every member. If ctx is cancelled, the
 // message is delivered nevertheless. Publish copies the payload.
@@ -171,8 +173,8 @@ func (g *Group) Post(payload []byte) error {
 // Send sends up to 64 MiB to one member, in order.
 //
 // The call applies backpressure: it completes when the member has queued the message for its
-// application. It waits only 0.1 s for an application that does not read, and the message then
-// stays queued for it.
+// application. If that application is not reading its messages, the call waits only 0.1 s, and the
+// message stays queued for the member.
 //
 // The argument node is a name or an address.
 //
@@ -180,10 +182,10 @@ func (g *Group) Post(payload []byte) error {
 // is none. Send copies the payload.
 //
 // Errors: ErrUnknownNode if the node is not a member of the group; ErrTimeout if the member has
-// died or left; ErrTimeout if this node cannot reach the member for 10 s and has the recommended
-// defaults, although it can still get the message; ErrNotAvailable if the member only sends;
-// ErrPayloadTooLarge; ErrBusy if the send queue for the member is full (64 MiB); ErrClosed, the
-// context's error.
+// died or left; ErrTimeout if this node uses the recommended defaults and cannot reach the member
+// for 10 s (the message can still arrive later); ErrNotAvailable if the member has joined the group
+// only to send; ErrPayloadTooLarge; ErrBusy if the send queue for the member is full (64 MiB);
+// ErrClosed, the context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 	return wait(ctx, "send", func(call uintptr) error {
 		message := pass().text("node", node).bytes(payload)
@@ -193,15 +195,16 @@ func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 
 // Request sends a request to one member and returns its response.
 //
-// The member can be this node, such as when it owns a key.
+// A node can send a request to itself, for example when it is the owner of the key that the request
+// is about.
 //
 // The argument node is a name or an address.
 //
 // Note: The timeout is the deadline of ctx.
 //
 // Errors: ErrTimeout if the member has died, has left, is unreachable or did not respond in time;
-// ErrNotAvailable if its application rejected the request; ErrBusy if 16,384 requests wait for the
-// member; those of [Group.Send].
+// ErrNotAvailable if the member's application rejected the request; ErrBusy if 16,384 requests to
+// the member are still unanswered; those of [Group.Send].
 func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byte, error) {
 	return await(ctx, "request", func(call uintptr) error {
 		return g.callWith(seafoamGroupRequestAsync, pass().text("node", node).bytes(payload).word(timeoutOf(ctx, forever), call))
@@ -216,8 +219,8 @@ func takePayload(event uintptr) []byte {
 
 // Ask sends a request to all other members, and yields their responses.
 //
-// There is one AnswerEvent for each member. It has an error if the member dies, leaves, rejects the
-// request, or does not respond in time.
+// The call yields one AnswerEvent for each member. That event contains an error if the member dies,
+// leaves, rejects the request, or does not respond in time.
 //
 // Note: The timeout is the deadline of ctx, or 5 s. To cancel the request, leave the loop;
 // cancelling ctx has no effect.
@@ -245,11 +248,12 @@ func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent]
 
 // Reply replies to a request or to an exchange of state.
 //
-// The id is that of the RequestEvent, the SubjectRequestEvent or the StateEvent. The call does
-// nothing if the application has replied already, or if the other member is gone.
+// id is the id of the RequestEvent, the SubjectRequestEvent or the StateEvent that you reply to.
+// The call does nothing if the application has replied already, or if the other member is gone.
 //
-// With the id of a WorkEvent and an empty payload, it confirms that this application has stopped
-// working on the removed keys of [Group.ShareExclusively].
+// If you use [Group.ShareExclusively], also make this call when a WorkEvent removes keys. Pass the
+// id of that event and an empty payload, to confirm that this application has stopped working on
+// the removed keys.
 //
 // Errors: ErrPayloadTooLarge; ErrBusy if 64 MiB of responses are queued for that member; ErrClosed.
 func (g *Group) Reply(id uint64, payload []byte) error {
@@ -258,12 +262,12 @@ func (g *Group) Reply(id uint64, payload []byte) error {
 
 // Refuse rejects a request, an exchange of state, or work.
 //
-// The sender of a request gets ErrNotAvailable with the reason. An exchange of state is retried
-// later.
+// If you reject a request, its sender gets the error ErrNotAvailable with the reason that you pass.
+// If you reject an exchange of state, the exchange is retried later.
 //
-// With the id of a WorkEvent, the application gives up all its keys: a further such event removes
-// them, and other members get them. The application takes part again after a pause of 5 s, which
-// doubles with each further failure, up to a minute.
+// If you pass the id of a WorkEvent, the application gives up all its keys of work. Another
+// WorkEvent then removes these keys, and other members get them. The application can get keys again
+// after a pause of 5 s. That pause doubles with each further rejection, up to a minute.
 //
 // Errors: ErrClosed.
 func (g *Group) Refuse(id uint64, reason string) error {
@@ -272,7 +276,7 @@ func (g *Group) Refuse(id uint64, reason string) error {
 
 // CountFailure counts an event that this application could not handle.
 //
-// The count is the statistic Stats.GroupFailures.
+// The call adds one to the statistic Stats.GroupFailures.
 //
 // Note: [Group.Serve] does this for each function that fails.
 func (g *Group) CountFailure() {
@@ -285,39 +289,43 @@ func (g *Group) CountFailure() {
 // Share divides keys of work among the members that list them.
 //
 // A WorkEvent reports the keys that this application gains and loses. Each member gets a number of
-// keys in proportion to its weight, 1 to 100. The first keys arrive after a second, in which the
-// node finds the other members. When a member joins or leaves, only its own keys move. During a
-// network partition, both sides work on all keys, so the work must do no harm if it is done twice.
+// keys in proportion to its weight (1 to 100). The application gets its first keys after one
+// second, which gives the node time to find the other members. When a member joins or leaves, the
+// only keys that move are those that this member gains or loses. During a network partition, both
+// sides work on all keys, so the work must do no harm if it is done twice.
 //
-// A new list replaces the earlier one. An empty one ends the work of this application.
+// Each call replaces the list of keys from the previous call. An empty list ends the work of this
+// application.
 //
 // Errors: ErrInvalidConfig for more than 100,000 keys, for a weight that is not accepted, or for a
-// key that is empty or has more than one line or 1024 bytes; ErrClosed.
+// key that is empty, has more than one line or is longer than 1024 bytes; ErrClosed.
 func (g *Group) Share(keys []string, weight uint8) error {
 	return g.shareWith(seafoamGroupShare, keys, weight)
 }
 
 // ShareExclusively divides keys so that at most one member works on each, even in a partition.
 //
-// The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on one
-// machine.
+// The leader of the cluster assigns the keys, so this call needs an arbiter or voters, unless all
+// nodes run on one machine.
 //
-// A WorkEvent reports changes. Other members get the removed keys when this application confirms
-// with [Group.Reply] that it has stopped working on them. The keys of a member that is lost move
-// within one lease (leader_lease_millis) with an arbiter. With voters and the default lease, they
-// move after 7 s, or 10 s if that member also led the cluster. Send the result of [Group.Token]
-// with each write, so that the store can reject late writes.
+// A WorkEvent reports the keys that this application gains and loses. Other members get the lost
+// keys when this application confirms with [Group.Reply] that it has stopped working on them. If a
+// member crashes or becomes unreachable in a cluster with an arbiter, its keys move within one
+// lease (leader_lease_millis). With voters and the default lease, the keys of such a member move
+// after 7 s, or after 10 s if it also led the cluster. Send the result of [Group.Token] with each
+// write, so that your database can reject late writes.
 //
-// A new list replaces the earlier one. An empty one ends the work of this application. When the
-// application leaves, a last event removes all of its keys, and they move when it has replied.
-// Release the group only after the work has stopped.
+// Each call replaces the list of keys from the previous call. An empty list ends the work of this
+// application. When the application leaves, a last WorkEvent removes all of its keys, and they move
+// to other members when the application has replied to that event. Do not free or drop the group
+// object until the work has stopped.
 //
 // Note: [Group.Serve] confirms when its function Work has returned.
 //
 // Errors: ErrNotValid if this node listens on loopback without an arbiter or voters, but has a seed
-// on another machine; ErrNotAvailable if no node can lead for another reason, or if each datacenter
-// has a leader of its own; ErrConflict if this application has called [Group.Share] in the group;
-// those of [Group.Share].
+// (an address in initial_hosts) on another machine; ErrNotAvailable if no node can lead for another
+// reason, or if each datacenter has a leader of its own; ErrConflict if this application has called
+// [Group.Share] in the group; those of [Group.Share].
 func (g *Group) ShareExclusively(keys []string, weight uint8) error {
 	g.work.addGroup(g)
 	return g.shareWith(seafoamGroupShareExclusively, keys, weight)
@@ -329,8 +337,8 @@ func (g *Group) shareWith(share *function, keys []string, weight uint8) error {
 
 // Token returns the fencing token to send with writes about a key of exclusive work.
 //
-// Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript and
-// the scripts of Redis keep them exact.
+// Each member that takes over the key gets a higher token than the members that worked on it
+// before. Tokens are below 2^53, so they lose no precision in JSON, JavaScript or Redis scripts.
 //
 // The result is 0, without an error, if this application must not work on the key at this moment.
 //
@@ -339,9 +347,9 @@ func (g *Group) Token(key string) (uint64, error) { return g.numberOf(seafoamGro
 
 // Fence returns a fencing token of 63 bits, for stores that already have such numbers.
 //
-// The result of [Group.Token] is this number divided by 2048, rounded down, so a store must not mix
-// the two. To switch a store, stop all workers, divide its numbers by 2048, and start workers that
-// use tokens.
+// The result of [Group.Token] is this number divided by 2048, rounded down, so do not mix the two
+// kinds of numbers in one database. To switch a database over to [Group.Token], stop all workers,
+// divide the stored numbers by 2048, and start workers that use [Group.Token].
 //
 // The result is 0, without an error, if this application must not work on the key at this moment.
 //
@@ -356,10 +364,10 @@ func (g *Group) numberOf(f *function, key string) (uint64, error) {
 
 // Leave leaves the group, without waiting.
 //
-// Other members stop sending to this one. What they have sent before still arrives, and the events
-// end a fraction of a second later. The application can respond to the requests that it has
-// received for another 10 s at most. [Cluster.Leave] waits for all of this. It is safe to call it
-// again.
+// The other members stop sending to this node. Messages that they have already sent still arrive,
+// and the group's stream of events ends a fraction of a second later. The application has up to
+// 10 s more to respond to the requests that it has received. [Cluster.Leave] waits until all of
+// these steps are complete. It is safe to leave a group more than once.
 //
 // Note: [Group.Serve] returns when it has handled the last events and answered the requests.
 func (g *Group) Leave() {

@@ -17,8 +17,9 @@ type Job struct {
 
 // Job returns a job: a named leadership, independent of all others.
 //
-// The name has 1 to 64 letters, digits and "._:/@-". At most one node leads each job. The call
-// itself changes nothing: a node can get a job only while its application waits for it.
+// The name has 1 to 64 characters, which can be letters, digits and "._:/@-". At most one node
+// leads each job. This call alone does not make the node a candidate: a node can get a job only
+// while its application waits to lead that job.
 //
 // Note: For any other name, IsLeader is false, and the other calls of the job fail with
 // ErrInvalidConfig.
@@ -29,9 +30,10 @@ func (j *Job) Name() string { return j.name }
 
 // Leadership returns this node's tenures of the job, one by one.
 //
-// The node asks for the job while the application waits for a tenure. Another node can begin as
-// soon as the tenure ends, so the work must have stopped by then. The terms of different jobs are
-// not comparable. Otherwise the call works like [Cluster.Leadership].
+// A tenure is one period in which this node leads the job. The node competes for the job while the
+// application waits for a tenure. Another node can take over the job as soon as the tenure ends, so
+// the work must have stopped by then. The terms (fencing tokens) of different jobs are not
+// comparable. In all other respects, the call works like [Cluster.Leadership].
 //
 // Example:
 //
@@ -43,12 +45,13 @@ func (j *Job) Name() string { return j.name }
 //	}
 //
 // Errors: ErrNotValid, immediately, if the cluster can never elect a leader; ErrBusy if this node
-// has too many jobs, or if 1024 calls wait for this one.
+// has too many jobs, or if 1024 calls are waiting for this job.
 func (j *Job) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return tenures(ctx, j) }
 
 // IsLeader reports whether this node leads the job at this instant.
 //
-// Each call reads the clock. The result is false if the cluster is not running.
+// Each call compares the job's lease with the clock. The result is false if the cluster is not
+// running.
 func (j *Job) IsLeader() bool {
 	name, err := terminated("job", j.name)
 	if err != nil || !j.cluster.acquire() {
@@ -58,10 +61,12 @@ func (j *Job) IsLeader() bool {
 	return isTrue(seafoamClusterJobIsLeader.callWithMemory(j.cluster.raw, uintptr(unsafe.Pointer(name))))
 }
 
-// Lease returns this node's permit for the job at this instant, with its term.
+// Lease returns the term and the remaining time of this node's hold on the job.
 //
-// The quality of the term is always "clock_floor", because a permit does not say whether the voters
-// have disks. The terms are as reliable as those of the cluster's leaders.
+// A permit is the time-limited permission to work on a job, and its term is the fencing token. The
+// result always gives the quality of the term as "clock_floor", the weaker of the two qualities,
+// because a permit does not show whether the voters store terms on disk. The terms of a job are
+// nevertheless as reliable as those of the cluster's leaders.
 //
 // Errors: ErrNotFound if this node does not lead the job; ErrClosed.
 func (j *Job) Lease() (*Lease, error) {

@@ -30,23 +30,24 @@ type JoinFailure struct {
 
 // Join contacts addresses once, and returns the members that responded and the failures.
 //
-// The call waits until each address has responded or failed, or until the timeout. An address is
-// written as for [Cluster.AddNode]. A host name counts as reached as soon as one of its addresses
-// responds. The address of this node is left out, so all nodes can have the same list.
+// The call waits until each address has responded or failed, or until the timeout. Addresses have
+// the same format as in [Cluster.AddNode]. A host name counts as reached as soon as one of its
+// addresses responds. The call skips this node's own address, so all nodes can pass the same list.
 //
-// An address that did not respond is listed with the reason, and is not contacted again. Use
-// [Cluster.AddNode] or initial_hosts for nodes that may start later.
+// If an address does not respond, the result lists it with the reason, and the node does not
+// contact it again. Use [Cluster.AddNode] or initial_hosts for nodes that may start later.
 //
-// A node that has left cannot join again, so the call fails: close the cluster and start a new one.
+// The call fails if this node has left the cluster, because such a node cannot join again. In that
+// case, close the cluster and start a new one.
 //
 // Note: The timeout is the deadline of ctx, or 5 s. If there are failures and no member answered,
 // Join returns the result together with ErrNotAvailable, whose message has the reason for each
 // address. Before it returns, the callbacks for status events have run for the new members. It waits
 // up to 1 s for them, unless a callback calls it.
 //
-// Errors: ErrInvalidAddress if a text is not an address; ErrInvalidConfig for more than 256
-// addresses; ErrBusy if other calls are contacting too many addresses; ErrClosed, the context's
-// error. No address was contacted in these cases.
+// Errors: ErrInvalidAddress if an item of the list is not an address; ErrInvalidConfig for more
+// than 256 addresses; ErrBusy if other calls are contacting too many addresses; ErrClosed, the
+// context's error. No address was contacted in these cases.
 func (c *Cluster) Join(ctx context.Context, addresses ...string) (*Joined, error) {
 	joined, err := await(ctx, "join", func(call uintptr) error {
 		return c.callWith(seafoamClusterJoinAsync, pass().texts("addresses", addresses).word(timeoutOf(ctx, joinTimeout), call))

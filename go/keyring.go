@@ -8,7 +8,7 @@ import (
 
 // GenerateKey creates an encryption key: 32 random bytes in base64.
 //
-// Give the same key to all nodes, as keys or in a keys_file.
+// Give the same key to all nodes, either in the setting keys or in the file that keys_file names.
 //
 // Errors: ErrInternal if the system provides no random bytes.
 func GenerateKey() (string, error) {
@@ -64,8 +64,8 @@ func (k Keyring) List() ([]KeyInfo, error) {
 // The node does not encrypt with the key until [Keyring.Use] or [Keyring.Rotate] is called.
 // Installing a key again is not an error.
 //
-// Errors: ErrBadKey if the key is malformed, another key has its id, the keyring is full, or the
-// cluster was started without keys; ErrClosed. On failure, the keyring is unchanged.
+// Errors: ErrBadKey if the key is malformed, another key has the same id, the keyring is full, or
+// the cluster was started without keys; ErrClosed. On failure, the keyring is unchanged.
 func (k Keyring) Install(key string) (string, error) {
 	id, err := k.cluster.get(seafoamClusterKeyringInstall, pass().text("key", key))
 	return takeText(id), err
@@ -80,10 +80,12 @@ func (k Keyring) Use(keyID string) error {
 
 // Retire removes an installed key from this node only.
 //
-// The node then drops packets that are encrypted with it. This call does not ask the members: first
-// check in the keyring's report that none of them still encrypts with the key.
+// Afterwards, the node drops packets that are encrypted with the removed key. This call does not
+// check which keys the other members use, so first confirm with [Keyring.Report] that none of them
+// still encrypts with the key.
 //
-// Errors: ErrBadKey if no installed key has this id, or if the node encrypts with it; ErrClosed.
+// Errors: ErrBadKey if no installed key has this id, or if the node currently encrypts with that
+// key; ErrClosed.
 func (k Keyring) Retire(keyID string) error {
 	return k.cluster.callWithText(seafoamClusterKeyringRetire, "key_id", keyID)
 }
@@ -122,9 +124,9 @@ func (k Keyring) Report(ctx context.Context) ([]MemberKeys, error) {
 //
 // Note: Rotate waits until the deadline of ctx, or for 30 s.
 //
-// Errors: ErrTimeout if a healthy member lacks the key or did not respond, with its name in the
-// message; ErrBadKey if the key is not installed on this node; ErrBusy if too many such calls are
-// waiting; ErrClosed, the context's error.
+// Errors: ErrTimeout if a healthy member lacks the key or did not respond (the error message names
+// that member); ErrBadKey if the key is not installed on this node; ErrBusy if too many such calls
+// are waiting; ErrClosed, the context's error.
 func (k Keyring) Rotate(ctx context.Context, keyID string) ([]MemberKeys, error) {
 	return await(ctx, "keyring rotate", func(call uintptr) error {
 		return k.cluster.callWithText(seafoamClusterKeyringRotateAsync, "key_id", keyID, timeoutOf(ctx, rotateTimeout), call)

@@ -30,8 +30,8 @@ type Validity struct {
 // Leader returns the leader that was last announced.
 //
 // The result can be out of date. To make sure that only one node acts, check [Cluster.IsLeader] on
-// the leader itself, and send the term of its lease with each write, so that the store can reject
-// lower terms.
+// the leader itself. Also send the term of the leader's lease (its fencing token) with each write,
+// so that your database can reject writes with a lower term.
 //
 // Errors: ErrNotFound if no leader is known; ErrClosed.
 func (c *Cluster) Leader() (*Node, error) {
@@ -41,8 +41,9 @@ func (c *Cluster) Leader() (*Node, error) {
 
 // IsLeader reports whether this node leads at this instant.
 //
-// Each call reads the clock, but the application can be paused right after it. To fence off former
-// leaders, send the term of the [Cluster.Lease] with each write. The result is false if the cluster
+// Each call compares the lease with the clock, but the process can be paused right after the call,
+// and lose the lease meanwhile. To let your database reject the writes of a former leader, send the
+// term (the fencing token) from [Cluster.Lease] with each write. The result is false if the cluster
 // is not running.
 func (c *Cluster) IsLeader() bool { return c.is(seafoamClusterIsLeader, false) }
 
@@ -70,8 +71,8 @@ func (c *Cluster) lease(f *function, a *arguments, nothing string) (*Lease, erro
 
 // Validity returns the state of the quorum: which voters are present, missing and needed.
 //
-// The state is that of this node's side of a network partition. A ValidityEvent reports each
-// change.
+// During a network partition, the result describes the side that this node is on. A ValidityEvent
+// reports each change.
 //
 // Errors: ErrClosed.
 func (c *Cluster) Validity() (*Validity, error) {
@@ -92,10 +93,10 @@ func (c *Cluster) Validity() (*Validity, error) {
 // IsValid reports whether this node's side of a partition has a quorum at this instant.
 //
 // Each call reads the clock, so the result is correct even after the process was paused. With an
-// arbiter (arbiter), it is true while a member of this side leads. Without that or voters
-// (lighthouses), it can only be true if validity_rule is a number. It is false if the cluster is
-// not running.
+// arbiter (arbiter), the result is true while a member on this node's side is the leader. With
+// neither an arbiter nor a voter list (lighthouses), the result can be true only if validity_rule
+// is set to a number. The result is false if the cluster is not running.
 //
-// This is the view of one node. It does not prevent two nodes from acting at the same time: use the
-// leader's [Cluster.Lease] and its term for that.
+// The result is only this node's view, so checking it does not prevent two nodes from acting at the
+// same time. To prevent that, use the leader's [Cluster.Lease] and its term (the fencing token).
 func (c *Cluster) IsValid() bool { return c.is(seafoamClusterIsValid, false) }

@@ -78,20 +78,23 @@ func (l *Lock) unlock() error {
 
 // Lock waits for a lock, and holds it while a block of code runs.
 //
-// The block runs only with the lock. If the lock is lost, the block is told to stop, and the call
-// fails even if the block has completed. Waiting nodes take turns, so no caller starves.
+// The block runs only if the lock was acquired. If the lock is lost while the block runs, the block
+// is told to stop, and the call fails even if the block completes. Waiting nodes get the lock in
+// turn, so no caller starves.
 //
-// By default, the call waits without limit, also during an outage. It fails after 30 s if
-// PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
-// leases and hold times are those of [Cluster.TryLock].
+// By default, the call waits without a time limit, even during an outage of the arbiter or the
+// voters. However, it fails after 30 s if PostgreSQL or its connection pooler is running but does
+// not serve this node's requests. The lock is not reentrant. The rules for names, leases and hold
+// times are the same as for [Cluster.TryLock].
 //
 // Note: The context of the function ends with ctx, or when the lock is lost. The error of a loss
 // matches [ErrLockLost], and also the error of the function.
 //
 // Errors: ErrNotLeader if the lock was lost before the block ended; ErrTimeout if the lock was not
-// acquired in time; ErrInvalidConfig for an argument that is not accepted; ErrBusy if there are too
-// many open calls; ErrNotValid if the members that store the lock are too old, or a container needs
-// arbiter; the context's error.
+// acquired in time; ErrInvalidConfig for an argument that is not accepted; ErrBusy if too many
+// calls are in progress; ErrNotValid if the members that store the lock run too old a version of
+// seafoam, or if the node runs in a container and needs the setting arbiter there; the context's
+// error.
 func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, function func(context.Context, *Lock) error) error {
 	lock, err := c.requestLock(ctx, "lock", seafoamClusterLockAsync, name, options, -1)
 	if err != nil {
@@ -109,19 +112,21 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 // TryLock acquires a lock if it is free, without waiting for its holder.
 //
 // If the lock is held, the result names the member that holds it. The name of a lock has 1 to 1024
-// bytes. A lock excludes all other calls, including those of this process. It has a lease, which is
-// renewed until the lock is released, and expires if the process dies.
+// bytes. While a lock is held, no other call can acquire it, not even a call in the same process.
+// The lock has a lease, which the node renews until the lock is released. If the process dies, the
+// lease expires.
 //
-// With a minimum hold time, the lock stays held for that long even if it is released or its process
-// exits. With a maximum hold time, it has no lease: it outlives its process, and expires after that
-// time.
+// If you set a minimum hold time, the lock stays held for that long, even if it is released or its
+// process exits. If you set a maximum hold time, the lock has no lease: it stays held even if its
+// process exits, and expires after that time.
 //
 // Note: A deadline of ctx replaces the default timeout. Call [Lock.Release] when the work has ended.
 //
-// Errors: ErrTimeout if nothing could be decided in time, by default 5 s; ErrInvalidConfig for an
-// argument that is not accepted; ErrBusy if there are too many locks or open calls; ErrNotValid if
-// the members that store the lock are too old, or a container needs arbiter; ErrClosed, the
-// context's error. In these cases the lock was not acquired.
+// Errors: ErrTimeout if the cluster could not decide in time (by default 5 s) whether this call
+// gets the lock; ErrInvalidConfig for an argument that is not accepted; ErrBusy if there are too
+// many locks, or too many calls in progress; ErrNotValid if the members that store the lock run too
+// old a version of seafoam, or if the node runs in a container and needs the setting arbiter there;
+// ErrClosed, the context's error. In these cases the lock was not acquired.
 func (c *Cluster) TryLock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
 	return c.requestLock(ctx, "try_lock", seafoamClusterTryLockWithLeaseAsync, name, options, lockTimeout)
 }

@@ -25,8 +25,8 @@ func errInLogger() error {
 
 // SetLogger sets the function that receives the log lines of the process.
 //
-// It also receives the lines of clusters that have no logger of their own. Passing nil restores the
-// default.
+// The function also receives the lines of clusters that have no logger of their own. Passing nil
+// restores the default logger.
 //
 // Note: The default writes to standard error. A goroutine of the package calls the logger with one
 // line at a time. If the logger is too slow, lines are dropped and counted (Stats.LogLinesLost).
@@ -63,9 +63,9 @@ func WithLogger(logger *slog.Logger) Option {
 
 // SetLogger sets the logger that receives the log lines of this cluster.
 //
-// With nil, the lines go to the logger of the process again. If the logger is too slow, lines are
-// dropped and counted in Stats.LogLinesLost. [SetLogLevel] sets the threshold, for the whole
-// process.
+// Passing nil as the logger sends the lines to the process-wide logger again. If the logger is too
+// slow, lines are dropped and counted in Stats.LogLinesLost. [SetLogLevel] sets the minimum level
+// of the lines that are logged, for the whole process.
 //
 // Note: The records have the attributes cluster and node, and the levels of [SetSlog]. A goroutine
 // of its own calls the logger. To receive the lines of the start as well, pass [WithLogger] to

@@ -36,13 +36,13 @@ type Map struct {
 
 // Map opens a map that all members share.
 //
-// The name has 1 to 64 letters, digits and "._:/@-". A node can open 64 maps, and each of them
-// repeatedly. A map stays open until the cluster closes.
+// The name has 1 to 64 characters, which can be letters, digits and "._:/@-". A node can open up to
+// 64 maps, and can open the same map more than once. A map stays open until the cluster closes.
 //
 // Errors: ErrInvalidConfig for a name or option that is not accepted; ErrConflict if this node has
-// opened the map with other options, apart from the timeout; ErrNotValid if the cluster can span
-// hosts but has no arbiter or voters; ErrNotAvailable if the node runs without peers; ErrBusy if
-// too many maps are open; ErrClosed.
+// already opened the map with different options (only the timeout may differ); ErrNotValid if the
+// cluster can span hosts but has no arbiter or voters; ErrNotAvailable if peers_enabled is false;
+// ErrBusy if too many maps are open; ErrClosed.
 func (c *Cluster) Map(name string, options MapOptions) (*Map, error) {
 	if err := cmp.Or(notNegative("Lease", options.Lease), notNegative("Timeout", options.Timeout)); err != nil {
 		return nil, err
@@ -81,10 +81,11 @@ func (m *Map) call(f *function, a *arguments, result uintptr) error {
 
 // Ready waits until the map accepts calls, and this process has its copy.
 //
-// A replica should not report that it is ready before that, because its predecessor may have the
-// only copy.
+// A new replica should not report that it is ready until this call has returned, because the
+// replica that it replaces may have the only copy of the map.
 //
-// Errors: ErrTimeout, with the reason; ErrClosed, the context's error.
+// Errors: ErrTimeout, whose message gives the reason why the map is not ready; ErrClosed, the
+// context's error.
 func (m *Map) Ready(ctx context.Context) error {
 	return wait(ctx, "ready", func(call uintptr) error {
 		return m.call(seafoamMapReadyAsync, pass().word(timeoutOf(ctx, forever)), call)
@@ -95,10 +96,10 @@ func (m *Map) Ready(ctx context.Context) error {
 //
 // The result reflects each write that has completed before the call, in any process.
 //
-// Errors: ErrInvalidConfig unless the key has 1 to 1024 bytes and no NUL; ErrTimeout after the
-// map's timeout; ErrNotAvailable, immediately, if the map has been unavailable for longer than
-// that; ErrBusy if too many calls wait; ErrNotFound if the key has no entry; ErrClosed, the
-// context's error.
+// Errors: ErrInvalidConfig unless the key has 1 to 1024 bytes and no NUL; ErrTimeout if the call
+// does not complete within the map's timeout; ErrNotAvailable, immediately, if the map has been
+// unavailable for longer than that timeout; ErrBusy if too many calls are waiting; ErrNotFound if
+// the key has no entry; ErrClosed, the context's error.
 func (m *Map) Get(ctx context.Context, key string) (MapEntry, error) {
 	return awaitWithGrace(ctx, "get", 0, func(call uintptr) error {
 		return m.call(seafoamMapGetAsync, pass().text("key", key), call)
@@ -111,9 +112,9 @@ func (m *Map) Get(ctx context.Context, key string) (MapEntry, error) {
 //
 // Note: A ttl of 0 stands for no expiry. [Map.SetIf] has a condition.
 //
-// Errors: the same as [Map.Get]; ErrPayloadTooLarge for a longer value; ErrInvalidConfig unless ttl
-// is 1 ms to 3650 days; ErrBusy if the map is full. After a timeout, a cancellation or a shutdown,
-// the write may have happened.
+// Errors: the same as [Map.Get]; ErrPayloadTooLarge for a value of more than 1 MiB;
+// ErrInvalidConfig unless ttl is between 1 ms and 3650 days; ErrBusy if the map is full. After a
+// timeout, a cancellation or a shutdown, the write may have happened.
 func (m *Map) Set(ctx context.Context, key string, value []byte, ttl time.Duration) (uint64, error) {
 	return m.set(ctx, key, value, ttl, anyVersion)
 }
@@ -161,12 +162,13 @@ func (m *Map) remove(ctx context.Context, key string, condition uintptr) (MapEnt
 
 // Add adds to a counter, and returns the sum.
 //
-// The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at 0,
-// and only then does ttl apply.
+// A counter is an entry whose value is a signed 64-bit integer, written in decimal digits. If the
+// key has no entry, the counter starts at 0. ttl applies only if the call creates the counter.
 //
 // Note: A ttl of 0 stands for no expiry.
 //
-// Errors: the same as [Map.Set]; ErrConflict if the value or the sum is no such integer.
+// Errors: the same as [Map.Set]; ErrConflict if the existing value or the sum is not a signed
+// 64-bit integer.
 func (m *Map) Add(ctx context.Context, key string, amount int64, ttl time.Duration) (MapCounter, error) {
 	if err := notNegative("ttl", ttl); err != nil {
 		return MapCounter{}, err
@@ -178,14 +180,14 @@ func (m *Map) Add(ctx context.Context, key string, amount int64, ttl time.Durati
 
 // Touch changes only the expiry of an entry, and returns its new version.
 //
-// The entry then expires after ttl, or never if there is none.
+// The entry now expires after ttl. Without ttl, it never expires.
 //
 // The result is 0, without an error, if the key has no entry.
 //
 // Note: A ttl of 0 stands for no expiry.
 //
-// Errors: the same as [Map.Get]; ErrInvalidConfig unless ttl is 1 ms to 3650 days. After a timeout,
-// a cancellation or a shutdown, the expiry may have been changed.
+// Errors: the same as [Map.Get]; ErrInvalidConfig unless ttl is between 1 ms and 3650 days. After a
+// timeout, a cancellation or a shutdown, the expiry may have been changed.
 func (m *Map) Touch(ctx context.Context, key string, ttl time.Duration) (uint64, error) {
 	if err := notNegative("ttl", ttl); err != nil {
 		return 0, err
@@ -201,10 +203,10 @@ func (m *Map) Touch(ctx context.Context, key string, ttl time.Duration) (uint64,
 
 // Scan returns the entries whose keys begin with a prefix, sorted by key.
 //
-// The result reflects each write that has completed before the call, in any process. A long list is
-// no snapshot: it can include writes that happen during the call.
+// The result reflects each write that has completed before the call, in any process. A long result
+// is not an atomic snapshot: it can include writes that happen during the call.
 //
-// Errors: the same as [Map.Get]; ErrNotAvailable if this process keeps no copy.
+// Errors: the same as [Map.Get]; ErrNotAvailable if this process keeps no copy of the map.
 func (m *Map) Scan(ctx context.Context, prefix string) ([]MapEntry, error) {
 	return awaitWithGrace(ctx, "scan", 0, func(call uintptr) error {
 		return m.call(seafoamMapScanAsync, pass().text("prefix", prefix), call)
@@ -213,11 +215,11 @@ func (m *Map) Scan(ctx context.Context, prefix string) ([]MapEntry, error) {
 
 // Peek returns the entry of a key from this process's copy.
 //
-// The copy is usually some milliseconds behind the writes of other processes. It stays behind while
-// this process is cut off.
+// The copy is usually some milliseconds behind the writes of other processes. While this process
+// cannot reach the others, the copy stays out of date.
 //
-// Errors: ErrInvalidConfig for a key that is not accepted; ErrNotAvailable if this process has no
-// copy, or has not loaded it yet; ErrNotFound if the key has no entry; ErrClosed.
+// Errors: ErrInvalidConfig for a key that is not accepted; ErrNotAvailable if this process keeps no
+// copy of the map, or has not loaded its copy yet; ErrNotFound if the key has no entry; ErrClosed.
 func (m *Map) Peek(key string) (MapEntry, error) {
 	var entry uintptr
 	err := m.call(seafoamMapPeek, pass().text("key", key), uintptr(unsafe.Pointer(&entry)))
@@ -226,8 +228,8 @@ func (m *Map) Peek(key string) (MapEntry, error) {
 
 // Entries returns the entries of this process's copy whose keys begin with a prefix.
 //
-// They are sorted by key. A long list is no snapshot: it can include writes that happen during the
-// call.
+// The entries are sorted by key. A long result is not an atomic snapshot: it can include writes
+// that happen during the call.
 //
 // Note: An empty list is no error.
 //
@@ -242,9 +244,10 @@ func (m *Map) Entries(prefix string) ([]MapEntry, error) {
 
 // Watch reports the entries whose keys begin with a prefix, and then each change, in order.
 //
-// The watch begins when it is first read. A watch that is not read keeps at most 1024 events, and
-// starts over if it falls too far behind. Reading fails with ErrNotAvailable if this process keeps
-// no copy.
+// The watch begins when the application first reads from it. While the application does not read,
+// the watch keeps at most 1024 events. If the watch falls too far behind, it starts over and
+// reports the existing entries again. Reading fails with ErrNotAvailable if this process keeps no
+// copy of the map.
 //
 // Note: The iterator ends after its first error, which includes the end of ctx. Each loop is a new watch.
 //

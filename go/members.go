@@ -53,7 +53,7 @@ func (c *Cluster) cachedMembers() []*Node {
 
 // Node returns the node with this name or address.
 //
-// Errors: ErrNotFound if the table does not contain it; ErrClosed.
+// Errors: ErrNotFound if the member table has no such node; ErrClosed.
 func (c *Cluster) Node(name string) (*Node, error) {
 	node, err := c.get(seafoamClusterNode, pass().text("name", name))
 	return orNotFound(takeNode(node), err, "the table contains no such node")
@@ -74,15 +74,16 @@ func ClaimDatacenter(value uint8) Claim {
 
 // UpdateNodeStatus reports the status of another member to the cluster.
 //
-// StatusDead and StatusSuspected start a suspicion, which the member can refute. StatusAlive starts
-// a probe.
+// If you report StatusDead or StatusSuspected, the member becomes suspected, and can refute that by
+// showing that it still runs. If you report StatusAlive, this node probes the member.
 //
 // The argument node is a name or an address.
 //
 // Note: Pass no claims. They give ErrInvalidConfig, because only the member itself can change its
 // rank and datacenter.
 //
-// Errors: ErrUnknownNode; ErrInvalidConfig for the local node, or for any other status; ErrClosed.
+// Errors: ErrUnknownNode; ErrInvalidConfig for the local node, or for a status other than those
+// three; ErrClosed.
 func (c *Cluster) UpdateNodeStatus(node string, status NodeStatus, claims ...Claim) error {
 	rank, datacenter := int32(-1), int32(-1)
 	for _, claim := range claims {

@@ -8,8 +8,8 @@ import (
 
 // Broadcast sends a short payload to every other healthy member, and returns its label.
 //
-// The label is "ip:port:index", and is unique until this node restarts. The call does not wait for
-// the network.
+// The label identifies the broadcast. It has the form "ip:port:index", and is unique until this
+// node restarts. The call does not wait for the network.
 //
 // Each member receives the broadcast at most once, as a BroadcastEvent. Members that join later do
 // not receive it. Broadcasts can arrive out of order; the index in the event shows the order in
@@ -48,15 +48,16 @@ func (r *Receipt) IsComplete() bool { return len(r.Missing) == 0 }
 // BroadcastWithReceipt sends a broadcast, and returns which members confirmed it and which did not.
 //
 // The call waits until every member has confirmed the broadcast, has died or has left, or until the
-// timeout. Only members that are healthy at the time of the call count. The node retransmits the
-// payload directly to members that have not confirmed it. A missing confirmation is not an error,
-// and the member may have received the broadcast nevertheless.
+// timeout. The call considers only the members that are healthy when it begins. The node
+// retransmits the payload directly to members that have not confirmed it. A missing confirmation is
+// not an error, and the member may have received the broadcast nevertheless.
 //
 // Note: The deadline of ctx also ends the wait. If ctx is cancelled, the broadcast continues. A
 // negative timeout gives ErrInvalidConfig.
 //
 // Errors: ErrPayloadTooLarge if the payload exceeds max_broadcast_bytes; ErrBusy if the queue is
-// full or 64 receipts are pending; ErrClosed, the context's error. On failure, nothing was sent.
+// full, or if 64 broadcasts are already waiting for their receipts; ErrClosed, the context's error.
+// On failure, nothing was sent.
 func (c *Cluster) BroadcastWithReceipt(ctx context.Context, payload []byte, timeout time.Duration) (*Receipt, error) {
 	if timeout < 0 {
 		return nil, badArgument("timeout", fmt.Sprintf("= %v is negative", timeout))
@@ -81,8 +82,9 @@ func takeReceipt(raw uintptr) *Receipt {
 
 // SetTags replaces the tags of this node, which all members see.
 //
-// Members receive a NodeEvent. Tags can take up to 512 bytes in the form "k=v,k=v". A name must not
-// be empty or contain "=" or a comma. A value must not contain a comma.
+// A NodeEvent reports the change to the members. All tags together can take up to 512 bytes when
+// they are written as "k=v,k=v". The name of a tag must not be empty or contain "=" or a comma. A
+// value must not contain a comma.
 //
 // Errors: ErrInvalidConfig if the tags are not accepted; ErrClosed. On failure, the tags are
 // unchanged.
@@ -105,8 +107,8 @@ func (c *Cluster) Owner(key string, tags map[string]string) (*Node, error) {
 
 // Owners returns the first count owners of a key, in order of preference.
 //
-// The list is shorter if there are not enough members. [Cluster.Owner] returns its first entry, and
-// considers the tags in the same way.
+// The list is shorter if there are not enough members. Its first entry is the member that
+// [Cluster.Owner] returns, and the tags select members in the same way as in that call.
 //
 // Errors: ErrClosed.
 func (c *Cluster) Owners(key string, count int, tags map[string]string) ([]*Node, error) {

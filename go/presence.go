@@ -19,14 +19,15 @@ type PresenceEntry struct {
 
 // Announce adds a presence entry of this node under a subject, or replaces its value.
 //
-// The entry vanishes when this node leaves the group or dies, and returns when a partition heals.
-// The call waits for the other members as [Group.Subscribe] does.
+// The entry vanishes when this node leaves the group or dies. If it has vanished because of a
+// network partition, it returns when the partition heals. The call waits for the other members as
+// [Group.Subscribe] does.
 //
 // Note: If ctx ends during the wait, the entry stays.
 //
-// Errors: ErrInvalidConfig for an invalid subject, or a key that is empty or has control characters
-// or more than 255 bytes; ErrPayloadTooLarge for a value of more than 1024 bytes; ErrBusy beyond
-// 100,000 entries; ErrClosed, the context's error.
+// Errors: ErrInvalidConfig for an invalid subject, or for a key that is empty, contains control
+// characters or is longer than 255 bytes; ErrPayloadTooLarge for a value of more than 1024 bytes;
+// ErrBusy if this node would have more than 100,000 entries; ErrClosed, the context's error.
 func (g *Group) Announce(ctx context.Context, subject, key string, value []byte) error {
 	_, err := awaitWithGrace(ctx, "announce", 0, func(call uintptr) error {
 		return g.callWith(seafoamGroupAnnounceAsync, passSubject(subject).text("key", key).bytes(value).word(call))
@@ -43,8 +44,8 @@ func (g *Group) Withdraw(subject, key string) error {
 
 // Presence returns the presence entries of all members under a subject, which can have wildcards.
 //
-// They include those of this node, and are sorted by subject, key and node name. The call waits
-// only while the entries of a new member are arriving.
+// The result includes this node's own entries, and is sorted by subject, key and node name. The
+// call has to wait only if the entries of a new member are still arriving.
 //
 // Errors: ErrInvalidConfig for an invalid subject; ErrClosed, the context's error.
 func (g *Group) Presence(ctx context.Context, subject string) ([]PresenceEntry, error) {
@@ -55,11 +56,13 @@ func (g *Group) Presence(ctx context.Context, subject string) ([]PresenceEntry, 
 
 // WatchPresence reports the presence entries under a subject, which can have wildcards, as events.
 //
-// There is a PresenceEvent for each entry that was not watched before, and then for changes.
-// Changes of an entry in quick succession can arrive as one.
+// The application first receives a PresenceEvent for each existing entry that it was not already
+// watching. After that, it receives such events when entries change. If an entry changes several
+// times in quick succession, the changes can arrive as one event.
 //
-// Errors: ErrInvalidConfig for an invalid subject; ErrConflict if this application only sends;
-// ErrBusy at the limits of [Group.Subscribe]; ErrClosed.
+// Errors: ErrInvalidConfig for an invalid subject; ErrConflict if this application has joined the
+// group only to send; ErrBusy if the watches would exceed the limits that [Group.Subscribe] has for
+// subscriptions; ErrClosed.
 func (g *Group) WatchPresence(subject string) error {
 	return g.callWith(seafoamGroupWatchPresence, passSubject(subject))
 }

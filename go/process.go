@@ -28,8 +28,9 @@ func NowMillis() uint64 {
 
 // LocalIP returns the address of this machine.
 //
-// It is the address of the default route. Without such a route, global addresses come before
-// private ones and those before link-local ones, and IPv6 comes before IPv4.
+// The result is the local address that the default route uses. If there is no default route, the
+// call prefers global addresses to private ones, private addresses to link-local ones, and IPv6 to
+// IPv4.
 //
 // The result is the zero value, without an error, if the machine has only loopback addresses.
 //
@@ -72,7 +73,7 @@ func GetLogLevel() LogLevel {
 
 // SetLogLevel sets the threshold of the log for the whole process.
 //
-// Lines below it are not created.
+// Log lines with a lower level are not created.
 //
 // Errors: ErrInvalidConfig if the level does not exist.
 func SetLogLevel(level LogLevel) error {

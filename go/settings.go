@@ -132,7 +132,7 @@ func ConfigKeys() []ConfigKey { return slices.Clone(configKeys) }
 
 // Get returns the current value of a configuration key.
 //
-// The value of keys describes the encryption keys without revealing them.
+// For the setting keys, the result describes the encryption keys without revealing them.
 //
 // Errors: ErrInvalidConfig if there is no such key; ErrClosed.
 func (c *Cluster) Get(key string) (string, error) {
@@ -177,8 +177,8 @@ func (s *Stats) All() iter.Seq2[StatsRow, uint64] {
 
 // Stats returns the counters and gauges of this node.
 //
-// Counters start at 0 when the cluster starts. Gauges have their current value. "/metrics" of the
-// admin endpoint describes each one.
+// Counters start at 0 when the cluster starts. Gauges have their current value. The page "/metrics"
+// of the admin endpoint describes each counter and gauge.
 //
 // Errors: ErrClosed.
 func (c *Cluster) Stats() (*Stats, error) {

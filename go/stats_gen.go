@@ -166,7 +166,7 @@ type Stats struct {
 	ElectionSent uint64
 	// Election messages ignored: of another configuration, from a node that may not send them, or too many. A counter.
 	ElectionIgnored uint64
-	// Times that this lighthouse voted for no new leader for a while, because its process had been paused. A counter.
+	// Times that this voter refused to elect a new leader for a while, because its process had been paused. A counter.
 	Quarantines uint64
 	// Messages that members of groups missed, because their applications did not read or they were cut off. A counter.
 	GroupMessagesMissed uint64
@@ -280,7 +280,7 @@ var statsRows = []statsRow{
 	{StatsRow{"subscriptions", "Open event subscriptions.", false}, func(s *Stats) *uint64 { return &s.Subscriptions }},
 	{StatsRow{"election_sent", "Election messages sent.", true}, func(s *Stats) *uint64 { return &s.ElectionSent }},
 	{StatsRow{"election_ignored", "Election messages ignored: of another configuration, from a node that may not send them, or too many.", true}, func(s *Stats) *uint64 { return &s.ElectionIgnored }},
-	{StatsRow{"quarantines", "Times that this lighthouse voted for no new leader for a while, because its process had been paused.", true}, func(s *Stats) *uint64 { return &s.Quarantines }},
+	{StatsRow{"quarantines", "Times that this voter refused to elect a new leader for a while, because its process had been paused.", true}, func(s *Stats) *uint64 { return &s.Quarantines }},
 	{StatsRow{"group_messages_missed", "Messages that members of groups missed, because their applications did not read or they were cut off.", true}, func(s *Stats) *uint64 { return &s.GroupMessagesMissed }},
 	{StatsRow{"group_members_stuck", "Members of this node's groups whose applications have not read for a second although messages wait.", false}, func(s *Stats) *uint64 { return &s.GroupMembersStuck }},
 	{StatsRow{"group_failures", "Messages and other events of groups that this application failed to handle.", true}, func(s *Stats) *uint64 { return &s.GroupFailures }},

@@ -7,19 +7,21 @@ func passSubject(subject string) *arguments { return pass().text("subject", subj
 // Subscribe subscribes to the messages and requests that other members send to a subject.
 //
 // A subject has 1 to 16 tokens separated by dots, such as "room.42", with at most 255 bytes and no
-// whitespace. The wildcard token "*" matches one token, and a last token ">" matches one or more. A
-// message arrives once, as a SubjectMessageEvent, however many subscriptions match. Subscribing
-// twice changes nothing.
+// whitespace. The wildcard token "*" matches one token, and ">" as the last token matches one or
+// more tokens. A message arrives once, as a SubjectMessageEvent, even if several subscriptions
+// match it. Subscribing twice changes nothing.
 //
-// When the call has completed, later messages of every healthy member arrive; a new process first
-// waits for [Group.Ready]. The call does not wait for a member that has been suspected for 1 s or
-// has acknowledged nothing for 5 s. A LaggedEvent follows if that can have lost a message.
+// Once the call has completed, this node receives the matching messages that any healthy member
+// sends afterwards. A new process must first wait for [Group.Ready] to get this guarantee. The call
+// does not wait for a member that has been suspected for 1 s or has acknowledged nothing for 5 s.
+// If this node may have missed a message from such a member as a result, it receives a LaggedEvent.
 //
 // Note: If ctx ends during the wait, the subscription stays.
 //
-// Errors: ErrInvalidConfig for an invalid subject; ErrConflict if this application only sends;
-// ErrBusy beyond 1,000,000 subscriptions, or 64 arrangements of wildcards; ErrClosed, the context's
-// error.
+// Errors: ErrInvalidConfig for an invalid subject; ErrConflict if this application has joined the
+// group only to send; ErrBusy if there would be more than 1,000,000 subscriptions, or more than 64
+// different arrangements of wildcards ("a.*" and "b.*" have the same arrangement); ErrClosed, the
+// context's error.
 func (g *Group) Subscribe(ctx context.Context, subject string) error {
 	_, err := awaitWithGrace(ctx, "subscribe", 0, func(call uintptr) error {
 		return g.callWith(seafoamGroupSubscribeAsync, passSubject(subject).word(call))
@@ -39,8 +41,8 @@ func (g *Group) Unsubscribe(subject string) error {
 // PublishSubject sends a message as [Group.Publish] does, but only to the other members that have
 // subscribed to a subject.
 //
-// It is no error if there are none. The receipt can also name members whose subscriptions were not
-// known yet.
+// It is not an error if the subject has no subscribers. Besides the subscribers, the receipt can
+// list members whose subscriptions this node did not know yet.
 //
 // Errors: ErrInvalidConfig for an invalid subject, or one with a wildcard; those of
 // [Group.Publish].
@@ -60,8 +62,8 @@ func (g *Group) PostSubject(subject string, payload []byte) error {
 
 // RequestSubject sends a request to one other subscriber of a subject, and returns its response.
 //
-// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
-// SubjectRequestEvent. A request that fails is not retried.
+// The request goes to the healthy subscriber that has the fewest unanswered requests from this
+// node, and arrives there as a SubjectRequestEvent. A request that fails is not retried.
 //
 // Note: The timeout is the deadline of ctx.
 //

@@ -97,16 +97,18 @@ type waiter interface {
 
 // Subscribe opens a subscription to the events that follow.
 //
-// Every subscription also receives a LaggedEvent for its own losses, and the ClosedEvent.
+// Whichever kinds it selects, a subscription receives a LaggedEvent if its own queue drops events,
+// and a ClosedEvent at the end.
 //
-// The first subscription to broadcasts or messages also receives those that arrived earlier, until
-// 60 s after the start. To receive every event, subscribe before the start.
+// The first subscription to broadcasts or messages also receives those that arrived before it was
+// opened, provided that it is opened within 60 s after the node starts. To receive every event,
+// subscribe before you start the node.
 //
 // Note: [WithSubscription] subscribes before the start. Subscribe fails with ErrInternal if the
 // process has no file descriptor left.
 //
-// Errors: ErrInvalidConfig if the capacity is not 1 to 1,048,576; ErrBusy if 1024 subscriptions are
-// open; ErrClosed.
+// Errors: ErrInvalidConfig if the capacity is not between 1 and 1,048,576; ErrBusy if 1024
+// subscriptions are open; ErrClosed.
 func (c *Cluster) Subscribe(options ...EventOption) (*Subscription, error) {
 	chosen := chooseEvents(options)
 	if chosen.problem != nil {

@@ -51,23 +51,26 @@ func notNegative(name string, span time.Duration) error {
 
 // RunTask runs one occurrence of a scheduled task in one process of the cluster.
 //
-// Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time. The
-// result is true if the function has succeeded in this process, and false if it did not run here.
+// Make this call in every process, with the same name and the same scheduled time. The name has 1
+// to 100 bytes. The result is true if the function has succeeded in this process, and false if it
+// did not run here.
 //
-// The run starts within a grace period after the scheduled time, by default 60 s, or is recorded as
-// missed. By default, it waits for an earlier run of the task to end. With retries, a run that
-// fails or whose process is lost starts again, in another process if one is waiting. The call then
-// lasts until no retry is left to do. If the last attempt in this process has failed, so does the
-// call.
+// The run must start within a grace period after the scheduled time, by default 60 s. Otherwise it
+// is recorded as missed. By default, a run waits until any earlier run of the task has ended. With
+// retries, a run starts again if it fails or its process is lost. The retry runs in another process
+// if one is waiting. With retries, the call therefore keeps waiting until no further retry can be
+// needed. The call fails if the last attempt that ran in this process has failed.
 //
-// A run holds a lease, and must stop when that is lost. [Cluster.Leave] waits for runs in progress.
+// A run holds a lease, and must stop if it loses that lease. [Cluster.Leave] waits for runs in
+// progress.
 //
 // Note: The zero time requests an extra run. The context of the function ends when the lease is lost.
 //
-// Errors: ErrTimeout if nothing could be decided within the grace period; ErrInvalidConfig for an
-// argument that is not accepted; ErrBusy if there are too many tasks or open calls; ErrNotValid if
-// the members that store the task are too old, or a container needs arbiter; ErrClosed, the
-// context's error.
+// Errors: ErrTimeout if the cluster could not decide within the grace period which process runs the
+// task; ErrInvalidConfig for an argument that is not accepted; ErrBusy if there are too many tasks,
+// or too many calls in progress; ErrNotValid if the members that store the task run too old a
+// version of seafoam, or if the node runs in a container and needs the setting arbiter there;
+// ErrClosed, the context's error.
 func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time, options TaskOptions, function func(context.Context, *Run) error) (bool, error) {
 	if err := errors.Join(checkText("Overlap", string(options.Overlap)), notNegative("Grace", options.Grace), notNegative("Lease", options.Lease)); err != nil {
 		return false, err
@@ -95,14 +98,14 @@ func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time,
 
 // RunAsLeader runs a function whenever this node leads the cluster or a job.
 //
-// If the function fails, the error is logged and the node gives up the lead. It takes part again
-// after 1 s, which doubles up to 60 s with each failure in a row. If the function returns, the same
-// happens after 1 s. The function must stop when its tenure ends, and [Cluster.Leave] waits for
-// that.
+// If the function fails, the node logs the error and gives up the lead. The node competes for the
+// lead again after 1 s. That delay doubles with each consecutive failure, up to 60 s. If the
+// function returns, the node also gives up the lead, and competes again after 1 s. The function
+// must stop when the node no longer leads, and [Cluster.Leave] waits until it has stopped.
 //
-// With a progress timeout, the function must report progress at least that often. Otherwise it is
-// told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later with
-// the default leases.
+// If you set a progress timeout, the function must report progress at least that often. If it does
+// not, it is told to stop, and the node gives up the lead even if the function hangs. With the
+// default leases, the node gives up the lead 1 to 3.3 s after the progress timeout has expired.
 //
 // Note: It returns nil when ctx is done or the cluster is closed. The context of the
 // function ends with the tenure.

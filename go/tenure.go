@@ -65,9 +65,10 @@ func (t *Tenure) Keep() { t.kept = true }
 
 // Leadership returns the tenures of this node, the periods in which it leads, one by one.
 //
-// If the node already leads, the current tenure is the first. Nodes whose applications wait for a
-// tenure are preferred in elections. Each tenure has a higher term than all before it. To fence off
-// former leaders, send the term with each write, and let the store reject lower terms.
+// If the node already leads, the first tenure that it returns is the current one. Elections prefer
+// nodes whose applications are waiting for a tenure. Each tenure has a term, a fencing token that
+// is higher than those of all earlier tenures. To keep a former leader from writing, send the term
+// with each write, and let your database reject lower terms.
 //
 // Note: The context of the tenure ends when the node loses the lead, and the work must then stop.
 // When the loop continues or ends, the node gives up the lead, unless [Tenure.Keep] was called. The
@@ -83,8 +84,8 @@ func (t *Tenure) Keep() { t.kept = true }
 //		work(tenure.Context(), tenure.Term)
 //	}
 //
-// Errors: ErrNotValid, immediately, if this node can never lead, because it lacks an arbiter or
-// voters, or fallback is set; ErrBusy if 1024 calls are waiting.
+// Errors: ErrNotValid, immediately, if this node can never lead, because the cluster has neither an
+// arbiter nor voters, or because fallback is set; ErrBusy if 1024 calls are waiting.
 func (c *Cluster) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return tenures(ctx, c) }
 
 func tenures(ctx context.Context, of role) iter.Seq2[*Tenure, error] {

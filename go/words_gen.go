@@ -479,7 +479,7 @@ type ValidityBasis int
 const (
 	// BasisListed: The configured list, the same on every node.
 	BasisListed ValidityBasis = 0
-	// BasisLearned: Nodes that declare themselves lighthouses. Good for validity, not for elections.
+	// BasisLearned: Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections.
 	BasisLearned ValidityBasis = 1
 )
 
@@ -503,13 +503,13 @@ func (v *ValidityBasis) UnmarshalText(text []byte) error {
 type ValidityState int
 
 const (
-	// ValidityFallback: Membership only: no lighthouse is configured or known, or fallback is set.
+	// ValidityFallback: Membership only: no voter is configured or known, or fallback is set.
 	ValidityFallback ValidityState = 0
 	// ValidityForming: Has not had a quorum of the lighthouses yet.
 	ValidityForming ValidityState = 1
-	// ValidityValid: Has a quorum of the lighthouses.
+	// ValidityValid: Has a quorum of the voters.
 	ValidityValid ValidityState = 2
-	// ValidityInvalid: Has lost the quorum of the lighthouses.
+	// ValidityInvalid: Has lost the quorum of the voters.
 	ValidityInvalid ValidityState = 3
 )
 

@@ -205,13 +205,13 @@ enum {
  */
 typedef int32_t seafoam_state;
 enum {
-  /** Membership only: no lighthouse is configured or known, or `fallback` is set. */
+  /** Membership only: no voter is configured or known, or `fallback` is set. */
   SEAFOAM_VALIDITY_FALLBACK = 0,
   /** Has not had a quorum of the lighthouses yet. */
   SEAFOAM_VALIDITY_FORMING = 1,
-  /** Has a quorum of the lighthouses. */
+  /** Has a quorum of the voters. */
   SEAFOAM_VALIDITY_VALID = 2,
-  /** Has lost the quorum of the lighthouses. */
+  /** Has lost the quorum of the voters. */
   SEAFOAM_VALIDITY_INVALID = 3,
 };
 
@@ -223,7 +223,7 @@ typedef int32_t seafoam_basis;
 enum {
   /** The configured list, the same on every node. */
   SEAFOAM_BASIS_LISTED = 0,
-  /** Nodes that declare themselves lighthouses. Good for validity, not for elections. */
+  /** Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections. */
   SEAFOAM_BASIS_LEARNED = 1,
 };
 
@@ -366,7 +366,7 @@ enum {
 
 /**
  * Name of this node, unique in the cluster. Default: the advertised address.
- * Takes 1 to 253 bytes of A-Z a-z 0-9 . _ : % [ ] -; fixed at start.
+ * Takes 1 to 253 bytes of ASCII letters, digits and the characters ._:%[]-; fixed at start.
  */
 #define SEAFOAM_KEY_NAME "name"
 #define SEAFOAM_ENV_NAME "SEAFOAM_NAME"
@@ -381,8 +381,8 @@ enum {
 #define SEAFOAM_DEFAULT_HEARTBEAT_MILLIS "500"
 
 /**
- * Members to join by: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt.
- * Takes a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port, srv:name, file:path; fixed at start.
+ * Members that this node contacts to join: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt.
+ * Takes a comma list of at most 256 entries, each host, host:port, ip:port, [ipv6]:port, srv:name or file:path; fixed at start.
  */
 #define SEAFOAM_KEY_INITIAL_HOSTS "initial_hosts"
 #define SEAFOAM_ENV_INITIAL_HOSTS "SEAFOAM_INITIAL_HOSTS"
@@ -429,7 +429,7 @@ enum {
 #define SEAFOAM_DEFAULT_MULTICAST_ANNOUNCE_INTERVAL_SECONDS "0"
 
 /**
- * Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`.
+ * Multicast group. Announcements never leave the subnet. Default: 224.0.0.0 if `listen_ip` is IPv4, otherwise ff02::1.
  * Takes an IPv4 or IPv6 multicast address; fixed at start.
  */
 #define SEAFOAM_KEY_MULTICAST_ADDRESS "multicast_address"
@@ -469,7 +469,7 @@ enum {
 #define SEAFOAM_DEFAULT_DATACENTER "255"
 
 /**
- * Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is set.
+ * Whether this node is a lighthouse, that is, a voter. Must agree with `lighthouses` if that is set.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_IS_LIGHTHOUSE "is_lighthouse"
@@ -477,15 +477,15 @@ enum {
 #define SEAFOAM_DEFAULT_IS_LIGHTHOUSE "false"
 
 /**
- * The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs.
- * Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted; can be changed while the cluster runs.
+ * The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one while the cluster runs.
+ * Takes a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter; can be changed while the cluster runs.
  */
 #define SEAFOAM_KEY_LIGHTHOUSES "lighthouses"
 #define SEAFOAM_ENV_LIGHTHOUSES "SEAFOAM_LIGHTHOUSES"
 #define SEAFOAM_DEFAULT_LIGHTHOUSES ""
 
 /**
- * The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown.
+ * The store that decides leaders, jobs and claims instead of voters, and in which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown.
  * Takes a text of 1 to 8192 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_ARBITER "arbiter"
@@ -501,7 +501,7 @@ enum {
 #define SEAFOAM_DEFAULT_PEERS_ENABLED "true"
 
 /**
- * Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.
+ * Number of lighthouses that a side of a partition must reach to have a quorum.
  * Takes majority, all, any, or a number from 1 to 15; fixed at start.
  */
 #define SEAFOAM_KEY_VALIDITY_RULE "validity_rule"
@@ -557,7 +557,7 @@ enum {
 #define SEAFOAM_DEFAULT_LEADER_LEASE_MILLIS "3000"
 
 /**
- * With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value.
+ * With voters, give each job a lease of its own, so that it moves sooner after a crash. In return, a shorter pause of its holder also ends it. All nodes need the same value.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_JOB_LEASES "job_leases"
@@ -565,7 +565,7 @@ enum {
 #define SEAFOAM_DEFAULT_JOB_LEASES "false"
 
 /**
- * Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only.
+ * Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_LAST_WILL "last_will"
@@ -589,7 +589,7 @@ enum {
 #define SEAFOAM_DEFAULT_WAIT_FOR_NAME "false"
 
 /**
- * Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node.
+ * Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own.
  * Takes a path; fixed at start.
  */
 #define SEAFOAM_KEY_STATE_DIR "state_dir"
@@ -598,7 +598,7 @@ enum {
 
 /**
  * Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown.
- * Takes 32-byte keys in base64 or hexadecimal with commas between; fixed at start.
+ * Takes comma-separated 32-byte keys in base64 or hexadecimal; fixed at start.
  */
 #define SEAFOAM_KEY_KEYS "keys"
 #define SEAFOAM_ENV_KEYS "SEAFOAM_KEYS"
@@ -613,7 +613,7 @@ enum {
 #define SEAFOAM_DEFAULT_KEYS_FILE ""
 
 /**
- * Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.
+ * Time in which the application must stop its work, in milliseconds. An exclusive key or job then moves regardless, and after `leave` so does the lead. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.
  * Takes a whole number from 0 to 86400000; fixed at start.
  */
 #define SEAFOAM_KEY_WORK_TIMEOUT_MILLIS "work_timeout_millis"
@@ -693,7 +693,7 @@ enum {
 #define SEAFOAM_DEFAULT_FORGET_DEAD_AFTER_SECONDS "0"
 
 /**
- * Threshold of the log. It applies to the whole process: the last cluster that sets it wins.
+ * Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins.
  * Takes one of all, trace, debug, info, warn, error, fatal, off; can be changed while the cluster runs.
  */
 #define SEAFOAM_KEY_LOG_LEVEL "log_level"
@@ -1196,8 +1196,9 @@ uint64_t seafoam_now_millis(void);
 /**
  * Gets the address of this machine.
  *
- * It is the address of the default route. Without such a route, global addresses come before
- * private ones and those before link-local ones, and IPv6 comes before IPv4.
+ * The result is the local address that the default route uses. If there is no default route, the
+ * call prefers global addresses to private ones, private addresses to link-local ones, and IPv6 to
+ * IPv4.
  *
  * The call succeeds and `*ip` is NULL if the machine has only loopback addresses.
  *
@@ -1402,8 +1403,8 @@ void seafoam_config_free(seafoam_config *config);
 /**
  * Starts a node, which listens immediately and joins the cluster in the background.
  *
- * An unreachable seed is not an error: the node keeps trying to reach it. Use
- * `seafoam_cluster_ready` to wait for other members.
+ * It is not an error if a seed (an address in `initial_hosts`) is unreachable: the node keeps
+ * trying to reach it. Use `seafoam_cluster_ready` to wait for other members.
  *
  * Note: `config` can be NULL. All values then come from the environment or are defaults.
  *
@@ -1450,16 +1451,17 @@ seafoam_code seafoam_cluster_start_prepared(const seafoam_cluster *cluster, seaf
  *
  * With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
  *
- * The call then waits up to 1 s until the members know this node. After the call has returned,
- * each broadcast arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+ * Before it returns, the call waits up to 1 s for the other members to learn of this node. After
+ * it has returned, this node receives every broadcast, or a `SEAFOAM_EVENT_LAGGED` event reports
+ * that some are missing.
  *
  * A negative `timeout_millis` waits without limit.
  *
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
- * Errors: `SEAFOAM_TIMEOUT`, with the number of members, the missing voters and the state of each
- * seed in the message; `SEAFOAM_NOT_VALID`, immediately, if `valid` is set and the configuration
- * does not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT`, whose message gives the number of members, the missing voters and the
+ * state of each seed (an address in `initial_hosts`); `SEAFOAM_NOT_VALID`, immediately, if `valid`
+ * is set and the configuration does not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_ready(const seafoam_cluster *cluster,
                                    size_t min_members,
@@ -1470,11 +1472,12 @@ seafoam_code seafoam_cluster_ready(const seafoam_cluster *cluster,
 /**
  * Waits until the other members are found, or it is clear that there are none.
  *
- * Use it instead of `seafoam_cluster_ready` if the number of members is not known. The wait ends
- * when each seed has responded or refused the connection, which usually takes milliseconds. A
- * silent seed, a failed lookup or a failed arbiter delays it until 1 s after the start, or 3 s if
- * no member is found. With multicast, it lasts one `heartbeat_millis` and 0.1 s, unless the node
- * finds an older member.
+ * Use this call instead of `seafoam_cluster_ready` if the number of members is not known. The wait
+ * ends when each seed (an address in `initial_hosts`) has responded or refused the connection,
+ * which usually takes milliseconds. If a seed does not respond, a host name cannot be resolved or
+ * the arbiter fails, the call waits until 1 s after the node has started. That limit is 3 s if the
+ * node has found no other member. With multicast, the search for members lasts `heartbeat_millis`
+ * plus 0.1 s, unless the node finds a member that has been running for longer.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -1490,23 +1493,31 @@ seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
 /**
  * Announces that this node leaves, so that members do not report it as dead.
  *
- * The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive keys
- * move when the application has stopped that work, or after `work_timeout_millis` with a warning.
- * Groups and locks remain usable until then, except a group that this work serves without ever
- * checking its tenure. The timeout begins after that.
+ * The node first tells the application to stop its work: it ends its tenures (its periods as the
+ * leader of the cluster or of a job), and takes away the keys of work that groups have assigned to
+ * it. Its leadership, jobs and exclusive keys move to other nodes when the application has stopped
+ * that work. If the work has not stopped after `work_timeout_millis`, the node logs a warning, and
+ * they move anyway. The timeout of the call begins only after this wait for the work. The
+ * exception is a timeout of 0: the call then does not wait for the work, and the node continues to
+ * leave in the background.
  *
- * The node delivers its broadcasts and messages as far as the timeout allows, and logs a warning
- * about the rest. The call completes when enough members have acknowledged the announcement, or if
- * no other member is reachable. It is safe to call it again. Read-only calls work until
- * `seafoam_cluster_close`.
+ * Groups and locks remain usable while the node waits for the work. There is one exception: if the
+ * work runs a group's `serve` and has never checked whether its tenure has ended, the node leaves
+ * that group first.
+ *
+ * The node delivers its queued broadcasts and messages until the timeout expires, and logs a
+ * warning about any that remain. The call completes when enough members have acknowledged that
+ * this node leaves, or if no other member is reachable. It is safe to make this call more than
+ * once. Read-only calls work until `seafoam_cluster_close`.
  *
  * A negative `timeout_millis` waits without limit.
  *
  * Threads: any.
  *
- * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with the recommended
- * `defaults`, if members lack messages of a group: the node has left nevertheless;
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged the announcement in time;
+ * `SEAFOAM_TIMEOUT` if the node uses the recommended `defaults` and some members of a group have
+ * not received all of its messages; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, the node
+ * has left nevertheless.
  */
 seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
                                    int64_t timeout_millis,
@@ -1516,14 +1527,16 @@ seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
  * Stops the node and releases its sockets, timers and threads.
  *
  * Without an earlier `seafoam_cluster_leave`, the other members report the node as
- * `SEAFOAM_STATUS_DEAD`. A leave that is in progress has another 500 ms to reach them, and
- * broadcasts that followed the leave are delivered in the same time. The call does not wait for
- * the application's work, which has only the rest of its lease to stop.
+ * `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to 500 ms more to
+ * announce it to the members. Broadcasts that were sent after the leave are delivered within the
+ * same 500 ms. The call does not wait for the application's work to stop, so that work has only
+ * until its lease expires.
  *
  * Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
- * Waiting and later calls fail with `SEAFOAM_CLOSED`, and subscriptions end with a
- * `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the waiting events, and are not
- * called afterwards. It is safe to call it again, and from a callback.
+ * Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end
+ * with a `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the events that are
+ * still queued, and are not called afterwards. It is safe to close the cluster more than once, and
+ * to close it from a callback.
  *
  * Note: The call does not wait for a callback that makes it.
  *
@@ -1559,15 +1572,17 @@ void seafoam_cluster_free(seafoam_cluster *cluster);
 /**
  * Contacts addresses once, and returns the members that responded and the failures.
  *
- * The call waits until each address has responded or failed, or until the timeout. An address is
- * written as for `seafoam_cluster_add_node`. A host name counts as reached as soon as one of its
- * addresses responds. The address of this node is left out, so all nodes can have the same list.
+ * The call waits until each address has responded or failed, or until the timeout. Addresses have
+ * the same format as in `seafoam_cluster_add_node`. A host name counts as reached as soon as one
+ * of its addresses responds. The call skips this node's own address, so all nodes can pass the
+ * same list.
  *
- * An address that did not respond is listed with the reason, and is not contacted again. Use
- * `seafoam_cluster_add_node` or `initial_hosts` for nodes that may start later.
+ * If an address does not respond, the result lists it with the reason, and the node does not
+ * contact it again. Use `seafoam_cluster_add_node` or `initial_hosts` for nodes that may start
+ * later.
  *
- * A node that has left cannot join again, so the call fails: close the cluster and start a new
- * one.
+ * The call fails if this node has left the cluster, because such a node cannot join again. In that
+ * case, close the cluster and start a new one.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -1576,9 +1591,10 @@ void seafoam_cluster_free(seafoam_cluster *cluster);
  * Ownership: the strings are copied. Free `*joined` with `seafoam_joined_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_INVALID_ADDRESS` if a text is not an address; `SEAFOAM_INVALID_CONFIG` for more
- * than 256 addresses; `SEAFOAM_BUSY` if other calls are contacting too many addresses;
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. No address was contacted in these cases.
+ * Errors: `SEAFOAM_INVALID_ADDRESS` if an item of the list is not an address;
+ * `SEAFOAM_INVALID_CONFIG` for more than 256 addresses; `SEAFOAM_BUSY` if other calls are
+ * contacting too many addresses; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. No address was contacted in
+ * these cases.
  */
 seafoam_code seafoam_cluster_join(const seafoam_cluster *cluster,
                                   const char *const *addresses,
@@ -1647,8 +1663,8 @@ void seafoam_joined_free(seafoam_joined *joined);
  * Gets the leader that was last announced.
  *
  * The result can be out of date. To make sure that only one node acts, check
- * `seafoam_cluster_is_leader` on the leader itself, and send the term of its lease with each
- * write, so that the store can reject lower terms.
+ * `seafoam_cluster_is_leader` on the leader itself. Also send the term of the leader's lease (its
+ * fencing token) with each write, so that your database can reject writes with a lower term.
  *
  * The call succeeds and `*leader` is NULL if no leader is known.
  *
@@ -1664,9 +1680,10 @@ seafoam_code seafoam_cluster_leader(const seafoam_cluster *cluster,
 /**
  * Returns whether this node leads at this instant.
  *
- * Each call reads the clock, but the application can be paused right after it. To fence off former
- * leaders, send the term of the `seafoam_cluster_lease` with each write. The result is false if
- * the cluster is not running.
+ * Each call compares the lease with the clock, but the process can be paused right after the call,
+ * and lose the lease meanwhile. To let your database reject the writes of a former leader, send
+ * the term (the fencing token) from `seafoam_cluster_lease` with each write. The result is false
+ * if the cluster is not running.
  *
  * Note: The result is false for NULL.
  *
@@ -1698,12 +1715,13 @@ seafoam_code seafoam_cluster_lease(const seafoam_cluster *cluster,
 /**
  * Gives up the lead.
  *
- * This node does not lead from the moment of the call. The call completes when the arbiter or a
+ * This node stops leading as soon as the call is made. The call completes when the arbiter or a
  * majority of the voters has confirmed the resignation, so that another node can be elected
  * immediately.
  *
- * The lead moves when the leader's work has stopped. With the recommended `defaults`, that work
- * has `work_timeout_millis`. Otherwise it has 1 s with the default lease, or 2 s on Kubernetes.
+ * Another node takes over when the application has stopped the work that it did as the leader.
+ * With the recommended `defaults`, that work has up to `work_timeout_millis` to stop. Without
+ * those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
  *
  * Threads: any.
  *
@@ -1714,16 +1732,17 @@ seafoam_code seafoam_cluster_resign(const seafoam_cluster *cluster, seafoam_erro
 /**
  * Hands the lead over to another node, and waits until that node leads.
  *
- * The leader's work stops first, as in `seafoam_cluster_resign`.
+ * As with `seafoam_cluster_resign`, the work that the application does as the leader stops before
+ * the other node takes over.
  *
  * The argument `node` is a name or an address.
  *
  * Threads: any.
  *
- * Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` if the node is
- * not alive or not eligible; `SEAFOAM_TIMEOUT` if the node did not become the leader within 3 s;
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, this node no longer leads either, and a new
- * election follows.
+ * Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` if the other node
+ * is not alive, or is not eligible to lead; `SEAFOAM_TIMEOUT` if the other node did not become the
+ * leader within 3 s; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, this node no longer
+ * leads either, and a new election follows.
  */
 seafoam_code seafoam_cluster_transfer_leadership(const seafoam_cluster *cluster,
                                                  const char *node,
@@ -1732,8 +1751,8 @@ seafoam_code seafoam_cluster_transfer_leadership(const seafoam_cluster *cluster,
 /**
  * Gets the state of the quorum: which voters are present, missing and needed.
  *
- * The state is that of this node's side of a network partition. A `SEAFOAM_EVENT_VALIDITY` event
- * reports each change.
+ * During a network partition, the result describes the side that this node is on. A
+ * `SEAFOAM_EVENT_VALIDITY` event reports each change.
  *
  * Ownership: free `*validity` with `seafoam_validity_free`.
  * Threads: any.
@@ -1748,12 +1767,13 @@ seafoam_code seafoam_cluster_validity(const seafoam_cluster *cluster,
  * Returns whether this node's side of a partition has a quorum at this instant.
  *
  * Each call reads the clock, so the result is correct even after the process was paused. With an
- * arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
- * (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the cluster
- * is not running.
+ * arbiter (`arbiter`), the result is true while a member on this node's side is the leader. With
+ * neither an arbiter nor a voter list (`lighthouses`), the result can be true only if
+ * `validity_rule` is set to a number. The result is false if the cluster is not running.
  *
- * This is the view of one node. It does not prevent two nodes from acting at the same time: use
- * the leader's `seafoam_cluster_lease` and its term for that.
+ * The result is only this node's view, so checking it does not prevent two nodes from acting at
+ * the same time. To prevent that, use the leader's `seafoam_cluster_lease` and its term (the
+ * fencing token).
  *
  * Note: The result is false for NULL.
  *
@@ -1838,7 +1858,7 @@ seafoam_code seafoam_cluster_local_node(const seafoam_cluster *cluster,
  * Gets every node in the member table, sorted by name.
  *
  * A node that has left stays in the table for 60 s. A dead node stays for
- * `forget_dead_after_seconds`, or forever if that is 0.
+ * `forget_dead_after_seconds`, or forever if that setting is 0.
  *
  * Ownership: free `*nodes` with `seafoam_nodes_free`.
  * Threads: any. Does not wait for the network.
@@ -1864,7 +1884,7 @@ seafoam_code seafoam_cluster_healthy_nodes(const seafoam_cluster *cluster,
 /**
  * Gets the node with this name or address.
  *
- * The call succeeds and `*node` is NULL if the table does not contain it.
+ * The call succeeds and `*node` is NULL if the member table has no such node.
  *
  * Ownership: free `*node` with `seafoam_node_free`.
  * Threads: any. Does not wait for the network.
@@ -1880,16 +1900,16 @@ seafoam_code seafoam_cluster_node(const seafoam_cluster *cluster,
  * Adds a node by its address, and contacts it until it responds.
  *
  * The address is `host`, `host:port` or `[v6]:port`. The default port is the `listen_port` of this
- * node, or 9999 if that is 0.
+ * node, or 9999 if that setting is 0.
  *
  * The call returns the node immediately. Until the node responds, its status is
- * `SEAFOAM_STATUS_UNKNOWN` and its address serves as its name. A `SEAFOAM_EVENT_NODE` event
- * reports the response.
+ * `SEAFOAM_STATUS_UNKNOWN` and its address serves as its name. When the node responds, the
+ * application receives a `SEAFOAM_EVENT_NODE` event.
  *
  * Ownership: `node` can be NULL. Otherwise, free `*node` with `seafoam_node_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_BUSY` if the table is full; `SEAFOAM_CLOSED`,
+ * Errors: `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_BUSY` if the member table is full; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_add_node(const seafoam_cluster *cluster,
@@ -1900,9 +1920,9 @@ seafoam_code seafoam_cluster_add_node(const seafoam_cluster *cluster,
 /**
  * Removes a node from this node's member table only, and returns it.
  *
- * Gossip about the removed process does not bring it back, but a packet from the process itself
- * does. The call causes no event, so a list that the application builds from events keeps the
- * node.
+ * The removed node returns to the table if a packet arrives directly from it, but not if other
+ * members gossip about it. The call emits no event, so if the application builds its own member
+ * list from events, that list still contains the node.
  *
  * The argument `node` is a name or an address.
  *
@@ -1921,8 +1941,9 @@ seafoam_code seafoam_cluster_remove_node(const seafoam_cluster *cluster,
 /**
  * Removes a member that is dead or has left from all tables, and returns it.
  *
- * Members that are cut off remove it when they return, within 24 hours. Gossip does not bring the
- * member back, but if its process still runs or starts again, it joins as usual.
+ * Members that are unreachable during the call remove the member too, if they become reachable
+ * again within 24 hours. Gossip does not bring the removed member back, but if its process still
+ * runs or starts again, it joins as usual.
  *
  * The argument `node` is a name or an address.
  *
@@ -1961,9 +1982,9 @@ seafoam_code seafoam_cluster_ping_node(const seafoam_cluster *cluster,
 /**
  * Reports the status of another member to the cluster.
  *
- * `SEAFOAM_STATUS_DEAD` and `SEAFOAM_STATUS_SUSPECTED` start a suspicion, which the member can
- * refute. `SEAFOAM_STATUS_ALIVE` starts a probe. Only the member itself can change its `rank` and
- * `datacenter`.
+ * If you report `SEAFOAM_STATUS_DEAD` or `SEAFOAM_STATUS_SUSPECTED`, the member becomes suspected,
+ * and can refute that by showing that it still runs. If you report `SEAFOAM_STATUS_ALIVE`, this
+ * node probes the member. Only the member itself can change its `rank` and `datacenter`.
  *
  * The argument `node` is a name or an address.
  *
@@ -1971,9 +1992,9 @@ seafoam_code seafoam_cluster_ping_node(const seafoam_cluster *cluster,
  *
  * Threads: any.
  *
- * Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` for the local node, or for any other
- * status; `SEAFOAM_INVALID_CONFIG` if `rank` or `datacenter` is given; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` for the local node, or for a status
+ * other than those three; `SEAFOAM_INVALID_CONFIG` if `rank` or `datacenter` is given;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_update_node_status(const seafoam_cluster *cluster,
                                                 const char *node,
@@ -2013,8 +2034,8 @@ seafoam_code seafoam_cluster_why(const seafoam_cluster *cluster,
 /**
  * Sends a short payload to every other healthy member, and returns its label.
  *
- * The label is `ip:port:index`, and is unique until this node restarts. The call does not wait for
- * the network.
+ * The label identifies the broadcast. It has the form `ip:port:index`, and is unique until this
+ * node restarts. The call does not wait for the network.
  *
  * Each member receives the broadcast at most once, as a `SEAFOAM_EVENT_BROADCAST` event. Members
  * that join later do not receive it. Broadcasts can arrive out of order; the index in the event
@@ -2054,12 +2075,13 @@ seafoam_code seafoam_cluster_broadcast_text(const seafoam_cluster *cluster,
 /**
  * Sends up to 64 KiB to one node, and waits for its acknowledgement.
  *
- * The node can be a member, or the address of a node that is not a member yet. It receives the
- * payload at most once, as a `SEAFOAM_EVENT_MESSAGE` event.
+ * The node can be a member, or the address of a node that is not a member yet. That node receives
+ * the payload at most once, as a `SEAFOAM_EVENT_MESSAGE` event.
  *
- * The message is retransmitted for 5 s, or until the node is dead or has left. Messages can arrive
- * out of order. If the receiving application reads too slowly, its queue can still drop the
- * message and report a `SEAFOAM_EVENT_LAGGED` event.
+ * An unacknowledged message is retransmitted for 5 s, or until the receiver is dead or has left.
+ * Messages can arrive out of order. If the receiving application reads too slowly, its event queue
+ * can drop even an acknowledged message, and that application then gets a `SEAFOAM_EVENT_LAGGED`
+ * event.
  *
  * The argument `node` is a name or an address.
  *
@@ -2079,8 +2101,9 @@ seafoam_code seafoam_cluster_send(const seafoam_cluster *cluster,
 /**
  * Replaces the tags of this node, which all members see.
  *
- * Members receive a `SEAFOAM_EVENT_NODE` event. Tags can take up to 512 bytes in the form
- * `k=v,k=v`. A name must not be empty or contain `=` or a comma. A value must not contain a comma.
+ * A `SEAFOAM_EVENT_NODE` event reports the change to the members. All tags together can take up to
+ * 512 bytes when they are written as `k=v,k=v`. The name of a tag must not be empty or contain `=`
+ * or a comma. A value must not contain a comma.
  *
  * Note: `names` and `values` are arrays of `count` strings. Both can be NULL if `count` is 0.
  *
@@ -2118,7 +2141,7 @@ seafoam_code seafoam_cluster_set_tag(const seafoam_cluster *cluster,
  *
  * Threads: any.
  *
- * Errors: `SEAFOAM_INVALID_CONFIG` if no tag can have this name; `SEAFOAM_CLOSED`,
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the name is not a valid name for a tag; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_remove_tag(const seafoam_cluster *cluster,
@@ -2128,13 +2151,14 @@ seafoam_code seafoam_cluster_remove_tag(const seafoam_cluster *cluster,
 /**
  * Sets the metadata of this node: up to 512 bytes, which all members see.
  *
- * The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
- * this node, with a `SEAFOAM_EVENT_NODE` event. An empty payload removes the metadata. If it is
- * configured as `meta`, no member ever sees the node without it.
+ * The bytes can be anything, such as JSON or a protobuf message. The members receive a
+ * `SEAFOAM_EVENT_NODE` event, and find the bytes unchanged in the `Node` value that describes this
+ * node. An empty payload removes the metadata. If you configure the metadata with the setting
+ * `meta` instead, no member ever sees this node without its metadata.
  *
- * Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value. Metadata
- * takes 6 more than its length, and a third more if it is not UTF-8, so the longest leaves 127
- * bytes for tags.
+ * Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
+ * value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third more
+ * if it is not UTF-8. In the worst case, the metadata therefore leaves 127 bytes for tags.
  *
  * Ownership: the bytes are copied.
  * Threads: any.
@@ -2174,8 +2198,8 @@ seafoam_code seafoam_cluster_owner(const seafoam_cluster *cluster,
 /**
  * Gets the first `most` owners of a key, in order of preference.
  *
- * The list is shorter if there are not enough members. `seafoam_cluster_owner` returns its first
- * entry, and considers the tags in the same way.
+ * The list is shorter if there are not enough members. Its first entry is the member that
+ * `seafoam_cluster_owner` returns, and the tags select members in the same way as in that call.
  *
  * Ownership: free `*owners` with `seafoam_nodes_free`.
  * Threads: any.
@@ -2196,9 +2220,9 @@ seafoam_code seafoam_cluster_owners(const seafoam_cluster *cluster,
  * Sends a broadcast, and returns which members confirmed it and which did not.
  *
  * The call waits until every member has confirmed the broadcast, has died or has left, or until
- * the timeout. Only members that are healthy at the time of the call count. The node retransmits
- * the payload directly to members that have not confirmed it. A missing confirmation is not an
- * error, and the member may have received the broadcast nevertheless.
+ * the timeout. The call considers only the members that are healthy when it begins. The node
+ * retransmits the payload directly to members that have not confirmed it. A missing confirmation
+ * is not an error, and the member may have received the broadcast nevertheless.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -2206,8 +2230,8 @@ seafoam_code seafoam_cluster_owners(const seafoam_cluster *cluster,
  * Threads: any.
  *
  * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
- * if the queue is full or 64 receipts are pending; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure,
- * nothing was sent.
+ * if the queue is full, or if 64 broadcasts are already waiting for their receipts;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, nothing was sent.
  */
 seafoam_code seafoam_cluster_broadcast_with_receipt(const seafoam_cluster *cluster,
                                                     const void *bytes,
@@ -2276,7 +2300,7 @@ void seafoam_receipt_free(seafoam_receipt *receipt);
 /**
  * Gets the current value of a configuration key.
  *
- * The value of `keys` describes the encryption keys without revealing them.
+ * For the setting `keys`, the result describes the encryption keys without revealing them.
  *
  * Note: The constants `SEAFOAM_KEY_...` are the names of the keys.
  *
@@ -2408,11 +2432,12 @@ seafoam_code seafoam_cluster_set_log_level(const seafoam_cluster *cluster,
 /**
  * Joins a group, whose members exchange ordered messages and requests.
  *
- * The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
+ * The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can be in up
+ * to 1024 groups.
  *
- * With `shares_state`, this application must reply to each `SEAFOAM_EVENT_STATE` event, by which
- * it exchanges its state with other members: when it joins, after a network partition, and once a
- * minute.
+ * With `shares_state`, this application exchanges its state with other members when it joins,
+ * after a network partition, and once a minute; for that, it must reply to each
+ * `SEAFOAM_EVENT_STATE` event.
  *
  * Note: `events` receives what arrives: `SEAFOAM_EVENT_MESSAGE`, `SEAFOAM_EVENT_REQUEST`,
  * `SEAFOAM_EVENT_WORK`, and `SEAFOAM_EVENT_MEMBER` for each member that joins or leaves, beginning
@@ -2436,8 +2461,8 @@ seafoam_code seafoam_cluster_group(const seafoam_cluster *cluster,
 /**
  * Joins a group only to send messages and requests.
  *
- * The application never has to read: members send it nothing and do not wait for it, and it owns
- * no keys.
+ * The application never has to read the group's events. The other members send it nothing and do
+ * not wait for it, and it is never chosen as the owner of a key.
  *
  * Ownership: free `*group` with `seafoam_group_free`. `events` can be NULL. Otherwise it receives
  * `SEAFOAM_EVENT_CLOSED` when the group ends; free `*events` with `seafoam_events_free`.
@@ -2467,16 +2492,17 @@ seafoam_code seafoam_group_members(const seafoam_group *group,
  * Waits until the group has `min_members` members, including this node.
  *
  * If the group shares state and has other members, the call also waits until this application has
- * merged the state of one.
+ * merged the state of one of those members.
  *
- * The call then waits up to 1 s until the members know this one. After the call has returned, each
- * message arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+ * Before it returns, the call waits up to 1 s for the other members to learn that this node is in
+ * the group. After it has returned, this node receives every message, or a `SEAFOAM_EVENT_LAGGED`
+ * event reports that some are missing.
  *
  * A negative `timeout_millis` waits without limit.
  *
  * Threads: any.
  *
- * Errors: `SEAFOAM_TIMEOUT`, with the number of members in the message; `SEAFOAM_CLOSED`,
+ * Errors: `SEAFOAM_TIMEOUT`, whose message gives the number of members; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_ready(const seafoam_group *group,
@@ -2487,10 +2513,10 @@ seafoam_code seafoam_group_ready(const seafoam_group *group,
 /**
  * Waits until the other members are found, or it is clear that there are none.
  *
- * Use it instead of `seafoam_group_ready` if the number of members is not known. If the group
- * shares state and has other members, the call also waits until this application has merged the
- * state of one. A message that is published afterwards reaches the members that were running when
- * this node started.
+ * Use this call instead of `seafoam_group_ready` if the number of members is not known. If the
+ * group shares state and has other members, the call also waits until this application has merged
+ * the state of one of those members. A message that is published afterwards reaches the members
+ * that were running when this node started.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -2503,11 +2529,11 @@ seafoam_code seafoam_group_settled(const seafoam_group *group,
                                    seafoam_error **error);
 
 /**
- * Gets the member that owns a key, among those of the group that read.
+ * Gets the group's member that owns a key, skipping those that do not read events.
  *
  * The owner is chosen as in `seafoam_cluster_owner`.
  *
- * The call succeeds and `*owner` is NULL if no member reads.
+ * The call succeeds and `*owner` is NULL if the group has no member that reads messages.
  *
  * Ownership: free `*owner` with `seafoam_node_free`.
  * Threads: any.
@@ -2524,9 +2550,9 @@ seafoam_code seafoam_group_owner(const seafoam_group *group,
  * Sends up to 64 MiB to all other members, in order, and returns a receipt.
  *
  * The call applies backpressure: it completes when each member has queued the message for its
- * application, or is gone. It waits only 0.1 s for a member whose application does not read, and
- * 4 s for one that this node cannot reach. The receipt then names that member as missing, and the
- * message stays queued for it.
+ * application, or has died or left. The call waits only 0.1 s for a member whose application is
+ * not reading its messages, and 4 s for a member that this node cannot reach. The receipt lists
+ * such a member as missing, and the message stays queued for that member.
  *
  * Ownership: the payload is copied. `receipt` can be NULL. Otherwise, free `*receipt` with
  * `seafoam_receipt_free`.
@@ -2573,8 +2599,8 @@ seafoam_code seafoam_group_post(const seafoam_group *group,
 /**
  * Sends a message as `seafoam_group_publish` does, but only to some members.
  *
- * They are given by name or address. This node and names that are not those of members are
- * skipped, so an empty list sends nothing.
+ * Specify the members by name or address. The call skips this node, and any name that does not
+ * belong to a member of the group. With an empty list, it sends nothing.
  *
  * Note: More than 16,384 names give `SEAFOAM_INVALID_CONFIG`.
  *
@@ -2628,8 +2654,8 @@ seafoam_code seafoam_group_post_to(const seafoam_group *group,
  * Sends up to 64 MiB to one member, in order.
  *
  * The call applies backpressure: it completes when the member has queued the message for its
- * application. It waits only 0.1 s for an application that does not read, and the message then
- * stays queued for it.
+ * application. If that application is not reading its messages, the call waits only 0.1 s, and the
+ * message stays queued for the member.
  *
  * The argument `node` is a name or an address.
  *
@@ -2637,10 +2663,10 @@ seafoam_code seafoam_group_post_to(const seafoam_group *group,
  * Threads: any.
  *
  * Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
- * the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 10 s and
- * has the recommended `defaults`, although it can still get the message; `SEAFOAM_NOT_AVAILABLE`
- * if the member only sends; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the
- * member is full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * the member has died or left; `SEAFOAM_TIMEOUT` if this node uses the recommended `defaults` and
+ * cannot reach the member for 10 s (the message can still arrive later); `SEAFOAM_NOT_AVAILABLE`
+ * if the member has joined the group only to send; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if
+ * the send queue for the member is full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_send(const seafoam_group *group,
                                 const char *node,
@@ -2667,7 +2693,8 @@ seafoam_code seafoam_group_send_within(const seafoam_group *group,
 /**
  * Sends a request to one member and returns its response.
  *
- * The member can be this node, such as when it owns a key.
+ * A node can send a request to itself, for example when it is the owner of the key that the
+ * request is about.
  *
  * The argument `node` is a name or an address. A negative `timeout_millis` waits without limit.
  *
@@ -2677,8 +2704,8 @@ seafoam_code seafoam_group_send_within(const seafoam_group *group,
  * Threads: any.
  *
  * Errors: `SEAFOAM_TIMEOUT` if the member has died, has left, is unreachable or did not respond in
- * time; `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; `SEAFOAM_BUSY` if 16,384
- * requests wait for the member; those of `seafoam_group_send`.
+ * time; `SEAFOAM_NOT_AVAILABLE` if the member's application rejected the request; `SEAFOAM_BUSY`
+ * if 16,384 requests to the member are still unanswered; those of `seafoam_group_send`.
  */
 seafoam_code seafoam_group_request(const seafoam_group *group,
                                    const char *node,
@@ -2691,8 +2718,8 @@ seafoam_code seafoam_group_request(const seafoam_group *group,
 /**
  * Sends a request to all other members, and yields their responses.
  *
- * There is one `SEAFOAM_EVENT_ANSWER` event for each member. It has an error if the member dies,
- * leaves, rejects the request, or does not respond in time.
+ * The call yields one `SEAFOAM_EVENT_ANSWER` event for each member. That event contains an error
+ * if the member dies, leaves, rejects the request, or does not respond in time.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -2713,12 +2740,13 @@ seafoam_code seafoam_group_ask(const seafoam_group *group,
 /**
  * Replies to a request or to an exchange of state.
  *
- * The `id` is that of the `SEAFOAM_EVENT_REQUEST` event, the `SEAFOAM_EVENT_SUBJECT_REQUEST` event
- * or the `SEAFOAM_EVENT_STATE` event. The call does nothing if the application has replied
- * already, or if the other member is gone.
+ * `id` is the id of the `SEAFOAM_EVENT_REQUEST` event, the `SEAFOAM_EVENT_SUBJECT_REQUEST` event
+ * or the `SEAFOAM_EVENT_STATE` event that you reply to. The call does nothing if the application
+ * has replied already, or if the other member is gone.
  *
- * With the id of a `SEAFOAM_EVENT_WORK` event and an empty payload, it confirms that this
- * application has stopped working on the removed keys of `seafoam_group_share_exclusively`.
+ * If you use `seafoam_group_share_exclusively`, also make this call when a `SEAFOAM_EVENT_WORK`
+ * event removes keys. Pass the id of that event and an empty payload, to confirm that this
+ * application has stopped working on the removed keys.
  *
  * Note: `seafoam_event_id` reads the id.
  *
@@ -2737,12 +2765,13 @@ seafoam_code seafoam_group_reply(const seafoam_group *group,
 /**
  * Rejects a request, an exchange of state, or work.
  *
- * The sender of a request gets `SEAFOAM_NOT_AVAILABLE` with the reason. An exchange of state is
- * retried later.
+ * If you reject a request, its sender gets the error `SEAFOAM_NOT_AVAILABLE` with the reason that
+ * you pass. If you reject an exchange of state, the exchange is retried later.
  *
- * With the id of a `SEAFOAM_EVENT_WORK` event, the application gives up all its keys: a further
- * such event removes them, and other members get them. The application takes part again after a
- * pause of 5 s, which doubles with each further failure, up to a minute.
+ * If you pass the id of a `SEAFOAM_EVENT_WORK` event, the application gives up all its keys of
+ * work. Another `SEAFOAM_EVENT_WORK` event then removes these keys, and other members get them.
+ * The application can get keys again after a pause of 5 s. That pause doubles with each further
+ * rejection, up to a minute.
  *
  * Threads: any.
  *
@@ -2756,7 +2785,7 @@ seafoam_code seafoam_group_refuse(const seafoam_group *group,
 /**
  * Counts an event that this application could not handle.
  *
- * The count is the statistic `group_failures`.
+ * The call adds one to the statistic `group_failures`.
  *
  * Threads: any.
  */
@@ -2766,19 +2795,20 @@ void seafoam_group_count_failure(const seafoam_group *group);
  * Divides keys of work among the members that list them.
  *
  * A `SEAFOAM_EVENT_WORK` event reports the keys that this application gains and loses. Each member
- * gets a number of keys in proportion to its weight, 1 to 100. The first keys arrive after a
- * second, in which the node finds the other members. When a member joins or leaves, only its own
- * keys move. During a network partition, both sides work on all keys, so the work must do no harm
- * if it is done twice.
+ * gets a number of keys in proportion to its weight (1 to 100). The application gets its first
+ * keys after one second, which gives the node time to find the other members. When a member joins
+ * or leaves, the only keys that move are those that this member gains or loses. During a network
+ * partition, both sides work on all keys, so the work must do no harm if it is done twice.
  *
- * A new list replaces the earlier one. An empty one ends the work of this application.
+ * Each call replaces the list of keys from the previous call. An empty list ends the work of this
+ * application.
  *
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` for more than 100,000 keys, for a weight that is not accepted,
- * or for a key that is empty or has more than one line or 1024 bytes; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ * or for a key that is empty, has more than one line or is longer than 1024 bytes;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_share(const seafoam_group *group,
                                  const char *const *keys,
@@ -2789,26 +2819,30 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
 /**
  * Divides keys so that at most one member works on each, even in a partition.
  *
- * The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on one
- * machine.
+ * The leader of the cluster assigns the keys, so this call needs an arbiter or voters, unless all
+ * nodes run on one machine.
  *
- * A `SEAFOAM_EVENT_WORK` event reports changes. Other members get the removed keys when this
- * application confirms with `seafoam_group_reply` that it has stopped working on them. The keys of
- * a member that is lost move within one lease (`leader_lease_millis`) with an arbiter. With voters
- * and the default lease, they move after 7 s, or 10 s if that member also led the cluster. Send
- * the result of `seafoam_group_token` with each write, so that the store can reject late writes.
+ * A `SEAFOAM_EVENT_WORK` event reports the keys that this application gains and loses. Other
+ * members get the lost keys when this application confirms with `seafoam_group_reply` that it has
+ * stopped working on them. If a member crashes or becomes unreachable in a cluster with an
+ * arbiter, its keys move within one lease (`leader_lease_millis`). With voters and the default
+ * lease, the keys of such a member move after 7 s, or after 10 s if it also led the cluster. Send
+ * the result of `seafoam_group_token` with each write, so that your database can reject late
+ * writes.
  *
- * A new list replaces the earlier one. An empty one ends the work of this application. When the
- * application leaves, a last event removes all of its keys, and they move when it has replied.
- * Release the group only after the work has stopped.
+ * Each call replaces the list of keys from the previous call. An empty list ends the work of this
+ * application. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes all of its
+ * keys, and they move to other members when the application has replied to that event. Do not free
+ * or drop the group object until the work has stopped.
  *
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
  *
  * Errors: `SEAFOAM_NOT_VALID` if this node listens on loopback without an arbiter or voters, but
- * has a seed on another machine; `SEAFOAM_NOT_AVAILABLE` if no node can lead for another reason,
- * or if each datacenter has a leader of its own; `SEAFOAM_CONFLICT` if this application has called
- * `seafoam_group_share` in the group; those of `seafoam_group_share`.
+ * has a seed (an address in `initial_hosts`) on another machine; `SEAFOAM_NOT_AVAILABLE` if no
+ * node can lead for another reason, or if each datacenter has a leader of its own;
+ * `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share` in the group; those of
+ * `seafoam_group_share`.
  */
 seafoam_code seafoam_group_share_exclusively(const seafoam_group *group,
                                              const char *const *keys,
@@ -2819,8 +2853,8 @@ seafoam_code seafoam_group_share_exclusively(const seafoam_group *group,
 /**
  * Gets the fencing token to send with writes about a key of exclusive work.
  *
- * Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript and
- * the scripts of Redis keep them exact.
+ * Each member that takes over the key gets a higher token than the members that worked on it
+ * before. Tokens are below 2^53, so they lose no precision in JSON, JavaScript or Redis scripts.
  *
  * The call succeeds and `*token` is 0 if this application must not work on the key at this moment.
  *
@@ -2836,9 +2870,10 @@ seafoam_code seafoam_group_token(const seafoam_group *group,
 /**
  * Gets a fencing token of 63 bits, for stores that already have such numbers.
  *
- * The result of `seafoam_group_token` is this number divided by 2048, rounded down, so a store
- * must not mix the two. To switch a store, stop all workers, divide its numbers by 2048, and start
- * workers that use tokens.
+ * The result of `seafoam_group_token` is this number divided by 2048, rounded down, so do not mix
+ * the two kinds of numbers in one database. To switch a database over to `seafoam_group_token`,
+ * stop all workers, divide the stored numbers by 2048, and start workers that use
+ * `seafoam_group_token`.
  *
  * The call succeeds and `*number` is 0 if this application must not work on the key at this
  * moment.
@@ -2855,10 +2890,10 @@ seafoam_code seafoam_group_fence(const seafoam_group *group,
 /**
  * Leaves the group, without waiting.
  *
- * Other members stop sending to this one. What they have sent before still arrives, and the events
- * end a fraction of a second later. The application can respond to the requests that it has
- * received for another 10 s at most. `seafoam_cluster_leave` waits for all of this. It is safe to
- * call it again.
+ * The other members stop sending to this node. Messages that they have already sent still arrive,
+ * and the group's stream of events ends a fraction of a second later. The application has up to
+ * 10 s more to respond to the requests that it has received. `seafoam_cluster_leave` waits until
+ * all of these steps are complete. It is safe to leave a group more than once.
  *
  * Note: Read the events until `SEAFOAM_EVENT_CLOSED`. The call does nothing for NULL.
  *
@@ -2887,7 +2922,8 @@ void seafoam_group_release(seafoam_group *group);
 /**
  * Creates an encryption key: 32 random bytes in base64.
  *
- * Give the same key to all nodes, as `keys` or in a `keys_file`.
+ * Give the same key to all nodes, either in the setting `keys` or in the file that `keys_file`
+ * names.
  *
  * Ownership: free `*key` with `seafoam_string_free`.
  * Threads: any.
@@ -2924,9 +2960,9 @@ seafoam_code seafoam_cluster_keyring_list(const seafoam_cluster *cluster,
  * free `*key_id` with `seafoam_string_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_BAD_KEY` if the key is malformed, another key has its id, the keyring is full,
- * or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the
- * keyring is unchanged.
+ * Errors: `SEAFOAM_BAD_KEY` if the key is malformed, another key has the same id, the keyring is
+ * full, or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure,
+ * the keyring is unchanged.
  */
 seafoam_code seafoam_cluster_keyring_install(const seafoam_cluster *cluster,
                                              const char *key,
@@ -2948,14 +2984,15 @@ seafoam_code seafoam_cluster_keyring_use(const seafoam_cluster *cluster,
 /**
  * Removes an installed key from this node only.
  *
- * The node then drops packets that are encrypted with it. This call does not ask the members:
- * first check in the keyring's report that none of them still encrypts with the key.
+ * Afterwards, the node drops packets that are encrypted with the removed key. This call does not
+ * check which keys the other members use, so first confirm with `seafoam_cluster_keyring_report`
+ * that none of them still encrypts with the key.
  *
  * Ownership: the string is copied.
  * Threads: any.
  *
- * Errors: `SEAFOAM_BAD_KEY` if no installed key has this id, or if the node encrypts with it;
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_BAD_KEY` if no installed key has this id, or if the node currently encrypts
+ * with that key; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_keyring_retire(const seafoam_cluster *cluster,
                                             const char *key_id,
@@ -3005,9 +3042,9 @@ seafoam_code seafoam_cluster_keyring_report(const seafoam_cluster *cluster,
  * `seafoam_key_report_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_TIMEOUT` if a healthy member lacks the key or did not respond, with its name in
- * the message; `SEAFOAM_BAD_KEY` if the key is not installed on this node; `SEAFOAM_BUSY` if too
- * many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT` if a healthy member lacks the key or did not respond (the error
+ * message names that member); `SEAFOAM_BAD_KEY` if the key is not installed on this node;
+ * `SEAFOAM_BUSY` if too many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_keyring_rotate(const seafoam_cluster *cluster,
                                             const char *key_id,
@@ -3088,15 +3125,17 @@ void seafoam_key_report_free(seafoam_key_report *report);
 /**
  * Adds a presence entry of this node under a subject, or replaces its value.
  *
- * The entry vanishes when this node leaves the group or dies, and returns when a partition heals.
- * The call waits for the other members as `seafoam_group_subscribe` does.
+ * The entry vanishes when this node leaves the group or dies. If it has vanished because of a
+ * network partition, it returns when the partition heals. The call waits for the other members as
+ * `seafoam_group_subscribe` does.
  *
  * Ownership: the arguments are copied.
  * Threads: any.
  *
- * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or a key that is empty or has control
- * characters or more than 255 bytes; `SEAFOAM_PAYLOAD_TOO_LARGE` for a value of more than 1024
- * bytes; `SEAFOAM_BUSY` beyond 100,000 entries; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or for a key that is empty, contains
+ * control characters or is longer than 255 bytes; `SEAFOAM_PAYLOAD_TOO_LARGE` for a value of more
+ * than 1024 bytes; `SEAFOAM_BUSY` if this node would have more than 100,000 entries;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_announce(const seafoam_group *group,
                                     const char *subject,
@@ -3122,8 +3161,8 @@ seafoam_code seafoam_group_withdraw(const seafoam_group *group,
 /**
  * Gets the presence entries of all members under a subject, which can have wildcards.
  *
- * They include those of this node, and are sorted by subject, key and node name. The call waits
- * only while the entries of a new member are arriving.
+ * The result includes this node's own entries, and is sorted by subject, key and node name. The
+ * call has to wait only if the entries of a new member are still arriving.
  *
  * Ownership: free `*presence` with `seafoam_presence_free`.
  * Threads: any.
@@ -3138,15 +3177,16 @@ seafoam_code seafoam_group_presence(const seafoam_group *group,
 /**
  * Reports the presence entries under a subject, which can have wildcards, as events.
  *
- * There is a `SEAFOAM_EVENT_PRESENCE` event for each entry that was not watched before, and then
- * for changes. Changes of an entry in quick succession can arrive as one.
+ * The application first receives a `SEAFOAM_EVENT_PRESENCE` event for each existing entry that it
+ * was not already watching. After that, it receives such events when entries change. If an entry
+ * changes several times in quick succession, the changes can arrive as one event.
  *
  * Ownership: the subject is copied.
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
- * only sends; `SEAFOAM_BUSY` at the limits of `seafoam_group_subscribe`; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ * has joined the group only to send; `SEAFOAM_BUSY` if the watches would exceed the limits that
+ * `seafoam_group_subscribe` has for subscriptions; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_watch_presence(const seafoam_group *group,
                                           const char *subject,
@@ -3217,21 +3257,23 @@ void seafoam_presence_free(seafoam_presence *presence);
  * Subscribes to the messages and requests that other members send to a subject.
  *
  * A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes and no
- * whitespace. The wildcard token `*` matches one token, and a last token `>` matches one or more.
- * A message arrives once, as a `SEAFOAM_EVENT_SUBJECT_MESSAGE` event, however many subscriptions
- * match. Subscribing twice changes nothing.
+ * whitespace. The wildcard token `*` matches one token, and `>` as the last token matches one or
+ * more tokens. A message arrives once, as a `SEAFOAM_EVENT_SUBJECT_MESSAGE` event, even if several
+ * subscriptions match it. Subscribing twice changes nothing.
  *
- * When the call has completed, later messages of every healthy member arrive; a new process first
- * waits for `seafoam_group_ready`. The call does not wait for a member that has been suspected for
- * 1 s or has acknowledged nothing for 5 s. A `SEAFOAM_EVENT_LAGGED` event follows if that can have
- * lost a message.
+ * Once the call has completed, this node receives the matching messages that any healthy member
+ * sends afterwards. A new process must first wait for `seafoam_group_ready` to get this guarantee.
+ * The call does not wait for a member that has been suspected for 1 s or has acknowledged nothing
+ * for 5 s. If this node may have missed a message from such a member as a result, it receives a
+ * `SEAFOAM_EVENT_LAGGED` event.
  *
  * Ownership: the subject is copied.
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
- * only sends; `SEAFOAM_BUSY` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards;
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * has joined the group only to send; `SEAFOAM_BUSY` if there would be more than 1,000,000
+ * subscriptions, or more than 64 different arrangements of wildcards (`a.*` and `b.*` have the
+ * same arrangement); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_subscribe(const seafoam_group *group,
                                      const char *subject,
@@ -3255,8 +3297,8 @@ seafoam_code seafoam_group_unsubscribe(const seafoam_group *group,
  * Sends a message as `seafoam_group_publish` does, but only to the other members that have
  * subscribed to a subject.
  *
- * It is no error if there are none. The receipt can also name members whose subscriptions were not
- * known yet.
+ * It is not an error if the subject has no subscribers. Besides the subscribers, the receipt can
+ * list members whose subscriptions this node did not know yet.
  *
  * Ownership: the arguments are copied. `receipt` can be NULL. Otherwise, free `*receipt` with
  * `seafoam_receipt_free`.
@@ -3305,8 +3347,9 @@ seafoam_code seafoam_group_post_subject(const seafoam_group *group,
 /**
  * Sends a request to one other subscriber of a subject, and returns its response.
  *
- * It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
- * `SEAFOAM_EVENT_SUBJECT_REQUEST` event. A request that fails is not retried.
+ * The request goes to the healthy subscriber that has the fewest unanswered requests from this
+ * node, and arrives there as a `SEAFOAM_EVENT_SUBJECT_REQUEST` event. A request that fails is not
+ * retried.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -3973,14 +4016,16 @@ void seafoam_event_free(seafoam_event *event);
 /**
  * Opens a subscription to the events that follow.
  *
- * `kinds` selects the kinds of events, by default all. Every subscription also receives a
- * `SEAFOAM_EVENT_LAGGED` event for its own losses, and the `SEAFOAM_EVENT_CLOSED` event.
- * `capacity` is the size of its queue in events, by default `event_capacity`. With `initial`, the
- * subscription begins with the current members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the
- * leader and the quorum, and continues without a gap.
+ * `kinds` selects the kinds of events to receive, by default all. Whichever kinds it selects, a
+ * subscription receives a `SEAFOAM_EVENT_LAGGED` event if its own queue drops events, and a
+ * `SEAFOAM_EVENT_CLOSED` event at the end. `capacity` is the number of events that the queue
+ * holds, by default `event_capacity`. With `initial`, the first events describe the current
+ * members (each as a change of status from `SEAFOAM_STATUS_UNKNOWN`), the leader and the quorum;
+ * later events follow without a gap.
  *
- * The first subscription to broadcasts or messages also receives those that arrived earlier, until
- * 60 s after the start. To receive every event, subscribe before the start.
+ * The first subscription to broadcasts or messages also receives those that arrived before it was
+ * opened, provided that it is opened within 60 s after the node starts. To receive every event,
+ * subscribe before you start the node.
  *
  * Note: For `kinds`, combine `SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_...)` with `|`. 0 selects the
  * default of `kinds` or `capacity`. `seafoam_cluster_prepare` gives a cluster that has not started
@@ -3989,8 +4034,8 @@ void seafoam_event_free(seafoam_event *event);
  * Ownership: free `*events` with `seafoam_events_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_INVALID_CONFIG` if the capacity is not 1 to 1,048,576; `SEAFOAM_BUSY` if 1024
- * subscriptions are open; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the capacity is not between 1 and 1,048,576; `SEAFOAM_BUSY`
+ * if 1024 subscriptions are open; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_events(const seafoam_cluster *cluster,
                                     uint32_t kinds,
@@ -4105,7 +4150,7 @@ seafoam_code seafoam_events_next_flat(seafoam_events *events,
 /**
  * Calls a function at each change of a node's status.
  *
- * The function gets the node and its new status. Otherwise it works like
+ * The function gets the node and its new status. In all other respects, this call works like
  * `seafoam_cluster_on_event`.
  *
  * Note: All callbacks of a cluster run one after the other on the same thread. A process that a
@@ -4130,7 +4175,7 @@ seafoam_code seafoam_cluster_on_status(const seafoam_cluster *cluster,
 /**
  * Calls a function for each broadcast of another member.
  *
- * The function gets the sender and the payload. Otherwise it works like
+ * The function gets the sender and the payload. In all other respects, this call works like
  * `seafoam_cluster_on_event`.
  *
  * Note: Thread and ownership are those of `seafoam_cluster_on_status`.
@@ -4150,12 +4195,13 @@ seafoam_code seafoam_cluster_on_broadcast(const seafoam_cluster *cluster,
 /**
  * Calls a function for each event of the selected kinds.
  *
- * The function gets one event at a time, and can make any call of the cluster. The returned handle
- * removes the callback.
+ * The function gets one event at a time, and can make any call on the cluster. Use the returned
+ * handle to remove the callback.
  *
- * The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
- * events and has not selected the `SEAFOAM_EVENT_LAGGED` event, each callback and subscription
- * that has selected it gets one. Without any, the loss is logged.
+ * All callbacks of a cluster get the events in the same order, unless one callback is slow. A
+ * callback can miss events without having selected the `SEAFOAM_EVENT_LAGGED` event, which reports
+ * such a loss. That event then goes to each callback and subscription that has selected it. If
+ * none has selected it, the node logs the loss.
  *
  * Note: `kinds` is a set as in `seafoam_cluster_events`. Thread and ownership are those of
  * `seafoam_cluster_on_status`.
@@ -4207,15 +4253,17 @@ void seafoam_callback_remove(seafoam_callback *callback);
 /**
  * Claims a name, which only the first caller in the cluster wins.
  *
- * The name has 1 to 1024 bytes. The result is true for the winner, and false for all other callers
- * while the claim is remembered, by default for 35 days. `remember_millis` sets that time, 1 s to
- * 3650 days, if this call wins. Two calls in one process are two callers.
+ * The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
+ * callers for as long as the cluster remembers the claim, by default 35 days. If this call wins,
+ * `remember_millis` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
+ * process count as two callers, so at most one of them wins.
  *
- * The arbiter decides, or a majority of the voters. Without either, the healthy members decide,
- * and each side of a network partition can have a winner.
+ * The arbiter or a majority of the voters decides which caller wins. In a cluster that has
+ * neither, the healthy members decide, so each side of a network partition can have its own
+ * winner.
  *
- * The name stays claimed if the winner crashes. A call that is abandoned can still win, although
- * no caller gets true.
+ * The name stays claimed if the winner crashes. A call that its caller has stopped waiting for can
+ * still win the name, and in that case no caller gets the result true.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -4224,9 +4272,9 @@ void seafoam_callback_remove(seafoam_callback *callback);
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
  * Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted;
- * `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if a
- * container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not
- * won, and can be retried.
+ * `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if the node
+ * runs in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * In these cases the call has not won, and can be retried.
  */
 seafoam_code seafoam_cluster_claim(const seafoam_cluster *cluster,
                                    const char *name,
@@ -4372,7 +4420,8 @@ seafoam_code seafoam_cluster_job_on_leadership(const seafoam_cluster *cluster,
 /**
  * Returns whether this node leads the job at this instant.
  *
- * Each call reads the clock. The result is false if the cluster is not running.
+ * Each call compares the job's lease with the clock. The result is false if the cluster is not
+ * running.
  *
  * Note: The result is false for NULL, and for a name that is not accepted.
  *
@@ -4381,10 +4430,12 @@ seafoam_code seafoam_cluster_job_on_leadership(const seafoam_cluster *cluster,
 bool seafoam_cluster_job_is_leader(const seafoam_cluster *cluster, const char *job);
 
 /**
- * Gets this node's permit for the job at this instant, with its term.
+ * Gets the term and the remaining time of this node's hold on the job.
  *
- * The quality of the term is always `clock_floor`, because a permit does not say whether the
- * voters have disks. The terms are as reliable as those of the cluster's leaders.
+ * A permit is the time-limited permission to work on a job, and its term is the fencing token. The
+ * result always gives the quality of the term as `clock_floor`, the weaker of the two qualities,
+ * because a permit does not show whether the voters store terms on disk. The terms of a job are
+ * nevertheless as reliable as those of the cluster's leaders.
  *
  * The call succeeds and `*held` is false if this node does not lead the job.
  *
@@ -4407,12 +4458,14 @@ seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
 /**
  * Waits for a lock, and holds it while a block of code runs.
  *
- * The block runs only with the lock. If the lock is lost, the block is told to stop, and the call
- * fails even if the block has completed. Waiting nodes take turns, so no caller starves.
+ * The block runs only if the lock was acquired. If the lock is lost while the block runs, the
+ * block is told to stop, and the call fails even if the block completes. Waiting nodes get the
+ * lock in turn, so no caller starves.
  *
- * By default, the call waits without limit, also during an outage. It fails after 30 s if
- * PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
- * leases and hold times are those of `seafoam_cluster_try_lock`.
+ * By default, the call waits without a time limit, even during an outage of the arbiter or the
+ * voters. However, it fails after 30 s if PostgreSQL or its connection pooler is running but does
+ * not serve this node's requests. The lock is not reentrant. The rules for names, leases and hold
+ * times are the same as for `seafoam_cluster_try_lock`.
  *
  * Note: The function succeeds only with the lock. The block is the code up to `seafoam_run_unlock`,
  * which reports a loss. It must watch `seafoam_run_is_held` or `seafoam_run_lost`. An `at_most_millis`
@@ -4423,9 +4476,9 @@ seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
  *
  * Errors: `SEAFOAM_NOT_LEADER` if the lock was lost before the block ended; `SEAFOAM_TIMEOUT` if
  * the lock was not acquired in time; `SEAFOAM_INVALID_CONFIG` for an argument that is not
- * accepted; `SEAFOAM_BUSY` if there are too many open calls; `SEAFOAM_NOT_VALID` if the members
- * that store the lock are too old, or a container needs `arbiter`; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ * accepted; `SEAFOAM_BUSY` if too many calls are in progress; `SEAFOAM_NOT_VALID` if the members
+ * that store the lock run too old a version of seafoam, or if the node runs in a container and
+ * needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_lock(const seafoam_cluster *cluster,
                                   const char *name,
@@ -4440,12 +4493,13 @@ seafoam_code seafoam_cluster_lock(const seafoam_cluster *cluster,
  * Acquires a lock if it is free, without waiting for its holder.
  *
  * If the lock is held, the result names the member that holds it. The name of a lock has 1 to 1024
- * bytes. A lock excludes all other calls, including those of this process. It has a lease, which
- * is renewed until the lock is released, and expires if the process dies.
+ * bytes. While a lock is held, no other call can acquire it, not even a call in the same process.
+ * The lock has a lease, which the node renews until the lock is released. If the process dies, the
+ * lease expires.
  *
- * With a minimum hold time, the lock stays held for that long even if it is released or its
- * process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
- * after that time.
+ * If you set a minimum hold time, the lock stays held for that long, even if it is released or its
+ * process exits. If you set a maximum hold time, the lock has no lease: it stays held even if its
+ * process exits, and expires after that time.
  *
  * Note: `seafoam_run_token` is 0 if the lock was not acquired, and `seafoam_run_holder` then names the
  * member. `seafoam_run_end` releases it. An `at_most_millis` of 0 stands for no maximum.
@@ -4453,11 +4507,12 @@ seafoam_code seafoam_cluster_lock(const seafoam_cluster *cluster,
  * Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
- * Errors: `SEAFOAM_TIMEOUT` if nothing could be decided in time, by default 5 s;
- * `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
- * many locks or open calls; `SEAFOAM_NOT_VALID` if the members that store the lock are too old, or
- * a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the lock was not
- * acquired.
+ * Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide in time (by default 5 s) whether this
+ * call gets the lock; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted;
+ * `SEAFOAM_BUSY` if there are too many locks, or too many calls in progress; `SEAFOAM_NOT_VALID`
+ * if the members that store the lock run too old a version of seafoam, or if the node runs in a
+ * container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these
+ * cases the lock was not acquired.
  */
 seafoam_code seafoam_cluster_try_lock(const seafoam_cluster *cluster,
                                       const char *name,
@@ -4520,17 +4575,18 @@ seafoam_code seafoam_run_holder(const seafoam_run *run, char **holder, seafoam_e
 /**
  * Runs one occurrence of a scheduled task in one process of the cluster.
  *
- * Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time. The
- * result is true if the function has succeeded in this process, and false if it did not run here.
+ * Make this call in every process, with the same name and the same scheduled time. The name has 1
+ * to 100 bytes. The result is true if the function has succeeded in this process, and false if it
+ * did not run here.
  *
- * The run starts within a grace period after the scheduled time, by default 60 s, or is recorded
- * as missed. By default, it waits for an earlier run of the task to end. With retries, a run that
- * fails or whose process is lost starts again, in another process if one is waiting. The call then
- * lasts until no retry is left to do. If the last attempt in this process has failed, so does the
- * call.
+ * The run must start within a grace period after the scheduled time, by default 60 s. Otherwise it
+ * is recorded as missed. By default, a run waits until any earlier run of the task has ended. With
+ * retries, a run starts again if it fails or its process is lost. The retry runs in another
+ * process if one is waiting. With retries, the call therefore keeps waiting until no further retry
+ * can be needed. The call fails if the last attempt that ran in this process has failed.
  *
- * A run holds a lease, and must stop when that is lost. `seafoam_cluster_leave` waits for runs in
- * progress.
+ * A run holds a lease, and must stop if it loses that lease. `seafoam_cluster_leave` waits for
+ * runs in progress.
  *
  * Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
  * that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A
@@ -4539,10 +4595,11 @@ seafoam_code seafoam_run_holder(const seafoam_run *run, char **holder, seafoam_e
  * Ownership: free `*run` with `seafoam_run_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_TIMEOUT` if nothing could be decided within the grace period;
- * `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
- * many tasks or open calls; `SEAFOAM_NOT_VALID` if the members that store the task are too old, or
- * a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide within the grace period which process
+ * runs the task; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if
+ * there are too many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if the members that
+ * store the task run too old a version of seafoam, or if the node runs in a container and needs
+ * the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_run_task(const seafoam_cluster *cluster,
                                       const char *name,
@@ -4575,14 +4632,14 @@ seafoam_code seafoam_cluster_run_task_with_lease(const seafoam_cluster *cluster,
 /**
  * Runs a function whenever this node leads the cluster or a job.
  *
- * If the function fails, the error is logged and the node gives up the lead. It takes part again
- * after 1 s, which doubles up to 60 s with each failure in a row. If the function returns, the
- * same happens after 1 s. The function must stop when its tenure ends, and `seafoam_cluster_leave`
- * waits for that.
+ * If the function fails, the node logs the error and gives up the lead. The node competes for the
+ * lead again after 1 s. That delay doubles with each consecutive failure, up to 60 s. If the
+ * function returns, the node also gives up the lead, and competes again after 1 s. The function
+ * must stop when the node no longer leads, and `seafoam_cluster_leave` waits until it has stopped.
  *
- * With a progress timeout, the function must report progress at least that often. Otherwise it is
- * told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later with
- * the default leases.
+ * If you set a progress timeout, the function must report progress at least that often. If it does
+ * not, it is told to stop, and the node gives up the lead even if the function hangs. With the
+ * default leases, the node gives up the lead 1 to 3.3 s after the progress timeout has expired.
  *
  * Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
  * the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.
@@ -4914,8 +4971,8 @@ seafoam_code seafoam_cluster_on_leadership(const seafoam_cluster *cluster,
 /**
  * Opens a map that all members share.
  *
- * The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
- * repeatedly. A map stays open until the cluster closes.
+ * The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can open up
+ * to 64 maps, and can open the same map more than once. A map stays open until the cluster closes.
  *
  * Note: `max_bytes` is the capacity, by default 64 MiB. With `evict`, a full map removes entries
  * instead of rejecting writes. With `copy`, this process keeps a copy. Without the arbiter or
@@ -4926,10 +4983,10 @@ seafoam_code seafoam_cluster_on_leadership(const seafoam_cluster *cluster,
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` for a name or option that is not accepted; `SEAFOAM_CONFLICT`
- * if this node has opened the map with other options, apart from the timeout; `SEAFOAM_NOT_VALID`
- * if the cluster can span hosts but has no arbiter or voters; `SEAFOAM_NOT_AVAILABLE` if the node
- * runs without peers; `SEAFOAM_BUSY` if too many maps are open; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ * if this node has already opened the map with different options (only the timeout may differ);
+ * `SEAFOAM_NOT_VALID` if the cluster can span hosts but has no arbiter or voters;
+ * `SEAFOAM_NOT_AVAILABLE` if `peers_enabled` is false; `SEAFOAM_BUSY` if too many maps are open;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_map(const seafoam_cluster *cluster,
                                  const char *name,
@@ -4944,14 +5001,15 @@ seafoam_code seafoam_cluster_map(const seafoam_cluster *cluster,
 /**
  * Waits until the map accepts calls, and this process has its copy.
  *
- * A replica should not report that it is ready before that, because its predecessor may have the
- * only copy.
+ * A new replica should not report that it is ready until this call has returned, because the
+ * replica that it replaces may have the only copy of the map.
  *
  * A negative `timeout_millis` waits without limit.
  *
  * Threads: any.
  *
- * Errors: `SEAFOAM_TIMEOUT`, with the reason; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT`, whose message gives the reason why the map is not ready;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_map_ready(const seafoam_map *map,
                                int64_t timeout_millis,
@@ -4968,9 +5026,9 @@ seafoam_code seafoam_map_ready(const seafoam_map *map,
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` unless the key has 1 to 1024 bytes and no NUL;
- * `SEAFOAM_TIMEOUT` after the map's timeout; `SEAFOAM_NOT_AVAILABLE`, immediately, if the map has
- * been unavailable for longer than that; `SEAFOAM_BUSY` if too many calls wait; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ * `SEAFOAM_TIMEOUT` if the call does not complete within the map's timeout;
+ * `SEAFOAM_NOT_AVAILABLE`, immediately, if the map has been unavailable for longer than that
+ * timeout; `SEAFOAM_BUSY` if too many calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_map_get(const seafoam_map *map,
                              const char *key,
@@ -4981,7 +5039,7 @@ seafoam_code seafoam_map_get(const seafoam_map *map,
  * Writes an entry of up to 1 MiB, and returns its version.
  *
  * The entry expires after `ttl_millis`. With `if_version`, the call writes only if the entry has
- * that version, where 0 stands for no entry.
+ * that version; the version 0 means that the key must have no entry.
  *
  * The call succeeds and `*version` is 0 if `if_version` does not match.
  *
@@ -4990,9 +5048,10 @@ seafoam_code seafoam_map_get(const seafoam_map *map,
  * Ownership: the arguments are copied. `version` can be NULL.
  * Threads: any.
  *
- * Errors: the same as `seafoam_map_get`; `SEAFOAM_PAYLOAD_TOO_LARGE` for a longer value;
- * `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is 1 ms to 3650 days; `SEAFOAM_BUSY` if the map is
- * full. After a timeout, a cancellation or a shutdown, the write may have happened.
+ * Errors: the same as `seafoam_map_get`; `SEAFOAM_PAYLOAD_TOO_LARGE` for a value of more than
+ * 1 MiB; `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is between 1 ms and 3650 days;
+ * `SEAFOAM_BUSY` if the map is full. After a timeout, a cancellation or a shutdown, the write may
+ * have happened.
  */
 seafoam_code seafoam_map_set(const seafoam_map *map,
                              const char *key,
@@ -5027,8 +5086,9 @@ seafoam_code seafoam_map_delete(const seafoam_map *map,
 /**
  * Adds to a counter, and returns the sum.
  *
- * The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at 0,
- * and only then does `ttl_millis` apply.
+ * A counter is an entry whose value is a signed 64-bit integer, written in decimal digits. If the
+ * key has no entry, the counter starts at 0. `ttl_millis` applies only if the call creates the
+ * counter.
  *
  * Note: `*remaining_millis` is the time until the counter expires. For it and `ttl_millis`, 0 stands
  * for no expiry.
@@ -5036,8 +5096,8 @@ seafoam_code seafoam_map_delete(const seafoam_map *map,
  * Ownership: `version` and `remaining_millis` can be NULL.
  * Threads: any.
  *
- * Errors: the same as `seafoam_map_set`; `SEAFOAM_CONFLICT` if the value or the sum is no such
- * integer.
+ * Errors: the same as `seafoam_map_set`; `SEAFOAM_CONFLICT` if the existing value or the sum is
+ * not a signed 64-bit integer.
  */
 seafoam_code seafoam_map_add(const seafoam_map *map,
                              const char *key,
@@ -5051,7 +5111,7 @@ seafoam_code seafoam_map_add(const seafoam_map *map,
 /**
  * Changes only the expiry of an entry, and returns its new version.
  *
- * The entry then expires after `ttl_millis`, or never if there is none.
+ * The entry now expires after `ttl_millis`. Without `ttl_millis`, it never expires.
  *
  * The call succeeds and `*version` is 0 if the key has no entry.
  *
@@ -5060,8 +5120,9 @@ seafoam_code seafoam_map_add(const seafoam_map *map,
  * Ownership: `version` can be NULL.
  * Threads: any.
  *
- * Errors: the same as `seafoam_map_get`; `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is 1 ms to
- * 3650 days. After a timeout, a cancellation or a shutdown, the expiry may have been changed.
+ * Errors: the same as `seafoam_map_get`; `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is between
+ * 1 ms and 3650 days. After a timeout, a cancellation or a shutdown, the expiry may have been
+ * changed.
  */
 seafoam_code seafoam_map_touch(const seafoam_map *map,
                                const char *key,
@@ -5072,13 +5133,14 @@ seafoam_code seafoam_map_touch(const seafoam_map *map,
 /**
  * Gets the entries whose keys begin with a prefix, sorted by key.
  *
- * The result reflects each write that has completed before the call, in any process. A long list
- * is no snapshot: it can include writes that happen during the call.
+ * The result reflects each write that has completed before the call, in any process. A long result
+ * is not an atomic snapshot: it can include writes that happen during the call.
  *
  * Ownership: free `*entries` with `seafoam_entries_free`.
  * Threads: any.
  *
- * Errors: the same as `seafoam_map_get`; `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy.
+ * Errors: the same as `seafoam_map_get`; `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy of
+ * the map.
  */
 seafoam_code seafoam_map_scan(const seafoam_map *map,
                               const char *prefix,
@@ -5088,8 +5150,8 @@ seafoam_code seafoam_map_scan(const seafoam_map *map,
 /**
  * Gets the entry of a key from this process's copy.
  *
- * The copy is usually some milliseconds behind the writes of other processes. It stays behind
- * while this process is cut off.
+ * The copy is usually some milliseconds behind the writes of other processes. While this process
+ * cannot reach the others, the copy stays out of date.
  *
  * The call succeeds and `*entry` is NULL if the key has no entry.
  *
@@ -5097,7 +5159,8 @@ seafoam_code seafoam_map_scan(const seafoam_map *map,
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` for a key that is not accepted; `SEAFOAM_NOT_AVAILABLE` if this
- * process has no copy, or has not loaded it yet; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * process keeps no copy of the map, or has not loaded its copy yet; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_map_peek(const seafoam_map *map,
                               const char *key,
@@ -5107,8 +5170,8 @@ seafoam_code seafoam_map_peek(const seafoam_map *map,
 /**
  * Gets the entries of this process's copy whose keys begin with a prefix.
  *
- * They are sorted by key. A long list is no snapshot: it can include writes that happen during the
- * call.
+ * The entries are sorted by key. A long result is not an atomic snapshot: it can include writes
+ * that happen during the call.
  *
  * Ownership: free `*entries` with `seafoam_entries_free`.
  * Threads: any.
@@ -5123,8 +5186,8 @@ seafoam_code seafoam_map_entries(const seafoam_map *map,
 /**
  * Waits for the events of a watch that follow a cursor.
  *
- * The empty cursor is the start. A cancelled call loses nothing, because it can be retried with
- * the same cursor.
+ * Pass an empty cursor to start a watch. A cancelled call loses no events, because it can be
+ * retried with the same cursor.
  *
  * Note: The call fails with `SEAFOAM_TIMEOUT` after `timeout_millis`, unless that is negative.
  *
@@ -5132,8 +5195,8 @@ seafoam_code seafoam_map_entries(const seafoam_map *map,
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` for a prefix or cursor that is not accepted;
- * `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy; `SEAFOAM_BUSY` if too many watches wait;
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy of the map; `SEAFOAM_BUSY` if too many
+ * watches are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_map_changes(const seafoam_map *map,
                                  const char *prefix,
@@ -6291,8 +6354,8 @@ seafoam_code seafoam_cluster_leadership_resign_async(const seafoam_cluster *clus
 /**
  * Gets the counters and gauges of this node.
  *
- * Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of the
- * admin endpoint describes each one.
+ * Counters start at 0 when the cluster starts. Gauges have their current value. The page
+ * `/metrics` of the admin endpoint describes each counter and gauge.
  *
  * Ownership: free `*stats` with `seafoam_stats_free`.
  * Threads: any.
@@ -6365,8 +6428,8 @@ void seafoam_stats_free(seafoam_stats *stats);
 /**
  * Sets the function that receives the log lines of the process.
  *
- * It also receives the lines of clusters that have no logger of their own. Passing NULL restores
- * the default.
+ * The function also receives the lines of clusters that have no logger of their own. Passing NULL
+ * restores the default logger.
  *
  * Note: The default writes to standard error. The call waits for a running call of the old logger,
  * which is not called again, and whose `drop` has run on return. It has no errors except
@@ -6385,9 +6448,9 @@ seafoam_code seafoam_set_logger(seafoam_logger logger,
 /**
  * Sets the logger that receives the log lines of this cluster.
  *
- * With NULL, the lines go to the logger of the process again. If the logger is too slow, lines are
- * dropped and counted in `log_lines_lost`. `seafoam_set_log_level` sets the threshold, for the
- * whole process.
+ * Passing NULL as the logger sends the lines to the process-wide logger again. If the logger is
+ * too slow, lines are dropped and counted in `log_lines_lost`. `seafoam_set_log_level` sets the
+ * minimum level of the lines that are logged, for the whole process.
  *
  * Note: Set the logger between `seafoam_cluster_prepare` and `seafoam_cluster_start_prepared` to
  * receive the lines of the start as well. The call waits for a running call of the old logger,
@@ -6409,7 +6472,7 @@ seafoam_code seafoam_cluster_set_logger(const seafoam_cluster *cluster,
 /**
  * Sets the threshold of the log for the whole process.
  *
- * Lines below it are not created.
+ * Log lines with a lower level are not created.
  *
  * Note: `level` is one of `SEAFOAM_LOG_...`.
  *

@@ -57,8 +57,9 @@ export declare function shared(config?: StartConfig): Promise<Cluster>
 /**
  * Returns the address of this machine.
  *
- * It is the address of the default route. Without such a route, global addresses come before
- * private ones and those before link-local ones, and IPv6 comes before IPv4.
+ * The result is the local address that the default route uses. If there is no default route, the
+ * call prefers global addresses to private ones, private addresses to link-local ones, and IPv6 to
+ * IPv4.
  *
  * Returns null if the machine has only loopback addresses.
  *
@@ -69,7 +70,8 @@ export declare function localIp(): string | null
 /**
  * Creates an encryption key: 32 random bytes in base64.
  *
- * Give the same key to all nodes, as `keys` or in a `keysFile`.
+ * Give the same key to all nodes, either in the setting `keys` or in the file that `keysFile`
+ * names.
  *
  * @throws {SeafoamError} `internal` if the system provides no random bytes.
  */
@@ -89,7 +91,7 @@ export declare function logLevel(): LogLevelWord
 /**
  * Sets the threshold of the log for the whole process.
  *
- * Lines below it are not created.
+ * Log lines with a lower level are not created.
  *
  * @throws {SeafoamError} `invalid_config` if the level does not exist.
  */
@@ -97,8 +99,8 @@ export declare function setLogLevel(level: LogLevelWord | number): void
 /**
  * Sets the function that receives the log lines of the process.
  *
- * It also receives the lines of clusters that have no logger of their own. Passing null restores
- * the default.
+ * The function also receives the lines of clusters that have no logger of their own. Passing null
+ * restores the default logger.
  *
  * Note: The default writes to standard error. The logger is called on this thread, and the last
  * thread that sets one receives the lines. If more than 1024 lines wait, further lines are lost.

@@ -41,14 +41,15 @@ pub struct Map {
 impl Cluster {
     /// Opens a map that all members share.
     ///
-    /// The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
-    /// repeatedly. A map stays open until the cluster closes.
+    /// The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can open
+    /// up to 64 maps, and can open the same map more than once. A map stays open until the cluster
+    /// closes.
     ///
     /// # Errors
     /// `invalid_config` for a name or option that is not accepted; `conflict` if this node has
-    /// opened the map with other options, apart from the timeout; `not_valid` if the cluster can
-    /// span hosts but has no arbiter or voters; `not_available` if the node runs without peers;
-    /// `busy` if too many maps are open; `closed`, `forked`.
+    /// already opened the map with different options (only the timeout may differ); `not_valid` if
+    /// the cluster can span hosts but has no arbiter or voters; `not_available` if `peers_enabled`
+    /// is false; `busy` if too many maps are open; `closed`, `forked`.
     pub fn map(&self, name: &str) -> Result<Map> {
         self.map_with(name, MapOptions::default())
     }
@@ -104,11 +105,11 @@ impl Map {
 
     /// Waits until the map accepts calls, and this process has its copy.
     ///
-    /// A replica should not report that it is ready before that, because its predecessor may have
-    /// the only copy.
+    /// A new replica should not report that it is ready until this call has returned, because the
+    /// replica that it replaces may have the only copy of the map.
     ///
     /// # Errors
-    /// `timeout`, with the reason; `closed`, `forked`.
+    /// `timeout`, whose message gives the reason why the map is not ready; `closed`, `forked`.
     pub fn ready(&self, timeout: Duration) -> Pending<()> {
         self.call(Call::Change, MapCall::Ready { timeout })
     }
@@ -120,9 +121,10 @@ impl Map {
     /// Returns `None` if the key has no entry.
     ///
     /// # Errors
-    /// `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` after the map's
-    /// timeout; `not_available`, immediately, if the map has been unavailable for longer than that;
-    /// `busy` if too many calls wait; `closed`, `forked`.
+    /// `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` if the call does
+    /// not complete within the map's timeout; `not_available`, immediately, if the map has been
+    /// unavailable for longer than that timeout; `busy` if too many calls are waiting; `closed`,
+    /// `forked`.
     pub fn get(&self, key: &str) -> Pending<Option<MapEntry>> {
         self.operate(Call::MapEntry, key, MapOperation::Get)
     }
@@ -130,14 +132,14 @@ impl Map {
     /// Writes an entry of up to 1 MiB, and returns its version.
     ///
     /// The entry expires after `ttl`. With `if_version`, the call writes only if the entry has that
-    /// version, where 0 stands for no entry.
+    /// version; the version 0 means that the key must have no entry.
     ///
     /// Returns `None` if `if_version` does not match.
     ///
     /// # Errors
-    /// The same as [`get`](Self::get); `payload_too_large` for a longer value; `invalid_config`
-    /// unless `ttl` is 1 ms to 3650 days; `busy` if the map is full. After a timeout, a
-    /// cancellation or a shutdown, the write may have happened.
+    /// The same as [`get`](Self::get); `payload_too_large` for a value of more than 1 MiB;
+    /// `invalid_config` unless `ttl` is between 1 ms and 3650 days; `busy` if the map is full.
+    /// After a timeout, a cancellation or a shutdown, the write may have happened.
     pub fn set(
         &self,
         key: &str,
@@ -163,24 +165,26 @@ impl Map {
 
     /// Adds to a counter, and returns the sum.
     ///
-    /// The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at
-    /// 0, and only then does `ttl` apply.
+    /// A counter is an entry whose value is a signed 64-bit integer, written in decimal digits. If
+    /// the key has no entry, the counter starts at 0. `ttl` applies only if the call creates the
+    /// counter.
     ///
     /// # Errors
-    /// The same as [`set`](Self::set); `conflict` if the value or the sum is no such integer.
+    /// The same as [`set`](Self::set); `conflict` if the existing value or the sum is not a signed
+    /// 64-bit integer.
     pub fn add(&self, key: &str, amount: i64, ttl: Option<Duration>) -> Pending<MapCounter> {
         self.operate(Call::MapCounter, key, MapOperation::Add { amount, ttl })
     }
 
     /// Changes only the expiry of an entry, and returns its new version.
     ///
-    /// The entry then expires after `ttl`, or never if there is none.
+    /// The entry now expires after `ttl`. Without `ttl`, it never expires.
     ///
     /// Returns `None` if the key has no entry.
     ///
     /// # Errors
-    /// The same as [`get`](Self::get); `invalid_config` unless `ttl` is 1 ms to 3650 days. After a
-    /// timeout, a cancellation or a shutdown, the expiry may have been changed.
+    /// The same as [`get`](Self::get); `invalid_config` unless `ttl` is between 1 ms and 3650 days.
+    /// After a timeout, a cancellation or a shutdown, the expiry may have been changed.
     pub fn touch(&self, key: &str, ttl: Option<Duration>) -> Pending<Option<u64>> {
         self.operate(Call::MapVersion, key, MapOperation::Touch { ttl })
     }
@@ -188,10 +192,10 @@ impl Map {
     /// Returns the entries whose keys begin with a prefix, sorted by key.
     ///
     /// The result reflects each write that has completed before the call, in any process. A long
-    /// list is no snapshot: it can include writes that happen during the call.
+    /// result is not an atomic snapshot: it can include writes that happen during the call.
     ///
     /// # Errors
-    /// The same as [`get`](Self::get); `not_available` if this process keeps no copy.
+    /// The same as [`get`](Self::get); `not_available` if this process keeps no copy of the map.
     pub fn scan(&self, prefix: &str) -> Pending<Vec<MapEntry>> {
         if let Err(error) = self.shared.check_home() {
             return Pending::ready(Err(error));
@@ -213,22 +217,22 @@ impl Map {
 
     /// Returns the entry of a key from this process's copy.
     ///
-    /// The copy is usually some milliseconds behind the writes of other processes. It stays behind
-    /// while this process is cut off.
+    /// The copy is usually some milliseconds behind the writes of other processes. While this
+    /// process cannot reach the others, the copy stays out of date.
     ///
     /// Returns `None` if the key has no entry.
     ///
     /// # Errors
-    /// `invalid_config` for a key that is not accepted; `not_available` if this process has no
-    /// copy, or has not loaded it yet; `closed`, `forked`.
+    /// `invalid_config` for a key that is not accepted; `not_available` if this process keeps no
+    /// copy of the map, or has not loaded its copy yet; `closed`, `forked`.
     pub fn peek(&self, key: &str) -> Result<Option<MapEntry>> {
         self.shared.read_engine(|engine, now| engine.peek_map(now, self.id, key))
     }
 
     /// Returns the entries of this process's copy whose keys begin with a prefix.
     ///
-    /// They are sorted by key. A long list is no snapshot: it can include writes that happen during
-    /// the call.
+    /// The entries are sorted by key. A long result is not an atomic snapshot: it can include
+    /// writes that happen during the call.
     ///
     /// # Errors
     /// The same as [`peek`](Self::peek).
@@ -242,9 +246,10 @@ impl Map {
 
     /// Reports the entries whose keys begin with a prefix, and then each change, in order.
     ///
-    /// The watch begins when it is first read. A watch that is not read keeps at most 1024 events,
-    /// and starts over if it falls too far behind. Reading fails with `not_available` if this
-    /// process keeps no copy.
+    /// The watch begins when the application first reads from it. While the application does not
+    /// read, the watch keeps at most 1024 events. If the watch falls too far behind, it starts over
+    /// and reports the existing entries again. Reading fails with `not_available` if this process
+    /// keeps no copy of the map.
     #[must_use]
     pub fn watch(&self, prefix: &str) -> MapWatch {
         MapWatch {
@@ -258,12 +263,13 @@ impl Map {
 
     /// Waits for the events of a watch that follow a cursor.
     ///
-    /// The empty cursor is the start. A cancelled call loses nothing, because it can be retried
-    /// with the same cursor.
+    /// Pass an empty cursor to start a watch. A cancelled call loses no events, because it can be
+    /// retried with the same cursor.
     ///
     /// # Errors
     /// `invalid_config` for a prefix or cursor that is not accepted; `not_available` if this
-    /// process keeps no copy; `busy` if too many watches wait; `closed`, `forked`.
+    /// process keeps no copy of the map; `busy` if too many watches are waiting; `closed`,
+    /// `forked`.
     pub fn changes(&self, prefix: &str, cursor: &[u8]) -> Pending<MapChanges> {
         self.call(Call::MapChanges, MapCall::Changes { prefix, cursor })
     }

@@ -56,7 +56,7 @@ pub(crate) fn installed(handle: Installed, out: MaybeOut<*mut seafoam_callback>)
 
 /// Calls a function at each change of a node's status.
 ///
-/// The function gets the node and its new status. Otherwise it works like
+/// The function gets the node and its new status. In all other respects, this call works like
 /// `seafoam_cluster_on_event`.
 ///
 /// Note: All callbacks of a cluster run one after the other on the same thread. A process that a
@@ -89,7 +89,7 @@ pub(crate) fn seafoam_cluster_on_status(
 
 /// Calls a function for each broadcast of another member.
 ///
-/// The function gets the sender and the payload. Otherwise it works like
+/// The function gets the sender and the payload. In all other respects, this call works like
 /// `seafoam_cluster_on_event`.
 ///
 /// Note: Thread and ownership are those of `seafoam_cluster_on_status`.
@@ -117,12 +117,13 @@ pub(crate) fn seafoam_cluster_on_broadcast(
 
 /// Calls a function for each event of the selected kinds.
 ///
-/// The function gets one event at a time, and can make any call of the cluster. The returned handle
-/// removes the callback.
+/// The function gets one event at a time, and can make any call on the cluster. Use the returned
+/// handle to remove the callback.
 ///
-/// The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
-/// events and has not selected the `SEAFOAM_EVENT_LAGGED` event, each callback and subscription
-/// that has selected it gets one. Without any, the loss is logged.
+/// All callbacks of a cluster get the events in the same order, unless one callback is slow. A
+/// callback can miss events without having selected the `SEAFOAM_EVENT_LAGGED` event, which reports
+/// such a loss. That event then goes to each callback and subscription that has selected it. If
+/// none has selected it, the node logs the loss.
 ///
 /// Note: `kinds` is a set as in `seafoam_cluster_events`. Thread and ownership are those of
 /// `seafoam_cluster_on_status`.

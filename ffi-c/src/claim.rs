@@ -8,15 +8,17 @@ use crate::abi::Out;
 
 /// Claims a name, which only the first caller in the cluster wins.
 ///
-/// The name has 1 to 1024 bytes. The result is true for the winner, and false for all other callers
-/// while the claim is remembered, by default for 35 days. `remember_millis` sets that time, 1 s to
-/// 3650 days, if this call wins. Two calls in one process are two callers.
+/// The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
+/// callers for as long as the cluster remembers the claim, by default 35 days. If this call wins,
+/// `remember_millis` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
+/// process count as two callers, so at most one of them wins.
 ///
-/// The arbiter decides, or a majority of the voters. Without either, the healthy members decide,
-/// and each side of a network partition can have a winner.
+/// The arbiter or a majority of the voters decides which caller wins. In a cluster that has
+/// neither, the healthy members decide, so each side of a network partition can have its own
+/// winner.
 ///
-/// The name stays claimed if the winner crashes. A call that is abandoned can still win, although
-/// no caller gets true.
+/// The name stays claimed if the winner crashes. A call that its caller has stopped waiting for can
+/// still win the name, and in that case no caller gets the result true.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -25,9 +27,9 @@ use crate::abi::Out;
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
 /// Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted;
-/// `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if a
-/// container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not
-/// won, and can be retried.
+/// `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if the node
+/// runs in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// In these cases the call has not won, and can be retried.
 pub(crate) fn seafoam_cluster_claim(
     cluster: &Cluster,
     name: &str,

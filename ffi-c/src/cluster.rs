@@ -83,8 +83,8 @@ impl seafoam_cluster {
 
 /// Starts a node, which listens immediately and joins the cluster in the background.
 ///
-/// An unreachable seed is not an error: the node keeps trying to reach it. Use
-/// `seafoam_cluster_ready` to wait for other members.
+/// It is not an error if a seed (an address in `initial_hosts`) is unreachable: the node keeps
+/// trying to reach it. Use `seafoam_cluster_ready` to wait for other members.
 ///
 /// Note: `config` can be NULL. All values then come from the environment or are defaults.
 ///
@@ -139,16 +139,17 @@ pub(crate) fn seafoam_cluster_start_prepared(cluster: &seafoam_cluster) -> Resul
 ///
 /// With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
 ///
-/// The call then waits up to 1 s until the members know this node. After the call has returned,
-/// each broadcast arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+/// Before it returns, the call waits up to 1 s for the other members to learn of this node. After
+/// it has returned, this node receives every broadcast, or a `SEAFOAM_EVENT_LAGGED` event reports
+/// that some are missing.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
-/// Errors: `SEAFOAM_TIMEOUT`, with the number of members, the missing voters and the state of each
-/// seed in the message; `SEAFOAM_NOT_VALID`, immediately, if `valid` is set and the configuration
-/// does not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT`, whose message gives the number of members, the missing voters and the
+/// state of each seed (an address in `initial_hosts`); `SEAFOAM_NOT_VALID`, immediately, if `valid`
+/// is set and the configuration does not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_ready(
     cluster: &Cluster,
     min_members: usize,
@@ -161,11 +162,12 @@ pub(crate) fn seafoam_cluster_ready(
 
 /// Waits until the other members are found, or it is clear that there are none.
 ///
-/// Use it instead of `seafoam_cluster_ready` if the number of members is not known. The wait ends
-/// when each seed has responded or refused the connection, which usually takes milliseconds. A
-/// silent seed, a failed lookup or a failed arbiter delays it until 1 s after the start, or 3 s if
-/// no member is found. With multicast, it lasts one `heartbeat_millis` and 0.1 s, unless the node
-/// finds an older member.
+/// Use this call instead of `seafoam_cluster_ready` if the number of members is not known. The wait
+/// ends when each seed (an address in `initial_hosts`) has responded or refused the connection,
+/// which usually takes milliseconds. If a seed does not respond, a host name cannot be resolved or
+/// the arbiter fails, the call waits until 1 s after the node has started. That limit is 3 s if the
+/// node has found no other member. With multicast, the search for members lasts `heartbeat_millis`
+/// plus 0.1 s, unless the node finds a member that has been running for longer.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -180,23 +182,31 @@ pub(crate) fn seafoam_cluster_settled(cluster: &Cluster, timeout: Duration) -> R
 
 /// Announces that this node leaves, so that members do not report it as dead.
 ///
-/// The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive keys
-/// move when the application has stopped that work, or after `work_timeout_millis` with a warning.
-/// Groups and locks remain usable until then, except a group that this work serves without ever
-/// checking its tenure. The timeout begins after that.
+/// The node first tells the application to stop its work: it ends its tenures (its periods as the
+/// leader of the cluster or of a job), and takes away the keys of work that groups have assigned to
+/// it. Its leadership, jobs and exclusive keys move to other nodes when the application has stopped
+/// that work. If the work has not stopped after `work_timeout_millis`, the node logs a warning, and
+/// they move anyway. The timeout of the call begins only after this wait for the work. The
+/// exception is a timeout of 0: the call then does not wait for the work, and the node continues to
+/// leave in the background.
 ///
-/// The node delivers its broadcasts and messages as far as the timeout allows, and logs a warning
-/// about the rest. The call completes when enough members have acknowledged the announcement, or if
-/// no other member is reachable. It is safe to call it again. Read-only calls work until
-/// `seafoam_cluster_close`.
+/// Groups and locks remain usable while the node waits for the work. There is one exception: if the
+/// work runs a group's `serve` and has never checked whether its tenure has ended, the node leaves
+/// that group first.
+///
+/// The node delivers its queued broadcasts and messages until the timeout expires, and logs a
+/// warning about any that remain. The call completes when enough members have acknowledged that
+/// this node leaves, or if no other member is reachable. It is safe to make this call more than
+/// once. Read-only calls work until `seafoam_cluster_close`.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with the recommended
-/// `defaults`, if members lack messages of a group: the node has left nevertheless;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged the announcement in time;
+/// `SEAFOAM_TIMEOUT` if the node uses the recommended `defaults` and some members of a group have
+/// not received all of its messages; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, the node
+/// has left nevertheless.
 pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Result<()> {
     let call = cluster.leave(timeout);
     call.wait()
@@ -205,14 +215,16 @@ pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Res
 /// Stops the node and releases its sockets, timers and threads.
 ///
 /// Without an earlier `seafoam_cluster_leave`, the other members report the node as
-/// `SEAFOAM_STATUS_DEAD`. A leave that is in progress has another 500 ms to reach them, and
-/// broadcasts that followed the leave are delivered in the same time. The call does not wait for
-/// the application's work, which has only the rest of its lease to stop.
+/// `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to 500 ms more to
+/// announce it to the members. Broadcasts that were sent after the leave are delivered within the
+/// same 500 ms. The call does not wait for the application's work to stop, so that work has only
+/// until its lease expires.
 ///
 /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
-/// Waiting and later calls fail with `SEAFOAM_CLOSED`, and subscriptions end with a
-/// `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the waiting events, and are not
-/// called afterwards. It is safe to call it again, and from a callback.
+/// Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end
+/// with a `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the events that are
+/// still queued, and are not called afterwards. It is safe to close the cluster more than once, and
+/// to close it from a callback.
 ///
 /// Note: The call does not wait for a callback that makes it.
 ///

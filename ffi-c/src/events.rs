@@ -190,14 +190,16 @@ impl seafoam_events {
 
 /// Opens a subscription to the events that follow.
 ///
-/// `kinds` selects the kinds of events, by default all. Every subscription also receives a
-/// `SEAFOAM_EVENT_LAGGED` event for its own losses, and the `SEAFOAM_EVENT_CLOSED` event.
-/// `capacity` is the size of its queue in events, by default `event_capacity`. With `initial`, the
-/// subscription begins with the current members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the
-/// leader and the quorum, and continues without a gap.
+/// `kinds` selects the kinds of events to receive, by default all. Whichever kinds it selects, a
+/// subscription receives a `SEAFOAM_EVENT_LAGGED` event if its own queue drops events, and a
+/// `SEAFOAM_EVENT_CLOSED` event at the end. `capacity` is the number of events that the queue
+/// holds, by default `event_capacity`. With `initial`, the first events describe the current
+/// members (each as a change of status from `SEAFOAM_STATUS_UNKNOWN`), the leader and the quorum;
+/// later events follow without a gap.
 ///
-/// The first subscription to broadcasts or messages also receives those that arrived earlier, until
-/// 60 s after the start. To receive every event, subscribe before the start.
+/// The first subscription to broadcasts or messages also receives those that arrived before it was
+/// opened, provided that it is opened within 60 s after the node starts. To receive every event,
+/// subscribe before you start the node.
 ///
 /// Note: For `kinds`, combine `SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_...)` with `|`. 0 selects the
 /// default of `kinds` or `capacity`. `seafoam_cluster_prepare` gives a cluster that has not started
@@ -206,8 +208,8 @@ impl seafoam_events {
 /// Ownership: free `*events` with `seafoam_events_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_INVALID_CONFIG` if the capacity is not 1 to 1,048,576; `SEAFOAM_BUSY` if 1024
-/// subscriptions are open; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the capacity is not between 1 and 1,048,576; `SEAFOAM_BUSY`
+/// if 1024 subscriptions are open; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_events(
     cluster: &seafoam_cluster,
     kinds: u32,

@@ -21,11 +21,12 @@ pub struct seafoam_group(pub(crate) Group);
 
 /// Joins a group, whose members exchange ordered messages and requests.
 ///
-/// The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
+/// The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can be in up
+/// to 1024 groups.
 ///
-/// With `shares_state`, this application must reply to each `SEAFOAM_EVENT_STATE` event, by which
-/// it exchanges its state with other members: when it joins, after a network partition, and once a
-/// minute.
+/// With `shares_state`, this application exchanges its state with other members when it joins,
+/// after a network partition, and once a minute; for that, it must reply to each
+/// `SEAFOAM_EVENT_STATE` event.
 ///
 /// Note: `events` receives what arrives: `SEAFOAM_EVENT_MESSAGE`, `SEAFOAM_EVENT_REQUEST`,
 /// `SEAFOAM_EVENT_WORK`, and `SEAFOAM_EVENT_MEMBER` for each member that joins or leaves, beginning
@@ -53,8 +54,8 @@ pub(crate) fn seafoam_cluster_group(
 
 /// Joins a group only to send messages and requests.
 ///
-/// The application never has to read: members send it nothing and do not wait for it, and it owns
-/// no keys.
+/// The application never has to read the group's events. The other members send it nothing and do
+/// not wait for it, and it is never chosen as the owner of a key.
 ///
 /// Ownership: free `*group` with `seafoam_group_free`. `events` can be NULL. Otherwise it receives
 /// `SEAFOAM_EVENT_CLOSED` when the group ends; free `*events` with `seafoam_events_free`.
@@ -89,16 +90,17 @@ pub(crate) fn seafoam_group_members(group: &Group, members: Out<*mut seafoam_nod
 /// Waits until the group has `min_members` members, including this node.
 ///
 /// If the group shares state and has other members, the call also waits until this application has
-/// merged the state of one.
+/// merged the state of one of those members.
 ///
-/// The call then waits up to 1 s until the members know this one. After the call has returned, each
-/// message arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+/// Before it returns, the call waits up to 1 s for the other members to learn that this node is in
+/// the group. After it has returned, this node receives every message, or a `SEAFOAM_EVENT_LAGGED`
+/// event reports that some are missing.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT`, with the number of members in the message; `SEAFOAM_CLOSED`,
+/// Errors: `SEAFOAM_TIMEOUT`, whose message gives the number of members; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_ready(
     group: &Group,
@@ -111,10 +113,10 @@ pub(crate) fn seafoam_group_ready(
 
 /// Waits until the other members are found, or it is clear that there are none.
 ///
-/// Use it instead of `seafoam_group_ready` if the number of members is not known. If the group
-/// shares state and has other members, the call also waits until this application has merged the
-/// state of one. A message that is published afterwards reaches the members that were running when
-/// this node started.
+/// Use this call instead of `seafoam_group_ready` if the number of members is not known. If the
+/// group shares state and has other members, the call also waits until this application has merged
+/// the state of one of those members. A message that is published afterwards reaches the members
+/// that were running when this node started.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -126,11 +128,11 @@ pub(crate) fn seafoam_group_settled(group: &Group, timeout: Duration) -> Result<
     call.wait()
 }
 
-/// Gets the member that owns a key, among those of the group that read.
+/// Gets the group's member that owns a key, skipping those that do not read events.
 ///
 /// The owner is chosen as in `seafoam_cluster_owner`.
 ///
-/// The call succeeds and `*owner` is NULL if no member reads.
+/// The call succeeds and `*owner` is NULL if the group has no member that reads messages.
 ///
 /// Ownership: free `*owner` with `seafoam_node_free`.
 /// Threads: any.
@@ -148,9 +150,9 @@ pub(crate) fn seafoam_group_owner(
 /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
 ///
 /// The call applies backpressure: it completes when each member has queued the message for its
-/// application, or is gone. It waits only 0.1 s for a member whose application does not read, and
-/// 4 s for one that this node cannot reach. The receipt then names that member as missing, and the
-/// message stays queued for it.
+/// application, or has died or left. The call waits only 0.1 s for a member whose application is
+/// not reading its messages, and 4 s for a member that this node cannot reach. The receipt lists
+/// such a member as missing, and the message stays queued for that member.
 ///
 /// Ownership: the payload is copied. `receipt` can be NULL. Otherwise, free `*receipt` with
 /// `seafoam_receipt_free`.
@@ -196,8 +198,8 @@ pub(crate) fn seafoam_group_post(group: &Group, bytes: &[u8]) -> Result<()> {
 
 /// Sends a message as `seafoam_group_publish` does, but only to some members.
 ///
-/// They are given by name or address. This node and names that are not those of members are
-/// skipped, so an empty list sends nothing.
+/// Specify the members by name or address. The call skips this node, and any name that does not
+/// belong to a member of the group. With an empty list, it sends nothing.
 ///
 /// Note: More than 16,384 names give `SEAFOAM_INVALID_CONFIG`.
 ///
@@ -250,8 +252,8 @@ pub(crate) fn seafoam_group_post_to(
 /// Sends up to 64 MiB to one member, in order.
 ///
 /// The call applies backpressure: it completes when the member has queued the message for its
-/// application. It waits only 0.1 s for an application that does not read, and the message then
-/// stays queued for it.
+/// application. If that application is not reading its messages, the call waits only 0.1 s, and the
+/// message stays queued for the member.
 ///
 /// The argument `node` is a name or an address.
 ///
@@ -259,10 +261,10 @@ pub(crate) fn seafoam_group_post_to(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
-/// the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 10 s and
-/// has the recommended `defaults`, although it can still get the message; `SEAFOAM_NOT_AVAILABLE`
-/// if the member only sends; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the
-/// member is full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// the member has died or left; `SEAFOAM_TIMEOUT` if this node uses the recommended `defaults` and
+/// cannot reach the member for 10 s (the message can still arrive later); `SEAFOAM_NOT_AVAILABLE`
+/// if the member has joined the group only to send; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if
+/// the send queue for the member is full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_send(group: &Group, node: &str, bytes: &[u8]) -> Result<()> {
     let call = group.send(node, bytes);
     call.wait()
@@ -287,7 +289,8 @@ pub(crate) fn seafoam_group_send_within(
 
 /// Sends a request to one member and returns its response.
 ///
-/// The member can be this node, such as when it owns a key.
+/// A node can send a request to itself, for example when it is the owner of the key that the
+/// request is about.
 ///
 /// The argument `node` is a name or an address. A negative `timeout_millis` waits without limit.
 ///
@@ -297,8 +300,8 @@ pub(crate) fn seafoam_group_send_within(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if the member has died, has left, is unreachable or did not respond in
-/// time; `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; `SEAFOAM_BUSY` if 16,384
-/// requests wait for the member; those of `seafoam_group_send`.
+/// time; `SEAFOAM_NOT_AVAILABLE` if the member's application rejected the request; `SEAFOAM_BUSY`
+/// if 16,384 requests to the member are still unanswered; those of `seafoam_group_send`.
 pub(crate) fn seafoam_group_request(
     group: &Group,
     node: &str,
@@ -313,8 +316,8 @@ pub(crate) fn seafoam_group_request(
 
 /// Sends a request to all other members, and yields their responses.
 ///
-/// There is one `SEAFOAM_EVENT_ANSWER` event for each member. It has an error if the member dies,
-/// leaves, rejects the request, or does not respond in time.
+/// The call yields one `SEAFOAM_EVENT_ANSWER` event for each member. That event contains an error
+/// if the member dies, leaves, rejects the request, or does not respond in time.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -336,12 +339,13 @@ pub(crate) fn seafoam_group_ask(
 
 /// Replies to a request or to an exchange of state.
 ///
-/// The `id` is that of the `SEAFOAM_EVENT_REQUEST` event, the `SEAFOAM_EVENT_SUBJECT_REQUEST` event
-/// or the `SEAFOAM_EVENT_STATE` event. The call does nothing if the application has replied
-/// already, or if the other member is gone.
+/// `id` is the id of the `SEAFOAM_EVENT_REQUEST` event, the `SEAFOAM_EVENT_SUBJECT_REQUEST` event
+/// or the `SEAFOAM_EVENT_STATE` event that you reply to. The call does nothing if the application
+/// has replied already, or if the other member is gone.
 ///
-/// With the id of a `SEAFOAM_EVENT_WORK` event and an empty payload, it confirms that this
-/// application has stopped working on the removed keys of `seafoam_group_share_exclusively`.
+/// If you use `seafoam_group_share_exclusively`, also make this call when a `SEAFOAM_EVENT_WORK`
+/// event removes keys. Pass the id of that event and an empty payload, to confirm that this
+/// application has stopped working on the removed keys.
 ///
 /// Note: `seafoam_event_id` reads the id.
 ///
@@ -356,12 +360,13 @@ pub(crate) fn seafoam_group_reply(group: &Group, id: u64, bytes: &[u8]) -> Resul
 
 /// Rejects a request, an exchange of state, or work.
 ///
-/// The sender of a request gets `SEAFOAM_NOT_AVAILABLE` with the reason. An exchange of state is
-/// retried later.
+/// If you reject a request, its sender gets the error `SEAFOAM_NOT_AVAILABLE` with the reason that
+/// you pass. If you reject an exchange of state, the exchange is retried later.
 ///
-/// With the id of a `SEAFOAM_EVENT_WORK` event, the application gives up all its keys: a further
-/// such event removes them, and other members get them. The application takes part again after a
-/// pause of 5 s, which doubles with each further failure, up to a minute.
+/// If you pass the id of a `SEAFOAM_EVENT_WORK` event, the application gives up all its keys of
+/// work. Another `SEAFOAM_EVENT_WORK` event then removes these keys, and other members get them.
+/// The application can get keys again after a pause of 5 s. That pause doubles with each further
+/// rejection, up to a minute.
 ///
 /// Threads: any.
 ///
@@ -372,7 +377,7 @@ pub(crate) fn seafoam_group_refuse(group: &Group, id: u64, reason: &str) -> Resu
 
 /// Counts an event that this application could not handle.
 ///
-/// The count is the statistic `group_failures`.
+/// The call adds one to the statistic `group_failures`.
 ///
 /// Threads: any.
 pub(crate) fn seafoam_group_count_failure(group: &Group) {
@@ -382,19 +387,20 @@ pub(crate) fn seafoam_group_count_failure(group: &Group) {
 /// Divides keys of work among the members that list them.
 ///
 /// A `SEAFOAM_EVENT_WORK` event reports the keys that this application gains and loses. Each member
-/// gets a number of keys in proportion to its weight, 1 to 100. The first keys arrive after a
-/// second, in which the node finds the other members. When a member joins or leaves, only its own
-/// keys move. During a network partition, both sides work on all keys, so the work must do no harm
-/// if it is done twice.
+/// gets a number of keys in proportion to its weight (1 to 100). The application gets its first
+/// keys after one second, which gives the node time to find the other members. When a member joins
+/// or leaves, the only keys that move are those that this member gains or loses. During a network
+/// partition, both sides work on all keys, so the work must do no harm if it is done twice.
 ///
-/// A new list replaces the earlier one. An empty one ends the work of this application.
+/// Each call replaces the list of keys from the previous call. An empty list ends the work of this
+/// application.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for more than 100,000 keys, for a weight that is not accepted,
-/// or for a key that is empty or has more than one line or 1024 bytes; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+/// or for a key that is empty, has more than one line or is longer than 1024 bytes;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_share(
     group: &Group,
     keys: &Texts<'_, { limits::GROUP_KEYS }>,
@@ -405,26 +411,30 @@ pub(crate) fn seafoam_group_share(
 
 /// Divides keys so that at most one member works on each, even in a partition.
 ///
-/// The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on one
-/// machine.
+/// The leader of the cluster assigns the keys, so this call needs an arbiter or voters, unless all
+/// nodes run on one machine.
 ///
-/// A `SEAFOAM_EVENT_WORK` event reports changes. Other members get the removed keys when this
-/// application confirms with `seafoam_group_reply` that it has stopped working on them. The keys of
-/// a member that is lost move within one lease (`leader_lease_millis`) with an arbiter. With voters
-/// and the default lease, they move after 7 s, or 10 s if that member also led the cluster. Send
-/// the result of `seafoam_group_token` with each write, so that the store can reject late writes.
+/// A `SEAFOAM_EVENT_WORK` event reports the keys that this application gains and loses. Other
+/// members get the lost keys when this application confirms with `seafoam_group_reply` that it has
+/// stopped working on them. If a member crashes or becomes unreachable in a cluster with an
+/// arbiter, its keys move within one lease (`leader_lease_millis`). With voters and the default
+/// lease, the keys of such a member move after 7 s, or after 10 s if it also led the cluster. Send
+/// the result of `seafoam_group_token` with each write, so that your database can reject late
+/// writes.
 ///
-/// A new list replaces the earlier one. An empty one ends the work of this application. When the
-/// application leaves, a last event removes all of its keys, and they move when it has replied.
-/// Release the group only after the work has stopped.
+/// Each call replaces the list of keys from the previous call. An empty list ends the work of this
+/// application. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes all of its
+/// keys, and they move to other members when the application has replied to that event. Do not free
+/// or drop the group object until the work has stopped.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_NOT_VALID` if this node listens on loopback without an arbiter or voters, but
-/// has a seed on another machine; `SEAFOAM_NOT_AVAILABLE` if no node can lead for another reason,
-/// or if each datacenter has a leader of its own; `SEAFOAM_CONFLICT` if this application has called
-/// `seafoam_group_share` in the group; those of `seafoam_group_share`.
+/// has a seed (an address in `initial_hosts`) on another machine; `SEAFOAM_NOT_AVAILABLE` if no
+/// node can lead for another reason, or if each datacenter has a leader of its own;
+/// `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share` in the group; those of
+/// `seafoam_group_share`.
 pub(crate) fn seafoam_group_share_exclusively(
     group: &Group,
     keys: &Texts<'_, { limits::GROUP_KEYS }>,
@@ -435,8 +445,8 @@ pub(crate) fn seafoam_group_share_exclusively(
 
 /// Gets the fencing token to send with writes about a key of exclusive work.
 ///
-/// Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript and
-/// the scripts of Redis keep them exact.
+/// Each member that takes over the key gets a higher token than the members that worked on it
+/// before. Tokens are below 2^53, so they lose no precision in JSON, JavaScript or Redis scripts.
 ///
 /// The call succeeds and `*token` is 0 if this application must not work on the key at this moment.
 ///
@@ -450,9 +460,10 @@ pub(crate) fn seafoam_group_token(group: &Group, key: &str, token: Out<u64>) -> 
 
 /// Gets a fencing token of 63 bits, for stores that already have such numbers.
 ///
-/// The result of `seafoam_group_token` is this number divided by 2048, rounded down, so a store
-/// must not mix the two. To switch a store, stop all workers, divide its numbers by 2048, and start
-/// workers that use tokens.
+/// The result of `seafoam_group_token` is this number divided by 2048, rounded down, so do not mix
+/// the two kinds of numbers in one database. To switch a database over to `seafoam_group_token`,
+/// stop all workers, divide the stored numbers by 2048, and start workers that use
+/// `seafoam_group_token`.
 ///
 /// The call succeeds and `*number` is 0 if this application must not work on the key at this
 /// moment.
@@ -467,10 +478,10 @@ pub(crate) fn seafoam_group_fence(group: &Group, key: &str, number: Out<u64>) ->
 
 /// Leaves the group, without waiting.
 ///
-/// Other members stop sending to this one. What they have sent before still arrives, and the events
-/// end a fraction of a second later. The application can respond to the requests that it has
-/// received for another 10 s at most. `seafoam_cluster_leave` waits for all of this. It is safe to
-/// call it again.
+/// The other members stop sending to this node. Messages that they have already sent still arrive,
+/// and the group's stream of events ends a fraction of a second later. The application has up to
+/// 10 s more to respond to the requests that it has received. `seafoam_cluster_leave` waits until
+/// all of these steps are complete. It is safe to leave a group more than once.
 ///
 /// Note: Read the events until `SEAFOAM_EVENT_CLOSED`. The call does nothing for NULL.
 ///

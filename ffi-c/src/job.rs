@@ -96,7 +96,8 @@ pub(crate) fn seafoam_cluster_job_on_leadership(
 
 /// Returns whether this node leads the job at this instant.
 ///
-/// Each call reads the clock. The result is false if the cluster is not running.
+/// Each call compares the job's lease with the clock. The result is false if the cluster is not
+/// running.
 ///
 /// Note: The result is false for NULL, and for a name that is not accepted.
 ///
@@ -105,10 +106,12 @@ pub(crate) fn seafoam_cluster_job_is_leader(cluster: &Cluster, job: &str) -> boo
     cluster.job(job).is_ok_and(|job| job.is_leader())
 }
 
-/// Gets this node's permit for the job at this instant, with its term.
+/// Gets the term and the remaining time of this node's hold on the job.
 ///
-/// The quality of the term is always `clock_floor`, because a permit does not say whether the
-/// voters have disks. The terms are as reliable as those of the cluster's leaders.
+/// A permit is the time-limited permission to work on a job, and its term is the fencing token. The
+/// result always gives the quality of the term as `clock_floor`, the weaker of the two qualities,
+/// because a permit does not show whether the voters store terms on disk. The terms of a job are
+/// nevertheless as reliable as those of the cluster's leaders.
 ///
 /// The call succeeds and `*held` is false if this node does not lead the job.
 ///

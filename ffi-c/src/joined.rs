@@ -43,15 +43,17 @@ impl seafoam_joined {
 
 /// Contacts addresses once, and returns the members that responded and the failures.
 ///
-/// The call waits until each address has responded or failed, or until the timeout. An address is
-/// written as for `seafoam_cluster_add_node`. A host name counts as reached as soon as one of its
-/// addresses responds. The address of this node is left out, so all nodes can have the same list.
+/// The call waits until each address has responded or failed, or until the timeout. Addresses have
+/// the same format as in `seafoam_cluster_add_node`. A host name counts as reached as soon as one
+/// of its addresses responds. The call skips this node's own address, so all nodes can pass the
+/// same list.
 ///
-/// An address that did not respond is listed with the reason, and is not contacted again. Use
-/// `seafoam_cluster_add_node` or `initial_hosts` for nodes that may start later.
+/// If an address does not respond, the result lists it with the reason, and the node does not
+/// contact it again. Use `seafoam_cluster_add_node` or `initial_hosts` for nodes that may start
+/// later.
 ///
-/// A node that has left cannot join again, so the call fails: close the cluster and start a new
-/// one.
+/// The call fails if this node has left the cluster, because such a node cannot join again. In that
+/// case, close the cluster and start a new one.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -60,9 +62,10 @@ impl seafoam_joined {
 /// Ownership: the strings are copied. Free `*joined` with `seafoam_joined_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_INVALID_ADDRESS` if a text is not an address; `SEAFOAM_INVALID_CONFIG` for more
-/// than 256 addresses; `SEAFOAM_BUSY` if other calls are contacting too many addresses;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. No address was contacted in these cases.
+/// Errors: `SEAFOAM_INVALID_ADDRESS` if an item of the list is not an address;
+/// `SEAFOAM_INVALID_CONFIG` for more than 256 addresses; `SEAFOAM_BUSY` if other calls are
+/// contacting too many addresses; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. No address was contacted in
+/// these cases.
 pub(crate) fn seafoam_cluster_join(
     cluster: &Cluster,
     addresses: &Texts<'_, { limits::INITIAL_HOSTS }>,

@@ -50,7 +50,8 @@ impl seafoam_key_report {
 
 /// Creates an encryption key: 32 random bytes in base64.
 ///
-/// Give the same key to all nodes, as `keys` or in a `keys_file`.
+/// Give the same key to all nodes, either in the setting `keys` or in the file that `keys_file`
+/// names.
 ///
 /// Ownership: free `*key` with `seafoam_string_free`.
 /// Threads: any.
@@ -90,9 +91,9 @@ pub(crate) fn seafoam_cluster_keyring_list(
 /// free `*key_id` with `seafoam_string_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_BAD_KEY` if the key is malformed, another key has its id, the keyring is full,
-/// or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the
-/// keyring is unchanged.
+/// Errors: `SEAFOAM_BAD_KEY` if the key is malformed, another key has the same id, the keyring is
+/// full, or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure,
+/// the keyring is unchanged.
 pub(crate) fn seafoam_cluster_keyring_install(
     cluster: &Cluster,
     key: &str,
@@ -114,14 +115,15 @@ pub(crate) fn seafoam_cluster_keyring_use(cluster: &Cluster, key_id: &str) -> Re
 
 /// Removes an installed key from this node only.
 ///
-/// The node then drops packets that are encrypted with it. This call does not ask the members:
-/// first check in the keyring's report that none of them still encrypts with the key.
+/// Afterwards, the node drops packets that are encrypted with the removed key. This call does not
+/// check which keys the other members use, so first confirm with `seafoam_cluster_keyring_report`
+/// that none of them still encrypts with the key.
 ///
 /// Ownership: the string is copied.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_BAD_KEY` if no installed key has this id, or if the node encrypts with it;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_BAD_KEY` if no installed key has this id, or if the node currently encrypts
+/// with that key; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_keyring_retire(cluster: &Cluster, key_id: &str) -> Result<()> {
     cluster.keyring().retire(key_id)
 }
@@ -174,9 +176,9 @@ pub(crate) fn seafoam_cluster_keyring_report(
 /// `seafoam_key_report_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if a healthy member lacks the key or did not respond, with its name in
-/// the message; `SEAFOAM_BAD_KEY` if the key is not installed on this node; `SEAFOAM_BUSY` if too
-/// many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT` if a healthy member lacks the key or did not respond (the error
+/// message names that member); `SEAFOAM_BAD_KEY` if the key is not installed on this node;
+/// `SEAFOAM_BUSY` if too many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_keyring_rotate(
     cluster: &Cluster,
     key_id: &str,

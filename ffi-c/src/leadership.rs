@@ -38,8 +38,8 @@ pub(crate) fn put_lease(
 /// Gets the leader that was last announced.
 ///
 /// The result can be out of date. To make sure that only one node acts, check
-/// `seafoam_cluster_is_leader` on the leader itself, and send the term of its lease with each
-/// write, so that the store can reject lower terms.
+/// `seafoam_cluster_is_leader` on the leader itself. Also send the term of the leader's lease (its
+/// fencing token) with each write, so that your database can reject writes with a lower term.
 ///
 /// The call succeeds and `*leader` is NULL if no leader is known.
 ///
@@ -57,9 +57,10 @@ pub(crate) fn seafoam_cluster_leader(
 
 /// Returns whether this node leads at this instant.
 ///
-/// Each call reads the clock, but the application can be paused right after it. To fence off former
-/// leaders, send the term of the `seafoam_cluster_lease` with each write. The result is false if
-/// the cluster is not running.
+/// Each call compares the lease with the clock, but the process can be paused right after the call,
+/// and lose the lease meanwhile. To let your database reject the writes of a former leader, send
+/// the term (the fencing token) from `seafoam_cluster_lease` with each write. The result is false
+/// if the cluster is not running.
 ///
 /// Note: The result is false for NULL.
 ///
@@ -97,12 +98,13 @@ pub(crate) fn seafoam_cluster_lease(
 
 /// Gives up the lead.
 ///
-/// This node does not lead from the moment of the call. The call completes when the arbiter or a
+/// This node stops leading as soon as the call is made. The call completes when the arbiter or a
 /// majority of the voters has confirmed the resignation, so that another node can be elected
 /// immediately.
 ///
-/// The lead moves when the leader's work has stopped. With the recommended `defaults`, that work
-/// has `work_timeout_millis`. Otherwise it has 1 s with the default lease, or 2 s on Kubernetes.
+/// Another node takes over when the application has stopped the work that it did as the leader.
+/// With the recommended `defaults`, that work has up to `work_timeout_millis` to stop. Without
+/// those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
 ///
 /// Threads: any.
 ///
@@ -114,16 +116,17 @@ pub(crate) fn seafoam_cluster_resign(cluster: &Cluster) -> Result<()> {
 
 /// Hands the lead over to another node, and waits until that node leads.
 ///
-/// The leader's work stops first, as in `seafoam_cluster_resign`.
+/// As with `seafoam_cluster_resign`, the work that the application does as the leader stops before
+/// the other node takes over.
 ///
 /// The argument `node` is a name or an address.
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` if the node is
-/// not alive or not eligible; `SEAFOAM_TIMEOUT` if the node did not become the leader within 3 s;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, this node no longer leads either, and a new
-/// election follows.
+/// Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` if the other node
+/// is not alive, or is not eligible to lead; `SEAFOAM_TIMEOUT` if the other node did not become the
+/// leader within 3 s; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, this node no longer
+/// leads either, and a new election follows.
 pub(crate) fn seafoam_cluster_transfer_leadership(cluster: &Cluster, node: &str) -> Result<()> {
     let call = cluster.transfer_leadership(node);
     call.wait()
@@ -131,8 +134,8 @@ pub(crate) fn seafoam_cluster_transfer_leadership(cluster: &Cluster, node: &str)
 
 /// Gets the state of the quorum: which voters are present, missing and needed.
 ///
-/// The state is that of this node's side of a network partition. A `SEAFOAM_EVENT_VALIDITY` event
-/// reports each change.
+/// During a network partition, the result describes the side that this node is on. A
+/// `SEAFOAM_EVENT_VALIDITY` event reports each change.
 ///
 /// Ownership: free `*validity` with `seafoam_validity_free`.
 /// Threads: any.
@@ -149,12 +152,13 @@ pub(crate) fn seafoam_cluster_validity(
 /// Returns whether this node's side of a partition has a quorum at this instant.
 ///
 /// Each call reads the clock, so the result is correct even after the process was paused. With an
-/// arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
-/// (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the cluster
-/// is not running.
+/// arbiter (`arbiter`), the result is true while a member on this node's side is the leader. With
+/// neither an arbiter nor a voter list (`lighthouses`), the result can be true only if
+/// `validity_rule` is set to a number. The result is false if the cluster is not running.
 ///
-/// This is the view of one node. It does not prevent two nodes from acting at the same time: use
-/// the leader's `seafoam_cluster_lease` and its term for that.
+/// The result is only this node's view, so checking it does not prevent two nodes from acting at
+/// the same time. To prevent that, use the leader's `seafoam_cluster_lease` and its term (the
+/// fencing token).
 ///
 /// Note: The result is false for NULL.
 ///

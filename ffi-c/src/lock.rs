@@ -49,12 +49,14 @@ pub(crate) fn lock_options(
 
 /// Waits for a lock, and holds it while a block of code runs.
 ///
-/// The block runs only with the lock. If the lock is lost, the block is told to stop, and the call
-/// fails even if the block has completed. Waiting nodes take turns, so no caller starves.
+/// The block runs only if the lock was acquired. If the lock is lost while the block runs, the
+/// block is told to stop, and the call fails even if the block completes. Waiting nodes get the
+/// lock in turn, so no caller starves.
 ///
-/// By default, the call waits without limit, also during an outage. It fails after 30 s if
-/// PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
-/// leases and hold times are those of `seafoam_cluster_try_lock`.
+/// By default, the call waits without a time limit, even during an outage of the arbiter or the
+/// voters. However, it fails after 30 s if PostgreSQL or its connection pooler is running but does
+/// not serve this node's requests. The lock is not reentrant. The rules for names, leases and hold
+/// times are the same as for `seafoam_cluster_try_lock`.
 ///
 /// Note: The function succeeds only with the lock. The block is the code up to `seafoam_run_unlock`,
 /// which reports a loss. It must watch `seafoam_run_is_held` or `seafoam_run_lost`. An `at_most_millis`
@@ -65,9 +67,9 @@ pub(crate) fn lock_options(
 ///
 /// Errors: `SEAFOAM_NOT_LEADER` if the lock was lost before the block ended; `SEAFOAM_TIMEOUT` if
 /// the lock was not acquired in time; `SEAFOAM_INVALID_CONFIG` for an argument that is not
-/// accepted; `SEAFOAM_BUSY` if there are too many open calls; `SEAFOAM_NOT_VALID` if the members
-/// that store the lock are too old, or a container needs `arbiter`; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+/// accepted; `SEAFOAM_BUSY` if too many calls are in progress; `SEAFOAM_NOT_VALID` if the members
+/// that store the lock run too old a version of seafoam, or if the node runs in a container and
+/// needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_lock(
     cluster: &Cluster,
     name: &str,
@@ -86,12 +88,13 @@ pub(crate) fn seafoam_cluster_lock(
 /// Acquires a lock if it is free, without waiting for its holder.
 ///
 /// If the lock is held, the result names the member that holds it. The name of a lock has 1 to 1024
-/// bytes. A lock excludes all other calls, including those of this process. It has a lease, which
-/// is renewed until the lock is released, and expires if the process dies.
+/// bytes. While a lock is held, no other call can acquire it, not even a call in the same process.
+/// The lock has a lease, which the node renews until the lock is released. If the process dies, the
+/// lease expires.
 ///
-/// With a minimum hold time, the lock stays held for that long even if it is released or its
-/// process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
-/// after that time.
+/// If you set a minimum hold time, the lock stays held for that long, even if it is released or its
+/// process exits. If you set a maximum hold time, the lock has no lease: it stays held even if its
+/// process exits, and expires after that time.
 ///
 /// Note: `seafoam_run_token` is 0 if the lock was not acquired, and `seafoam_run_holder` then names the
 /// member. `seafoam_run_end` releases it. An `at_most_millis` of 0 stands for no maximum.
@@ -99,11 +102,12 @@ pub(crate) fn seafoam_cluster_lock(
 /// Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if nothing could be decided in time, by default 5 s;
-/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
-/// many locks or open calls; `SEAFOAM_NOT_VALID` if the members that store the lock are too old, or
-/// a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the lock was not
-/// acquired.
+/// Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide in time (by default 5 s) whether this
+/// call gets the lock; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted;
+/// `SEAFOAM_BUSY` if there are too many locks, or too many calls in progress; `SEAFOAM_NOT_VALID`
+/// if the members that store the lock run too old a version of seafoam, or if the node runs in a
+/// container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these
+/// cases the lock was not acquired.
 pub(crate) fn seafoam_cluster_try_lock(
     cluster: &Cluster,
     name: &str,

@@ -45,8 +45,8 @@ fn check_thread() -> Result<()> {
 
 /// Sets the function that receives the log lines of the process.
 ///
-/// It also receives the lines of clusters that have no logger of their own. Passing NULL restores
-/// the default.
+/// The function also receives the lines of clusters that have no logger of their own. Passing NULL
+/// restores the default logger.
 ///
 /// Note: The default writes to standard error. The call waits for a running call of the old logger,
 /// which is not called again, and whose `drop` has run on return. It has no errors except
@@ -73,9 +73,9 @@ pub(crate) fn seafoam_set_logger(logger: seafoam_logger, user_data: UserData) ->
 
 /// Sets the logger that receives the log lines of this cluster.
 ///
-/// With NULL, the lines go to the logger of the process again. If the logger is too slow, lines are
-/// dropped and counted in `log_lines_lost`. `seafoam_set_log_level` sets the threshold, for the
-/// whole process.
+/// Passing NULL as the logger sends the lines to the process-wide logger again. If the logger is
+/// too slow, lines are dropped and counted in `log_lines_lost`. `seafoam_set_log_level` sets the
+/// minimum level of the lines that are logged, for the whole process.
 ///
 /// Note: Set the logger between `seafoam_cluster_prepare` and `seafoam_cluster_start_prepared` to
 /// receive the lines of the start as well. The call waits for a running call of the old logger,
@@ -107,7 +107,7 @@ pub(crate) fn seafoam_cluster_set_logger(
 
 /// Sets the threshold of the log for the whole process.
 ///
-/// Lines below it are not created.
+/// Log lines with a lower level are not created.
 ///
 /// Note: `level` is one of `SEAFOAM_LOG_...`.
 ///

@@ -32,8 +32,8 @@ fn put_counter(
 
 /// Opens a map that all members share.
 ///
-/// The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
-/// repeatedly. A map stays open until the cluster closes.
+/// The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can open up
+/// to 64 maps, and can open the same map more than once. A map stays open until the cluster closes.
 ///
 /// Note: `max_bytes` is the capacity, by default 64 MiB. With `evict`, a full map removes entries
 /// instead of rejecting writes. With `copy`, this process keeps a copy. Without the arbiter or
@@ -44,10 +44,10 @@ fn put_counter(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for a name or option that is not accepted; `SEAFOAM_CONFLICT`
-/// if this node has opened the map with other options, apart from the timeout; `SEAFOAM_NOT_VALID`
-/// if the cluster can span hosts but has no arbiter or voters; `SEAFOAM_NOT_AVAILABLE` if the node
-/// runs without peers; `SEAFOAM_BUSY` if too many maps are open; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+/// if this node has already opened the map with different options (only the timeout may differ);
+/// `SEAFOAM_NOT_VALID` if the cluster can span hosts but has no arbiter or voters;
+/// `SEAFOAM_NOT_AVAILABLE` if `peers_enabled` is false; `SEAFOAM_BUSY` if too many maps are open;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_map(
     cluster: &Cluster,
     name: &str,
@@ -70,14 +70,15 @@ pub(crate) fn seafoam_cluster_map(
 
 /// Waits until the map accepts calls, and this process has its copy.
 ///
-/// A replica should not report that it is ready before that, because its predecessor may have the
-/// only copy.
+/// A new replica should not report that it is ready until this call has returned, because the
+/// replica that it replaces may have the only copy of the map.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT`, with the reason; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT`, whose message gives the reason why the map is not ready;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_map_ready(map: &Map, timeout: Duration) -> Result<()> {
     let call = map.ready(timeout);
     call.wait()
@@ -93,9 +94,9 @@ pub(crate) fn seafoam_map_ready(map: &Map, timeout: Duration) -> Result<()> {
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` unless the key has 1 to 1024 bytes and no NUL;
-/// `SEAFOAM_TIMEOUT` after the map's timeout; `SEAFOAM_NOT_AVAILABLE`, immediately, if the map has
-/// been unavailable for longer than that; `SEAFOAM_BUSY` if too many calls wait; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+/// `SEAFOAM_TIMEOUT` if the call does not complete within the map's timeout;
+/// `SEAFOAM_NOT_AVAILABLE`, immediately, if the map has been unavailable for longer than that
+/// timeout; `SEAFOAM_BUSY` if too many calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_map_get(map: &Map, key: &str, entry: Out<*mut seafoam_entry>) -> Result<()> {
     let call = map.get(key);
     entry.give_some(call.wait()?.map(seafoam_entry::new));
@@ -105,7 +106,7 @@ pub(crate) fn seafoam_map_get(map: &Map, key: &str, entry: Out<*mut seafoam_entr
 /// Writes an entry of up to 1 MiB, and returns its version.
 ///
 /// The entry expires after `ttl_millis`. With `if_version`, the call writes only if the entry has
-/// that version, where 0 stands for no entry.
+/// that version; the version 0 means that the key must have no entry.
 ///
 /// The call succeeds and `*version` is 0 if `if_version` does not match.
 ///
@@ -114,9 +115,10 @@ pub(crate) fn seafoam_map_get(map: &Map, key: &str, entry: Out<*mut seafoam_entr
 /// Ownership: the arguments are copied. `version` can be NULL.
 /// Threads: any.
 ///
-/// Errors: the same as `seafoam_map_get`; `SEAFOAM_PAYLOAD_TOO_LARGE` for a longer value;
-/// `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is 1 ms to 3650 days; `SEAFOAM_BUSY` if the map is
-/// full. After a timeout, a cancellation or a shutdown, the write may have happened.
+/// Errors: the same as `seafoam_map_get`; `SEAFOAM_PAYLOAD_TOO_LARGE` for a value of more than
+/// 1 MiB; `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is between 1 ms and 3650 days;
+/// `SEAFOAM_BUSY` if the map is full. After a timeout, a cancellation or a shutdown, the write may
+/// have happened.
 pub(crate) fn seafoam_map_set(
     map: &Map,
     key: &str,
@@ -156,8 +158,9 @@ pub(crate) fn seafoam_map_delete(
 
 /// Adds to a counter, and returns the sum.
 ///
-/// The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at 0,
-/// and only then does `ttl_millis` apply.
+/// A counter is an entry whose value is a signed 64-bit integer, written in decimal digits. If the
+/// key has no entry, the counter starts at 0. `ttl_millis` applies only if the call creates the
+/// counter.
 ///
 /// Note: `*remaining_millis` is the time until the counter expires. For it and `ttl_millis`, 0 stands
 /// for no expiry.
@@ -165,8 +168,8 @@ pub(crate) fn seafoam_map_delete(
 /// Ownership: `version` and `remaining_millis` can be NULL.
 /// Threads: any.
 ///
-/// Errors: the same as `seafoam_map_set`; `SEAFOAM_CONFLICT` if the value or the sum is no such
-/// integer.
+/// Errors: the same as `seafoam_map_set`; `SEAFOAM_CONFLICT` if the existing value or the sum is
+/// not a signed 64-bit integer.
 pub(crate) fn seafoam_map_add(
     map: &Map,
     key: &str,
@@ -183,7 +186,7 @@ pub(crate) fn seafoam_map_add(
 
 /// Changes only the expiry of an entry, and returns its new version.
 ///
-/// The entry then expires after `ttl_millis`, or never if there is none.
+/// The entry now expires after `ttl_millis`. Without `ttl_millis`, it never expires.
 ///
 /// The call succeeds and `*version` is 0 if the key has no entry.
 ///
@@ -192,8 +195,9 @@ pub(crate) fn seafoam_map_add(
 /// Ownership: `version` can be NULL.
 /// Threads: any.
 ///
-/// Errors: the same as `seafoam_map_get`; `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is 1 ms to
-/// 3650 days. After a timeout, a cancellation or a shutdown, the expiry may have been changed.
+/// Errors: the same as `seafoam_map_get`; `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is between
+/// 1 ms and 3650 days. After a timeout, a cancellation or a shutdown, the expiry may have been
+/// changed.
 pub(crate) fn seafoam_map_touch(
     map: &Map,
     key: &str,
@@ -207,13 +211,14 @@ pub(crate) fn seafoam_map_touch(
 
 /// Gets the entries whose keys begin with a prefix, sorted by key.
 ///
-/// The result reflects each write that has completed before the call, in any process. A long list
-/// is no snapshot: it can include writes that happen during the call.
+/// The result reflects each write that has completed before the call, in any process. A long result
+/// is not an atomic snapshot: it can include writes that happen during the call.
 ///
 /// Ownership: free `*entries` with `seafoam_entries_free`.
 /// Threads: any.
 ///
-/// Errors: the same as `seafoam_map_get`; `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy.
+/// Errors: the same as `seafoam_map_get`; `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy of
+/// the map.
 pub(crate) fn seafoam_map_scan(
     map: &Map,
     prefix: &str,
@@ -226,8 +231,8 @@ pub(crate) fn seafoam_map_scan(
 
 /// Gets the entry of a key from this process's copy.
 ///
-/// The copy is usually some milliseconds behind the writes of other processes. It stays behind
-/// while this process is cut off.
+/// The copy is usually some milliseconds behind the writes of other processes. While this process
+/// cannot reach the others, the copy stays out of date.
 ///
 /// The call succeeds and `*entry` is NULL if the key has no entry.
 ///
@@ -235,7 +240,8 @@ pub(crate) fn seafoam_map_scan(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for a key that is not accepted; `SEAFOAM_NOT_AVAILABLE` if this
-/// process has no copy, or has not loaded it yet; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// process keeps no copy of the map, or has not loaded its copy yet; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_map_peek(map: &Map, key: &str, entry: Out<*mut seafoam_entry>) -> Result<()> {
     entry.give_some(map.peek(key)?.map(seafoam_entry::new));
     Ok(())
@@ -243,8 +249,8 @@ pub(crate) fn seafoam_map_peek(map: &Map, key: &str, entry: Out<*mut seafoam_ent
 
 /// Gets the entries of this process's copy whose keys begin with a prefix.
 ///
-/// They are sorted by key. A long list is no snapshot: it can include writes that happen during the
-/// call.
+/// The entries are sorted by key. A long result is not an atomic snapshot: it can include writes
+/// that happen during the call.
 ///
 /// Ownership: free `*entries` with `seafoam_entries_free`.
 /// Threads: any.
@@ -261,8 +267,8 @@ pub(crate) fn seafoam_map_entries(
 
 /// Waits for the events of a watch that follow a cursor.
 ///
-/// The empty cursor is the start. A cancelled call loses nothing, because it can be retried with
-/// the same cursor.
+/// Pass an empty cursor to start a watch. A cancelled call loses no events, because it can be
+/// retried with the same cursor.
 ///
 /// Note: The call fails with `SEAFOAM_TIMEOUT` after `timeout_millis`, unless that is negative.
 ///
@@ -270,8 +276,8 @@ pub(crate) fn seafoam_map_entries(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for a prefix or cursor that is not accepted;
-/// `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy; `SEAFOAM_BUSY` if too many watches wait;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy of the map; `SEAFOAM_BUSY` if too many
+/// watches are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_map_changes(
     map: &Map,
     prefix: &str,

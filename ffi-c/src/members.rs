@@ -25,7 +25,7 @@ pub(crate) fn seafoam_cluster_local_node(
 /// Gets every node in the member table, sorted by name.
 ///
 /// A node that has left stays in the table for 60 s. A dead node stays for
-/// `forget_dead_after_seconds`, or forever if that is 0.
+/// `forget_dead_after_seconds`, or forever if that setting is 0.
 ///
 /// Ownership: free `*nodes` with `seafoam_nodes_free`.
 /// Threads: any. Does not wait for the network.
@@ -55,7 +55,7 @@ pub(crate) fn seafoam_cluster_healthy_nodes(
 
 /// Gets the node with this name or address.
 ///
-/// The call succeeds and `*node` is NULL if the table does not contain it.
+/// The call succeeds and `*node` is NULL if the member table has no such node.
 ///
 /// Ownership: free `*node` with `seafoam_node_free`.
 /// Threads: any. Does not wait for the network.
@@ -73,16 +73,16 @@ pub(crate) fn seafoam_cluster_node(
 /// Adds a node by its address, and contacts it until it responds.
 ///
 /// The address is `host`, `host:port` or `[v6]:port`. The default port is the `listen_port` of this
-/// node, or 9999 if that is 0.
+/// node, or 9999 if that setting is 0.
 ///
 /// The call returns the node immediately. Until the node responds, its status is
-/// `SEAFOAM_STATUS_UNKNOWN` and its address serves as its name. A `SEAFOAM_EVENT_NODE` event
-/// reports the response.
+/// `SEAFOAM_STATUS_UNKNOWN` and its address serves as its name. When the node responds, the
+/// application receives a `SEAFOAM_EVENT_NODE` event.
 ///
 /// Ownership: `node` can be NULL. Otherwise, free `*node` with `seafoam_node_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_BUSY` if the table is full; `SEAFOAM_CLOSED`,
+/// Errors: `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_BUSY` if the member table is full; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_add_node(
     cluster: &Cluster,
@@ -95,9 +95,9 @@ pub(crate) fn seafoam_cluster_add_node(
 
 /// Removes a node from this node's member table only, and returns it.
 ///
-/// Gossip about the removed process does not bring it back, but a packet from the process itself
-/// does. The call causes no event, so a list that the application builds from events keeps the
-/// node.
+/// The removed node returns to the table if a packet arrives directly from it, but not if other
+/// members gossip about it. The call emits no event, so if the application builds its own member
+/// list from events, that list still contains the node.
 ///
 /// The argument `node` is a name or an address.
 ///
@@ -118,8 +118,9 @@ pub(crate) fn seafoam_cluster_remove_node(
 
 /// Removes a member that is dead or has left from all tables, and returns it.
 ///
-/// Members that are cut off remove it when they return, within 24 hours. Gossip does not bring the
-/// member back, but if its process still runs or starts again, it joins as usual.
+/// Members that are unreachable during the call remove the member too, if they become reachable
+/// again within 24 hours. Gossip does not bring the removed member back, but if its process still
+/// runs or starts again, it joins as usual.
 ///
 /// The argument `node` is a name or an address.
 ///
@@ -163,9 +164,9 @@ pub(crate) fn seafoam_cluster_ping_node(
 
 /// Reports the status of another member to the cluster.
 ///
-/// `SEAFOAM_STATUS_DEAD` and `SEAFOAM_STATUS_SUSPECTED` start a suspicion, which the member can
-/// refute. `SEAFOAM_STATUS_ALIVE` starts a probe. Only the member itself can change its `rank` and
-/// `datacenter`.
+/// If you report `SEAFOAM_STATUS_DEAD` or `SEAFOAM_STATUS_SUSPECTED`, the member becomes suspected,
+/// and can refute that by showing that it still runs. If you report `SEAFOAM_STATUS_ALIVE`, this
+/// node probes the member. Only the member itself can change its `rank` and `datacenter`.
 ///
 /// The argument `node` is a name or an address.
 ///
@@ -173,9 +174,9 @@ pub(crate) fn seafoam_cluster_ping_node(
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` for the local node, or for any other
-/// status; `SEAFOAM_INVALID_CONFIG` if `rank` or `datacenter` is given; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` for the local node, or for a status
+/// other than those three; `SEAFOAM_INVALID_CONFIG` if `rank` or `datacenter` is given;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_update_node_status(
     cluster: &Cluster,
     node: &str,

@@ -9,8 +9,8 @@ use crate::node::{seafoam_node, seafoam_nodes};
 
 /// Sends a short payload to every other healthy member, and returns its label.
 ///
-/// The label is `ip:port:index`, and is unique until this node restarts. The call does not wait for
-/// the network.
+/// The label identifies the broadcast. It has the form `ip:port:index`, and is unique until this
+/// node restarts. The call does not wait for the network.
 ///
 /// Each member receives the broadcast at most once, as a `SEAFOAM_EVENT_BROADCAST` event. Members
 /// that join later do not receive it. Broadcasts can arrive out of order; the index in the event
@@ -52,12 +52,13 @@ pub(crate) fn seafoam_cluster_broadcast_text(
 
 /// Sends up to 64 KiB to one node, and waits for its acknowledgement.
 ///
-/// The node can be a member, or the address of a node that is not a member yet. It receives the
-/// payload at most once, as a `SEAFOAM_EVENT_MESSAGE` event.
+/// The node can be a member, or the address of a node that is not a member yet. That node receives
+/// the payload at most once, as a `SEAFOAM_EVENT_MESSAGE` event.
 ///
-/// The message is retransmitted for 5 s, or until the node is dead or has left. Messages can arrive
-/// out of order. If the receiving application reads too slowly, its queue can still drop the
-/// message and report a `SEAFOAM_EVENT_LAGGED` event.
+/// An unacknowledged message is retransmitted for 5 s, or until the receiver is dead or has left.
+/// Messages can arrive out of order. If the receiving application reads too slowly, its event queue
+/// can drop even an acknowledged message, and that application then gets a `SEAFOAM_EVENT_LAGGED`
+/// event.
 ///
 /// The argument `node` is a name or an address.
 ///
@@ -74,8 +75,9 @@ pub(crate) fn seafoam_cluster_send(cluster: &Cluster, node: &str, bytes: &[u8]) 
 
 /// Replaces the tags of this node, which all members see.
 ///
-/// Members receive a `SEAFOAM_EVENT_NODE` event. Tags can take up to 512 bytes in the form
-/// `k=v,k=v`. A name must not be empty or contain `=` or a comma. A value must not contain a comma.
+/// A `SEAFOAM_EVENT_NODE` event reports the change to the members. All tags together can take up to
+/// 512 bytes when they are written as `k=v,k=v`. The name of a tag must not be empty or contain `=`
+/// or a comma. A value must not contain a comma.
 ///
 /// Note: `names` and `values` are arrays of `count` strings. Both can be NULL if `count` is 0.
 ///
@@ -106,7 +108,7 @@ pub(crate) fn seafoam_cluster_set_tag(cluster: &Cluster, name: &str, value: &str
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_INVALID_CONFIG` if no tag can have this name; `SEAFOAM_CLOSED`,
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the name is not a valid name for a tag; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_remove_tag(cluster: &Cluster, name: &str) -> Result<()> {
     cluster.remove_tag(name)
@@ -114,13 +116,14 @@ pub(crate) fn seafoam_cluster_remove_tag(cluster: &Cluster, name: &str) -> Resul
 
 /// Sets the metadata of this node: up to 512 bytes, which all members see.
 ///
-/// The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
-/// this node, with a `SEAFOAM_EVENT_NODE` event. An empty payload removes the metadata. If it is
-/// configured as `meta`, no member ever sees the node without it.
+/// The bytes can be anything, such as JSON or a protobuf message. The members receive a
+/// `SEAFOAM_EVENT_NODE` event, and find the bytes unchanged in the `Node` value that describes this
+/// node. An empty payload removes the metadata. If you configure the metadata with the setting
+/// `meta` instead, no member ever sees this node without its metadata.
 ///
-/// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value. Metadata
-/// takes 6 more than its length, and a third more if it is not UTF-8, so the longest leaves 127
-/// bytes for tags.
+/// Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
+/// value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third more
+/// if it is not UTF-8. In the worst case, the metadata therefore leaves 127 bytes for tags.
 ///
 /// Ownership: the bytes are copied.
 /// Threads: any.
@@ -156,8 +159,8 @@ pub(crate) fn seafoam_cluster_owner(
 
 /// Gets the first `most` owners of a key, in order of preference.
 ///
-/// The list is shorter if there are not enough members. `seafoam_cluster_owner` returns its first
-/// entry, and considers the tags in the same way.
+/// The list is shorter if there are not enough members. Its first entry is the member that
+/// `seafoam_cluster_owner` returns, and the tags select members in the same way as in that call.
 ///
 /// Ownership: free `*owners` with `seafoam_nodes_free`.
 /// Threads: any.

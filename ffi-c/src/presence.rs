@@ -35,15 +35,17 @@ impl seafoam_presence {
 
 /// Adds a presence entry of this node under a subject, or replaces its value.
 ///
-/// The entry vanishes when this node leaves the group or dies, and returns when a partition heals.
-/// The call waits for the other members as `seafoam_group_subscribe` does.
+/// The entry vanishes when this node leaves the group or dies. If it has vanished because of a
+/// network partition, it returns when the partition heals. The call waits for the other members as
+/// `seafoam_group_subscribe` does.
 ///
 /// Ownership: the arguments are copied.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or a key that is empty or has control
-/// characters or more than 255 bytes; `SEAFOAM_PAYLOAD_TOO_LARGE` for a value of more than 1024
-/// bytes; `SEAFOAM_BUSY` beyond 100,000 entries; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or for a key that is empty, contains
+/// control characters or is longer than 255 bytes; `SEAFOAM_PAYLOAD_TOO_LARGE` for a value of more
+/// than 1024 bytes; `SEAFOAM_BUSY` if this node would have more than 100,000 entries;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_announce(
     group: &Group,
     subject: &str,
@@ -67,8 +69,8 @@ pub(crate) fn seafoam_group_withdraw(group: &Group, subject: &str, key: &str) ->
 
 /// Gets the presence entries of all members under a subject, which can have wildcards.
 ///
-/// They include those of this node, and are sorted by subject, key and node name. The call waits
-/// only while the entries of a new member are arriving.
+/// The result includes this node's own entries, and is sorted by subject, key and node name. The
+/// call has to wait only if the entries of a new member are still arriving.
 ///
 /// Ownership: free `*presence` with `seafoam_presence_free`.
 /// Threads: any.
@@ -86,15 +88,16 @@ pub(crate) fn seafoam_group_presence(
 
 /// Reports the presence entries under a subject, which can have wildcards, as events.
 ///
-/// There is a `SEAFOAM_EVENT_PRESENCE` event for each entry that was not watched before, and then
-/// for changes. Changes of an entry in quick succession can arrive as one.
+/// The application first receives a `SEAFOAM_EVENT_PRESENCE` event for each existing entry that it
+/// was not already watching. After that, it receives such events when entries change. If an entry
+/// changes several times in quick succession, the changes can arrive as one event.
 ///
 /// Ownership: the subject is copied.
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
-/// only sends; `SEAFOAM_BUSY` at the limits of `seafoam_group_subscribe`; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+/// has joined the group only to send; `SEAFOAM_BUSY` if the watches would exceed the limits that
+/// `seafoam_group_subscribe` has for subscriptions; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_watch_presence(group: &Group, subject: &str) -> Result<()> {
     group.watch_presence(subject)
 }

@@ -41,9 +41,9 @@ pub(crate) fn give_receipt(
 /// Sends a broadcast, and returns which members confirmed it and which did not.
 ///
 /// The call waits until every member has confirmed the broadcast, has died or has left, or until
-/// the timeout. Only members that are healthy at the time of the call count. The node retransmits
-/// the payload directly to members that have not confirmed it. A missing confirmation is not an
-/// error, and the member may have received the broadcast nevertheless.
+/// the timeout. The call considers only the members that are healthy when it begins. The node
+/// retransmits the payload directly to members that have not confirmed it. A missing confirmation
+/// is not an error, and the member may have received the broadcast nevertheless.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -51,8 +51,8 @@ pub(crate) fn give_receipt(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
-/// if the queue is full or 64 receipts are pending; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure,
-/// nothing was sent.
+/// if the queue is full, or if 64 broadcasts are already waiting for their receipts;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, nothing was sent.
 pub(crate) fn seafoam_cluster_broadcast_with_receipt(
     cluster: &Cluster,
     bytes: &[u8],

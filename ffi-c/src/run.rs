@@ -85,17 +85,18 @@ impl<T: Send + 'static> Operation for Next<T> {
 
 /// Runs one occurrence of a scheduled task in one process of the cluster.
 ///
-/// Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time. The
-/// result is true if the function has succeeded in this process, and false if it did not run here.
+/// Make this call in every process, with the same name and the same scheduled time. The name has 1
+/// to 100 bytes. The result is true if the function has succeeded in this process, and false if it
+/// did not run here.
 ///
-/// The run starts within a grace period after the scheduled time, by default 60 s, or is recorded
-/// as missed. By default, it waits for an earlier run of the task to end. With retries, a run that
-/// fails or whose process is lost starts again, in another process if one is waiting. The call then
-/// lasts until no retry is left to do. If the last attempt in this process has failed, so does the
-/// call.
+/// The run must start within a grace period after the scheduled time, by default 60 s. Otherwise it
+/// is recorded as missed. By default, a run waits until any earlier run of the task has ended. With
+/// retries, a run starts again if it fails or its process is lost. The retry runs in another
+/// process if one is waiting. With retries, the call therefore keeps waiting until no further retry
+/// can be needed. The call fails if the last attempt that ran in this process has failed.
 ///
-/// A run holds a lease, and must stop when that is lost. `seafoam_cluster_leave` waits for runs in
-/// progress.
+/// A run holds a lease, and must stop if it loses that lease. `seafoam_cluster_leave` waits for
+/// runs in progress.
 ///
 /// Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
 /// that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A
@@ -104,10 +105,11 @@ impl<T: Send + 'static> Operation for Next<T> {
 /// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if nothing could be decided within the grace period;
-/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
-/// many tasks or open calls; `SEAFOAM_NOT_VALID` if the members that store the task are too old, or
-/// a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide within the grace period which process
+/// runs the task; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if
+/// there are too many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if the members that
+/// store the task run too old a version of seafoam, or if the node runs in a container and needs
+/// the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_run_task(
     cluster: &seafoam_cluster,
     name: &str,
@@ -160,14 +162,14 @@ pub(crate) fn seafoam_cluster_run_task_with_lease(
 
 /// Runs a function whenever this node leads the cluster or a job.
 ///
-/// If the function fails, the error is logged and the node gives up the lead. It takes part again
-/// after 1 s, which doubles up to 60 s with each failure in a row. If the function returns, the
-/// same happens after 1 s. The function must stop when its tenure ends, and `seafoam_cluster_leave`
-/// waits for that.
+/// If the function fails, the node logs the error and gives up the lead. The node competes for the
+/// lead again after 1 s. That delay doubles with each consecutive failure, up to 60 s. If the
+/// function returns, the node also gives up the lead, and competes again after 1 s. The function
+/// must stop when the node no longer leads, and `seafoam_cluster_leave` waits until it has stopped.
 ///
-/// With a progress timeout, the function must report progress at least that often. Otherwise it is
-/// told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later with
-/// the default leases.
+/// If you set a progress timeout, the function must report progress at least that often. If it does
+/// not, it is told to stop, and the node gives up the lead even if the function hangs. With the
+/// default leases, the node gives up the lead 1 to 3.3 s after the progress timeout has expired.
 ///
 /// Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
 /// the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.

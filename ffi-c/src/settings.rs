@@ -8,7 +8,7 @@ use crate::abi::{Out, value_of};
 
 /// Gets the current value of a configuration key.
 ///
-/// The value of `keys` describes the encryption keys without revealing them.
+/// For the setting `keys`, the result describes the encryption keys without revealing them.
 ///
 /// Note: The constants `SEAFOAM_KEY_...` are the names of the keys.
 ///

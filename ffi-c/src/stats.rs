@@ -14,8 +14,8 @@ pub struct seafoam_stats {
 
 /// Gets the counters and gauges of this node.
 ///
-/// Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of the
-/// admin endpoint describes each one.
+/// Counters start at 0 when the cluster starts. Gauges have their current value. The page
+/// `/metrics` of the admin endpoint describes each counter and gauge.
 ///
 /// Ownership: free `*stats` with `seafoam_stats_free`.
 /// Threads: any.

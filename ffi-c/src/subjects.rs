@@ -11,21 +11,23 @@ use crate::receipt::{give_receipt, seafoam_receipt};
 /// Subscribes to the messages and requests that other members send to a subject.
 ///
 /// A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes and no
-/// whitespace. The wildcard token `*` matches one token, and a last token `>` matches one or more.
-/// A message arrives once, as a `SEAFOAM_EVENT_SUBJECT_MESSAGE` event, however many subscriptions
-/// match. Subscribing twice changes nothing.
+/// whitespace. The wildcard token `*` matches one token, and `>` as the last token matches one or
+/// more tokens. A message arrives once, as a `SEAFOAM_EVENT_SUBJECT_MESSAGE` event, even if several
+/// subscriptions match it. Subscribing twice changes nothing.
 ///
-/// When the call has completed, later messages of every healthy member arrive; a new process first
-/// waits for `seafoam_group_ready`. The call does not wait for a member that has been suspected for
-/// 1 s or has acknowledged nothing for 5 s. A `SEAFOAM_EVENT_LAGGED` event follows if that can have
-/// lost a message.
+/// Once the call has completed, this node receives the matching messages that any healthy member
+/// sends afterwards. A new process must first wait for `seafoam_group_ready` to get this guarantee.
+/// The call does not wait for a member that has been suspected for 1 s or has acknowledged nothing
+/// for 5 s. If this node may have missed a message from such a member as a result, it receives a
+/// `SEAFOAM_EVENT_LAGGED` event.
 ///
 /// Ownership: the subject is copied.
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
-/// only sends; `SEAFOAM_BUSY` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// has joined the group only to send; `SEAFOAM_BUSY` if there would be more than 1,000,000
+/// subscriptions, or more than 64 different arrangements of wildcards (`a.*` and `b.*` have the
+/// same arrangement); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_subscribe(group: &Group, subject: &str) -> Result<()> {
     let call = group.subscribe(subject);
     call.wait()
@@ -46,8 +48,8 @@ pub(crate) fn seafoam_group_unsubscribe(group: &Group, subject: &str) -> Result<
 /// Sends a message as `seafoam_group_publish` does, but only to the other members that have
 /// subscribed to a subject.
 ///
-/// It is no error if there are none. The receipt can also name members whose subscriptions were not
-/// known yet.
+/// It is not an error if the subject has no subscribers. Besides the subscribers, the receipt can
+/// list members whose subscriptions this node did not know yet.
 ///
 /// Ownership: the arguments are copied. `receipt` can be NULL. Otherwise, free `*receipt` with
 /// `seafoam_receipt_free`.
@@ -94,8 +96,9 @@ pub(crate) fn seafoam_group_post_subject(group: &Group, subject: &str, bytes: &[
 
 /// Sends a request to one other subscriber of a subject, and returns its response.
 ///
-/// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
-/// `SEAFOAM_EVENT_SUBJECT_REQUEST` event. A request that fails is not retried.
+/// The request goes to the healthy subscriber that has the fewest unanswered requests from this
+/// node, and arrives there as a `SEAFOAM_EVENT_SUBJECT_REQUEST` event. A request that fails is not
+/// retried.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///

@@ -56,8 +56,9 @@ pub(crate) fn seafoam_now_millis() -> u64 {
 
 /// Gets the address of this machine.
 ///
-/// It is the address of the default route. Without such a route, global addresses come before
-/// private ones and those before link-local ones, and IPv6 comes before IPv4.
+/// The result is the local address that the default route uses. If there is no default route, the
+/// call prefers global addresses to private ones, private addresses to link-local ones, and IPv6 to
+/// IPv4.
 ///
 /// The call succeeds and `*ip` is NULL if the machine has only loopback addresses.
 ///

@@ -65,12 +65,13 @@ public:
   /// Waits until the group has `min_members` members, including this node.
   ///
   /// If the group shares state and has other members, the call also waits until this application
-  /// has merged the state of one.
+  /// has merged the state of one of those members.
   ///
-  /// The call then waits up to 1 s until the members know this one. After the call has returned,
-  /// each message arrives or a `lagged` event follows.
+  /// Before it returns, the call waits up to 1 s for the other members to learn that this node is
+  /// in the group. After it has returned, this node receives every message, or a `lagged` event
+  /// reports that some are missing.
   ///
-  /// Throws `timeout`, with the number of members in the message.
+  /// Throws `timeout`, whose message gives the number of members.
   void ready(std::uint32_t min_members, Millis timeout = Millis(30000)) const {
     detail::must(seafoam_group_ready, raw(), std::size_t{min_members}, detail::millis(timeout));
   }
@@ -80,11 +81,11 @@ public:
     detail::must(seafoam_group_settled, raw(), detail::millis(timeout));
   }
 
-  /// Returns the member that owns a key, among those of the group that read.
+  /// Returns the group's member that owns a key, skipping those that do not read events.
   ///
   /// The owner is chosen as in `Cluster::owner`.
   ///
-  /// Returns `nullopt` if no member reads.
+  /// Returns `nullopt` if the group has no member that reads messages.
   std::optional<Node> owner(std::string_view key) const {
     return detail::maybe_node(
         detail::obtain<detail::OwnedNode>(seafoam_group_owner, raw(), payload(key), key.size()));
@@ -93,9 +94,9 @@ public:
   /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
   ///
   /// The call applies backpressure: it completes when each member has queued the message for its
-  /// application, or is gone. It waits only 0.1 s for a member whose application does not read, and
-  /// 4 s for one that this node cannot reach. The receipt then names that member as missing, and
-  /// the message stays queued for it.
+  /// application, or has died or left. The call waits only 0.1 s for a member whose application is
+  /// not reading its messages, and 4 s for a member that this node cannot reach. The receipt lists
+  /// such a member as missing, and the message stays queued for that member.
   ///
   /// Throws `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing
   /// was sent in these cases.
@@ -119,8 +120,8 @@ public:
 
   /// Sends a message as `publish` does, but only to some members.
   ///
-  /// They are given by name or address. This node and names that are not those of members are
-  /// skipped, so an empty list sends nothing.
+  /// Specify the members by name or address. The call skips this node, and any name that does not
+  /// belong to a member of the group. With an empty list, it sends nothing.
   ///
   /// Throws the same as `publish`.
   Receipt publish_to(const std::vector<std::string>& members, std::string_view bytes) const {
@@ -150,15 +151,16 @@ public:
   /// Sends up to 64 MiB to one member, in order.
   ///
   /// The call applies backpressure: it completes when the member has queued the message for its
-  /// application. It waits only 0.1 s for an application that does not read, and the message then
-  /// stays queued for it.
+  /// application. If that application is not reading its messages, the call waits only 0.1 s, and
+  /// the message stays queued for the member.
   ///
   /// The argument `node` is a name, an address or a `Node`.
   ///
   /// Throws `unknown_node` if the node is not a member of the group; `timeout` if the member has
-  /// died or left; `timeout` if this node cannot reach the member for 10 s and has the recommended
-  /// `defaults`, although it can still get the message; `not_available` if the member only sends;
-  /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
+  /// died or left; `timeout` if this node uses the recommended `defaults` and cannot reach the
+  /// member for 10 s (the message can still arrive later); `not_available` if the member has joined
+  /// the group only to send; `payload_too_large`; `busy` if the send queue for the member is full
+  /// (64 MiB).
   void send(const NodeArgument& node, std::string_view bytes) const {
     detail::must(seafoam_group_send, raw(), node.c_str(), payload(bytes), bytes.size());
   }
@@ -172,21 +174,22 @@ public:
 
   /// Sends a request to one member and returns its response.
   ///
-  /// The member can be this node, such as when it owns a key.
+  /// A node can send a request to itself, for example when it is the owner of the key that the
+  /// request is about.
   ///
   /// The argument `node` is a name, an address or a `Node`.
   ///
   /// Throws `timeout` if the member has died, has left, is unreachable or did not respond in time;
-  /// `not_available` if its application rejected the request; `busy` if 16,384 requests wait for
-  /// the member; those of `send`.
+  /// `not_available` if the member's application rejected the request; `busy` if 16,384 requests to
+  /// the member are still unanswered; those of `send`.
   std::string request(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
     return response(seafoam_group_request, node.c_str(), bytes, timeout);
   }
 
   /// Sends a request to all other members, and yields their responses.
   ///
-  /// There is one `answer` event for each member. It has an error if the member dies, leaves,
-  /// rejects the request, or does not respond in time.
+  /// The call yields one `answer` event for each member. That event contains an error if the member
+  /// dies, leaves, rejects the request, or does not respond in time.
   ///
   /// Note: The answers end with a `closed` event.
   ///
@@ -198,11 +201,13 @@ public:
 
   /// Replies to a request or to an exchange of state.
   ///
-  /// The `id` is that of the `request` event, the `subject_request` event or the `state` event. The
-  /// call does nothing if the application has replied already, or if the other member is gone.
+  /// `id` is the id of the `request` event, the `subject_request` event or the `state` event that
+  /// you reply to. The call does nothing if the application has replied already, or if the other
+  /// member is gone.
   ///
-  /// With the id of a `work` event and an empty payload, it confirms that this application has
-  /// stopped working on the removed keys of `share_exclusively`.
+  /// If you use `share_exclusively`, also make this call when a `work` event removes keys. Pass the
+  /// id of that event and an empty payload, to confirm that this application has stopped working on
+  /// the removed keys.
   ///
   /// Throws `payload_too_large`; `busy` if 64 MiB of responses are queued for that member.
   void reply(std::uint64_t id, std::string_view bytes) const {
@@ -211,12 +216,12 @@ public:
 
   /// Rejects a request, an exchange of state, or work.
   ///
-  /// The sender of a request gets `not_available` with the reason. An exchange of state is retried
-  /// later.
+  /// If you reject a request, its sender gets the error `not_available` with the reason that you
+  /// pass. If you reject an exchange of state, the exchange is retried later.
   ///
-  /// With the id of a `work` event, the application gives up all its keys: a further such event
-  /// removes them, and other members get them. The application takes part again after a pause of
-  /// 5 s, which doubles with each further failure, up to a minute.
+  /// If you pass the id of a `work` event, the application gives up all its keys of work. Another
+  /// `work` event then removes these keys, and other members get them. The application can get keys
+  /// again after a pause of 5 s. That pause doubles with each further rejection, up to a minute.
   void refuse(std::uint64_t id, std::string_view reason) const {
     const detail::Text text("reason", reason);
     detail::must(seafoam_group_refuse, raw(), id, text.c_str());
@@ -224,22 +229,25 @@ public:
 
   /// Counts an event that this application could not handle.
   ///
-  /// The count is the statistic `group_failures`.
+  /// The call adds one to the statistic `group_failures`.
   void count_failure() const noexcept { seafoam_group_count_failure(raw()); }
 
   /// Subscribes to the messages and requests that other members send to a subject.
   ///
   /// A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes and
-  /// no whitespace. The wildcard token `*` matches one token, and a last token `>` matches one or
-  /// more. A message arrives once, as a `subject_message` event, however many subscriptions match.
-  /// Subscribing twice changes nothing.
+  /// no whitespace. The wildcard token `*` matches one token, and `>` as the last token matches one
+  /// or more tokens. A message arrives once, as a `subject_message` event, even if several
+  /// subscriptions match it. Subscribing twice changes nothing.
   ///
-  /// When the call has completed, later messages of every healthy member arrive; a new process
-  /// first waits for `ready`. The call does not wait for a member that has been suspected for 1 s
-  /// or has acknowledged nothing for 5 s. A `lagged` event follows if that can have lost a message.
+  /// Once the call has completed, this node receives the matching messages that any healthy member
+  /// sends afterwards. A new process must first wait for `ready` to get this guarantee. The call
+  /// does not wait for a member that has been suspected for 1 s or has acknowledged nothing for
+  /// 5 s. If this node may have missed a message from such a member as a result, it receives a
+  /// `lagged` event.
   ///
-  /// Throws `invalid_config` for an invalid subject; `conflict` if this application only sends;
-  /// `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
+  /// Throws `invalid_config` for an invalid subject; `conflict` if this application has joined the
+  /// group only to send; `busy` if there would be more than 1,000,000 subscriptions, or more than
+  /// 64 different arrangements of wildcards (`a.*` and `b.*` have the same arrangement).
   void subscribe(std::string_view subject) const {
     const detail::Text text("subject", subject);
     detail::must(seafoam_group_subscribe, raw(), text.c_str());
@@ -258,8 +266,8 @@ public:
   /// Sends a message as `publish` does, but only to the other members that have subscribed to a
   /// subject.
   ///
-  /// It is no error if there are none. The receipt can also name members whose subscriptions were
-  /// not known yet.
+  /// It is not an error if the subject has no subscribers. Besides the subscribers, the receipt can
+  /// list members whose subscriptions this node did not know yet.
   ///
   /// Throws `invalid_config` for an invalid subject, or one with a wildcard; those of `publish`.
   Receipt publish_subject(std::string_view subject, std::string_view bytes) const {
@@ -285,8 +293,8 @@ public:
 
   /// Sends a request to one other subscriber of a subject, and returns its response.
   ///
-  /// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
-  /// `subject_request` event. A request that fails is not retried.
+  /// The request goes to the healthy subscriber that has the fewest unanswered requests from this
+  /// node, and arrives there as a `subject_request` event. A request that fails is not retried.
   ///
   /// Throws `not_available`, immediately, if there is no subscriber; `not_available` if the
   /// subscriber rejected the request; `timeout` if the subscriber has died or did not respond in
@@ -300,12 +308,13 @@ public:
 
   /// Adds a presence entry of this node under a subject, or replaces its value.
   ///
-  /// The entry vanishes when this node leaves the group or dies, and returns when a partition
-  /// heals. The call waits for the other members as `subscribe` does.
+  /// The entry vanishes when this node leaves the group or dies. If it has vanished because of a
+  /// network partition, it returns when the partition heals. The call waits for the other members
+  /// as `subscribe` does.
   ///
-  /// Throws `invalid_config` for an invalid subject, or a key that is empty or has control
-  /// characters or more than 255 bytes; `payload_too_large` for a value of more than 1024 bytes;
-  /// `busy` beyond 100,000 entries.
+  /// Throws `invalid_config` for an invalid subject, or for a key that is empty, contains control
+  /// characters or is longer than 255 bytes; `payload_too_large` for a value of more than 1024
+  /// bytes; `busy` if this node would have more than 100,000 entries.
   void announce(std::string_view subject, std::string_view key, std::string_view value) const {
     const detail::Text text("subject", subject);
     const detail::Text name("key", key);
@@ -324,8 +333,8 @@ public:
 
   /// Returns the presence entries of all members under a subject, which can have wildcards.
   ///
-  /// They include those of this node, and are sorted by subject, key and node name. The call waits
-  /// only while the entries of a new member are arriving.
+  /// The result includes this node's own entries, and is sorted by subject, key and node name. The
+  /// call has to wait only if the entries of a new member are still arriving.
   ///
   /// Throws `invalid_config` for an invalid subject.
   std::vector<PresenceEntry> presence(std::string_view subject) const {
@@ -337,11 +346,13 @@ public:
 
   /// Reports the presence entries under a subject, which can have wildcards, as events.
   ///
-  /// There is a `presence` event for each entry that was not watched before, and then for changes.
-  /// Changes of an entry in quick succession can arrive as one.
+  /// The application first receives a `presence` event for each existing entry that it was not
+  /// already watching. After that, it receives such events when entries change. If an entry changes
+  /// several times in quick succession, the changes can arrive as one event.
   ///
-  /// Throws `invalid_config` for an invalid subject; `conflict` if this application only sends;
-  /// `busy` at the limits of `subscribe`.
+  /// Throws `invalid_config` for an invalid subject; `conflict` if this application has joined the
+  /// group only to send; `busy` if the watches would exceed the limits that `subscribe` has for
+  /// subscriptions.
   void watch_presence(std::string_view subject) const {
     const detail::Text text("subject", subject);
     detail::must(seafoam_group_watch_presence, raw(), text.c_str());
@@ -358,46 +369,49 @@ public:
   /// Divides keys of work among the members that list them.
   ///
   /// A `work` event reports the keys that this application gains and loses. Each member gets a
-  /// number of keys in proportion to its weight, 1 to 100. The first keys arrive after a second, in
-  /// which the node finds the other members. When a member joins or leaves, only its own keys move.
-  /// During a network partition, both sides work on all keys, so the work must do no harm if it is
-  /// done twice.
+  /// number of keys in proportion to its weight (1 to 100). The application gets its first keys
+  /// after one second, which gives the node time to find the other members. When a member joins or
+  /// leaves, the only keys that move are those that this member gains or loses. During a network
+  /// partition, both sides work on all keys, so the work must do no harm if it is done twice.
   ///
-  /// A new list replaces the earlier one. An empty one ends the work of this application.
+  /// Each call replaces the list of keys from the previous call. An empty list ends the work of
+  /// this application.
   ///
   /// Throws `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or for
-  /// a key that is empty or has more than one line or 1024 bytes.
+  /// a key that is empty, has more than one line or is longer than 1024 bytes.
   void share(const std::vector<std::string>& keys, std::uint8_t weight = 1) const {
     share_with(seafoam_group_share, keys, weight);
   }
 
   /// Divides keys so that at most one member works on each, even in a partition.
   ///
-  /// The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on one
-  /// machine.
+  /// The leader of the cluster assigns the keys, so this call needs an arbiter or voters, unless
+  /// all nodes run on one machine.
   ///
-  /// A `work` event reports changes. Other members get the removed keys when this application
-  /// confirms with `reply` that it has stopped working on them. The keys of a member that is lost
-  /// move within one lease (`leader_lease_millis`) with an arbiter. With voters and the default
-  /// lease, they move after 7 s, or 10 s if that member also led the cluster. Send the result of
-  /// `token` with each write, so that the store can reject late writes.
+  /// A `work` event reports the keys that this application gains and loses. Other members get the
+  /// lost keys when this application confirms with `reply` that it has stopped working on them. If
+  /// a member crashes or becomes unreachable in a cluster with an arbiter, its keys move within one
+  /// lease (`leader_lease_millis`). With voters and the default lease, the keys of such a member
+  /// move after 7 s, or after 10 s if it also led the cluster. Send the result of `token` with each
+  /// write, so that your database can reject late writes.
   ///
-  /// A new list replaces the earlier one. An empty one ends the work of this application. When the
-  /// application leaves, a last event removes all of its keys, and they move when it has replied.
-  /// Release the group only after the work has stopped.
+  /// Each call replaces the list of keys from the previous call. An empty list ends the work of
+  /// this application. When the application leaves, a last `work` event removes all of its keys,
+  /// and they move to other members when the application has replied to that event. Do not free or
+  /// drop the group object until the work has stopped.
   ///
   /// Throws `not_valid` if this node listens on loopback without an arbiter or voters, but has a
-  /// seed on another machine; `not_available` if no node can lead for another reason, or if each
-  /// datacenter has a leader of its own; `conflict` if this application has called `share` in the
-  /// group; those of `share`.
+  /// seed (an address in `initial_hosts`) on another machine; `not_available` if no node can lead
+  /// for another reason, or if each datacenter has a leader of its own; `conflict` if this
+  /// application has called `share` in the group; those of `share`.
   void share_exclusively(const std::vector<std::string>& keys, std::uint8_t weight = 1) const {
     share_with(seafoam_group_share_exclusively, keys, weight);
   }
 
   /// Returns the fencing token to send with writes about a key of exclusive work.
   ///
-  /// Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript
-  /// and the scripts of Redis keep them exact.
+  /// Each member that takes over the key gets a higher token than the members that worked on it
+  /// before. Tokens are below 2^53, so they lose no precision in JSON, JavaScript or Redis scripts.
   ///
   /// Returns `nullopt` if this application must not work on the key at this moment.
   std::optional<std::uint64_t> token(std::string_view key) const {
@@ -406,9 +420,9 @@ public:
 
   /// Returns a fencing token of 63 bits, for stores that already have such numbers.
   ///
-  /// The result of `token` is this number divided by 2048, rounded down, so a store must not mix
-  /// the two. To switch a store, stop all workers, divide its numbers by 2048, and start workers
-  /// that use tokens.
+  /// The result of `token` is this number divided by 2048, rounded down, so do not mix the two
+  /// kinds of numbers in one database. To switch a database over to `token`, stop all workers,
+  /// divide the stored numbers by 2048, and start workers that use `token`.
   ///
   /// Returns `nullopt` if this application must not work on the key at this moment.
   std::optional<std::uint64_t> fence(std::string_view key) const {
@@ -417,10 +431,10 @@ public:
 
   /// Leaves the group, without waiting.
   ///
-  /// Other members stop sending to this one. What they have sent before still arrives, and the
-  /// events end a fraction of a second later. The application can respond to the requests that it
-  /// has received for another 10 s at most. `Cluster::leave` waits for all of this. It is safe to
-  /// call it again.
+  /// The other members stop sending to this node. Messages that they have already sent still
+  /// arrive, and the group's stream of events ends a fraction of a second later. The application
+  /// has up to 10 s more to respond to the requests that it has received. `Cluster::leave` waits
+  /// until all of these steps are complete. It is safe to leave a group more than once.
   void leave() const noexcept { seafoam_group_leave(raw()); }
 
   /// Returns the handle for functions of the C library, or null after a move.

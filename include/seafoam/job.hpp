@@ -18,9 +18,10 @@ public:
 
   /// Returns this node's tenures of the job, one by one.
   ///
-  /// The node asks for the job while the application waits for a tenure. Another node can begin as
-  /// soon as the tenure ends, so the work must have stopped by then. The terms of different jobs
-  /// are not comparable. Otherwise the call works like `Cluster::leadership`.
+  /// A tenure is one period in which this node leads the job. The node competes for the job while
+  /// the application waits for a tenure. Another node can take over the job as soon as the tenure
+  /// ends, so the work must have stopped by then. The terms (fencing tokens) of different jobs are
+  /// not comparable. In all other respects, the call works like `Cluster::leadership`.
   Leadership leadership() const { return Leadership(detail::Role{cluster_, name_}); }
 
   /// Calls `elected` when this node gets the job, and `lost` with the term when that tenure ends.
@@ -32,13 +33,16 @@ public:
 
   /// Returns whether this node leads the job at this instant.
   ///
-  /// Each call reads the clock. The result is false if the cluster is not running.
+  /// Each call compares the job's lease with the clock. The result is false if the cluster is not
+  /// running.
   bool is_leader() const noexcept { return seafoam_cluster_job_is_leader(cluster_, name_.c_str()); }
 
-  /// Returns this node's permit for the job at this instant, with its term.
+  /// Returns the term and the remaining time of this node's hold on the job.
   ///
-  /// The quality of the term is always `clock_floor`, because a permit does not say whether the
-  /// voters have disks. The terms are as reliable as those of the cluster's leaders.
+  /// A permit is the time-limited permission to work on a job, and its term is the fencing token.
+  /// The result always gives the quality of the term as `clock_floor`, the weaker of the two
+  /// qualities, because a permit does not show whether the voters store terms on disk. The terms of
+  /// a job are nevertheless as reliable as those of the cluster's leaders.
   ///
   /// Returns `nullopt` if this node does not lead the job.
   std::optional<Lease> lease() const {

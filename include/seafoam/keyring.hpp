@@ -72,8 +72,8 @@ public:
   /// The node does not encrypt with the key until `use` or `rotate` is called. Installing a key
   /// again is not an error.
   ///
-  /// Throws `bad_key` if the key is malformed, another key has its id, the keyring is full, or the
-  /// cluster was started without keys. On failure, the keyring is unchanged.
+  /// Throws `bad_key` if the key is malformed, another key has the same id, the keyring is full, or
+  /// the cluster was started without keys. On failure, the keyring is unchanged.
   std::string install(std::string_view key) const {
     const detail::Text text("key", key);
     return detail::obtain<detail::OwnedText>(seafoam_cluster_keyring_install, cluster_,
@@ -91,10 +91,12 @@ public:
 
   /// Removes an installed key from this node only.
   ///
-  /// The node then drops packets that are encrypted with it. This call does not ask the members:
-  /// first check in the keyring's report that none of them still encrypts with the key.
+  /// Afterwards, the node drops packets that are encrypted with the removed key. This call does not
+  /// check which keys the other members use, so first confirm with `report` that none of them still
+  /// encrypts with the key.
   ///
-  /// Throws `bad_key` if no installed key has this id, or if the node encrypts with it.
+  /// Throws `bad_key` if no installed key has this id, or if the node currently encrypts with that
+  /// key.
   void retire(std::string_view key_id) const {
     const detail::Text text("key_id", key_id);
     detail::must(seafoam_cluster_keyring_retire, cluster_, text.c_str());
@@ -127,9 +129,9 @@ public:
   /// returns their responses. Nothing changes as long as a healthy member lacks the key. It is safe
   /// to retry the call at any time.
   ///
-  /// Throws `timeout` if a healthy member lacks the key or did not respond, with its name in the
-  /// message; `bad_key` if the key is not installed on this node; `busy` if too many such calls are
-  /// waiting.
+  /// Throws `timeout` if a healthy member lacks the key or did not respond (the error message names
+  /// that member); `bad_key` if the key is not installed on this node; `busy` if too many such
+  /// calls are waiting.
   std::vector<MemberKeys> rotate(std::string_view key_id, Millis timeout = Millis{30000}) const {
     const detail::Text text("key_id", key_id);
     return detail::member_keys(

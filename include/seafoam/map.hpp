@@ -157,10 +157,10 @@ public:
 
   /// Waits until the map accepts calls, and this process has its copy.
   ///
-  /// A replica should not report that it is ready before that, because its predecessor may have the
-  /// only copy.
+  /// A new replica should not report that it is ready until this call has returned, because the
+  /// replica that it replaces may have the only copy of the map.
   ///
-  /// Throws `timeout`, with the reason.
+  /// Throws `timeout`, whose message gives the reason why the map is not ready.
   void ready(Millis timeout = forever) const {
     detail::must(seafoam_map_ready, raw(), detail::millis(timeout));
   }
@@ -171,21 +171,21 @@ public:
   ///
   /// Returns `nullopt` if the key has no entry.
   ///
-  /// Throws `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` after the
-  /// map's timeout; `not_available`, immediately, if the map has been unavailable for longer than
-  /// that; `busy` if too many calls wait.
+  /// Throws `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` if the call
+  /// does not complete within the map's timeout; `not_available`, immediately, if the map has been
+  /// unavailable for longer than that timeout; `busy` if too many calls are waiting.
   std::optional<MapEntry> get(std::string_view key) const { return entry(seafoam_map_get, key); }
 
   /// Writes an entry of up to 1 MiB, and returns its version.
   ///
   /// The entry expires after `ttl`. With `if_version`, the call writes only if the entry has that
-  /// version, where 0 stands for no entry.
+  /// version; the version 0 means that the key must have no entry.
   ///
   /// Returns `nullopt` if `if_version` does not match.
   ///
-  /// Throws the same as `get`; `payload_too_large` for a longer value; `invalid_config` unless
-  /// `ttl` is 1 ms to 3650 days; `busy` if the map is full. After a timeout, a cancellation or a
-  /// shutdown, the write may have happened.
+  /// Throws the same as `get`; `payload_too_large` for a value of more than 1 MiB; `invalid_config`
+  /// unless `ttl` is between 1 ms and 3650 days; `busy` if the map is full. After a timeout, a
+  /// cancellation or a shutdown, the write may have happened.
   std::optional<std::uint64_t> set(std::string_view key, std::string_view value,
                                    std::optional<Millis> ttl = std::nullopt,
                                    std::optional<std::uint64_t> if_version = std::nullopt) const {
@@ -211,10 +211,12 @@ public:
 
   /// Adds to a counter, and returns the sum.
   ///
-  /// The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at
-  /// 0, and only then does `ttl` apply.
+  /// A counter is an entry whose value is a signed 64-bit integer, written in decimal digits. If
+  /// the key has no entry, the counter starts at 0. `ttl` applies only if the call creates the
+  /// counter.
   ///
-  /// Throws the same as `set`; `conflict` if the value or the sum is no such integer.
+  /// Throws the same as `set`; `conflict` if the existing value or the sum is not a signed 64-bit
+  /// integer.
   MapCounter add(std::string_view key, std::int64_t amount = 1,
                  std::optional<Millis> ttl = std::nullopt) const {
     MapCounter counter;
@@ -228,12 +230,12 @@ public:
 
   /// Changes only the expiry of an entry, and returns its new version.
   ///
-  /// The entry then expires after `ttl`, or never if there is none.
+  /// The entry now expires after `ttl`. Without `ttl`, it never expires.
   ///
   /// Returns `nullopt` if the key has no entry.
   ///
-  /// Throws the same as `get`; `invalid_config` unless `ttl` is 1 ms to 3650 days. After a timeout,
-  /// a cancellation or a shutdown, the expiry may have been changed.
+  /// Throws the same as `get`; `invalid_config` unless `ttl` is between 1 ms and 3650 days. After a
+  /// timeout, a cancellation or a shutdown, the expiry may have been changed.
   std::optional<std::uint64_t> touch(std::string_view key, std::optional<Millis> ttl) const {
     std::uint64_t version = 0;
     detail::must(seafoam_map_touch, raw(), detail::Text("key", key).c_str(),
@@ -243,29 +245,29 @@ public:
 
   /// Returns the entries whose keys begin with a prefix, sorted by key.
   ///
-  /// The result reflects each write that has completed before the call, in any process. A long list
-  /// is no snapshot: it can include writes that happen during the call.
+  /// The result reflects each write that has completed before the call, in any process. A long
+  /// result is not an atomic snapshot: it can include writes that happen during the call.
   ///
-  /// Throws the same as `get`; `not_available` if this process keeps no copy.
+  /// Throws the same as `get`; `not_available` if this process keeps no copy of the map.
   std::vector<MapEntry> scan(std::string_view prefix = {}) const {
     return list(seafoam_map_scan, prefix);
   }
 
   /// Returns the entry of a key from this process's copy.
   ///
-  /// The copy is usually some milliseconds behind the writes of other processes. It stays behind
-  /// while this process is cut off.
+  /// The copy is usually some milliseconds behind the writes of other processes. While this process
+  /// cannot reach the others, the copy stays out of date.
   ///
   /// Returns `nullopt` if the key has no entry.
   ///
-  /// Throws `invalid_config` for a key that is not accepted; `not_available` if this process has no
-  /// copy, or has not loaded it yet.
+  /// Throws `invalid_config` for a key that is not accepted; `not_available` if this process keeps
+  /// no copy of the map, or has not loaded its copy yet.
   std::optional<MapEntry> peek(std::string_view key) const { return entry(seafoam_map_peek, key); }
 
   /// Returns the entries of this process's copy whose keys begin with a prefix.
   ///
-  /// They are sorted by key. A long list is no snapshot: it can include writes that happen during
-  /// the call.
+  /// The entries are sorted by key. A long result is not an atomic snapshot: it can include writes
+  /// that happen during the call.
   ///
   /// Throws the same as `peek`.
   std::vector<MapEntry> entries(std::string_view prefix = {}) const {
@@ -274,9 +276,10 @@ public:
 
   /// Reports the entries whose keys begin with a prefix, and then each change, in order.
   ///
-  /// The watch begins when it is first read. A watch that is not read keeps at most 1024 events,
-  /// and starts over if it falls too far behind. Reading fails with `not_available` if this process
-  /// keeps no copy.
+  /// The watch begins when the application first reads from it. While the application does not
+  /// read, the watch keeps at most 1024 events. If the watch falls too far behind, it starts over
+  /// and reports the existing entries again. Reading fails with `not_available` if this process
+  /// keeps no copy of the map.
   MapWatch watch(std::string_view prefix = {}) const { return MapWatch(handle_, prefix); }
 
   /// Returns the handle for functions of the C library, or null after a move.

@@ -26,8 +26,9 @@ inline std::uint64_t now_millis() noexcept {
 
 /// Returns the address of this machine.
 ///
-/// It is the address of the default route. Without such a route, global addresses come before
-/// private ones and those before link-local ones, and IPv6 comes before IPv4.
+/// The result is the local address that the default route uses. If there is no default route, the
+/// call prefers global addresses to private ones, private addresses to link-local ones, and IPv6 to
+/// IPv4.
 ///
 /// Returns `nullopt` if the machine has only loopback addresses.
 ///
@@ -40,7 +41,8 @@ inline std::optional<std::string> local_ip() {
 
 /// Creates an encryption key: 32 random bytes in base64.
 ///
-/// Give the same key to all nodes, as `keys` or in a `keys_file`.
+/// Give the same key to all nodes, either in the setting `keys` or in the file that `keys_file`
+/// names.
 ///
 /// Throws `internal` if the system provides no random bytes.
 inline std::string generate_key() {
@@ -64,7 +66,7 @@ inline LogLevel log_level() noexcept {
 
 /// Sets the threshold of the log for the whole process.
 ///
-/// Lines below it are not created.
+/// Log lines with a lower level are not created.
 ///
 /// Throws `invalid_config` if the level does not exist.
 inline void set_log_level(LogLevel level) {
@@ -73,8 +75,8 @@ inline void set_log_level(LogLevel level) {
 
 /// Sets the function that receives the log lines of the process.
 ///
-/// It also receives the lines of clusters that have no logger of their own. Passing an empty
-/// function restores the default.
+/// The function also receives the lines of clusters that have no logger of their own. Passing an
+/// empty function restores the default logger.
 ///
 /// Note: The default writes to standard error, where exceptions of a logger go too. The logger is
 /// called on a thread of the library, with one line at a time. This function waits for a running

@@ -41,7 +41,7 @@ public:
   }
 
   /// Name of this node, unique in the cluster. Default: the advertised address.
-  /// Takes 1 to 253 bytes of A-Z a-z 0-9 . _ : % [ ] -; fixed at start.
+  /// Takes 1 to 253 bytes of ASCII letters, digits and the characters ._:%[]-; fixed at start.
   Self& name(std::string_view value) {
     return self().set("name", value);
   }
@@ -52,11 +52,11 @@ public:
     return self().set("heartbeat_millis", std::to_string(value));
   }
 
-  /// Members to join by: addresses, DNS names, `srv:NAME` for the SRV records of a name, or
-  /// `file:PATH` for a file with one address per line. Names and files are read again at each
-  /// attempt.
-  /// Takes a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port, srv:name,
-  /// file:path; fixed at start.
+  /// Members that this node contacts to join: addresses, DNS names, `srv:NAME` for the SRV records
+  /// of a name, or `file:PATH` for a file with one address per line. Names and files are read again
+  /// at each attempt.
+  /// Takes a comma list of at most 256 entries, each host, host:port, ip:port, [ipv6]:port,
+  /// srv:name or file:path; fixed at start.
   Self& initial_hosts(const detail::List& value) {
     return self().set("initial_hosts", value.text());
   }
@@ -95,8 +95,8 @@ public:
     return self().set("multicast_announce_interval_seconds", std::to_string(value));
   }
 
-  /// Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or
-  /// ff02::1, by the family of `listen_ip`.
+  /// Multicast group. Announcements never leave the subnet. Default: 224.0.0.0 if `listen_ip` is
+  /// IPv4, otherwise ff02::1.
   /// Takes an IPv4 or IPv6 multicast address; fixed at start.
   Self& multicast_address(std::string_view value) {
     return self().set("multicast_address", value);
@@ -127,7 +127,7 @@ public:
     return self().set("datacenter", std::to_string(value));
   }
 
-  /// Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is
+  /// Whether this node is a lighthouse, that is, a voter. Must agree with `lighthouses` if that is
   /// set.
   /// Takes true or false; default `false`; fixed at start.
   Self& is_lighthouse(detail::Flag value) {
@@ -135,15 +135,15 @@ public:
   }
 
   /// The lighthouses (voters) of the cluster: the same list on every node, in any order, each as
-  /// `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while
-  /// the cluster runs.
-  /// Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once,
-  /// @datacenter behind it where wanted; can be changed while the cluster runs.
+  /// `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one
+  /// while the cluster runs.
+  /// Takes a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or
+  /// name=host:port, optionally followed by @datacenter; can be changed while the cluster runs.
   Self& lighthouses(const detail::List& value) {
     return self().set("lighthouses", value.text());
   }
 
-  /// The store that decides leaders, jobs and claims instead of voters, and by which nodes find
+  /// The store that decides leaders, jobs and claims instead of voters, and in which nodes find
   /// each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none`
   /// states that having no store is intended. Only its kind is ever shown.
   /// Takes a text of 1 to 8192 bytes; fixed at start.
@@ -159,8 +159,7 @@ public:
     return self().set("peers_enabled", value.text());
   }
 
-  /// Number of lighthouses that a side of a partition must reach to be valid, that is to have a
-  /// quorum.
+  /// Number of lighthouses that a side of a partition must reach to have a quorum.
   /// Takes majority, all, any, or a number from 1 to 15; default `majority`; fixed at start.
   Self& validity_rule(std::string_view value) {
     return self().set("validity_rule", value);
@@ -203,16 +202,15 @@ public:
     return self().set("leader_lease_millis", std::to_string(value));
   }
 
-  /// With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7
-  /// to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All
-  /// nodes need the same value.
+  /// With voters, give each job a lease of its own, so that it moves sooner after a crash. In
+  /// return, a shorter pause of its holder also ends it. All nodes need the same value.
   /// Takes true or false; default `false`; fixed at start.
   Self& job_leases(detail::Flag value) {
     return self().set("job_leases", value.text());
   }
 
   /// Let another member on this host report the exit of this process, so that its leadership and
-  /// exclusive work move immediately, and do the same for others. Linux only.
+  /// exclusive work move immediately. This node reports the exits of others too. Linux only.
   /// Takes true or false; default `true`; fixed at start.
   Self& last_will(detail::Flag value) {
     return self().set("last_will", value.text());
@@ -235,7 +233,7 @@ public:
   }
 
   /// Directory for what must survive a restart: addresses of members, the voter list, terms,
-  /// claims, tasks and locks. Not shared with another node.
+  /// claims, tasks and locks. Each node needs its own.
   /// Takes a path; fixed at start.
   Self& state_dir(std::string_view value) {
     return self().set("state_dir", value);
@@ -243,7 +241,7 @@ public:
 
   /// Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with
   /// the first one and decrypts with all. Never shown.
-  /// Takes 32-byte keys in base64 or hexadecimal with commas between; fixed at start.
+  /// Takes comma-separated 32-byte keys in base64 or hexadecimal; fixed at start.
   Self& keys(const detail::List& value) {
     return self().set("keys", value.text());
   }
@@ -255,9 +253,9 @@ public:
     return self().set("keys_file", value);
   }
 
-  /// Time that the application has to stop its work before an exclusive key, a job or, after
-  /// `leave`, the lead moves regardless, in milliseconds. An application that reads no events for
-  /// this long also loses its shared and exclusive keys. 0 means no limit.
+  /// Time in which the application must stop its work, in milliseconds. An exclusive key or job
+  /// then moves regardless, and after `leave` so does the lead. An application that reads no events
+  /// for this long also loses its shared and exclusive keys. 0 means no limit.
   /// Takes a whole number from 0 to 86400000; default `20000`; fixed at start.
   Self& work_timeout_millis(std::int64_t value) {
     return self().set("work_timeout_millis", std::to_string(value));
@@ -324,7 +322,8 @@ public:
     return self().set("forget_dead_after_seconds", std::to_string(value));
   }
 
-  /// Threshold of the log. It applies to the whole process: the last cluster that sets it wins.
+  /// Lowest level that is logged. It applies to the whole process: the last cluster that sets it
+  /// wins.
   /// Takes one of all, trace, debug, info, warn, error, fatal, off; default `info`; can be changed
   /// while the cluster runs.
   Self& log_level(LogLevel value) {
@@ -423,10 +422,10 @@ public:
   }
 
   /// The lighthouses (voters) of the cluster: the same list on every node, in any order, each as
-  /// `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while
-  /// the cluster runs.
-  /// Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once,
-  /// @datacenter behind it where wanted; can be changed while the cluster runs.
+  /// `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one
+  /// while the cluster runs.
+  /// Takes a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or
+  /// name=host:port, optionally followed by @datacenter; can be changed while the cluster runs.
   void set_lighthouses(const detail::List& value) const {
     self().set("lighthouses", value.text());
   }
@@ -443,7 +442,8 @@ public:
     self().set("leader_priority", std::to_string(value));
   }
 
-  /// Threshold of the log. It applies to the whole process: the last cluster that sets it wins.
+  /// Lowest level that is logged. It applies to the whole process: the last cluster that sets it
+  /// wins.
   /// Takes one of all, trace, debug, info, warn, error, fatal, off; default `info`; can be changed
   /// while the cluster runs.
   void set_log_level(LogLevel value) const {

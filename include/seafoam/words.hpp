@@ -199,13 +199,13 @@ inline std::ostream& operator<<(std::ostream& out, LogLevel value) {
 
 /// The state of the quorum of the voters. Later versions may add values.
 enum class ValidityState : std::int32_t {
-  /// Membership only: no lighthouse is configured or known, or `fallback` is set.
+  /// Membership only: no voter is configured or known, or `fallback` is set.
   fallback = 0,
   /// Has not had a quorum of the lighthouses yet.
   forming = 1,
-  /// Has a quorum of the lighthouses.
+  /// Has a quorum of the voters.
   valid = 2,
-  /// Has lost the quorum of the lighthouses.
+  /// Has lost the quorum of the voters.
   invalid = 3,
 };
 
@@ -221,7 +221,8 @@ inline std::ostream& operator<<(std::ostream& out, ValidityState value) {
 enum class ValidityBasis : std::int32_t {
   /// The configured list, the same on every node.
   listed = 0,
-  /// Nodes that declare themselves lighthouses. Good for validity, not for elections.
+  /// Nodes that declare themselves voters. Such a list suffices for a quorum, but not for
+  /// elections.
   learned = 1,
 };
 

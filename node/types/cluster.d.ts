@@ -132,8 +132,8 @@ export declare class Cluster {
   /**
    * Starts a node, which listens immediately and joins the cluster in the background.
    *
-   * An unreachable seed is not an error: the node keeps trying to reach it. Use `ready` to wait for
-   * other members.
+   * It is not an error if a seed (an address in `initialHosts`) is unreachable: the node keeps
+   * trying to reach it. Use `ready` to wait for other members.
    *
    * Note: Callbacks in `on` receive every event, including messages that arrive while the node
    * starts. The first call follows after the promise has resolved.
@@ -153,16 +153,17 @@ export declare class Cluster {
    *
    * With `valid`, the call also waits until this node has a quorum (see `isValid`).
    *
-   * The call then waits up to 1 s until the members know this node. After the call has returned,
-   * each broadcast arrives or a `lagged` event follows.
+   * Before it returns, the call waits up to 1 s for the other members to learn of this node. After
+   * it has returned, this node receives every broadcast, or a `lagged` event reports that some are
+   * missing.
    *
    * Note: Without `minMembers` and `valid`, it waits until the other members are found or it is
    * clear that there are none, for 3 s after the start at most. This form also resolves at the
    * timeout.
    *
-   * @throws {SeafoamError} `timeout`, with the number of members, the missing voters and the state
-   * of each seed in the message; `not_valid`, immediately, if `valid` is set and the configuration
-   * does not allow a quorum.
+   * @throws {SeafoamError} `timeout`, whose message gives the number of members, the missing voters
+   * and the state of each seed (an address in `initialHosts`); `not_valid`, immediately, if `valid`
+   * is set and the configuration does not allow a quorum.
    */
   ready(options?: ReadyOptions): Promise<void>
   /**
@@ -176,33 +177,42 @@ export declare class Cluster {
   /**
    * Announces that this node leaves, so that members do not report it as dead.
    *
-   * The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive keys
-   * move when the application has stopped that work, or after `workTimeoutMillis` with a warning.
-   * Groups and locks remain usable until then, except a group that this work serves without ever
-   * checking its tenure. The timeout begins after that.
+   * The node first tells the application to stop its work: it ends its tenures (its periods as the
+   * leader of the cluster or of a job), and takes away the keys of work that groups have assigned
+   * to it. Its leadership, jobs and exclusive keys move to other nodes when the application has
+   * stopped that work. If the work has not stopped after `workTimeoutMillis`, the node logs a
+   * warning, and they move anyway. The timeout of the call begins only after this wait for the
+   * work. The exception is a timeout of 0: the call then does not wait for the work, and the node
+   * continues to leave in the background.
    *
-   * The node delivers its broadcasts and messages as far as the timeout allows, and logs a warning
-   * about the rest. The call completes when enough members have acknowledged the announcement, or
-   * if no other member is reachable. It is safe to call it again. Read-only calls work until
-   * `close`.
+   * Groups and locks remain usable while the node waits for the work. There is one exception: if
+   * the work runs a group's `serve` and has never checked whether its tenure has ended, the node
+   * leaves that group first.
    *
-   * @throws {SeafoamError} `timeout` if too few members acknowledged in time, or, with the
-   * recommended `defaults`, if members lack messages of a group: the node has left nevertheless.
+   * The node delivers its queued broadcasts and messages until the timeout expires, and logs a
+   * warning about any that remain. The call completes when enough members have acknowledged that
+   * this node leaves, or if no other member is reachable. It is safe to make this call more than
+   * once. Read-only calls work until `close`.
+   *
+   * @throws {SeafoamError} `timeout` if too few members acknowledged the announcement in time;
+   * `timeout` if the node uses the recommended `defaults` and some members of a group have not
+   * received all of its messages. After a timeout, the node has left nevertheless.
    */
   leave(options?: LeaveOptions): Promise<void>
 
   /**
    * Stops the node and releases its sockets, timers and threads.
    *
-   * Without an earlier `leave`, the other members report the node as `dead`. A leave that is in
-   * progress has another 500 ms to reach them, and broadcasts that followed the leave are delivered
-   * in the same time. The call does not wait for the application's work, which has only the rest of
-   * its lease to stop.
+   * Without an earlier `leave`, the other members report the node as `dead`. If a leave is still in
+   * progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that were
+   * sent after the leave are delivered within the same 500 ms. The call does not wait for the
+   * application's work to stop, so that work has only until its lease expires.
    *
    * Closing takes much less than a second, or up to 2 s if the disk of `stateDir` does not respond.
-   * Waiting and later calls fail with `closed`, and subscriptions end with a `closed` event.
-   * Callbacks have up to 1 s to handle the waiting events, and are not called afterwards. It is
-   * safe to call it again, and from a callback.
+   * Calls that are still waiting, and all later calls, fail with `closed`. Subscriptions end with a
+   * `closed` event. Callbacks have up to 1 s to handle the events that are still queued, and are
+   * not called afterwards. It is safe to close the cluster more than once, and to close it from a
+   * callback.
    */
   close(): Promise<void>
 
@@ -235,7 +245,7 @@ export declare class Cluster {
    * Returns every node in the member table, sorted by name.
    *
    * A node that has left stays in the table for 60 s. A dead node stays for
-   * `forgetDeadAfterSeconds`, or forever if that is 0.
+   * `forgetDeadAfterSeconds`, or forever if that setting is 0.
    */
   allNodes(): Node[]
 
@@ -246,21 +256,21 @@ export declare class Cluster {
    * Adds a node by its address, and contacts it until it responds.
    *
    * The address is `host`, `host:port` or `[v6]:port`. The default port is the `listenPort` of this
-   * node, or 9999 if that is 0.
+   * node, or 9999 if that setting is 0.
    *
    * The call returns the node immediately. Until the node responds, its status is `unknown` and its
-   * address serves as its name. A `node` event reports the response.
+   * address serves as its name. When the node responds, the application receives a `node` event.
    *
-   * @throws {SeafoamError} `invalid_address`; `busy` if the table is full.
+   * @throws {SeafoamError} `invalid_address`; `busy` if the member table is full.
    */
   addNode(address: string): Node
 
   /**
    * Removes a node from this node's member table only, and returns it.
    *
-   * Gossip about the removed process does not bring it back, but a packet from the process itself
-   * does. The call causes no event, so a list that the application builds from events keeps the
-   * node.
+   * The removed node returns to the table if a packet arrives directly from it, but not if other
+   * members gossip about it. The call emits no event, so if the application builds its own member
+   * list from events, that list still contains the node.
    *
    * The argument `node` is a name, an address or a `Node`.
    *
@@ -271,8 +281,9 @@ export declare class Cluster {
   /**
    * Removes a member that is dead or has left from all tables, and returns it.
    *
-   * Members that are cut off remove it when they return, within 24 hours. Gossip does not bring the
-   * member back, but if its process still runs or starts again, it joins as usual.
+   * Members that are unreachable during the call remove the member too, if they become reachable
+   * again within 24 hours. Gossip does not bring the removed member back, but if its process still
+   * runs or starts again, it joins as usual.
    *
    * The argument `node` is a name, an address or a `Node`.
    *
@@ -304,12 +315,13 @@ export declare class Cluster {
   /**
    * Gives up the lead.
    *
-   * This node does not lead from the moment of the call. The call completes when the arbiter or a
+   * This node stops leading as soon as the call is made. The call completes when the arbiter or a
    * majority of the voters has confirmed the resignation, so that another node can be elected
    * immediately.
    *
-   * The lead moves when the leader's work has stopped. With the recommended `defaults`, that work
-   * has `workTimeoutMillis`. Otherwise it has 1 s with the default lease, or 2 s on Kubernetes.
+   * Another node takes over when the application has stopped the work that it did as the leader.
+   * With the recommended `defaults`, that work has up to `workTimeoutMillis` to stop. Without those
+   * defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
    *
    * @throws {SeafoamError} `not_leader`.
    */
@@ -318,13 +330,14 @@ export declare class Cluster {
   /**
    * Hands the lead over to another node, and waits until that node leads.
    *
-   * The leader's work stops first, as in `resign`.
+   * As with `resign`, the work that the application does as the leader stops before the other node
+   * takes over.
    *
    * The argument `node` is a name, an address or a `Node`.
    *
-   * @throws {SeafoamError} `not_leader`, `unknown_node`; `invalid_config` if the node is not alive
-   * or not eligible; `timeout` if the node did not become the leader within 3 s. After a timeout,
-   * this node no longer leads either, and a new election follows.
+   * @throws {SeafoamError} `not_leader`, `unknown_node`; `invalid_config` if the other node is not
+   * alive, or is not eligible to lead; `timeout` if the other node did not become the leader within
+   * 3 s. After a timeout, this node no longer leads either, and a new election follows.
    */
   transferLeadership(node: NodeArgument, options?: WaitOptions): Promise<void>
 
@@ -341,20 +354,21 @@ export declare class Cluster {
   /**
    * Removes one tag of this node, if it has one with this name.
    *
-   * @throws {SeafoamError} `invalid_config` if no tag can have this name.
+   * @throws {SeafoamError} `invalid_config` if the name is not a valid name for a tag.
    */
   removeTag(name: string): void
 
   /**
    * Sets the metadata of this node: up to 512 bytes, which all members see.
    *
-   * The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
-   * this node, with a `node` event. An empty payload removes the metadata. If it is configured as
-   * `meta`, no member ever sees the node without it.
+   * The bytes can be anything, such as JSON or a protobuf message. The members receive a `node`
+   * event, and find the bytes unchanged in the `Node` value that describes this node. An empty
+   * payload removes the metadata. If you configure the metadata with the setting `meta` instead, no
+   * member ever sees this node without its metadata.
    *
-   * Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
-   * Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
-   * leaves 127 bytes for tags.
+   * Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
+   * value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third more
+   * if it is not UTF-8. In the worst case, the metadata therefore leaves 127 bytes for tags.
    *
    * @throws {SeafoamError} `payload_too_large`. On failure, the metadata is unchanged.
    */
@@ -363,12 +377,12 @@ export declare class Cluster {
   /**
    * Sends up to 64 KiB to one node, and waits for its acknowledgement.
    *
-   * The node can be a member, or the address of a node that is not a member yet. It receives the
-   * payload at most once, as a `message` event.
+   * The node can be a member, or the address of a node that is not a member yet. That node receives
+   * the payload at most once, as a `message` event.
    *
-   * The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
-   * arrive out of order. If the receiving application reads too slowly, its queue can still drop
-   * the message and report a `lagged` event.
+   * An unacknowledged message is retransmitted for 5 s, or until the receiver is dead or has left.
+   * Messages can arrive out of order. If the receiving application reads too slowly, its event
+   * queue can drop even an acknowledged message, and that application then gets a `lagged` event.
    *
    * The argument `node` is a name, an address or a `Node`.
    *
@@ -385,38 +399,39 @@ export declare class Cluster {
   /**
    * Returns the node with this name or address.
    *
-   * Returns null if the table does not contain it.
+   * Returns null if the member table has no such node.
    */
   node(node: NodeArgument): Node | null
 
   /**
    * Contacts addresses once, and returns the members that responded and the failures.
    *
-   * The call waits until each address has responded or failed, or until the timeout. An address is
-   * written as for `addNode`. A host name counts as reached as soon as one of its addresses
-   * responds. The address of this node is left out, so all nodes can have the same list.
+   * The call waits until each address has responded or failed, or until the timeout. Addresses have
+   * the same format as in `addNode`. A host name counts as reached as soon as one of its addresses
+   * responds. The call skips this node's own address, so all nodes can pass the same list.
    *
-   * An address that did not respond is listed with the reason, and is not contacted again. Use
-   * `addNode` or `initialHosts` for nodes that may start later.
+   * If an address does not respond, the result lists it with the reason, and the node does not
+   * contact it again. Use `addNode` or `initialHosts` for nodes that may start later.
    *
-   * A node that has left cannot join again, so the call fails: close the cluster and start a new
-   * one.
+   * The call fails if this node has left the cluster, because such a node cannot join again. In
+   * that case, close the cluster and start a new one.
    *
-   * @throws {SeafoamError} `invalid_address` if a text is not an address; `invalid_config` for more
-   * than 256 addresses; `busy` if other calls are contacting too many addresses. No address was
-   * contacted in these cases.
+   * @throws {SeafoamError} `invalid_address` if an item of the list is not an address;
+   * `invalid_config` for more than 256 addresses; `busy` if other calls are contacting too many
+   * addresses. No address was contacted in these cases.
    */
   join(addresses: readonly string[], options?: JoinOptions): Promise<Joined>
   /**
    * Reports the status of another member to the cluster.
    *
-   * `dead` and `suspected` start a suspicion, which the member can refute. `alive` starts a probe.
-   * Only the member itself can change its `rank` and `datacenter`.
+   * If you report `dead` or `suspected`, the member becomes suspected, and can refute that by
+   * showing that it still runs. If you report `alive`, this node probes the member. Only the member
+   * itself can change its `rank` and `datacenter`.
    *
    * The argument `node` is a name, an address or a `Node`.
    *
-   * @throws {SeafoamError} `unknown_node`; `invalid_config` for the local node, or for any other
-   * status; `invalid_config` if `rank` or `datacenter` is given.
+   * @throws {SeafoamError} `unknown_node`; `invalid_config` for the local node, or for a status
+   * other than those three; `invalid_config` if `rank` or `datacenter` is given.
    */
   updateNodeStatus(
     node: NodeArgument,
@@ -427,8 +442,8 @@ export declare class Cluster {
   /**
    * Sends a short payload to every other healthy member, and returns its label.
    *
-   * The label is `ip:port:index`, and is unique until this node restarts. The call does not wait
-   * for the network.
+   * The label identifies the broadcast. It has the form `ip:port:index`, and is unique until this
+   * node restarts. The call does not wait for the network.
    *
    * Each member receives the broadcast at most once, as a `broadcast` event. Members that join
    * later do not receive it. Broadcasts can arrive out of order; the index in the event shows the
@@ -447,14 +462,15 @@ export declare class Cluster {
    * Sends a broadcast, and returns which members confirmed it and which did not.
    *
    * The call waits until every member has confirmed the broadcast, has died or has left, or until
-   * the timeout. Only members that are healthy at the time of the call count. The node retransmits
-   * the payload directly to members that have not confirmed it. A missing confirmation is not an
-   * error, and the member may have received the broadcast nevertheless.
+   * the timeout. The call considers only the members that are healthy when it begins. The node
+   * retransmits the payload directly to members that have not confirmed it. A missing confirmation
+   * is not an error, and the member may have received the broadcast nevertheless.
    *
    * Note: A signal ends the wait, but not the broadcast.
    *
    * @throws {SeafoamError} `payload_too_large` if the payload exceeds `maxBroadcastBytes`; `busy`
-   * if the queue is full or 64 receipts are pending. On failure, nothing was sent.
+   * if the queue is full, or if 64 broadcasts are already waiting for their receipts. On failure,
+   * nothing was sent.
    */
   broadcastWithReceipt(payload: Uint8Array | string, options?: ReceiptOptions): Promise<Receipt>
 
@@ -462,8 +478,8 @@ export declare class Cluster {
    * Returns the leader that was last announced.
    *
    * The result can be out of date. To make sure that only one node acts, check `isLeader` on the
-   * leader itself, and send the term of its lease with each write, so that the store can reject
-   * lower terms.
+   * leader itself. Also send the term of the leader's lease (its fencing token) with each write, so
+   * that your database can reject writes with a lower term.
    *
    * Returns null if no leader is known.
    */
@@ -471,9 +487,10 @@ export declare class Cluster {
   /**
    * Returns whether this node leads at this instant.
    *
-   * With `job`, the result is for the job with that name. Each call reads the clock, but the
-   * application can be paused right after it. To fence off former leaders, send the term of the
-   * `lease` with each write. The result is false if the cluster is not running.
+   * With `job`, the call returns whether this node leads the job with that name. Each call compares
+   * the lease with the clock, but the process can be paused right after the call, and lose the
+   * lease meanwhile. To let your database reject the writes of a former leader, send the term (the
+   * fencing token) from `lease` with each write. The result is false if the cluster is not running.
    *
    * @throws {SeafoamError} `invalid_config` if `job` is not an accepted name.
    */
@@ -481,7 +498,7 @@ export declare class Cluster {
   /**
    * Returns the lease of this node at this instant, with its term.
    *
-   * With `job`, it is the lease for the job with that name.
+   * With `job`, the call returns this node's lease for the job with that name.
    *
    * Returns null if this node does not lead.
    *
@@ -492,12 +509,13 @@ export declare class Cluster {
   /**
    * Returns the tenures of this node, the periods in which it leads, one by one.
    *
-   * If the node already leads, the current tenure is the first. Nodes whose applications wait for a
-   * tenure are preferred in elections. Each tenure has a higher term than all before it. To fence
-   * off former leaders, send the term with each write, and let the store reject lower terms.
+   * If the node already leads, the first tenure that it returns is the current one. Elections
+   * prefer nodes whose applications are waiting for a tenure. Each tenure has a term, a fencing
+   * token that is higher than those of all earlier tenures. To keep a former leader from writing,
+   * send the term with each write, and let your database reject lower terms.
    *
-   * With `job`, the tenures are those of the job with that name: 1 to 64 letters, digits and
-   * `._:/@-`.
+   * With `job`, the call returns the tenures of the job with that name. The name in `job` has 1 to
+   * 64 characters, which can be letters, digits and `._:/@-`.
    *
    * Note: When the loop continues or ends, the node gives up the lead, unless `resign` is false.
    * Another node can then begin, so the work must have stopped. The node asks for a job while the
@@ -508,33 +526,35 @@ export declare class Cluster {
    * for await (const tenure of cluster.leadership()) await work(tenure.term, tenure.signal)
    * ```
    *
-   * @throws {SeafoamError} `not_valid`, immediately, if this node can never lead, because it lacks
-   * an arbiter or voters, or `fallback` is set; `busy` if 1024 calls are waiting; `invalid_config`
-   * if `job` is not an accepted name; `busy` if `job` would give this node too many jobs.
+   * @throws {SeafoamError} `not_valid`, immediately, if this node can never lead, because the
+   * cluster has neither an arbiter nor voters, or because `fallback` is set; `busy` if 1024 calls
+   * are waiting; `invalid_config` if `job` is not an accepted name; `busy` if `job` would give this
+   * node too many jobs.
    */
   leadership(options?: LeadershipOptions): AsyncGenerator<Tenure, void, undefined>
 
   /**
    * Runs one occurrence of a scheduled task in one process of the cluster.
    *
-   * Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
-   * The result is true if the function has succeeded in this process, and false if it did not run
-   * here.
+   * Make this call in every process, with the same name and the same scheduled time. The name has 1
+   * to 100 bytes. The result is true if the function has succeeded in this process, and false if it
+   * did not run here.
    *
-   * The run starts within a grace period after the scheduled time, by default 60 s, or is recorded
-   * as missed. By default, it waits for an earlier run of the task to end. With retries, a run that
-   * fails or whose process is lost starts again, in another process if one is waiting. The call
-   * then lasts until no retry is left to do. If the last attempt in this process has failed, so
-   * does the call.
+   * The run must start within a grace period after the scheduled time, by default 60 s. Otherwise
+   * it is recorded as missed. By default, a run waits until any earlier run of the task has ended.
+   * With retries, a run starts again if it fails or its process is lost. The retry runs in another
+   * process if one is waiting. With retries, the call therefore keeps waiting until no further
+   * retry can be needed. The call fails if the last attempt that ran in this process has failed.
    *
-   * A run holds a lease, and must stop when that is lost. `leave` waits for runs in progress.
+   * A run holds a lease, and must stop if it loses that lease. `leave` waits for runs in progress.
    *
    * Note: `scheduled` is a date, milliseconds since the epoch, or null for an extra run.
    *
-   * @throws {SeafoamError} `timeout` if nothing could be decided within the grace period;
-   * `invalid_config` for an argument that is not accepted; `busy` if there are too many tasks or
-   * open calls; `not_valid` if the members that store the task are too old, or a container needs
-   * `arbiter`.
+   * @throws {SeafoamError} `timeout` if the cluster could not decide within the grace period which
+   * process runs the task; `invalid_config` for an argument that is not accepted; `busy` if there
+   * are too many tasks, or too many calls in progress; `not_valid` if the members that store the
+   * task run too old a version of seafoam, or if the node runs in a container and needs the setting
+   * `arbiter` there.
    */
   runTask(
     name: string,
@@ -547,35 +567,40 @@ export declare class Cluster {
    * Acquires a lock if it is free, without waiting for its holder.
    *
    * If the lock is held, the result names the member that holds it. The name of a lock has 1 to
-   * 1024 bytes. A lock excludes all other calls, including those of this process. It has a lease,
-   * which is renewed until the lock is released, and expires if the process dies.
+   * 1024 bytes. While a lock is held, no other call can acquire it, not even a call in the same
+   * process. The lock has a lease, which the node renews until the lock is released. If the process
+   * dies, the lease expires.
    *
-   * With a minimum hold time, the lock stays held for that long even if it is released or its
-   * process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
-   * after that time.
+   * If you set a minimum hold time, the lock stays held for that long, even if it is released or
+   * its process exits. If you set a maximum hold time, the lock has no lease: it stays held even if
+   * its process exits, and expires after that time.
    *
-   * @throws {SeafoamError} `timeout` if nothing could be decided in time, by default 5 s;
-   * `invalid_config` for an argument that is not accepted; `busy` if there are too many locks or
-   * open calls; `not_valid` if the members that store the lock are too old, or a container needs
-   * `arbiter`. In these cases the lock was not acquired.
+   * @throws {SeafoamError} `timeout` if the cluster could not decide in time (by default 5 s)
+   * whether this call gets the lock; `invalid_config` for an argument that is not accepted; `busy`
+   * if there are too many locks, or too many calls in progress; `not_valid` if the members that
+   * store the lock run too old a version of seafoam, or if the node runs in a container and needs
+   * the setting `arbiter` there. In these cases the lock was not acquired.
    */
   tryLock(name: string, options?: LockOptions): Promise<Lock>
   /**
    * Waits for a lock, and holds it while a block of code runs.
    *
-   * The block runs only with the lock. If the lock is lost, the block is told to stop, and the call
-   * fails even if the block has completed. Waiting nodes take turns, so no caller starves.
+   * The block runs only if the lock was acquired. If the lock is lost while the block runs, the
+   * block is told to stop, and the call fails even if the block completes. Waiting nodes get the
+   * lock in turn, so no caller starves.
    *
-   * By default, the call waits without limit, also during an outage. It fails after 30 s if
-   * PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
-   * leases and hold times are those of `tryLock`.
+   * By default, the call waits without a time limit, even during an outage of the arbiter or the
+   * voters. However, it fails after 30 s if PostgreSQL or its connection pooler is running but does
+   * not serve this node's requests. The lock is not reentrant. The rules for names, leases and hold
+   * times are the same as for `tryLock`.
    *
    * Note: It resolves with the result of `work`, which must stop when `lock.signal` is aborted.
    *
    * @throws {SeafoamError} `not_leader` if the lock was lost before the block ended; `timeout` if
    * the lock was not acquired in time; `invalid_config` for an argument that is not accepted;
-   * `busy` if there are too many open calls; `not_valid` if the members that store the lock are too
-   * old, or a container needs `arbiter`.
+   * `busy` if too many calls are in progress; `not_valid` if the members that store the lock run
+   * too old a version of seafoam, or if the node runs in a container and needs the setting
+   * `arbiter` there.
    */
   lock<T>(name: string, work: (lock: HeldLock) => T | PromiseLike<T>, options?: LockOptions): Promise<T>
   /**
@@ -589,14 +614,15 @@ export declare class Cluster {
   /**
    * Runs a function whenever this node leads the cluster or a job.
    *
-   * If the function fails, the error is logged and the node gives up the lead. It takes part again
-   * after 1 s, which doubles up to 60 s with each failure in a row. If the function returns, the
-   * same happens after 1 s. The function must stop when its tenure ends, and `leave` waits for
-   * that.
+   * If the function fails, the node logs the error and gives up the lead. The node competes for the
+   * lead again after 1 s. That delay doubles with each consecutive failure, up to 60 s. If the
+   * function returns, the node also gives up the lead, and competes again after 1 s. The function
+   * must stop when the node no longer leads, and `leave` waits until it has stopped.
    *
-   * With a progress timeout, the function must report progress at least that often. Otherwise it is
-   * told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later with
-   * the default leases.
+   * If you set a progress timeout, the function must report progress at least that often. If it
+   * does not, it is told to stop, and the node gives up the lead even if the function hangs. With
+   * the default leases, the node gives up the lead 1 to 3.3 s after the progress timeout has
+   * expired.
    *
    * Note: Errors of the configuration are thrown immediately. The promise resolves when the signal is
    * aborted or the cluster closes.
@@ -609,31 +635,35 @@ export declare class Cluster {
   /**
    * Claims a name, which only the first caller in the cluster wins.
    *
-   * The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
-   * callers while the claim is remembered, by default for 35 days. `rememberMillis` sets that time,
-   * 1 s to 3650 days, if this call wins. Two calls in one process are two callers.
+   * The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
+   * callers for as long as the cluster remembers the claim, by default 35 days. If this call wins,
+   * `rememberMillis` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
+   * process count as two callers, so at most one of them wins.
    *
-   * The arbiter decides, or a majority of the voters. Without either, the healthy members decide,
-   * and each side of a network partition can have a winner.
+   * The arbiter or a majority of the voters decides which caller wins. In a cluster that has
+   * neither, the healthy members decide, so each side of a network partition can have its own
+   * winner.
    *
-   * The name stays claimed if the winner crashes. A call that is abandoned can still win, although
-   * no caller gets true.
+   * The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
+   * can still win the name, and in that case no caller gets the result true.
    *
    * @throws {SeafoamError} `timeout`; `invalid_config` for a name or a time that is not accepted;
-   * `busy` if too many claims are remembered or undecided; `not_valid` if a container needs
-   * `arbiter`. In these cases the call has not won, and can be retried.
+   * `busy` if too many claims are remembered or undecided; `not_valid` if the node runs in a
+   * container and needs the setting `arbiter` there. In these cases the call has not won, and can
+   * be retried.
    */
   claim(name: string, options?: ClaimOptions): Promise<boolean>
 
   /**
    * Joins a group, whose members exchange ordered messages and requests.
    *
-   * The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
+   * The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can be in up
+   * to 1024 groups.
    *
-   * With `sharesState`, this application must reply to each `state` event, by which it exchanges
-   * its state with other members: when it joins, after a network partition, and once a minute. If
-   * `reads` is false, the application only sends: members send it nothing and do not wait for it,
-   * and it owns no keys.
+   * With `sharesState`, this application exchanges its state with other members when it joins,
+   * after a network partition, and once a minute; for that, it must reply to each `state` event. If
+   * `reads` is false, the application only sends: the other members send it nothing and do not wait
+   * for it, and it is never chosen as the owner of a key.
    *
    * @throws {SeafoamError} `invalid_config` for a name that is not accepted; `conflict` if this
    * node is already in the group; `busy` if this node is in too many groups.
@@ -643,9 +673,9 @@ export declare class Cluster {
   /**
    * Sets the logger that receives the log lines of this cluster.
    *
-   * With null, the lines go to the logger of the process again. If the logger is too slow, lines
-   * are dropped and counted in `logLinesLost`. `setLogLevel` sets the threshold, for the whole
-   * process.
+   * Passing null as the logger sends the lines to the process-wide logger again. If the logger is
+   * too slow, lines are dropped and counted in `logLinesLost`. `setLogLevel` sets the minimum level
+   * of the lines that are logged, for the whole process.
    *
    * Note: The logger is called on this thread. To receive the lines of the start as well, give the
    * option `logger` to `Cluster.start`.
@@ -655,13 +685,14 @@ export declare class Cluster {
   /**
    * Opens a map that all members share.
    *
-   * The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
-   * repeatedly. A map stays open until the cluster closes.
+   * The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can open up
+   * to 64 maps, and can open the same map more than once. A map stays open until the cluster
+   * closes.
    *
    * @throws {SeafoamError} `invalid_config` for a name or option that is not accepted; `conflict`
-   * if this node has opened the map with other options, apart from the timeout; `not_valid` if the
-   * cluster can span hosts but has no arbiter or voters; `not_available` if the node runs without
-   * peers; `busy` if too many maps are open.
+   * if this node has already opened the map with different options (only the timeout may differ);
+   * `not_valid` if the cluster can span hosts but has no arbiter or voters; `not_available` if
+   * `peersEnabled` is false; `busy` if too many maps are open.
    */
   map(name: string, options?: MapOptions): SharedMap
 
@@ -674,39 +705,41 @@ export declare class Cluster {
   /**
    * Returns the state of the quorum: which voters are present, missing and needed.
    *
-   * The state is that of this node's side of a network partition. A `validity` event reports each
-   * change.
+   * During a network partition, the result describes the side that this node is on. A `validity`
+   * event reports each change.
    */
   validity(): Validity
   /**
    * Returns whether this node's side of a partition has a quorum at this instant.
    *
    * Each call reads the clock, so the result is correct even after the process was paused. With an
-   * arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
-   * (`lighthouses`), it can only be true if `validityRule` is a number. It is false if the cluster
-   * is not running.
+   * arbiter (`arbiter`), the result is true while a member on this node's side is the leader. With
+   * neither an arbiter nor a voter list (`lighthouses`), the result can be true only if
+   * `validityRule` is set to a number. The result is false if the cluster is not running.
    *
-   * This is the view of one node. It does not prevent two nodes from acting at the same time: use
-   * the leader's `lease` and its term for that.
+   * The result is only this node's view, so checking it does not prevent two nodes from acting at
+   * the same time. To prevent that, use the leader's `lease` and its term (the fencing token).
    */
   isValid(): boolean
 
   /**
    * Opens a subscription to the events that follow.
    *
-   * `kinds` selects the kinds of events, by default all. Every subscription also receives a
-   * `lagged` event for its own losses, and the `closed` event. `capacity` is the size of its queue
-   * in events, by default `eventCapacity`. With `initial`, the subscription begins with the current
-   * members (as changes from `unknown`), the leader and the quorum, and continues without a gap.
+   * `kinds` selects the kinds of events to receive, by default all. Whichever kinds it selects, a
+   * subscription receives a `lagged` event if its own queue drops events, and a `closed` event at
+   * the end. `capacity` is the number of events that the queue holds, by default `eventCapacity`.
+   * With `initial`, the first events describe the current members (each as a change of status from
+   * `unknown`), the leader and the quorum; later events follow without a gap.
    *
-   * The first subscription to broadcasts or messages also receives those that arrived earlier,
-   * until 60 s after the start. To receive every event, subscribe before the start.
+   * The first subscription to broadcasts or messages also receives those that arrived before it was
+   * opened, provided that it is opened within 60 s after the node starts. To receive every event,
+   * subscribe before you start the node.
    *
    * Note: The option `on` of `Cluster.start` subscribes before the start. A signal that is aborted
    * already throws its reason.
    *
-   * @throws {SeafoamError} `invalid_config` if the capacity is not 1 to 1,048,576; `busy` if 1024
-   * subscriptions are open.
+   * @throws {SeafoamError} `invalid_config` if the capacity is not between 1 and 1,048,576; `busy`
+   * if 1024 subscriptions are open.
    */
   events<Type extends EventKindWord = EventKindWord>(options?: EventOptions<Type>): EventStream<Type>
 
@@ -748,7 +781,8 @@ export declare class Cluster {
   /**
    * Calls a function at each change of a node's status.
    *
-   * The function gets the node and its new status. Otherwise it works like `onEvent`.
+   * The function gets the node and its new status. In all other respects, this call works like
+   * `onEvent`.
    *
    * @throws {SeafoamError} `busy` if too many subscriptions and callbacks are open.
    */
@@ -759,7 +793,8 @@ export declare class Cluster {
   /**
    * Calls a function for each broadcast of another member.
    *
-   * The function gets the sender and the payload. Otherwise it works like `onEvent`.
+   * The function gets the sender and the payload. In all other respects, this call works like
+   * `onEvent`.
    *
    * @throws {SeafoamError} `busy` if too many subscriptions and callbacks are open.
    */
@@ -767,13 +802,14 @@ export declare class Cluster {
   /**
    * Calls a function for each event of the selected kinds.
    *
-   * The function gets one event at a time, and can make any call of the cluster. The returned
-   * handle removes the callback. With `initial`, the first calls describe the present state,
-   * including the local node, as in `events`.
+   * The function gets one event at a time, and can make any call on the cluster. Use the returned
+   * handle to remove the callback. With `initial`, the function first gets events that describe the
+   * present state, including the local node, as in `events`.
    *
-   * The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
-   * events and has not selected the `lagged` event, each callback and subscription that has
-   * selected it gets one. Without any, the loss is logged.
+   * All callbacks of a cluster get the events in the same order, unless one callback is slow. A
+   * callback can miss events without having selected the `lagged` event, which reports such a loss.
+   * That event then goes to each callback and subscription that has selected it. If none has
+   * selected it, the node logs the loss.
    *
    * Note: Without `kinds`, it gets all events. `lagged` and `closed` always arrive as well. If it
    * throws, the exception is logged and the function stays installed.
@@ -788,8 +824,8 @@ export declare class Cluster {
   /**
    * Returns the counters and gauges of this node.
    *
-   * Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of the
-   * admin endpoint describes each one.
+   * Counters start at 0 when the cluster starts. Gauges have their current value. The page
+   * `/metrics` of the admin endpoint describes each counter and gauge.
    */
   stats(): Stats
   /**
@@ -812,15 +848,15 @@ export declare class Cluster {
   /**
    * Returns the first `count` owners of a key, in order of preference.
    *
-   * The list is shorter if there are not enough members. `owner` returns its first entry, and
-   * considers the tags in the same way.
+   * The list is shorter if there are not enough members. Its first entry is the member that `owner`
+   * returns, and the tags select members in the same way as in that call.
    */
   owners(key: Uint8Array | string, count: number, tags?: Record<string, string>): Node[]
 
   /**
    * Returns the current value of a configuration key.
    *
-   * The value of `keys` describes the encryption keys without revealing them.
+   * For the setting `keys`, the result describes the encryption keys without revealing them.
    *
    * Note: The result is null if the key is not set.
    *
@@ -837,8 +873,9 @@ export declare class Cluster {
   /**
    * Replaces the tags of this node, which all members see.
    *
-   * Members receive a `node` event. Tags can take up to 512 bytes in the form `k=v,k=v`. A name
-   * must not be empty or contain `=` or a comma. A value must not contain a comma.
+   * A `node` event reports the change to the members. All tags together can take up to 512 bytes
+   * when they are written as `k=v,k=v`. The name of a tag must not be empty or contain `=` or a
+   * comma. A value must not contain a comma.
    *
    * @throws {SeafoamError} `invalid_config` if the tags are not accepted. On failure, the tags are
    * unchanged.

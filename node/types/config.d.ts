@@ -13,11 +13,11 @@ export interface Settings {
   listenPort: number
   /** The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address. Environment: `SEAFOAM_ADVERTISE_ADDRESS`. Takes host:port, ip:port or [ipv6]:port, or only the host. */
   advertiseAddress: string
-  /** Name of this node, unique in the cluster. Default: the advertised address. Environment: `SEAFOAM_NAME`. Takes 1 to 253 bytes of A-Z a-z 0-9 . _ : % [ ] -. */
+  /** Name of this node, unique in the cluster. Default: the advertised address. Environment: `SEAFOAM_NAME`. Takes 1 to 253 bytes of ASCII letters, digits and the characters ._:%[]-. */
   name: string
   /** Probe interval of the failure detector, in milliseconds. Environment: `SEAFOAM_HEARTBEAT_MILLIS`. Default: `500`. Takes a whole number from 10 to 60000. */
   heartbeatMillis: number
-  /** Members to join by: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt. Environment: `SEAFOAM_INITIAL_HOSTS`. Takes a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port, srv:name, file:path. */
+  /** Members that this node contacts to join: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt. Environment: `SEAFOAM_INITIAL_HOSTS`. Takes a comma list of at most 256 entries, each host, host:port, ip:port, [ipv6]:port, srv:name or file:path. */
   initialHosts: string[]
   /** Longest broadcast payload that this node sends, in bytes. With keys and the default `max_datagram_bytes`, at most 972. Environment: `SEAFOAM_MAX_BROADCAST_BYTES`. Default: `256`. Takes a whole number from 0 to 1024. */
   maxBroadcastBytes: number
@@ -29,7 +29,7 @@ export interface Settings {
   multicastEnabled: boolean
   /** Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member. Environment: `SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL`. Default: `0`. Takes a whole number from 0 to 86400. */
   multicastAnnounceIntervalSeconds: number
-  /** Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`. Environment: `SEAFOAM_MULTICAST_ADDRESS`. Takes an IPv4 or IPv6 multicast address. */
+  /** Multicast group. Announcements never leave the subnet. Default: 224.0.0.0 if `listen_ip` is IPv4, otherwise ff02::1. Environment: `SEAFOAM_MULTICAST_ADDRESS`. Takes an IPv4 or IPv6 multicast address. */
   multicastAddress: string
   /** UDP port of multicast announcements. Environment: `SEAFOAM_MULTICAST_PORT`. Default: `9998`. Takes a whole number from 1 to 65535. */
   multicastPort: number
@@ -39,15 +39,15 @@ export interface Settings {
   minPingTimeMillis: number
   /** Datacenter of this node. 255 means none. Environment: `SEAFOAM_DATACENTER`. Default: `255`. Takes a whole number from 0 to 255. */
   datacenter: number
-  /** Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is set. Environment: `SEAFOAM_IS_LIGHTHOUSE`. Default: `false`. Takes true or false. */
+  /** Whether this node is a lighthouse, that is, a voter. Must agree with `lighthouses` if that is set. Environment: `SEAFOAM_IS_LIGHTHOUSE`. Default: `false`. Takes true or false. */
   isLighthouse: boolean
-  /** The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs. Environment: `SEAFOAM_LIGHTHOUSES`. Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted. */
+  /** The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one while the cluster runs. Environment: `SEAFOAM_LIGHTHOUSES`. Takes a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter. */
   lighthouses: string[]
-  /** The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown. Environment: `SEAFOAM_ARBITER`. Takes a text of 1 to 8192 bytes. */
+  /** The store that decides leaders, jobs and claims instead of voters, and in which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown. Environment: `SEAFOAM_ARBITER`. Takes a text of 1 to 8192 bytes. */
   arbiter: string
   /** Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`. Environment: `SEAFOAM_PEERS_ENABLED`. Default: `true`. Takes true or false. */
   peersEnabled: boolean
-  /** Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum. Environment: `SEAFOAM_VALIDITY_RULE`. Default: `majority`. Takes majority, all, any, or a number from 1 to 15. */
+  /** Number of lighthouses that a side of a partition must reach to have a quorum. Environment: `SEAFOAM_VALIDITY_RULE`. Default: `majority`. Takes majority, all, any, or a number from 1 to 15. */
   validityRule: string
   /** Membership only: no quorum and no leader. Environment: `SEAFOAM_FALLBACK`. Default: `false`. Takes true or false. */
   fallback: boolean
@@ -61,21 +61,21 @@ export interface Settings {
   preferDatacenters: number[]
   /** Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes. Environment: `SEAFOAM_LEADER_LEASE_MILLIS`. Takes a whole number from 500 to 600000. */
   leaderLeaseMillis: number
-  /** With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value. Environment: `SEAFOAM_JOB_LEASES`. Default: `false`. Takes true or false. */
+  /** With voters, give each job a lease of its own, so that it moves sooner after a crash. In return, a shorter pause of its holder also ends it. All nodes need the same value. Environment: `SEAFOAM_JOB_LEASES`. Default: `false`. Takes true or false. */
   jobLeases: boolean
-  /** Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only. Environment: `SEAFOAM_LAST_WILL`. Default: `true`. Takes true or false. */
+  /** Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only. Environment: `SEAFOAM_LAST_WILL`. Default: `true`. Takes true or false. */
   lastWill: boolean
   /** Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this. Environment: `SEAFOAM_LAST_WILL_AWAITS_CHILDREN`. Default: `false`. Takes true or false. */
   lastWillAwaitsChildren: boolean
   /** If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`. Environment: `SEAFOAM_WAIT_FOR_NAME`. Takes true or false. */
   waitForName: boolean
-  /** Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node. Environment: `SEAFOAM_STATE_DIR`. Takes a path. */
+  /** Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own. Environment: `SEAFOAM_STATE_DIR`. Takes a path. */
   stateDir: string
-  /** Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown. Environment: `SEAFOAM_KEYS`. Takes 32-byte keys in base64 or hexadecimal with commas between. */
+  /** Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown. Environment: `SEAFOAM_KEYS`. Takes comma-separated 32-byte keys in base64 or hexadecimal. */
   keys: string[]
   /** File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may. Environment: `SEAFOAM_KEYS_FILE`. Takes a path. */
   keysFile: string
-  /** Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
+  /** Time in which the application must stop its work, in milliseconds. An exclusive key or job then moves regardless, and after `leave` so does the lead. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
   workTimeoutMillis: number
   /** Allow listening on non-loopback addresses without a key. Environment: `SEAFOAM_INSECURE`. Default: `false`. Takes true or false. */
   insecure: boolean
@@ -95,7 +95,7 @@ export interface Settings {
   maxMembers: number
   /** Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`. Environment: `SEAFOAM_FORGET_DEAD_AFTER`. Takes a whole number from 0 to 31536000. */
   forgetDeadAfterSeconds: number
-  /** Threshold of the log. It applies to the whole process: the last cluster that sets it wins. Environment: `SEAFOAM_LOG_LEVEL`. Default: `info`. Takes one of all, trace, debug, info, warn, error, fatal, off. */
+  /** Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins. Environment: `SEAFOAM_LOG_LEVEL`. Default: `info`. Takes one of all, trace, debug, info, warn, error, fatal, off. */
   logLevel: LogLevelWord
   /** Set of defaults for the timing of the failure detector. Environment: `SEAFOAM_PROFILE`. Default: `fast`. Takes one of fast, patient, one_second. */
   profile: ProfileWord

@@ -48,8 +48,8 @@ export interface Keyring {
    * The node does not encrypt with the key until `use` or `rotate` is called. Installing a key
    * again is not an error.
    *
-   * @throws {SeafoamError} `bad_key` if the key is malformed, another key has its id, the keyring
-   * is full, or the cluster was started without keys. On failure, the keyring is unchanged.
+   * @throws {SeafoamError} `bad_key` if the key is malformed, another key has the same id, the
+   * keyring is full, or the cluster was started without keys. On failure, the keyring is unchanged.
    */
   install(key: string): string
   /**
@@ -61,11 +61,12 @@ export interface Keyring {
   /**
    * Removes an installed key from this node only.
    *
-   * The node then drops packets that are encrypted with it. This call does not ask the members:
-   * first check in the keyring's report that none of them still encrypts with the key.
+   * Afterwards, the node drops packets that are encrypted with the removed key. This call does not
+   * check which keys the other members use, so first confirm with `report` that none of them still
+   * encrypts with the key.
    *
-   * @throws {SeafoamError} `bad_key` if no installed key has this id, or if the node encrypts with
-   * it.
+   * @throws {SeafoamError} `bad_key` if no installed key has this id, or if the node currently
+   * encrypts with that key.
    */
   retire(keyId: string): void
   /**
@@ -91,9 +92,9 @@ export interface Keyring {
    * their responses. Nothing changes as long as a healthy member lacks the key. It is safe to retry
    * the call at any time.
    *
-   * @throws {SeafoamError} `timeout` if a healthy member lacks the key or did not respond, with its
-   * name in the message; `bad_key` if the key is not installed on this node; `busy` if too many
-   * such calls are waiting.
+   * @throws {SeafoamError} `timeout` if a healthy member lacks the key or did not respond (the
+   * error message names that member); `bad_key` if the key is not installed on this node; `busy` if
+   * too many such calls are waiting.
    */
   rotate(keyId: string, options?: KeyringOptions): Promise<MemberKeys[]>
 }

@@ -96,10 +96,10 @@ export interface SharedMap {
   /**
    * Waits until the map accepts calls, and this process has its copy.
    *
-   * A replica should not report that it is ready before that, because its predecessor may have the
-   * only copy.
+   * A new replica should not report that it is ready until this call has returned, because the
+   * replica that it replaces may have the only copy of the map.
    *
-   * @throws {SeafoamError} `timeout`, with the reason.
+   * @throws {SeafoamError} `timeout`, whose message gives the reason why the map is not ready.
    */
   ready(options?: WaitOptions & { timeoutMillis?: number | undefined }): Promise<void>
 
@@ -111,8 +111,9 @@ export interface SharedMap {
    * Returns null if the key has no entry.
    *
    * @throws {SeafoamError} `invalid_config` unless the key has 1 to 1024 bytes and no NUL;
-   * `timeout` after the map's timeout; `not_available`, immediately, if the map has been
-   * unavailable for longer than that; `busy` if too many calls wait.
+   * `timeout` if the call does not complete within the map's timeout; `not_available`, immediately,
+   * if the map has been unavailable for longer than that timeout; `busy` if too many calls are
+   * waiting.
    */
   get(key: string, options?: WaitOptions): Promise<MapEntry | null>
 
@@ -120,13 +121,13 @@ export interface SharedMap {
    * Writes an entry of up to 1 MiB, and returns its version.
    *
    * The entry expires after `ttlMillis`. With `ifVersion`, the call writes only if the entry has
-   * that version, where 0 stands for no entry.
+   * that version; the version 0 means that the key must have no entry.
    *
    * Returns null if `ifVersion` does not match.
    *
-   * @throws {SeafoamError} the same as `get`; `payload_too_large` for a longer value;
-   * `invalid_config` unless `ttlMillis` is 1 ms to 3650 days; `busy` if the map is full. After a
-   * timeout, a cancellation or a shutdown, the write may have happened.
+   * @throws {SeafoamError} the same as `get`; `payload_too_large` for a value of more than 1 MiB;
+   * `invalid_config` unless `ttlMillis` is between 1 ms and 3650 days; `busy` if the map is full.
+   * After a timeout, a cancellation or a shutdown, the write may have happened.
    */
   set(
     key: string,
@@ -149,14 +150,15 @@ export interface SharedMap {
   /**
    * Adds to a counter, and returns the sum.
    *
-   * The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at 0,
-   * and only then does `ttlMillis` apply.
+   * A counter is an entry whose value is a signed 64-bit integer, written in decimal digits. If the
+   * key has no entry, the counter starts at 0. `ttlMillis` applies only if the call creates the
+   * counter.
    *
    * Note: The amount is 1 by default. The sum is a bigint if the amount is one. Otherwise a sum that
    * is not a safe integer throws `conflict`, although it was stored.
    *
-   * @throws {SeafoamError} the same as `set`; `conflict` if the value or the sum is no such
-   * integer.
+   * @throws {SeafoamError} the same as `set`; `conflict` if the existing value or the sum is not a
+   * signed 64-bit integer.
    */
   add<Amount extends number | bigint = number>(
     key: string,
@@ -167,43 +169,44 @@ export interface SharedMap {
   /**
    * Changes only the expiry of an entry, and returns its new version.
    *
-   * The entry then expires after `ttlMillis`, or never if there is none.
+   * The entry now expires after `ttlMillis`. Without `ttlMillis`, it never expires.
    *
    * Returns null if the key has no entry.
    *
-   * @throws {SeafoamError} the same as `get`; `invalid_config` unless `ttlMillis` is 1 ms to 3650
-   * days. After a timeout, a cancellation or a shutdown, the expiry may have been changed.
+   * @throws {SeafoamError} the same as `get`; `invalid_config` unless `ttlMillis` is between 1 ms
+   * and 3650 days. After a timeout, a cancellation or a shutdown, the expiry may have been changed.
    */
   touch(key: string, ttlMillis: number | null, options?: WaitOptions): Promise<number | null>
 
   /**
    * Returns the entries whose keys begin with a prefix, sorted by key.
    *
-   * The result reflects each write that has completed before the call, in any process. A long list
-   * is no snapshot: it can include writes that happen during the call.
+   * The result reflects each write that has completed before the call, in any process. A long
+   * result is not an atomic snapshot: it can include writes that happen during the call.
    *
-   * @throws {SeafoamError} the same as `get`; `not_available` if this process keeps no copy.
+   * @throws {SeafoamError} the same as `get`; `not_available` if this process keeps no copy of the
+   * map.
    */
   scan(prefix?: string, options?: WaitOptions): Promise<MapEntry[]>
 
   /**
    * Returns the entry of a key from this process's copy.
    *
-   * The copy is usually some milliseconds behind the writes of other processes. It stays behind
-   * while this process is cut off.
+   * The copy is usually some milliseconds behind the writes of other processes. While this process
+   * cannot reach the others, the copy stays out of date.
    *
    * Returns null if the key has no entry.
    *
    * @throws {SeafoamError} `invalid_config` for a key that is not accepted; `not_available` if this
-   * process has no copy, or has not loaded it yet.
+   * process keeps no copy of the map, or has not loaded its copy yet.
    */
   peek(key: string): MapEntry | null
 
   /**
    * Returns the entries of this process's copy whose keys begin with a prefix.
    *
-   * They are sorted by key. A long list is no snapshot: it can include writes that happen during
-   * the call.
+   * The entries are sorted by key. A long result is not an atomic snapshot: it can include writes
+   * that happen during the call.
    *
    * @throws {SeafoamError} the same as `peek`.
    */
@@ -212,9 +215,10 @@ export interface SharedMap {
   /**
    * Reports the entries whose keys begin with a prefix, and then each change, in order.
    *
-   * The watch begins when it is first read. A watch that is not read keeps at most 1024 events, and
-   * starts over if it falls too far behind. Reading fails with `not_available` if this process
-   * keeps no copy.
+   * The watch begins when the application first reads from it. While the application does not read,
+   * the watch keeps at most 1024 events. If the watch falls too far behind, it starts over and
+   * reports the existing entries again. Reading fails with `not_available` if this process keeps no
+   * copy of the map.
    *
    * Note: The loop keeps the process alive, and ends when the cluster closes.
    */

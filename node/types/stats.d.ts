@@ -165,7 +165,7 @@ export interface Stats {
   readonly electionSent: number
   /** Election messages ignored: of another configuration, from a node that may not send them, or too many. A counter. */
   readonly electionIgnored: number
-  /** Times that this lighthouse voted for no new leader for a while, because its process had been paused. A counter. */
+  /** Times that this voter refused to elect a new leader for a while, because its process had been paused. A counter. */
   readonly quarantines: number
   /** Messages that members of groups missed, because their applications did not read or they were cut off. A counter. */
   readonly groupMessagesMissed: number

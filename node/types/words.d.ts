@@ -196,13 +196,13 @@ export type ValidityStateWord = 'fallback' | 'forming' | 'valid' | 'invalid'
 
 /** The state of the quorum of the voters. JavaScript uses the words, and other languages these numbers. */
 export declare const ValidityState: {
-  /** Membership only: no lighthouse is configured or known, or `fallback` is set. */
+  /** Membership only: no voter is configured or known, or `fallback` is set. */
   readonly FALLBACK: 0
   /** Has not had a quorum of the lighthouses yet. */
   readonly FORMING: 1
-  /** Has a quorum of the lighthouses. */
+  /** Has a quorum of the voters. */
   readonly VALID: 2
-  /** Has lost the quorum of the lighthouses. */
+  /** Has lost the quorum of the voters. */
   readonly INVALID: 3
 }
 
@@ -213,7 +213,7 @@ export type ValidityBasisWord = 'listed' | 'learned'
 export declare const ValidityBasis: {
   /** The configured list, the same on every node. */
   readonly LISTED: 0
-  /** Nodes that declare themselves lighthouses. Good for validity, not for elections. */
+  /** Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections. */
   readonly LEARNED: 1
 }
 

@@ -51,8 +51,9 @@ use seafoam_cli as _;
 
 /// Return the address of this machine.
 ///
-/// It is the address of the default route. Without such a route, global addresses come before
-/// private ones and those before link-local ones, and IPv6 comes before IPv4.
+/// The result is the local address that the default route uses. If there is no default route, the
+/// call prefers global addresses to private ones, private addresses to link-local ones, and IPv6 to
+/// IPv4.
 ///
 /// Returns None if the machine has only loopback addresses.
 ///
@@ -66,7 +67,8 @@ fn local_ip(py: Python<'_>) -> PyResult<Option<String>> {
 
 /// Create an encryption key: 32 random bytes in base64.
 ///
-/// Give the same key to all nodes, as `keys` or in a `keys_file`.
+/// Give the same key to all nodes, either in the setting `keys` or in the file that `keys_file`
+/// names.
 ///
 /// Raises `internal` if the system provides no random bytes.
 #[pyfunction]

@@ -120,7 +120,7 @@ pub(crate) fn log_level() -> Word<LogLevel> {
 
 /// Set the threshold of the log for the whole process.
 ///
-/// Lines below it are not created.
+/// Log lines with a lower level are not created.
 ///
 /// Raises `invalid_config` if the level does not exist.
 #[pyfunction]

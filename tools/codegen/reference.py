@@ -49,7 +49,7 @@ _LANGUAGES = {
 
 
 class _Markdown(Spelling):
-    null = "nothing"
+    null = "no value"
 
     def argument(self, function: Function, name: str) -> str | None:
         return self.code(name)

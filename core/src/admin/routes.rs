@@ -176,7 +176,7 @@ routes! {
     POST "/leader/transfer", "Hands the lead of this node over to another one." {
         "to": "Name or address of that node.",
     } -> "nothing" = transfer;
-    GET "/quorum", "Returns whether this side of a partition has a quorum of the lighthouses (voters)." {} -> "Quorum" = quorum;
+    GET "/quorum", "Returns whether this side of a partition has a quorum of the voters." {} -> "Quorum" = quorum;
     GET "/voters", "Asks the voters of this node's list whether they can vote." {} -> "list of Voter" = voters::states;
     POST "/voters", "Asks the leader to add a voter. Retry until `complete` is true." {}
         body "The entry for `lighthouses`: name=host:port or ip:port." -> "VoterProgress" = voters::add;

@@ -52,26 +52,29 @@ impl Cluster {
     /// With `valid`, the call also waits until this node has a quorum (see
     /// [`is_valid`](Self::is_valid)).
     ///
-    /// The call then waits up to 1 s until the members know this node. After the call has returned,
-    /// each broadcast arrives or a [`Lagged`](crate::Event::Lagged) event follows.
+    /// Before it returns, the call waits up to 1 s for the other members to learn of this node.
+    /// After it has returned, this node receives every broadcast, or a
+    /// [`Lagged`](crate::Event::Lagged) event reports that some are missing.
     ///
     /// Note: [`settled`](Self::settled) waits without a number.
     ///
     /// # Errors
-    /// `timeout`, with the number of members, the missing voters and the state of each seed in the
-    /// message; `not_valid`, immediately, if `valid` is set and the configuration does not allow a
-    /// quorum; `closed`, `forked`.
+    /// `timeout`, whose message gives the number of members, the missing voters and the state of
+    /// each seed (an address in `initial_hosts`); `not_valid`, immediately, if `valid` is set and
+    /// the configuration does not allow a quorum; `closed`, `forked`.
     pub fn ready(&self, min_members: usize, valid: bool, timeout: Duration) -> Pending<()> {
         self.shared.ready(Wanted { min_members, valid, ..Wanted::ANY }, timeout)
     }
 
     /// Waits until the other members are found, or it is clear that there are none.
     ///
-    /// Use it instead of [`ready`](Self::ready) if the number of members is not known. The wait
-    /// ends when each seed has responded or refused the connection, which usually takes
-    /// milliseconds. A silent seed, a failed lookup or a failed arbiter delays it until 1 s after
-    /// the start, or 3 s if no member is found. With multicast, it lasts one `heartbeat_millis` and
-    /// 0.1 s, unless the node finds an older member.
+    /// Use this call instead of [`ready`](Self::ready) if the number of members is not known. The
+    /// wait ends when each seed (an address in `initial_hosts`) has responded or refused the
+    /// connection, which usually takes milliseconds. If a seed does not respond, a host name cannot
+    /// be resolved or the arbiter fails, the call waits until 1 s after the node has started. That
+    /// limit is 3 s if the node has found no other member. With multicast, the search for members
+    /// lasts `heartbeat_millis` plus 0.1 s, unless the node finds a member that has been running
+    /// for longer.
     ///
     /// # Errors
     /// `timeout` if the search is not complete in time; `closed`, `forked`.
@@ -88,19 +91,27 @@ impl Cluster {
 
     /// Announces that this node leaves, so that members do not report it as dead.
     ///
-    /// The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive
-    /// keys move when the application has stopped that work, or after `work_timeout_millis` with a
-    /// warning. Groups and locks remain usable until then, except a group that this work serves
-    /// without ever checking its tenure. The timeout begins after that.
+    /// The node first tells the application to stop its work: it ends its tenures (its periods as
+    /// the leader of the cluster or of a job), and takes away the keys of work that groups have
+    /// assigned to it. Its leadership, jobs and exclusive keys move to other nodes when the
+    /// application has stopped that work. If the work has not stopped after `work_timeout_millis`,
+    /// the node logs a warning, and they move anyway. The timeout of the call begins only after
+    /// this wait for the work. The exception is a timeout of 0: the call then does not wait for the
+    /// work, and the node continues to leave in the background.
     ///
-    /// The node delivers its broadcasts and messages as far as the timeout allows, and logs a
-    /// warning about the rest. The call completes when enough members have acknowledged the
-    /// announcement, or if no other member is reachable. It is safe to call it again. Read-only
-    /// calls work until [`close`](Self::close).
+    /// Groups and locks remain usable while the node waits for the work. There is one exception: if
+    /// the work runs a group's `serve` and has never checked whether its tenure has ended, the node
+    /// leaves that group first.
+    ///
+    /// The node delivers its queued broadcasts and messages until the timeout expires, and logs a
+    /// warning about any that remain. The call completes when enough members have acknowledged that
+    /// this node leaves, or if no other member is reachable. It is safe to make this call more than
+    /// once. Read-only calls work until [`close`](Self::close).
     ///
     /// # Errors
-    /// `timeout` if too few members acknowledged in time, or, with the recommended `defaults`, if
-    /// members lack messages of a group: the node has left nevertheless; `closed`, `forked`.
+    /// `timeout` if too few members acknowledged the announcement in time; `timeout` if the node
+    /// uses the recommended `defaults` and some members of a group have not received all of its
+    /// messages; `closed`, `forked`. After a timeout, the node has left nevertheless.
     pub fn leave(&self, timeout: Duration) -> Pending<()> {
         self.shared.leave(timeout, true)
     }
@@ -108,14 +119,16 @@ impl Cluster {
     /// Stops the node and releases its sockets, timers and threads.
     ///
     /// Without an earlier [`leave`](Self::leave), the other members report the node as
-    /// [`Dead`](crate::NodeStatus::Dead). A leave that is in progress has another 500 ms to reach
-    /// them, and broadcasts that followed the leave are delivered in the same time. The call does
-    /// not wait for the application's work, which has only the rest of its lease to stop.
+    /// [`Dead`](crate::NodeStatus::Dead). If a leave is still in progress, the node takes up to
+    /// 500 ms more to announce it to the members. Broadcasts that were sent after the leave are
+    /// delivered within the same 500 ms. The call does not wait for the application's work to stop,
+    /// so that work has only until its lease expires.
     ///
     /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
-    /// respond. Waiting and later calls fail with `closed`, and subscriptions end with a
-    /// [`Closed`](crate::Event::Closed) event. Callbacks have up to 1 s to handle the waiting
-    /// events, and are not called afterwards. It is safe to call it again, and from a callback.
+    /// respond. Calls that are still waiting, and all later calls, fail with `closed`.
+    /// Subscriptions end with a [`Closed`](crate::Event::Closed) event. Callbacks have up to 1 s to
+    /// handle the events that are still queued, and are not called afterwards. It is safe to close
+    /// the cluster more than once, and to close it from a callback.
     ///
     /// # Errors
     /// `forked`.
@@ -125,9 +138,10 @@ impl Cluster {
 
     /// Sets the logger that receives the log lines of this cluster.
     ///
-    /// With `None`, the lines go to the logger of the process again. If the logger is too slow,
-    /// lines are dropped and counted in `log_lines_lost`. [`set_log_level`](crate::set_log_level)
-    /// sets the threshold, for the whole process.
+    /// Passing `None` as the logger sends the lines to the process-wide logger again. If the logger
+    /// is too slow, lines are dropped and counted in `log_lines_lost`.
+    /// [`set_log_level`](crate::set_log_level) sets the minimum level of the lines that are logged,
+    /// for the whole process.
     ///
     /// Note: The logger runs on a thread of its own, and is dropped after the last line.
     /// [`Prepared::set_logger`](crate::Prepared::set_logger) also receives the lines of the start.
@@ -198,7 +212,7 @@ impl Cluster {
     /// Returns every node in the member table, sorted by name.
     ///
     /// A node that has left stays in the table for 60 s. A dead node stays for
-    /// `forget_dead_after_seconds`, or forever if that is 0.
+    /// `forget_dead_after_seconds`, or forever if that setting is 0.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -226,7 +240,7 @@ impl Cluster {
 
     /// Returns the node with this name or address.
     ///
-    /// Returns `None` if the table does not contain it.
+    /// Returns `None` if the member table has no such node.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -238,14 +252,14 @@ impl Cluster {
     /// Adds a node by its address, and contacts it until it responds.
     ///
     /// The address is `host`, `host:port` or `[v6]:port`. The default port is the `listen_port` of
-    /// this node, or 9999 if that is 0.
+    /// this node, or 9999 if that setting is 0.
     ///
     /// The call returns the node immediately. Until the node responds, its status is
-    /// [`Unknown`](crate::NodeStatus::Unknown) and its address serves as its name. A
-    /// [`Node`](crate::Event::Node) event reports the response.
+    /// [`Unknown`](crate::NodeStatus::Unknown) and its address serves as its name. When the node
+    /// responds, the application receives a [`Node`](crate::Event::Node) event.
     ///
     /// # Errors
-    /// `invalid_address`; `busy` if the table is full; `closed`, `forked`.
+    /// `invalid_address`; `busy` if the member table is full; `closed`, `forked`.
     pub fn add_node(&self, address: &str) -> Result<Arc<Node>> {
         self.shared.check_peers("add_node")?;
         self.shared.add_node(address)
@@ -253,30 +267,31 @@ impl Cluster {
 
     /// Contacts addresses once, and returns the members that responded and the failures.
     ///
-    /// The call waits until each address has responded or failed, or until the timeout. An address
-    /// is written as for [`add_node`](Self::add_node). A host name counts as reached as soon as one
-    /// of its addresses responds. The address of this node is left out, so all nodes can have the
-    /// same list.
+    /// The call waits until each address has responded or failed, or until the timeout. Addresses
+    /// have the same format as in [`add_node`](Self::add_node). A host name counts as reached as
+    /// soon as one of its addresses responds. The call skips this node's own address, so all nodes
+    /// can pass the same list.
     ///
-    /// An address that did not respond is listed with the reason, and is not contacted again. Use
-    /// [`add_node`](Self::add_node) or `initial_hosts` for nodes that may start later.
+    /// If an address does not respond, the result lists it with the reason, and the node does not
+    /// contact it again. Use [`add_node`](Self::add_node) or `initial_hosts` for nodes that may
+    /// start later.
     ///
-    /// A node that has left cannot join again, so the call fails: close the cluster and start a new
-    /// one.
+    /// The call fails if this node has left the cluster, because such a node cannot join again. In
+    /// that case, close the cluster and start a new one.
     ///
     /// # Errors
-    /// `invalid_address` if a text is not an address; `invalid_config` for more than 256 addresses;
-    /// `busy` if other calls are contacting too many addresses; `closed`, `forked`. No address was
-    /// contacted in these cases.
+    /// `invalid_address` if an item of the list is not an address; `invalid_config` for more than
+    /// 256 addresses; `busy` if other calls are contacting too many addresses; `closed`, `forked`.
+    /// No address was contacted in these cases.
     pub fn join(&self, addresses: &[impl AsRef<str>], timeout: Duration) -> Pending<Joined> {
         self.with_peers("join", || self.shared.join(addresses, timeout))
     }
 
     /// Removes a node from this node's member table only, and returns it.
     ///
-    /// Gossip about the removed process does not bring it back, but a packet from the process
-    /// itself does. The call causes no event, so a list that the application builds from events
-    /// keeps the node.
+    /// The removed node returns to the table if a packet arrives directly from it, but not if other
+    /// members gossip about it. The call emits no event, so if the application builds its own
+    /// member list from events, that list still contains the node.
     ///
     /// The argument `node` is a name or an address.
     ///
@@ -290,8 +305,9 @@ impl Cluster {
 
     /// Removes a member that is dead or has left from all tables, and returns it.
     ///
-    /// Members that are cut off remove it when they return, within 24 hours. Gossip does not bring
-    /// the member back, but if its process still runs or starts again, it joins as usual.
+    /// Members that are unreachable during the call remove the member too, if they become reachable
+    /// again within 24 hours. Gossip does not bring the removed member back, but if its process
+    /// still runs or starts again, it joins as usual.
     ///
     /// The argument `node` is a name or an address.
     ///
@@ -324,14 +340,15 @@ impl Cluster {
 
     /// Reports the status of another member to the cluster.
     ///
-    /// [`Dead`](crate::NodeStatus::Dead) and [`Suspected`](crate::NodeStatus::Suspected) start a
-    /// suspicion, which the member can refute. [`Alive`](crate::NodeStatus::Alive) starts a probe.
-    /// Only the member itself can change its `rank` and `datacenter`.
+    /// If you report [`Dead`](crate::NodeStatus::Dead) or
+    /// [`Suspected`](crate::NodeStatus::Suspected), the member becomes suspected, and can refute
+    /// that by showing that it still runs. If you report [`Alive`](crate::NodeStatus::Alive), this
+    /// node probes the member. Only the member itself can change its `rank` and `datacenter`.
     ///
     /// The argument `node` is a name or an address.
     ///
     /// # Errors
-    /// `unknown_node`; `invalid_config` for the local node, or for any other status;
+    /// `unknown_node`; `invalid_config` for the local node, or for a status other than those three;
     /// `invalid_config` if `rank` or `datacenter` is given; `closed`, `forked`.
     pub fn update_node_status(
         &self,
@@ -383,8 +400,8 @@ impl Cluster {
 
     /// Returns the first `count` owners of a key, in order of preference.
     ///
-    /// The list is shorter if there are not enough members. [`owner`](Self::owner) returns its
-    /// first entry, and considers the tags in the same way.
+    /// The list is shorter if there are not enough members. Its first entry is the member that
+    /// [`owner`](Self::owner) returns, and the tags select members in the same way as in that call.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -427,29 +444,31 @@ impl Cluster {
 impl Cluster {
     /// Opens a subscription to the events that follow.
     ///
-    /// Every subscription also receives a [`Lagged`](crate::Event::Lagged) event for its own
-    /// losses, and the [`Closed`](crate::Event::Closed) event.
+    /// Whichever kinds it selects, a subscription receives a [`Lagged`](crate::Event::Lagged) event
+    /// if its own queue drops events, and a [`Closed`](crate::Event::Closed) event at the end.
     ///
-    /// The first subscription to broadcasts or messages also receives those that arrived earlier,
-    /// until 60 s after the start. To receive every event, subscribe before the start.
+    /// The first subscription to broadcasts or messages also receives those that arrived before it
+    /// was opened, provided that it is opened within 60 s after the node starts. To receive every
+    /// event, subscribe before you start the node.
     ///
     /// Note: [`prepare`](Self::prepare) returns a cluster that has not started yet.
     ///
     /// # Errors
-    /// `invalid_config` if the capacity is not 1 to 1,048,576; `busy` if 1024 subscriptions are
-    /// open; `closed`, `forked`.
+    /// `invalid_config` if the capacity is not between 1 and 1,048,576; `busy` if 1024
+    /// subscriptions are open; `closed`, `forked`.
     pub fn events(&self, options: EventOptions) -> Result<Events> {
         self.shared.subscribe(&options)
     }
 
     /// Calls a function for each event of the selected kinds.
     ///
-    /// The function gets one event at a time, and can make any call of the cluster. The returned
-    /// handle removes the callback.
+    /// The function gets one event at a time, and can make any call on the cluster. Use the
+    /// returned handle to remove the callback.
     ///
-    /// The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
-    /// events and has not selected the [`Lagged`](crate::Event::Lagged) event, each callback and
-    /// subscription that has selected it gets one. Without any, the loss is logged.
+    /// All callbacks of a cluster get the events in the same order, unless one callback is slow. A
+    /// callback can miss events without having selected the [`Lagged`](crate::Event::Lagged) event,
+    /// which reports such a loss. That event then goes to each callback and subscription that has
+    /// selected it. If none has selected it, the node logs the loss.
     ///
     /// Note: All callbacks of a cluster run one after the other on the same thread, each until its
     /// handle is dropped. If one panics, the panic is logged and the callback stays installed.
@@ -491,7 +510,7 @@ impl Cluster {
 
     /// Calls a function at each change of a node's status.
     ///
-    /// The function gets the node and its new status. Otherwise it works like
+    /// The function gets the node and its new status. In all other respects, this call works like
     /// [`on_event`](Self::on_event).
     ///
     /// # Errors
@@ -506,7 +525,7 @@ impl Cluster {
 
     /// Calls a function for each broadcast of another member.
     ///
-    /// The function gets the sender and the payload. Otherwise it works like
+    /// The function gets the sender and the payload. In all other respects, this call works like
     /// [`on_event`](Self::on_event).
     ///
     /// # Errors
@@ -554,8 +573,8 @@ impl Cluster {
 impl Cluster {
     /// Sends a short payload to every other healthy member, and returns its label.
     ///
-    /// The label is `ip:port:index`, and is unique until this node restarts. The call does not wait
-    /// for the network.
+    /// The label identifies the broadcast. It has the form `ip:port:index`, and is unique until
+    /// this node restarts. The call does not wait for the network.
     ///
     /// Each member receives the broadcast at most once, as a [`Broadcast`](crate::Event::Broadcast)
     /// event. Members that join later do not receive it. Broadcasts can arrive out of order; the
@@ -575,25 +594,27 @@ impl Cluster {
     /// Sends a broadcast, and returns which members confirmed it and which did not.
     ///
     /// The call waits until every member has confirmed the broadcast, has died or has left, or
-    /// until the timeout. Only members that are healthy at the time of the call count. The node
-    /// retransmits the payload directly to members that have not confirmed it. A missing
+    /// until the timeout. The call considers only the members that are healthy when it begins. The
+    /// node retransmits the payload directly to members that have not confirmed it. A missing
     /// confirmation is not an error, and the member may have received the broadcast nevertheless.
     ///
     /// # Errors
     /// `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue is
-    /// full or 64 receipts are pending; `closed`, `forked`. On failure, nothing was sent.
+    /// full, or if 64 broadcasts are already waiting for their receipts; `closed`, `forked`. On
+    /// failure, nothing was sent.
     pub fn broadcast_with_receipt(&self, bytes: &[u8], timeout: Duration) -> Pending<Receipt> {
         self.with_peers("broadcast", || self.shared.broadcast_with_receipt(bytes, timeout))
     }
 
     /// Sends up to 64 KiB to one node, and waits for its acknowledgement.
     ///
-    /// The node can be a member, or the address of a node that is not a member yet. It receives the
-    /// payload at most once, as a [`Message`](crate::Event::Message) event.
+    /// The node can be a member, or the address of a node that is not a member yet. That node
+    /// receives the payload at most once, as a [`Message`](crate::Event::Message) event.
     ///
-    /// The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
-    /// arrive out of order. If the receiving application reads too slowly, its queue can still drop
-    /// the message and report a [`Lagged`](crate::Event::Lagged) event.
+    /// An unacknowledged message is retransmitted for 5 s, or until the receiver is dead or has
+    /// left. Messages can arrive out of order. If the receiving application reads too slowly, its
+    /// event queue can drop even an acknowledged message, and that application then gets a
+    /// [`Lagged`](crate::Event::Lagged) event.
     ///
     /// The argument `node` is a name or an address.
     ///
@@ -640,9 +661,9 @@ impl Cluster {
 impl Cluster {
     /// Replaces the tags of this node, which all members see.
     ///
-    /// Members receive a [`Node`](crate::Event::Node) event. Tags can take up to 512 bytes in the
-    /// form `k=v,k=v`. A name must not be empty or contain `=` or a comma. A value must not contain
-    /// a comma.
+    /// A [`Node`](crate::Event::Node) event reports the change to the members. All tags together
+    /// can take up to 512 bytes when they are written as `k=v,k=v`. The name of a tag must not be
+    /// empty or contain `=` or a comma. A value must not contain a comma.
     ///
     /// # Errors
     /// `invalid_config` if the tags are not accepted; `closed`, `forked`. On failure, the tags are
@@ -669,20 +690,22 @@ impl Cluster {
     /// Removes one tag of this node, if it has one with this name.
     ///
     /// # Errors
-    /// `invalid_config` if no tag can have this name; `closed`, `forked`.
+    /// `invalid_config` if the name is not a valid name for a tag; `closed`, `forked`.
     pub fn remove_tag(&self, name: &str) -> Result<()> {
         self.shared.change_tags([(name, None)]).map(drop)
     }
 
     /// Sets the metadata of this node: up to 512 bytes, which all members see.
     ///
-    /// The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
-    /// this node, with a [`Node`](crate::Event::Node) event. An empty payload removes the metadata.
-    /// If it is configured as `meta`, no member ever sees the node without it.
+    /// The bytes can be anything, such as JSON or a protobuf message. The members receive a
+    /// [`Node`](crate::Event::Node) event, and find the bytes unchanged in the `Node` value that
+    /// describes this node. An empty payload removes the metadata. If you configure the metadata
+    /// with the setting `meta` instead, no member ever sees this node without its metadata.
     ///
-    /// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
-    /// Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
-    /// leaves 127 bytes for tags.
+    /// Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name
+    /// and value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a
+    /// third more if it is not UTF-8. In the worst case, the metadata therefore leaves 127 bytes
+    /// for tags.
     ///
     /// # Errors
     /// `payload_too_large`, `closed`, `forked`. On failure, the metadata is unchanged.
@@ -697,7 +720,7 @@ impl Cluster {
 impl Cluster {
     /// Returns the state of the quorum: which voters are present, missing and needed.
     ///
-    /// The state is that of this node's side of a network partition. A
+    /// During a network partition, the result describes the side that this node is on. A
     /// [`Validity`](crate::Event::Validity) event reports each change.
     ///
     /// # Errors
@@ -709,12 +732,13 @@ impl Cluster {
     /// Returns whether this node's side of a partition has a quorum at this instant.
     ///
     /// Each call reads the clock, so the result is correct even after the process was paused. With
-    /// an arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
-    /// (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
-    /// cluster is not running.
+    /// an arbiter (`arbiter`), the result is true while a member on this node's side is the leader.
+    /// With neither an arbiter nor a voter list (`lighthouses`), the result can be true only if
+    /// `validity_rule` is set to a number. The result is false if the cluster is not running.
     ///
-    /// This is the view of one node. It does not prevent two nodes from acting at the same time:
-    /// use the leader's [`lease`](Self::lease) and its term for that.
+    /// The result is only this node's view, so checking it does not prevent two nodes from acting
+    /// at the same time. To prevent that, use the leader's [`lease`](Self::lease) and its term (the
+    /// fencing token).
     #[must_use]
     pub fn is_valid(&self) -> bool {
         self.shared.is_valid()
@@ -738,7 +762,7 @@ impl Cluster {
 impl Cluster {
     /// Returns the current value of a configuration key.
     ///
-    /// The value of `keys` describes the encryption keys without revealing them.
+    /// For the setting `keys`, the result describes the encryption keys without revealing them.
     ///
     /// # Errors
     /// `invalid_config` if there is no such key; `closed`, `forked`.
@@ -773,8 +797,8 @@ impl Cluster {
 
     /// Returns the counters and gauges of this node.
     ///
-    /// Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of
-    /// the admin endpoint describes each one.
+    /// Counters start at 0 when the cluster starts. Gauges have their current value. The page
+    /// `/metrics` of the admin endpoint describes each counter and gauge.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -837,8 +861,9 @@ impl fmt::Debug for Cluster {
 
 /// Returns the address of this machine.
 ///
-/// It is the address of the default route. Without such a route, global addresses come before
-/// private ones and those before link-local ones, and IPv6 comes before IPv4.
+/// The result is the local address that the default route uses. If there is no default route, the
+/// call prefers global addresses to private ones, private addresses to link-local ones, and IPv6 to
+/// IPv4.
 ///
 /// Returns `None` if the machine has only loopback addresses.
 ///

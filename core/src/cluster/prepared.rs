@@ -45,8 +45,8 @@ pub struct Prepared {
 impl Cluster {
     /// Starts a node, which listens immediately and joins the cluster in the background.
     ///
-    /// An unreachable seed is not an error: the node keeps trying to reach it. Use
-    /// [`ready`](Self::ready) to wait for other members.
+    /// It is not an error if a seed (an address in `initial_hosts`) is unreachable: the node keeps
+    /// trying to reach it. Use [`ready`](Self::ready) to wait for other members.
     ///
     /// # Errors
     /// `invalid_config`, `key_required`, `address_in_use`, `invalid_address`; `resolve_failed` if

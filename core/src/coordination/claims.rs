@@ -11,15 +11,16 @@ use crate::shared::pending::Pending;
 impl Cluster {
     /// Claims a name, which only the first caller in the cluster wins.
     ///
-    /// The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
-    /// callers while the claim is remembered, by default for 35 days. Two calls in one process are
-    /// two callers.
+    /// The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
+    /// callers for as long as the cluster remembers the claim, by default 35 days. Two calls in one
+    /// process count as two callers, so at most one of them wins.
     ///
-    /// The arbiter decides, or a majority of the voters. Without either, the healthy members
-    /// decide, and each side of a network partition can have a winner.
+    /// The arbiter or a majority of the voters decides which caller wins. In a cluster that has
+    /// neither, the healthy members decide, so each side of a network partition can have its own
+    /// winner.
     ///
-    /// The name stays claimed if the winner crashes. A call that is abandoned can still win,
-    /// although no caller gets true.
+    /// The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
+    /// can still win the name, and in that case no caller gets the result true.
     ///
     /// Note: The call waits for up to 30 s. [`claim_with`](Self::claim_with) takes other times.
     ///
@@ -38,8 +39,9 @@ impl Cluster {
     ///
     /// # Errors
     /// `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too many
-    /// claims are remembered or undecided; `not_valid` if a container needs `arbiter`; `closed`,
-    /// `forked`. In these cases the call has not won, and can be retried.
+    /// claims are remembered or undecided; `not_valid` if the node runs in a container and needs
+    /// the setting `arbiter` there; `closed`, `forked`. In these cases the call has not won, and
+    /// can be retried.
     pub fn claim(&self, name: &str) -> Pending<bool> {
         self.claim_with(name, None, None)
     }

@@ -47,7 +47,7 @@ fn process() -> &'static Arc<Lines> {
 
 /// Sets the threshold of the log for the whole process.
 ///
-/// Lines below it are not created.
+/// Log lines with a lower level are not created.
 pub fn set_log_level(level: LogLevel) {
     THRESHOLD.store(level.number(), Ordering::Relaxed);
 }
@@ -60,8 +60,8 @@ pub fn log_level() -> LogLevel {
 
 /// Sets the function that receives the log lines of the process.
 ///
-/// It also receives the lines of clusters that have no logger of their own. Passing `None` restores
-/// the default.
+/// The function also receives the lines of clusters that have no logger of their own. Passing
+/// `None` restores the default logger.
 ///
 /// Note: The default writes to standard error. This function waits for a running call of the old
 /// logger, which is not called again. A logger must not call it.

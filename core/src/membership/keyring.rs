@@ -13,7 +13,8 @@ use crate::{Error, ErrorCode, KeyInfo, MemberKeys, Result};
 
 /// Creates an encryption key: 32 random bytes in base64.
 ///
-/// Give the same key to all nodes, as `keys` or in a `keys_file`.
+/// Give the same key to all nodes, either in the setting `keys` or in the file that `keys_file`
+/// names.
 ///
 /// # Errors
 /// `internal` if the system provides no random bytes.
@@ -77,7 +78,7 @@ impl Keyring {
     /// [`rotate`](Self::rotate) is called. Installing a key again is not an error.
     ///
     /// # Errors
-    /// `bad_key` if the key is malformed, another key has its id, the keyring is full, or the
+    /// `bad_key` if the key is malformed, another key has the same id, the keyring is full, or the
     /// cluster was started without keys; `closed`, `forked`. On failure, the keyring is unchanged.
     pub fn install(&self, key: &str) -> Result<String> {
         let key = Key::parse(key)?;
@@ -97,12 +98,13 @@ impl Keyring {
 
     /// Removes an installed key from this node only.
     ///
-    /// The node then drops packets that are encrypted with it. This call does not ask the members:
-    /// first check in the keyring's report that none of them still encrypts with the key.
+    /// Afterwards, the node drops packets that are encrypted with the removed key. This call does
+    /// not check which keys the other members use, so first confirm with [`report`](Self::report)
+    /// that none of them still encrypts with the key.
     ///
     /// # Errors
-    /// `bad_key` if no installed key has this id, or if the node encrypts with it; `closed`,
-    /// `forked`.
+    /// `bad_key` if no installed key has this id, or if the node currently encrypts with that key;
+    /// `closed`, `forked`.
     pub fn retire(&self, key_id: &str) -> Result<()> {
         let id = KeyId::parse(key_id)?;
         self.change(|engine| engine.retire_key(id))
@@ -140,8 +142,8 @@ impl Keyring {
     /// safe to retry the call at any time.
     ///
     /// # Errors
-    /// `timeout` if a healthy member lacks the key or did not respond, with its name in the
-    /// message; `bad_key` if the key is not installed on this node; `busy` if too many such calls
+    /// `timeout` if a healthy member lacks the key or did not respond (the error message names that
+    /// member); `bad_key` if the key is not installed on this node; `busy` if too many such calls
     /// are waiting; `closed`, `forked`.
     pub fn rotate(&self, key_id: &str, timeout: Duration) -> Pending<Vec<MemberKeys>> {
         let id =

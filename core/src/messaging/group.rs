@@ -108,7 +108,8 @@ pub struct GroupOptions {
 impl Cluster {
     /// Joins a group, whose members exchange ordered messages and requests.
     ///
-    /// The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
+    /// The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can be in
+    /// up to 1024 groups.
     ///
     /// # Errors
     /// `invalid_config` for a name that is not accepted; `conflict` if this node is already in the
@@ -127,8 +128,8 @@ impl Cluster {
 
     /// Joins a group only to send messages and requests.
     ///
-    /// The application never has to read: members send it nothing and do not wait for it, and it
-    /// owns no keys.
+    /// The application never has to read the group's events. The other members send it nothing and
+    /// do not wait for it, and it is never chosen as the owner of a key.
     ///
     /// # Errors
     /// The same as [`group`](Self::group).
@@ -205,23 +206,24 @@ impl Group {
     /// Waits until the group has `min_members` members, including this node.
     ///
     /// If the group shares state and has other members, the call also waits until this application
-    /// has merged the state of one.
+    /// has merged the state of one of those members.
     ///
-    /// The call then waits up to 1 s until the members know this one. After the call has returned,
-    /// each message arrives or a [`Lagged`](crate::GroupEvent::Lagged) event follows.
+    /// Before it returns, the call waits up to 1 s for the other members to learn that this node is
+    /// in the group. After it has returned, this node receives every message, or a
+    /// [`Lagged`](crate::GroupEvent::Lagged) event reports that some are missing.
     ///
     /// # Errors
-    /// `timeout`, with the number of members in the message; `closed`, `forked`.
+    /// `timeout`, whose message gives the number of members; `closed`, `forked`.
     pub fn ready(&self, min_members: usize, timeout: Duration) -> Pending<()> {
         self.shared.ready(Wanted { min_members, group: Some(self.id), ..Wanted::ANY }, timeout)
     }
 
     /// Waits until the other members are found, or it is clear that there are none.
     ///
-    /// Use it instead of [`ready`](Self::ready) if the number of members is not known. If the group
-    /// shares state and has other members, the call also waits until this application has merged
-    /// the state of one. A message that is published afterwards reaches the members that were
-    /// running when this node started.
+    /// Use this call instead of [`ready`](Self::ready) if the number of members is not known. If
+    /// the group shares state and has other members, the call also waits until this application has
+    /// merged the state of one of those members. A message that is published afterwards reaches the
+    /// members that were running when this node started.
     ///
     /// # Errors
     /// `timeout`, `closed`, `forked`.
@@ -229,11 +231,11 @@ impl Group {
         self.shared.ready(Wanted { settled: true, group: Some(self.id), ..Wanted::ANY }, timeout)
     }
 
-    /// Returns the member that owns a key, among those of the group that read.
+    /// Returns the group's member that owns a key, skipping those that do not read events.
     ///
     /// The owner is chosen as in [`Cluster::owner`].
     ///
-    /// Returns `None` if no member reads.
+    /// Returns `None` if the group has no member that reads messages.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -258,9 +260,9 @@ impl Group {
     /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
     ///
     /// The call applies backpressure: it completes when each member has queued the message for its
-    /// application, or is gone. It waits only 0.1 s for a member whose application does not read,
-    /// and 4 s for one that this node cannot reach. The receipt then names that member as missing,
-    /// and the message stays queued for it.
+    /// application, or has died or left. The call waits only 0.1 s for a member whose application
+    /// is not reading its messages, and 4 s for a member that this node cannot reach. The receipt
+    /// lists such a member as missing, and the message stays queued for that member.
     ///
     /// # Errors
     /// `payload_too_large`; `busy` if the send queue for a member is full (64 MiB); `closed`,
@@ -290,8 +292,8 @@ impl Group {
 
     /// Sends a message as [`publish`](Self::publish) does, but only to some members.
     ///
-    /// They are given by name or address. This node and names that are not those of members are
-    /// skipped, so an empty list sends nothing.
+    /// Specify the members by name or address. The call skips this node, and any name that does not
+    /// belong to a member of the group. With an empty list, it sends nothing.
     ///
     /// # Errors
     /// The same as [`publish`](Self::publish).
@@ -332,17 +334,17 @@ impl Group {
     /// Sends up to 64 MiB to one member, in order.
     ///
     /// The call applies backpressure: it completes when the member has queued the message for its
-    /// application. It waits only 0.1 s for an application that does not read, and the message then
-    /// stays queued for it.
+    /// application. If that application is not reading its messages, the call waits only 0.1 s, and
+    /// the message stays queued for the member.
     ///
     /// The argument `node` is a name or an address.
     ///
     /// # Errors
     /// `unknown_node` if the node is not a member of the group; `timeout` if the member has died or
-    /// left; `timeout` if this node cannot reach the member for 10 s and has the recommended
-    /// `defaults`, although it can still get the message; `not_available` if the member only sends;
-    /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB); `closed`,
-    /// `forked`.
+    /// left; `timeout` if this node uses the recommended `defaults` and cannot reach the member for
+    /// 10 s (the message can still arrive later); `not_available` if the member has joined the
+    /// group only to send; `payload_too_large`; `busy` if the send queue for the member is full
+    /// (64 MiB); `closed`, `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
         self.send_with(node, bytes, None)
     }
@@ -366,14 +368,15 @@ impl Group {
 
     /// Sends a request to one member and returns its response.
     ///
-    /// The member can be this node, such as when it owns a key.
+    /// A node can send a request to itself, for example when it is the owner of the key that the
+    /// request is about.
     ///
     /// The argument `node` is a name or an address.
     ///
     /// # Errors
     /// `timeout` if the member has died, has left, is unreachable or did not respond in time;
-    /// `not_available` if its application rejected the request; `busy` if 16,384 requests wait for
-    /// the member; those of [`send`](Self::send).
+    /// `not_available` if the member's application rejected the request; `busy` if 16,384 requests
+    /// to the member are still unanswered; those of [`send`](Self::send).
     pub fn request(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<Arc<[u8]>> {
         self.request_as(Call::Request, node, bytes, timeout)
     }
@@ -404,8 +407,9 @@ impl Group {
 
     /// Sends a request to all other members, and yields their responses.
     ///
-    /// There is one [`Answer`](crate::GroupEvent::Answer) event for each member. It has an error if
-    /// the member dies, leaves, rejects the request, or does not respond in time.
+    /// The call yields one [`Answer`](crate::GroupEvent::Answer) event for each member. That event
+    /// contains an error if the member dies, leaves, rejects the request, or does not respond in
+    /// time.
     ///
     /// # Errors
     /// `payload_too_large`, `busy`, `closed`, `forked`.
@@ -426,14 +430,14 @@ impl Group {
 
     /// Replies to a request or to an exchange of state.
     ///
-    /// The `id` is that of the [`Request`](crate::GroupEvent::Request) event, the
+    /// `id` is the id of the [`Request`](crate::GroupEvent::Request) event, the
     /// [`SubjectRequest`](crate::GroupEvent::SubjectRequest) event or the
-    /// [`State`](crate::GroupEvent::State) event. The call does nothing if the application has
-    /// replied already, or if the other member is gone.
+    /// [`State`](crate::GroupEvent::State) event that you reply to. The call does nothing if the
+    /// application has replied already, or if the other member is gone.
     ///
-    /// With the id of a [`Work`](crate::GroupEvent::Work) event and an empty payload, it confirms
-    /// that this application has stopped working on the removed keys of
-    /// [`share_exclusively`](Self::share_exclusively).
+    /// If you use [`share_exclusively`](Self::share_exclusively), also make this call when a
+    /// [`Work`](crate::GroupEvent::Work) event removes keys. Pass the id of that event and an empty
+    /// payload, to confirm that this application has stopped working on the removed keys.
     ///
     /// # Errors
     /// `payload_too_large`; `busy` if 64 MiB of responses are queued for that member; `closed`,
@@ -445,12 +449,13 @@ impl Group {
 
     /// Rejects a request, an exchange of state, or work.
     ///
-    /// The sender of a request gets `not_available` with the reason. An exchange of state is
-    /// retried later.
+    /// If you reject a request, its sender gets the error `not_available` with the reason that you
+    /// pass. If you reject an exchange of state, the exchange is retried later.
     ///
-    /// With the id of a [`Work`](crate::GroupEvent::Work) event, the application gives up all its
-    /// keys: a further such event removes them, and other members get them. The application takes
-    /// part again after a pause of 5 s, which doubles with each further failure, up to a minute.
+    /// If you pass the id of a [`Work`](crate::GroupEvent::Work) event, the application gives up
+    /// all its keys of work. Another [`Work`](crate::GroupEvent::Work) event then removes these
+    /// keys, and other members get them. The application can get keys again after a pause of 5 s.
+    /// That pause doubles with each further rejection, up to a minute.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -460,7 +465,7 @@ impl Group {
 
     /// Counts an event that this application could not handle.
     ///
-    /// The count is the statistic `group_failures`.
+    /// The call adds one to the statistic `group_failures`.
     pub fn count_failure(&self) {
         let _ = self.shared.with_engine(|engine, _| {
             engine.count_group_failure();
@@ -471,16 +476,18 @@ impl Group {
     /// Divides keys of work among the members that list them.
     ///
     /// A [`Work`](crate::GroupEvent::Work) event reports the keys that this application gains and
-    /// loses. Each member gets a number of keys in proportion to its weight, 1 to 100. The first
-    /// keys arrive after a second, in which the node finds the other members. When a member joins
-    /// or leaves, only its own keys move. During a network partition, both sides work on all keys,
-    /// so the work must do no harm if it is done twice.
+    /// loses. Each member gets a number of keys in proportion to its weight (1 to 100). The
+    /// application gets its first keys after one second, which gives the node time to find the
+    /// other members. When a member joins or leaves, the only keys that move are those that this
+    /// member gains or loses. During a network partition, both sides work on all keys, so the work
+    /// must do no harm if it is done twice.
     ///
-    /// A new list replaces the earlier one. An empty one ends the work of this application.
+    /// Each call replaces the list of keys from the previous call. An empty list ends the work of
+    /// this application.
     ///
     /// # Errors
     /// `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or for a key
-    /// that is empty or has more than one line or 1024 bytes; `closed`, `forked`.
+    /// that is empty, has more than one line or is longer than 1024 bytes; `closed`, `forked`.
     pub fn share<Key: AsRef<str>>(
         &self,
         keys: impl IntoIterator<Item = Key>,
@@ -492,25 +499,27 @@ impl Group {
 
     /// Divides keys so that at most one member works on each, even in a partition.
     ///
-    /// The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on
-    /// one machine.
+    /// The leader of the cluster assigns the keys, so this call needs an arbiter or voters, unless
+    /// all nodes run on one machine.
     ///
-    /// A [`Work`](crate::GroupEvent::Work) event reports changes. Other members get the removed
-    /// keys when this application confirms with [`reply`](Self::reply) that it has stopped working
-    /// on them. The keys of a member that is lost move within one lease (`leader_lease_millis`)
-    /// with an arbiter. With voters and the default lease, they move after 7 s, or 10 s if that
-    /// member also led the cluster. Send the result of [`token`](Self::token) with each write, so
-    /// that the store can reject late writes.
+    /// A [`Work`](crate::GroupEvent::Work) event reports the keys that this application gains and
+    /// loses. Other members get the lost keys when this application confirms with
+    /// [`reply`](Self::reply) that it has stopped working on them. If a member crashes or becomes
+    /// unreachable in a cluster with an arbiter, its keys move within one lease
+    /// (`leader_lease_millis`). With voters and the default lease, the keys of such a member move
+    /// after 7 s, or after 10 s if it also led the cluster. Send the result of
+    /// [`token`](Self::token) with each write, so that your database can reject late writes.
     ///
-    /// A new list replaces the earlier one. An empty one ends the work of this application. When
-    /// the application leaves, a last event removes all of its keys, and they move when it has
-    /// replied. Release the group only after the work has stopped.
+    /// Each call replaces the list of keys from the previous call. An empty list ends the work of
+    /// this application. When the application leaves, a last [`Work`](crate::GroupEvent::Work)
+    /// event removes all of its keys, and they move to other members when the application has
+    /// replied to that event. Do not free or drop the group object until the work has stopped.
     ///
     /// # Errors
-    /// `not_valid` if this node listens on loopback without an arbiter or voters, but has a seed on
-    /// another machine; `not_available` if no node can lead for another reason, or if each
-    /// datacenter has a leader of its own; `conflict` if this application has called
-    /// [`share`](Self::share) in the group; those of [`share`](Self::share).
+    /// `not_valid` if this node listens on loopback without an arbiter or voters, but has a seed
+    /// (an address in `initial_hosts`) on another machine; `not_available` if no node can lead for
+    /// another reason, or if each datacenter has a leader of its own; `conflict` if this
+    /// application has called [`share`](Self::share) in the group; those of [`share`](Self::share).
     pub fn share_exclusively<Key: AsRef<str>>(
         &self,
         keys: impl IntoIterator<Item = Key>,
@@ -524,9 +533,10 @@ impl Group {
 
     /// Returns a fencing token of 63 bits, for stores that already have such numbers.
     ///
-    /// The result of [`token`](Self::token) is this number divided by 2048, rounded down, so a
-    /// store must not mix the two. To switch a store, stop all workers, divide its numbers by 2048,
-    /// and start workers that use tokens.
+    /// The result of [`token`](Self::token) is this number divided by 2048, rounded down, so do not
+    /// mix the two kinds of numbers in one database. To switch a database over to
+    /// [`token`](Self::token), stop all workers, divide the stored numbers by 2048, and start
+    /// workers that use [`token`](Self::token).
     ///
     /// Returns `None` if this application must not work on the key at this moment.
     ///
@@ -541,8 +551,9 @@ impl Group {
 
     /// Returns the fencing token to send with writes about a key of exclusive work.
     ///
-    /// Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript
-    /// and the scripts of Redis keep them exact.
+    /// Each member that takes over the key gets a higher token than the members that worked on it
+    /// before. Tokens are below 2^53, so they lose no precision in JSON, JavaScript or Redis
+    /// scripts.
     ///
     /// Returns `None` if this application must not work on the key at this moment.
     ///
@@ -554,10 +565,10 @@ impl Group {
 
     /// Leaves the group, without waiting.
     ///
-    /// Other members stop sending to this one. What they have sent before still arrives, and the
-    /// events end a fraction of a second later. The application can respond to the requests that it
-    /// has received for another 10 s at most. [`Cluster::leave`] waits for all of this. It is safe
-    /// to call it again.
+    /// The other members stop sending to this node. Messages that they have already sent still
+    /// arrive, and the group's stream of events ends a fraction of a second later. The application
+    /// has up to 10 s more to respond to the requests that it has received. [`Cluster::leave`]
+    /// waits until all of these steps are complete. It is safe to leave a group more than once.
     pub fn leave(&self) {
         let _ = self.shared.with_engine(|engine, now| {
             engine.leave_group(now, self.id);

@@ -17,19 +17,22 @@ impl Group {
     /// Subscribes to the messages and requests that other members send to a subject.
     ///
     /// A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes
-    /// and no whitespace. The wildcard token `*` matches one token, and a last token `>` matches
-    /// one or more. A message arrives once, as a
-    /// [`SubjectMessage`](crate::GroupEvent::SubjectMessage) event, however many subscriptions
-    /// match. Subscribing twice changes nothing.
+    /// and no whitespace. The wildcard token `*` matches one token, and `>` as the last token
+    /// matches one or more tokens. A message arrives once, as a
+    /// [`SubjectMessage`](crate::GroupEvent::SubjectMessage) event, even if several subscriptions
+    /// match it. Subscribing twice changes nothing.
     ///
-    /// When the call has completed, later messages of every healthy member arrive; a new process
-    /// first waits for [`ready`](Self::ready). The call does not wait for a member that has been
-    /// suspected for 1 s or has acknowledged nothing for 5 s. A
-    /// [`Lagged`](crate::GroupEvent::Lagged) event follows if that can have lost a message.
+    /// Once the call has completed, this node receives the matching messages that any healthy
+    /// member sends afterwards. A new process must first wait for [`ready`](Self::ready) to get
+    /// this guarantee. The call does not wait for a member that has been suspected for 1 s or has
+    /// acknowledged nothing for 5 s. If this node may have missed a message from such a member as a
+    /// result, it receives a [`Lagged`](crate::GroupEvent::Lagged) event.
     ///
     /// # Errors
-    /// `invalid_config` for an invalid subject; `conflict` if this application only sends; `busy`
-    /// beyond 1,000,000 subscriptions, or 64 arrangements of wildcards; `closed`, `forked`.
+    /// `invalid_config` for an invalid subject; `conflict` if this application has joined the group
+    /// only to send; `busy` if there would be more than 1,000,000 subscriptions, or more than 64
+    /// different arrangements of wildcards (`a.*` and `b.*` have the same arrangement); `closed`,
+    /// `forked`.
     pub fn subscribe(&self, subject: &str) -> Pending<()> {
         self.wait_for(Call::Change, |ticket| SubjectCall::Subscribe { pattern: subject, ticket })
     }
@@ -47,8 +50,8 @@ impl Group {
     /// Sends a message as [`publish`](Self::publish) does, but only to the other members that have
     /// subscribed to a subject.
     ///
-    /// It is no error if there are none. The receipt can also name members whose subscriptions were
-    /// not known yet.
+    /// It is not an error if the subject has no subscribers. Besides the subscribers, the receipt
+    /// can list members whose subscriptions this node did not know yet.
     ///
     /// # Errors
     /// `invalid_config` for an invalid subject, or one with a wildcard; those of
@@ -77,9 +80,9 @@ impl Group {
 
     /// Sends a request to one other subscriber of a subject, and returns its response.
     ///
-    /// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
-    /// [`SubjectRequest`](crate::GroupEvent::SubjectRequest) event. A request that fails is not
-    /// retried.
+    /// The request goes to the healthy subscriber that has the fewest unanswered requests from this
+    /// node, and arrives there as a [`SubjectRequest`](crate::GroupEvent::SubjectRequest) event. A
+    /// request that fails is not retried.
     ///
     /// # Errors
     /// `not_available`, immediately, if there is no subscriber; `not_available` if the subscriber
@@ -116,13 +119,14 @@ impl Group {
 
     /// Adds a presence entry of this node under a subject, or replaces its value.
     ///
-    /// The entry vanishes when this node leaves the group or dies, and returns when a partition
-    /// heals. The call waits for the other members as [`subscribe`](Self::subscribe) does.
+    /// The entry vanishes when this node leaves the group or dies. If it has vanished because of a
+    /// network partition, it returns when the partition heals. The call waits for the other members
+    /// as [`subscribe`](Self::subscribe) does.
     ///
     /// # Errors
-    /// `invalid_config` for an invalid subject, or a key that is empty or has control characters or
-    /// more than 255 bytes; `payload_too_large` for a value of more than 1024 bytes; `busy` beyond
-    /// 100,000 entries; `closed`, `forked`.
+    /// `invalid_config` for an invalid subject, or for a key that is empty, contains control
+    /// characters or is longer than 255 bytes; `payload_too_large` for a value of more than 1024
+    /// bytes; `busy` if this node would have more than 100,000 entries; `closed`, `forked`.
     pub fn announce(&self, subject: &str, key: &str, value: &[u8]) -> Pending<()> {
         self.wait_for(Call::Change, |ticket| SubjectCall::Announce { subject, key, value, ticket })
     }
@@ -137,8 +141,8 @@ impl Group {
 
     /// Returns the presence entries of all members under a subject, which can have wildcards.
     ///
-    /// They include those of this node, and are sorted by subject, key and node name. The call
-    /// waits only while the entries of a new member are arriving.
+    /// The result includes this node's own entries, and is sorted by subject, key and node name.
+    /// The call has to wait only if the entries of a new member are still arriving.
     ///
     /// # Errors
     /// `invalid_config` for an invalid subject; `closed`, `forked`.
@@ -157,13 +161,15 @@ impl Group {
 
     /// Reports the presence entries under a subject, which can have wildcards, as events.
     ///
-    /// There is a [`Presence`](crate::GroupEvent::Presence) event for each entry that was not
-    /// watched before, and then for changes. Changes of an entry in quick succession can arrive as
-    /// one.
+    /// The application first receives a [`Presence`](crate::GroupEvent::Presence) event for each
+    /// existing entry that it was not already watching. After that, it receives such events when
+    /// entries change. If an entry changes several times in quick succession, the changes can
+    /// arrive as one event.
     ///
     /// # Errors
-    /// `invalid_config` for an invalid subject; `conflict` if this application only sends; `busy`
-    /// at the limits of [`subscribe`](Self::subscribe); `closed`, `forked`.
+    /// `invalid_config` for an invalid subject; `conflict` if this application has joined the group
+    /// only to send; `busy` if the watches would exceed the limits that
+    /// [`subscribe`](Self::subscribe) has for subscriptions; `closed`, `forked`.
     pub fn watch_presence(&self, subject: &str) -> Result<()> {
         self.apply(SubjectCall::Watch { pattern: subject })
     }

@@ -159,7 +159,7 @@ pub const JOB_CALLS: &[Call] = calls! {
     is_leader() -> "bool", now,
         "Returns whether this node leads the job at this instant.";
     lease() -> "Lease or none", now,
-        "Returns this node's permit for the job at this instant, with its term.";
+        "Returns the term and the remaining time of this node's hold on the job.";
     // End of job calls.
 };
 
@@ -217,7 +217,7 @@ pub const GROUP_CALLS: &[Call] = calls! {
     ready(min_members: "u32", timeout: "duration") -> "nothing", waits,
         "Waits until the group has `min_members` members, including this node.";
     owner(key: "bytes or text") -> "Node or none", now,
-        "Returns the member that owns a key, among those of the group that read.";
+        "Returns the group's member that owns a key, skipping those that do not read events.";
     publish(bytes: "bytes or text", timeout: "duration or none") -> "Receipt", waits,
         "Sends up to 64 MiB to all other members, in order, and returns a receipt.";
     send(node: "node argument", bytes: "bytes or text", timeout: "duration or none") -> "nothing", waits,

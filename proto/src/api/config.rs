@@ -311,11 +311,11 @@ config_table! {
     leader_lease_millis: u32 = "3000", "SEAFOAM_LEADER_LEASE_MILLIS", Accepts::Range(500, 600_000), start, stands,
         "Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes.";
     #[later] job_leases: bool = "false", "SEAFOAM_JOB_LEASES", Accepts::Bool, start, stands,
-        "With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value.";
+        "With voters, give each job a lease of its own, so that it moves sooner after a crash. In return, a shorter pause of its holder also ends it. All nodes need the same value.";
     last_will: bool = "true", "SEAFOAM_LAST_WILL", Accepts::Bool, start, stands,
         "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only.";
     last_will_awaits_children: bool = "false", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", Accepts::Bool, start, stands,
-        "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this. Its tasks and locks then also end without waiting for their lease.";
+        "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this.";
     #[later] wait_for_name: bool = "false", "SEAFOAM_WAIT_FOR_NAME", Accepts::Bool, start, stands,
         "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`.";
     state_dir: Option<String> = "", "SEAFOAM_STATE_DIR", Accepts::Path, start, stands,

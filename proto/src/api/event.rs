@@ -192,7 +192,7 @@ events! {
         Leader = 4, "leader", "A leader was elected, or the leader was lost."
             { leader: Option<Arc<Node>>, term: u64, scope: Option<u8> } state of scope;
 
-        /// This side of a partition gained or lost its quorum of the lighthouses.
+        /// This side of a partition gained or lost its quorum of the voters.
         Validity = 5, "validity", "The cluster gained or lost its quorum."
             { validity: Arc<Validity> } state of validity;
 

@@ -17,8 +17,8 @@ pub struct MapOptions {
     pub evict: bool,
     /// Whether this process keeps a copy, which local reads and watches need. Default: true.
     pub copy: bool,
-    /// Time until the map starts empty if all copies fall silent: 1 s to 1 h. It works for four fifths of that
-    /// without the arbiter or the voters. Default: 90 s.
+    /// Time until the map starts empty if all copies fall silent: 1 s to 1 h. While the arbiter or the voters
+    /// are unreachable, the map keeps working for four fifths of this time. Default: 90 s.
     pub lease: Duration,
     /// Timeout of each call through this handle: 1 ms to 60 s. Default: 10 s.
     pub timeout: Duration,
@@ -146,7 +146,7 @@ pub struct MapInfo {
     pub resets: u64,
     /// Why calls do not complete, or `None` if they do.
     pub problem: Option<String>,
-    /// For the adapters: whether a running process may have the map, so that waiting for it can keep the entries.
+    /// Whether a running process may still have the entries. The adapters then wait for it instead of starting empty.
     #[doc(hidden)]
     pub may_be_held: bool,
 }

@@ -141,7 +141,7 @@ stats! {
     subscriptions: gauge, "Open event subscriptions.";
     election_sent: counter, "Election messages sent.";
     election_ignored: counter, "Election messages ignored: of another configuration, from a node that may not send them, or too many.";
-    quarantines: counter, "Times that this lighthouse voted for no new leader for a while, because its process had been paused.";
+    quarantines: counter, "Times that this voter refused to elect a new leader for a while, because its process had been paused.";
     group_messages_missed: counter, "Messages that members of groups missed, because their applications did not read or they were cut off.";
     group_members_stuck: gauge, "Members of this node's groups whose applications have not read for a second although messages wait.";
     group_failures: counter, "Messages and other events of groups that this application failed to handle.";

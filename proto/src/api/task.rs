@@ -132,7 +132,7 @@ pub struct RunRecord {
     pub scheduled_millis: u64,
     /// When the function was called.
     pub started_millis: u64,
-    /// Its duration, or `None` unless it is done or has failed.
+    /// Duration of a run that is done or has failed, and otherwise `None`.
     pub duration_millis: Option<u64>,
     /// 1 for the first attempt of an occurrence, and higher for retries.
     pub attempt: u32,
@@ -157,7 +157,7 @@ pub struct TaskRecord {
     pub last_failure_millis: Option<u64>,
     /// The last occurrence that could not start in time.
     pub last_missed_millis: Option<u64>,
-    /// Number of such occurrences.
+    /// Number of occurrences that could not start in time.
     pub missed: u32,
 }
 

@@ -13,10 +13,10 @@ pub(crate) const ARBITER: &str = "(arbiter)";
 words! {
     /// Whether this side of a partition has a quorum of the voters.
     ValidityState {
-        Fallback = 0, "fallback", "Membership only: no lighthouse is configured or known, or `fallback` is set.";
+        Fallback = 0, "fallback", "Membership only: no voter is configured or known, or `fallback` is set.";
         Forming = 1, "forming", "Has not had a quorum of the lighthouses yet.";
-        Valid = 2, "valid", "Has a quorum of the lighthouses.";
-        Invalid = 3, "invalid", "Has lost the quorum of the lighthouses.";
+        Valid = 2, "valid", "Has a quorum of the voters.";
+        Invalid = 3, "invalid", "Has lost the quorum of the voters.";
     }
 }
 
@@ -24,7 +24,7 @@ words! {
     /// Origin of the list of voters.
     ValidityBasis {
         Listed = 0, "listed", "The configured list, the same on every node.";
-        Learned = 1, "learned", "Nodes that declare themselves lighthouses. Good for validity, not for elections.";
+        Learned = 1, "learned", "Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections.";
     }
 }
 

@@ -36,11 +36,13 @@ class GroupCalls:
     def reply(self, id: int, bytes: Payload) -> None:
         """Reply to a request or to an exchange of state.
 
-        The `id` is that of the RequestEvent, the SubjectRequestEvent or the StateEvent. The call
-        does nothing if the application has replied already, or if the other member is gone.
+        `id` is the id of the RequestEvent, the SubjectRequestEvent or the StateEvent that you reply
+        to. The call does nothing if the application has replied already, or if the other member is
+        gone.
 
-        With the id of a WorkEvent and an empty payload, it confirms that this application has
-        stopped working on the removed keys of `share_exclusively`.
+        If you use `share_exclusively`, also make this call when a WorkEvent removes keys. Pass the
+        id of that event and an empty payload, to confirm that this application has stopped working
+        on the removed keys.
 
         Raises `payload_too_large`; `busy` if 64 MiB of responses are queued for that member.
         """
@@ -49,21 +51,21 @@ class GroupCalls:
     def refuse(self, id: int, reason: str) -> None:
         """Reject a request, an exchange of state, or work.
 
-        The sender of a request gets `not_available` with the reason. An exchange of state is
-        retried later.
+        If you reject a request, its sender gets the error `not_available` with the reason that you
+        pass. If you reject an exchange of state, the exchange is retried later.
 
-        With the id of a WorkEvent, the application gives up all its keys: a further such event
-        removes them, and other members get them. The application takes part again after a pause of
-        5 s, which doubles with each further failure, up to a minute.
+        If you pass the id of a WorkEvent, the application gives up all its keys of work. Another
+        WorkEvent then removes these keys, and other members get them. The application can get keys
+        again after a pause of 5 s. That pause doubles with each further rejection, up to a minute.
         """
         self._native.refuse(id, reason)
 
     def owner(self, key: Payload) -> Node | None:
-        """Return the member that owns a key, among those of the group that read.
+        """Return the group's member that owns a key, skipping those that do not read events.
 
         The owner is chosen as in `Cluster.owner`.
 
-        Returns None if no member reads.
+        Returns None if the group has no member that reads messages.
         """
         return self._native.owner(key)
 
@@ -72,7 +74,8 @@ class GroupCalls:
     ) -> None:
         """Send a message as `publish` does, without waiting.
 
-        With `to`, only those members get the message. With `subject`, only its subscribers get it.
+        With `to`, only the listed members get the message. With `subject`, only the subscribers of
+        that subject get the message.
 
         Raises the same as `publish`.
         """
@@ -97,11 +100,13 @@ class GroupCalls:
     def watch_presence(self, subject: str) -> None:
         """Report the presence entries under a subject, which can have wildcards, as events.
 
-        There is a PresenceEvent for each entry that was not watched before, and then for changes.
-        Changes of an entry in quick succession can arrive as one.
+        The application first receives a PresenceEvent for each existing entry that it was not
+        already watching. After that, it receives such events when entries change. If an entry
+        changes several times in quick succession, the changes can arrive as one event.
 
-        Raises `invalid_config` for an invalid subject; `conflict` if this application only sends;
-        `busy` at the limits of `subscribe`.
+        Raises `invalid_config` for an invalid subject; `conflict` if this application has joined
+        the group only to send; `busy` if the watches would exceed the limits that `subscribe` has
+        for subscriptions.
         """
         self._native.watch_presence(subject)
 
@@ -115,7 +120,7 @@ class GroupCalls:
     def count_failure(self) -> None:
         """Count an event that this application could not handle.
 
-        The count is the statistic `group_failures`.
+        The call adds one to the statistic `group_failures`.
 
         Note: `serve` does this for each function that fails.
         """
@@ -125,48 +130,53 @@ class GroupCalls:
         """Divide keys of work among the members that list them.
 
         A WorkEvent reports the keys that this application gains and loses. Each member gets a
-        number of keys in proportion to its weight, 1 to 100. The first keys arrive after a second,
-        in which the node finds the other members. When a member joins or leaves, only its own keys
-        move. During a network partition, both sides work on all keys, so the work must do no harm
-        if it is done twice.
+        number of keys in proportion to its weight (1 to 100). The application gets its first keys
+        after one second, which gives the node time to find the other members. When a member joins
+        or leaves, the only keys that move are those that this member gains or loses. During a
+        network partition, both sides work on all keys, so the work must do no harm if it is done
+        twice.
 
-        A new list replaces the earlier one. An empty one ends the work of this application.
+        Each call replaces the list of keys from the previous call. An empty list ends the work of
+        this application.
 
         Raises `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or
-        for a key that is empty or has more than one line or 1024 bytes.
+        for a key that is empty, has more than one line or is longer than 1024 bytes.
         """
         self._native.share(list(keys), weight)
 
     def share_exclusively(self, keys: Iterable[str], weight: int = 1) -> None:
         """Divide keys so that at most one member works on each, even in a partition.
 
-        The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on
-        one machine.
+        The leader of the cluster assigns the keys, so this call needs an arbiter or voters, unless
+        all nodes run on one machine.
 
-        A WorkEvent reports changes. Other members get the removed keys when this application
-        confirms with `reply` that it has stopped working on them. The keys of a member that is lost
-        move within one lease (`leader_lease_millis`) with an arbiter. With voters and the default
-        lease, they move after 7 s, or 10 s if that member also led the cluster. Send the result of
-        `token` with each write, so that the store can reject late writes.
+        A WorkEvent reports the keys that this application gains and loses. Other members get the
+        lost keys when this application confirms with `reply` that it has stopped working on them.
+        If a member crashes or becomes unreachable in a cluster with an arbiter, its keys move
+        within one lease (`leader_lease_millis`). With voters and the default lease, the keys of
+        such a member move after 7 s, or after 10 s if it also led the cluster. Send the result of
+        `token` with each write, so that your database can reject late writes.
 
-        A new list replaces the earlier one. An empty one ends the work of this application. When
-        the application leaves, a last event removes all of its keys, and they move when it has
-        replied. Release the group only after the work has stopped.
+        Each call replaces the list of keys from the previous call. An empty list ends the work of
+        this application. When the application leaves, a last WorkEvent removes all of its keys, and
+        they move to other members when the application has replied to that event. Do not free or
+        drop the group object until the work has stopped.
 
         Note: `serve` confirms when its function `work` has returned.
 
         Raises `not_valid` if this node listens on loopback without an arbiter or voters, but has a
-        seed on another machine; `not_available` if no node can lead for another reason, or if each
-        datacenter has a leader of its own; `conflict` if this application has called `share` in the
-        group; those of `share`.
+        seed (an address in `initial_hosts`) on another machine; `not_available` if no node can lead
+        for another reason, or if each datacenter has a leader of its own; `conflict` if this
+        application has called `share` in the group; those of `share`.
         """
         self._native.share_exclusively(list(keys), weight)
 
     def token(self, key: str) -> int | None:
         """Return the fencing token to send with writes about a key of exclusive work.
 
-        Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript
-        and the scripts of Redis keep them exact.
+        Each member that takes over the key gets a higher token than the members that worked on it
+        before. Tokens are below 2^53, so they lose no precision in JSON, JavaScript or Redis
+        scripts.
 
         Returns None if this application must not work on the key at this moment.
         """
@@ -175,9 +185,9 @@ class GroupCalls:
     def fence(self, key: str) -> int | None:
         """Return a fencing token of 63 bits, for stores that already have such numbers.
 
-        The result of `token` is this number divided by 2048, rounded down, so a store must not mix
-        the two. To switch a store, stop all workers, divide its numbers by 2048, and start workers
-        that use tokens.
+        The result of `token` is this number divided by 2048, rounded down, so do not mix the two
+        kinds of numbers in one database. To switch a database over to `token`, stop all workers,
+        divide the stored numbers by 2048, and start workers that use `token`.
 
         Returns None if this application must not work on the key at this moment.
         """
@@ -186,10 +196,10 @@ class GroupCalls:
     def leave(self) -> None:
         """Leave the group, without waiting.
 
-        Other members stop sending to this one. What they have sent before still arrives, and the
-        events end a fraction of a second later. The application can respond to the requests that it
-        has received for another 10 s at most. `Cluster.leave` waits for all of this. It is safe to
-        call it again.
+        The other members stop sending to this node. Messages that they have already sent still
+        arrive, and the group's stream of events ends a fraction of a second later. The application
+        has up to 10 s more to respond to the requests that it has received. `Cluster.leave` waits
+        until all of these steps are complete. It is safe to leave a group more than once.
 
         Note: `serve` returns when it has handled the last events and answered the requests.
         """

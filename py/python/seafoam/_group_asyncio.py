@@ -95,17 +95,18 @@ class Group(GroupCalls):
         """Wait until the group has `min_members` members, including this node.
 
         If the group shares state and has other members, the call also waits until this application
-        has merged the state of one.
+        has merged the state of one of those members.
 
-        The call then waits up to 1 s until the members know this one. After the call has returned,
-        each message arrives or a LaggedEvent follows.
+        Before it returns, the call waits up to 1 s for the other members to learn that this node is
+        in the group. After it has returned, this node receives every message, or a LaggedEvent
+        reports that some are missing.
 
         `timeout` is in seconds; None waits without a limit.
 
         Note: Without a number, it waits until the other members are found, or it is clear that
         there are none.
 
-        Raises `timeout`, with the number of members in the message.
+        Raises `timeout`, whose message gives the number of members.
         """
         timeout = to_seconds("timeout", timeout)
         await result(self._ready(min_members, timeout))
@@ -120,14 +121,14 @@ class Group(GroupCalls):
     ) -> Receipt:
         """Send up to 64 MiB to all other members, in order, and return a receipt.
 
-        With `to`, only those members get the message; this node and nodes outside of the group are
-        skipped. With `subject`, only its subscribers get it.
+        With `to`, only the listed members get the message; this node and nodes outside of the group
+        are skipped. With `subject`, only the subscribers of that subject get the message.
 
         The call applies backpressure: it completes when each member has queued the message for its
-        application, or is gone. It waits only 0.1 s for a member whose application does not read,
-        and 4 s for one that this node cannot reach. The receipt then names that member as missing,
-        and the message stays queued for it. With `timeout`, the call waits that long for every
-        member.
+        application, or has died or left. The call waits only 0.1 s for a member whose application
+        is not reading its messages, and 4 s for a member that this node cannot reach. The receipt
+        lists such a member as missing, and the message stays queued for that member. With
+        `timeout`, the call instead waits up to that long for every member.
 
         Note: `timeout` is in seconds. An abandoned call does not stop the message.
 
@@ -142,18 +143,20 @@ class Group(GroupCalls):
         """Send up to 64 MiB to one member, in order.
 
         The call applies backpressure: it completes when the member has queued the message for its
-        application. It waits only 0.1 s for an application that does not read, and the message then
-        stays queued for it. With `timeout`, the call waits that long instead.
+        application. If that application is not reading its messages, the call waits only 0.1 s, and
+        the message stays queued for the member. With `timeout`, the call waits up to that long
+        instead of 0.1 s.
 
         The argument `node` is a name, an address or a Node.
 
         Note: `timeout` is in seconds.
 
         Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
-        died or left; `timeout` if this node cannot reach the member for 10 s and has the
-        recommended `defaults`, although it can still get the message; `timeout` if its queue stays
-        full for `timeout`, although it can still get the message; `not_available` if the member
-        only sends; `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
+        died or left; `timeout` if this node uses the recommended `defaults` and cannot reach the
+        member for 10 s (the message can still arrive later); `timeout` if the member's queue stays
+        full until `timeout` expires (the message can still arrive later); `not_available` if the
+        member has joined the group only to send; `payload_too_large`; `busy` if the send queue for
+        the member is full (64 MiB).
         """
         timeout = to_seconds("timeout", timeout)
         await result(self._native.send(node, bytes, timeout))
@@ -163,14 +166,15 @@ class Group(GroupCalls):
     ) -> bytes:
         """Send a request to one member and return its response.
 
-        The member can be this node, such as when it owns a key.
+        A node can send a request to itself, for example when it is the owner of the key that the
+        request is about.
 
         The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
         without a limit.
 
         Raises `timeout` if the member has died, has left, is unreachable or did not respond in
-        time; `not_available` if its application rejected the request; `busy` if 16,384 requests
-        wait for the member; those of `send`.
+        time; `not_available` if the member's application rejected the request; `busy` if 16,384
+        requests to the member are still unanswered; those of `send`.
         """
         timeout = to_seconds("timeout", timeout)
         answer: builtins.bytes = await result(self._native.request(node, bytes, timeout))
@@ -181,8 +185,8 @@ class Group(GroupCalls):
     ) -> AsyncIterator[AnswerEvent]:
         """Send a request to all other members, and yield their responses.
 
-        There is one AnswerEvent for each member. It has an error if the member dies, leaves,
-        rejects the request, or does not respond in time.
+        The call yields one AnswerEvent for each member. That event contains an error if the member
+        dies, leaves, rejects the request, or does not respond in time.
 
         `timeout` is in seconds; None waits without a limit.
 
@@ -198,16 +202,19 @@ class Group(GroupCalls):
         """Subscribe to the messages and requests that other members send to a subject.
 
         A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes
-        and no whitespace. The wildcard token `*` matches one token, and a last token `>` matches
-        one or more. A message arrives once, as a SubjectMessageEvent, however many subscriptions
-        match. Subscribing twice changes nothing.
+        and no whitespace. The wildcard token `*` matches one token, and `>` as the last token
+        matches one or more tokens. A message arrives once, as a SubjectMessageEvent, even if
+        several subscriptions match it. Subscribing twice changes nothing.
 
-        When the call has completed, later messages of every healthy member arrive; a new process
-        first waits for `ready`. The call does not wait for a member that has been suspected for 1 s
-        or has acknowledged nothing for 5 s. A LaggedEvent follows if that can have lost a message.
+        Once the call has completed, this node receives the matching messages that any healthy
+        member sends afterwards. A new process must first wait for `ready` to get this guarantee.
+        The call does not wait for a member that has been suspected for 1 s or has acknowledged
+        nothing for 5 s. If this node may have missed a message from such a member as a result, it
+        receives a LaggedEvent.
 
-        Raises `invalid_config` for an invalid subject; `conflict` if this application only sends;
-        `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
+        Raises `invalid_config` for an invalid subject; `conflict` if this application has joined
+        the group only to send; `busy` if there would be more than 1,000,000 subscriptions, or more
+        than 64 different arrangements of wildcards (`a.*` and `b.*` have the same arrangement).
         """
         await result(self._native.subscribe(subject))
 
@@ -216,8 +223,8 @@ class Group(GroupCalls):
     ) -> bytes:
         """Send a request to one other subscriber of a subject, and return its response.
 
-        It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
-        SubjectRequestEvent. A request that fails is not retried.
+        The request goes to the healthy subscriber that has the fewest unanswered requests from this
+        node, and arrives there as a SubjectRequestEvent. A request that fails is not retried.
 
         `timeout` is in seconds; None waits without a limit.
 
@@ -235,20 +242,21 @@ class Group(GroupCalls):
     async def announce(self, subject: str, key: str, value: Payload = b"") -> None:
         """Add a presence entry of this node under a subject, or replace its value.
 
-        The entry vanishes when this node leaves the group or dies, and returns when a partition
-        heals. The call waits for the other members as `subscribe` does.
+        The entry vanishes when this node leaves the group or dies. If it has vanished because of a
+        network partition, it returns when the partition heals. The call waits for the other members
+        as `subscribe` does.
 
-        Raises `invalid_config` for an invalid subject, or a key that is empty or has control
-        characters or more than 255 bytes; `payload_too_large` for a value of more than 1024 bytes;
-        `busy` beyond 100,000 entries.
+        Raises `invalid_config` for an invalid subject, or for a key that is empty, contains control
+        characters or is longer than 255 bytes; `payload_too_large` for a value of more than 1024
+        bytes; `busy` if this node would have more than 100,000 entries.
         """
         await result(self._native.announce(subject, key, value))
 
     async def presence(self, subject: str) -> list[PresenceEntry]:
         """Return the presence entries of all members under a subject, which can have wildcards.
 
-        They include those of this node, and are sorted by subject, key and node name. The call
-        waits only while the entries of a new member are arriving.
+        The result includes this node's own entries, and is sorted by subject, key and node name.
+        The call has to wait only if the entries of a new member are still arriving.
 
         Raises `invalid_config` for an invalid subject.
         """

@@ -52,8 +52,8 @@ class KeyringCalls:
         The node does not encrypt with the key until `use` or `rotate` is called. Installing a key
         again is not an error.
 
-        Raises `bad_key` if the key is malformed, another key has its id, the keyring is full, or
-        the cluster was started without keys. On failure, the keyring is unchanged.
+        Raises `bad_key` if the key is malformed, another key has the same id, the keyring is full,
+        or the cluster was started without keys. On failure, the keyring is unchanged.
         """
         return self._native.install(key)
 
@@ -67,10 +67,12 @@ class KeyringCalls:
     def retire(self, key_id: str) -> None:
         """Remove an installed key from this node only.
 
-        The node then drops packets that are encrypted with it. This call does not ask the members:
-        first check in the keyring's report that none of them still encrypts with the key.
+        Afterwards, the node drops packets that are encrypted with the removed key. This call does
+        not check which keys the other members use, so first confirm with `report` that none of them
+        still encrypts with the key.
 
-        Raises `bad_key` if no installed key has this id, or if the node encrypts with it.
+        Raises `bad_key` if no installed key has this id, or if the node currently encrypts with
+        that key.
         """
         self._native.retire(key_id)
 

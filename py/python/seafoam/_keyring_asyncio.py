@@ -35,9 +35,9 @@ class Keyring(KeyringCalls):
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `timeout` if a healthy member lacks the key or did not respond, with its name in the
-        message; `bad_key` if the key is not installed on this node; `busy` if too many such calls
-        are waiting.
+        Raises `timeout` if a healthy member lacks the key or did not respond (the error message
+        names that member); `bad_key` if the key is not installed on this node; `busy` if too many
+        such calls are waiting.
         """
         timeout = to_seconds("timeout", timeout)
         members = await result(self._native.survey(key_id, timeout))

@@ -162,9 +162,9 @@ class OwnLogger(ClusterBase):
     def set_logger(self, logger: ClusterLogger | None) -> None:
         """Set the logger that receives the log lines of this cluster.
 
-        With None, the lines go to the logger of the process again. If the logger is too slow, lines
-        are dropped and counted in `log_lines_lost`. `set_log_level` sets the threshold, for the
-        whole process.
+        Passing None as the logger sends the lines to the process-wide logger again. If the logger
+        is too slow, lines are dropped and counted in `log_lines_lost`. `set_log_level` sets the
+        minimum level of the lines that are logged, for the whole process.
 
         Note: `logger` is one of `logging`, such as `logging.getLogger("shop")`, or any object with
         a method `log`; others raise TypeError. The argument `logger` of the constructor has the
@@ -194,8 +194,8 @@ class OwnLogger(ClusterBase):
 def set_logger(logger: Logger | None) -> None:
     """Set the function that receives the log lines of the process.
 
-    It also receives the lines of clusters that have no logger of their own. Passing None restores
-    the default.
+    The function also receives the lines of clusters that have no logger of their own. Passing None
+    restores the default logger.
 
     Note: The default is `logging.getLogger("seafoam")`. `logger(level, text)` is called on a thread
     of this package. If it raises, the line is lost, the exception is logged, and the logger stays

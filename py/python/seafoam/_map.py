@@ -22,21 +22,21 @@ class MapCalls:
     def peek(self, key: str) -> MapEntry | None:
         """Return the entry of a key from this process's copy.
 
-        The copy is usually some milliseconds behind the writes of other processes. It stays behind
-        while this process is cut off.
+        The copy is usually some milliseconds behind the writes of other processes. While this
+        process cannot reach the others, the copy stays out of date.
 
         Returns None if the key has no entry.
 
-        Raises `invalid_config` for a key that is not accepted; `not_available` if this process has
-        no copy, or has not loaded it yet.
+        Raises `invalid_config` for a key that is not accepted; `not_available` if this process
+        keeps no copy of the map, or has not loaded its copy yet.
         """
         return self._native.peek(key)
 
     def entries(self, prefix: str = "") -> list[MapEntry]:
         """Return the entries of this process's copy whose keys begin with a prefix.
 
-        They are sorted by key. A long list is no snapshot: it can include writes that happen during
-        the call.
+        The entries are sorted by key. A long result is not an atomic snapshot: it can include
+        writes that happen during the call.
 
         Raises the same as `peek`.
         """

@@ -32,9 +32,10 @@ class Map(MapCalls):
     def watch(self, prefix: str = "", timeout: Duration | None = None) -> MapWatch:
         """Report the entries whose keys begin with a prefix, and then each change, in order.
 
-        The watch begins when it is first read. A watch that is not read keeps at most 1024 events,
-        and starts over if it falls too far behind. Reading fails with `not_available` if this
-        process keeps no copy.
+        The watch begins when the application first reads from it. While the application does not
+        read, the watch keeps at most 1024 events. If the watch falls too far behind, it starts over
+        and reports the existing entries again. Reading fails with `not_available` if this process
+        keeps no copy of the map.
 
         Note: Write `for event in map.watch():`. The loop ends when the cluster closes. An iteration
         raises `timeout` if no event arrives within `timeout` seconds, and can then be retried.
@@ -45,12 +46,12 @@ class Map(MapCalls):
     def ready(self, timeout: Duration | None = 30.0) -> None:
         """Wait until the map accepts calls, and this process has its copy.
 
-        A replica should not report that it is ready before that, because its predecessor may have
-        the only copy.
+        A new replica should not report that it is ready until this call has returned, because the
+        replica that it replaces may have the only copy of the map.
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `timeout`, with the reason.
+        Raises `timeout`, whose message gives the reason why the map is not ready.
         """
         self._native.ready(to_seconds("timeout", timeout)).wait()
 
@@ -61,9 +62,9 @@ class Map(MapCalls):
 
         Returns None if the key has no entry.
 
-        Raises `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` after the
-        map's timeout; `not_available`, immediately, if the map has been unavailable for longer than
-        that; `busy` if too many calls wait.
+        Raises `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` if the call
+        does not complete within the map's timeout; `not_available`, immediately, if the map has
+        been unavailable for longer than that timeout; `busy` if too many calls are waiting.
         """
         entry: MapEntry | None = self._native.get(key).wait()
         return entry
@@ -79,13 +80,13 @@ class Map(MapCalls):
         """Write an entry of up to 1 MiB, and return its version.
 
         The entry expires after `ttl`. With `if_version`, the call writes only if the entry has that
-        version, where 0 stands for no entry.
+        version; the version 0 means that the key must have no entry.
 
         Returns None if `if_version` does not match.
 
-        Raises the same as `get`; `payload_too_large` for a longer value; `invalid_config` unless
-        `ttl` is 1 ms to 3650 days; `busy` if the map is full. After a timeout, a cancellation or a
-        shutdown, the write may have happened.
+        Raises the same as `get`; `payload_too_large` for a value of more than 1 MiB;
+        `invalid_config` unless `ttl` is between 1 ms and 3650 days; `busy` if the map is full.
+        After a timeout, a cancellation or a shutdown, the write may have happened.
         """
         pending = self._native.set(key, value, to_seconds("ttl", ttl), if_version)
         version: int | None = pending.wait()
@@ -107,10 +108,12 @@ class Map(MapCalls):
     def add(self, key: str, amount: int = 1, *, ttl: Duration | None = None) -> MapCounter:
         """Add to a counter, and return the sum.
 
-        The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at
-        0, and only then does `ttl` apply.
+        A counter is an entry whose value is a signed 64-bit integer, written in decimal digits. If
+        the key has no entry, the counter starts at 0. `ttl` applies only if the call creates the
+        counter.
 
-        Raises the same as `set`; `conflict` if the value or the sum is no such integer.
+        Raises the same as `set`; `conflict` if the existing value or the sum is not a signed 64-bit
+        integer.
         """
         counter: MapCounter = self._native.add(key, amount, to_seconds("ttl", ttl)).wait()
         return counter
@@ -118,12 +121,12 @@ class Map(MapCalls):
     def touch(self, key: str, ttl: Duration | None) -> int | None:
         """Change only the expiry of an entry, and return its new version.
 
-        The entry then expires after `ttl`, or never if there is none.
+        The entry now expires after `ttl`. Without `ttl`, it never expires.
 
         Returns None if the key has no entry.
 
-        Raises the same as `get`; `invalid_config` unless `ttl` is 1 ms to 3650 days. After a
-        timeout, a cancellation or a shutdown, the expiry may have been changed.
+        Raises the same as `get`; `invalid_config` unless `ttl` is between 1 ms and 3650 days. After
+        a timeout, a cancellation or a shutdown, the expiry may have been changed.
         """
         version: int | None = self._native.touch(key, to_seconds("ttl", ttl)).wait()
         return version
@@ -132,9 +135,9 @@ class Map(MapCalls):
         """Return the entries whose keys begin with a prefix, sorted by key.
 
         The result reflects each write that has completed before the call, in any process. A long
-        list is no snapshot: it can include writes that happen during the call.
+        result is not an atomic snapshot: it can include writes that happen during the call.
 
-        Raises the same as `get`; `not_available` if this process keeps no copy.
+        Raises the same as `get`; `not_available` if this process keeps no copy of the map.
         """
         entries: list[MapEntry] = self._native.scan(prefix).wait()
         return entries

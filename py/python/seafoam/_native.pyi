@@ -125,7 +125,7 @@ class ClusterBase:
         r"""Return every node in the member table, sorted by name.
 
         A node that has left stays in the table for 60 s. A dead node stays for
-        `forget_dead_after_seconds`, or forever if that is 0.
+        `forget_dead_after_seconds`, or forever if that setting is 0.
         """
     def healthy_nodes(self) -> list[Node]:
         r"""Return the alive and suspected nodes, including this one, sorted by name."""
@@ -133,19 +133,20 @@ class ClusterBase:
         r"""Add a node by its address, and contact it until it responds.
 
         The address is `host`, `host:port` or `[v6]:port`. The default port is the `listen_port` of
-        this node, or 9999 if that is 0.
+        this node, or 9999 if that setting is 0.
 
         The call returns the node immediately. Until the node responds, its status is UNKNOWN and
-        its address serves as its name. A NodeEvent reports the response.
+        its address serves as its name. When the node responds, the application receives a
+        NodeEvent.
 
-        Raises `invalid_address`; `busy` if the table is full.
+        Raises `invalid_address`; `busy` if the member table is full.
         """
     def remove_node(self, node: Node | str) -> Node:
         r"""Remove a node from this node's member table only, and return it.
 
-        Gossip about the removed process does not bring it back, but a packet from the process
-        itself does. The call causes no event, so a list that the application builds from events
-        keeps the node.
+        The removed node returns to the table if a packet arrives directly from it, but not if other
+        members gossip about it. The call emits no event, so if the application builds its own
+        member list from events, that list still contains the node.
 
         The argument `node` is a name, an address or a Node.
 
@@ -154,8 +155,9 @@ class ClusterBase:
     def forget(self, node: Node | str) -> Node:
         r"""Remove a member that is dead or has left from all tables, and return it.
 
-        Members that are cut off remove it when they return, within 24 hours. Gossip does not bring
-        the member back, but if its process still runs or starts again, it joins as usual.
+        Members that are unreachable during the call remove the member too, if they become reachable
+        again within 24 hours. Gossip does not bring the removed member back, but if its process
+        still runs or starts again, it joins as usual.
 
         The argument `node` is a name, an address or a Node.
 
@@ -185,18 +187,20 @@ class ClusterBase:
     def remove_tag(self, name: str) -> None:
         r"""Remove one tag of this node, if it has one with this name.
 
-        Raises `invalid_config` if no tag can have this name.
+        Raises `invalid_config` if the name is not a valid name for a tag.
         """
     def set_meta(self, bytes: Payload) -> None:
         r"""Set the metadata of this node: up to 512 bytes, which all members see.
 
-        The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
-        this node, with a NodeEvent. An empty payload removes the metadata. If it is configured as
-        `meta`, no member ever sees the node without it.
+        The bytes can be anything, such as JSON or a protobuf message. The members receive a
+        NodeEvent, and find the bytes unchanged in the `Node` value that describes this node. An
+        empty payload removes the metadata. If you configure the metadata with the setting `meta`
+        instead, no member ever sees this node without its metadata.
 
-        Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
-        Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
-        leaves 127 bytes for tags.
+        Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name
+        and value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a
+        third more if it is not UTF-8. In the worst case, the metadata therefore leaves 127 bytes
+        for tags.
 
         Raises `payload_too_large`. On failure, the metadata is unchanged.
         """
@@ -207,7 +211,7 @@ class ClusterBase:
     def node(self, name: Node | str) -> Node | None:
         r"""Return the node with this name or address.
 
-        Returns None if the table does not contain it.
+        Returns None if the member table has no such node.
         """
     def update_node_status(
         self,
@@ -217,19 +221,20 @@ class ClusterBase:
         datacenter: int | None = None) -> None:
         r"""Report the status of another member to the cluster.
 
-        DEAD and SUSPECTED start a suspicion, which the member can refute. ALIVE starts a probe.
-        Only the member itself can change its `rank` and `datacenter`.
+        If you report DEAD or SUSPECTED, the member becomes suspected, and can refute that by
+        showing that it still runs. If you report ALIVE, this node probes the member. Only the
+        member itself can change its `rank` and `datacenter`.
 
         The argument `node` is a name, an address or a Node.
 
-        Raises `unknown_node`; `invalid_config` for the local node, or for any other status;
-        `invalid_config` if `rank` or `datacenter` is given.
+        Raises `unknown_node`; `invalid_config` for the local node, or for a status other than those
+        three; `invalid_config` if `rank` or `datacenter` is given.
         """
     def broadcast(self, bytes: Payload) -> str:
         r"""Send a short payload to every other healthy member, and return its label.
 
-        The label is `ip:port:index`, and is unique until this node restarts. The call does not wait
-        for the network.
+        The label identifies the broadcast. It has the form `ip:port:index`, and is unique until
+        this node restarts. The call does not wait for the network.
 
         Each member receives the broadcast at most once, as a BroadcastEvent. Members that join
         later do not receive it. Broadcasts can arrive out of order; the index in the event shows
@@ -245,24 +250,26 @@ class ClusterBase:
         r"""Return the leader that was last announced.
 
         The result can be out of date. To make sure that only one node acts, check `is_leader` on
-        the leader itself, and send the term of its lease with each write, so that the store can
-        reject lower terms.
+        the leader itself. Also send the term of the leader's lease (its fencing token) with each
+        write, so that your database can reject writes with a lower term.
 
         Returns None if no leader is known.
         """
     def is_leader(self, *, job: str | None = None) -> bool:
         r"""Return whether this node leads at this instant.
 
-        With `job`, the result is for the job with that name. Each call reads the clock, but the
-        application can be paused right after it. To fence off former leaders, send the term of the
-        `lease` with each write. The result is false if the cluster is not running.
+        With `job`, the call returns whether this node leads the job with that name. Each call
+        compares the lease with the clock, but the process can be paused right after the call, and
+        lose the lease meanwhile. To let your database reject the writes of a former leader, send
+        the term (the fencing token) from `lease` with each write. The result is false if the
+        cluster is not running.
 
         Raises `invalid_config` if `job` is not an accepted name.
         """
     def lease(self, *, job: str | None = None) -> Lease | None:
         r"""Return the lease of this node at this instant, with its term.
 
-        With `job`, it is the lease for the job with that name.
+        With `job`, the call returns this node's lease for the job with that name.
 
         Returns None if this node does not lead.
 
@@ -271,35 +278,37 @@ class ClusterBase:
     def validity(self) -> Validity:
         r"""Return the state of the quorum: which voters are present, missing and needed.
 
-        The state is that of this node's side of a network partition. A ValidityEvent reports each
-        change.
+        During a network partition, the result describes the side that this node is on. A
+        ValidityEvent reports each change.
         """
     def is_valid(self) -> bool:
         r"""Return whether this node's side of a partition has a quorum at this instant.
 
         Each call reads the clock, so the result is correct even after the process was paused. With
-        an arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
-        (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
-        cluster is not running.
+        an arbiter (`arbiter`), the result is true while a member on this node's side is the leader.
+        With neither an arbiter nor a voter list (`lighthouses`), the result can be true only if
+        `validity_rule` is set to a number. The result is false if the cluster is not running.
 
-        This is the view of one node. It does not prevent two nodes from acting at the same time:
-        use the leader's `lease` and its term for that.
+        The result is only this node's view, so checking it does not prevent two nodes from acting
+        at the same time. To prevent that, use the leader's `lease` and its term (the fencing
+        token).
         """
     def maps(self) -> list[MapInfo]:
         r"""Return the maps that this node has opened, sorted by name."""
     def stats(self) -> dict[str, int]:
         r"""Return the counters and gauges of this node.
 
-        Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of
-        the admin endpoint describes each one.
+        Counters start at 0 when the cluster starts. Gauges have their current value. The page
+        `/metrics` of the admin endpoint describes each counter and gauge.
 
         Note: The result is a dict of str to int.
         """
     def set_tags(self, tags: Mapping[str, str | int]) -> None:
         r"""Replace the tags of this node, which all members see.
 
-        Members receive a NodeEvent. Tags can take up to 512 bytes in the form `k=v,k=v`. A name
-        must not be empty or contain `=` or a comma. A value must not contain a comma.
+        A NodeEvent reports the change to the members. All tags together can take up to 512 bytes
+        when they are written as `k=v,k=v`. The name of a tag must not be empty or contain `=` or a
+        comma. A value must not contain a comma.
 
         Note: `tags` is a mapping. A value that is an int becomes text.
 
@@ -327,13 +336,13 @@ class ClusterBase:
         tags: Mapping[str, str | int] | None = None) -> list[Node]:
         r"""Return the first `count` owners of a key, in order of preference.
 
-        The list is shorter if there are not enough members. `owner` returns its first entry, and
-        considers the tags in the same way.
+        The list is shorter if there are not enough members. Its first entry is the member that
+        `owner` returns, and the tags select members in the same way as in that call.
         """
     def get(self, key: str) -> str:
         r"""Return the current value of a configuration key.
 
-        The value of `keys` describes the encryption keys without revealing them.
+        For the setting `keys`, the result describes the encryption keys without revealing them.
 
         Raises `invalid_config` if there is no such key.
         """
@@ -862,8 +871,9 @@ class NativeKeyring:
 def local_ip() -> str | None:
     r"""Return the address of this machine.
 
-    It is the address of the default route. Without such a route, global addresses come before
-    private ones and those before link-local ones, and IPv6 comes before IPv4.
+    The result is the local address that the default route uses. If there is no default route, the
+    call prefers global addresses to private ones, private addresses to link-local ones, and IPv6 to
+    IPv4.
 
     Returns None if the machine has only loopback addresses.
 
@@ -874,7 +884,8 @@ def local_ip() -> str | None:
 def generate_key() -> str:
     r"""Create an encryption key: 32 random bytes in base64.
 
-    Give the same key to all nodes, as `keys` or in a `keys_file`.
+    Give the same key to all nodes, either in the setting `keys` or in the file that `keys_file`
+    names.
 
     Raises `internal` if the system provides no random bytes.
     """
@@ -908,7 +919,7 @@ def log_level() -> LogLevel:
 def set_log_level(level: LogLevel | int | str) -> None:
     r"""Set the threshold of the log for the whole process.
 
-    Lines below it are not created.
+    Log lines with a lower level are not created.
 
     Raises `invalid_config` if the level does not exist.
     """

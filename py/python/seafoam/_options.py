@@ -57,9 +57,9 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_HEARTBEAT_MILLIS. Default: 500.
     """
     initial_hosts: Collection[str] | str | None
-    """Members to join by: addresses, DNS names, `srv:NAME` for the SRV records of a name, or
-    `file:PATH` for a file with one address per line. Names and files are read again at each
-    attempt.
+    """Members that this node contacts to join: addresses, DNS names, `srv:NAME` for the SRV records
+    of a name, or `file:PATH` for a file with one address per line. Names and files are read
+    again at each attempt.
 
     Environment: SEAFOAM_INITIAL_HOSTS.
     """
@@ -93,8 +93,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL. Default: 0.
     """
     multicast_address: IPv4Address | IPv6Address | str | None
-    """Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or
-    ff02::1, by the family of `listen_ip`.
+    """Multicast group. Announcements never leave the subnet. Default: 224.0.0.0 if `listen_ip` is
+    IPv4, otherwise ff02::1.
 
     Environment: SEAFOAM_MULTICAST_ADDRESS.
     """
@@ -120,20 +120,20 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_DATACENTER. Default: 255.
     """
     is_lighthouse: bool | str | None
-    """Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is
+    """Whether this node is a lighthouse, that is, a voter. Must agree with `lighthouses` if that is
     set.
 
     Environment: SEAFOAM_IS_LIGHTHOUSE. Default: false.
     """
     lighthouses: Collection[str] | str | None
     """The lighthouses (voters) of the cluster: the same list on every node, in any order, each as
-    `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one
+    `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one
     while the cluster runs.
 
     Environment: SEAFOAM_LIGHTHOUSES.
     """
     arbiter: str | None
-    """The store that decides leaders, jobs and claims instead of voters, and by which nodes find
+    """The store that decides leaders, jobs and claims instead of voters, and in which nodes find
     each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none`
     states that having no store is intended. Only its kind is ever shown.
 
@@ -147,8 +147,7 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_PEERS_ENABLED. Default: true.
     """
     validity_rule: int | str | None
-    """Number of lighthouses that a side of a partition must reach to be valid, that is to have a
-    quorum.
+    """Number of lighthouses that a side of a partition must reach to have a quorum.
 
     Environment: SEAFOAM_VALIDITY_RULE. Default: majority.
     """
@@ -184,15 +183,14 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_LEADER_LEASE_MILLIS.
     """
     job_leases: bool | str | None
-    """With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of
-    7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease.
-    All nodes need the same value.
+    """With voters, give each job a lease of its own, so that it moves sooner after a crash. In
+    return, a shorter pause of its holder also ends it. All nodes need the same value.
 
     Environment: SEAFOAM_JOB_LEASES. Default: false.
     """
     last_will: bool | str | None
     """Let another member on this host report the exit of this process, so that its leadership and
-    exclusive work move immediately, and do the same for others. Linux only.
+    exclusive work move immediately. This node reports the exits of others too. Linux only.
 
     Environment: SEAFOAM_LAST_WILL. Default: true.
     """
@@ -212,7 +210,7 @@ class Options(TypedDict, total=False):
     """
     state_dir: PathLike[str] | str | None
     """Directory for what must survive a restart: addresses of members, the voter list, terms,
-    claims, tasks and locks. Not shared with another node.
+    claims, tasks and locks. Each node needs its own.
 
     Environment: SEAFOAM_STATE_DIR.
     """
@@ -229,9 +227,9 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_KEYS_FILE.
     """
     work_timeout_millis: int | timedelta | str | None
-    """Time that the application has to stop its work before an exclusive key, a job or, after
-    `leave`, the lead moves regardless, in milliseconds. An application that reads no events for
-    this long also loses its shared and exclusive keys. 0 means no limit.
+    """Time in which the application must stop its work, in milliseconds. An exclusive key or job
+    then moves regardless, and after `leave` so does the lead. An application that reads no
+    events for this long also loses its shared and exclusive keys. 0 means no limit.
 
     Environment: SEAFOAM_WORK_TIMEOUT_MILLIS. Default: 20000.
     """
@@ -287,7 +285,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_FORGET_DEAD_AFTER.
     """
     log_level: IntEnum | str | None
-    """Threshold of the log. It applies to the whole process: the last cluster that sets it wins.
+    """Lowest level that is logged. It applies to the whole process: the last cluster that sets it
+    wins.
 
     Environment: SEAFOAM_LOG_LEVEL. Default: info.
     """

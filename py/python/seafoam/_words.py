@@ -152,13 +152,13 @@ class ValidityState(Word):
     """The state of the quorum of the voters."""
 
     FALLBACK = 0
-    """Membership only: no lighthouse is configured or known, or `fallback` is set."""
+    """Membership only: no voter is configured or known, or `fallback` is set."""
     FORMING = 1
     """Has not had a quorum of the lighthouses yet."""
     VALID = 2
-    """Has a quorum of the lighthouses."""
+    """Has a quorum of the voters."""
     INVALID = 3
-    """Has lost the quorum of the lighthouses."""
+    """Has lost the quorum of the voters."""
 
 
 class ValidityBasis(Word):
@@ -167,7 +167,7 @@ class ValidityBasis(Word):
     LISTED = 0
     """The configured list, the same on every node."""
     LEARNED = 1
-    """Nodes that declare themselves lighthouses. Good for validity, not for elections."""
+    """Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections."""
 
 
 class TermQuality(Word):

@@ -91,8 +91,8 @@ class _Start:
             def start() -> C:
                 """Start a node, which listens immediately and joins the cluster in the background.
 
-                An unreachable seed is not an error: the node keeps trying to reach it. Use `ready`
-                to wait for other members.
+                It is not an error if a seed (an address in `initial_hosts`) is unreachable: the
+                node keeps trying to reach it. Use `ready` to wait for other members.
 
                 Note: A second start raises `busy`.
 
@@ -169,15 +169,16 @@ class Cluster(OwnLogger, LiveSetters):
     def close(self) -> None:
         """Stop the node and release its sockets, timers and threads.
 
-        Without an earlier `leave`, the other members report the node as DEAD. A leave that is in
-        progress has another 500 ms to reach them, and broadcasts that followed the leave are
-        delivered in the same time. The call does not wait for the application's work, which has
-        only the rest of its lease to stop.
+        Without an earlier `leave`, the other members report the node as DEAD. If a leave is still
+        in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
+        were sent after the leave are delivered within the same 500 ms. The call does not wait for
+        the application's work to stop, so that work has only until its lease expires.
 
         Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
-        respond. Waiting and later calls fail with `closed`, and subscriptions end with a
-        ClosedEvent. Callbacks have up to 1 s to handle the waiting events, and are not called
-        afterwards. It is safe to call it again, and from a callback.
+        respond. Calls that are still waiting, and all later calls, fail with `closed`.
+        Subscriptions end with a ClosedEvent. Callbacks have up to 1 s to handle the events that are
+        still queued, and are not called afterwards. It is safe to close the cluster more than once,
+        and to close it from a callback.
         """
         pending = self._close()
         if pending is not None:
@@ -198,8 +199,8 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> str | Receipt:
         """Send a short payload to every other healthy member, and return its label.
 
-        The label is `ip:port:index`, and is unique until this node restarts. The call does not wait
-        for the network.
+        The label identifies the broadcast. It has the form `ip:port:index`, and is unique until
+        this node restarts. The call does not wait for the network.
 
         Each member receives the broadcast at most once, as a BroadcastEvent. Members that join
         later do not receive it. Broadcasts can arrive out of order; the index in the event shows
@@ -258,25 +259,29 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> bool:
         """Run one occurrence of a scheduled task in one process of the cluster.
 
-        Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
-        The result is true if the function has succeeded in this process, and false if it did not
-        run here.
+        Make this call in every process, with the same name and the same scheduled time. The name
+        has 1 to 100 bytes. The result is true if the function has succeeded in this process, and
+        false if it did not run here.
 
-        The run starts within a grace period after the scheduled time, by default 60 s, or is
-        recorded as missed. By default, it waits for an earlier run of the task to end. With
-        retries, a run that fails or whose process is lost starts again, in another process if one
-        is waiting. The call then lasts until no retry is left to do. If the last attempt in this
-        process has failed, so does the call.
+        The run must start within a grace period after the scheduled time, by default 60 s.
+        Otherwise it is recorded as missed. By default, a run waits until any earlier run of the
+        task has ended. With retries, a run starts again if it fails or its process is lost. The
+        retry runs in another process if one is waiting. With retries, the call therefore keeps
+        waiting until no further retry can be needed. The call fails if the last attempt that ran in
+        this process has failed.
 
-        A run holds a lease, and must stop when that is lost. `leave` waits for runs in progress.
+        A run holds a lease, and must stop if it loses that lease. `leave` waits for runs in
+        progress.
 
         Note: `scheduled` is an aware datetime, a timestamp, or None for an extra run. `grace` and
         `lease` are in seconds. `overlap` can also be "skip" or "allow".
         `function(run)` runs on the calling thread, and cannot be interrupted.
 
-        Raises `timeout` if nothing could be decided within the grace period; `invalid_config` for
-        an argument that is not accepted; `busy` if there are too many tasks or open calls;
-        `not_valid` if the members that store the task are too old, or a container needs `arbiter`.
+        Raises `timeout` if the cluster could not decide within the grace period which process runs
+        the task; `invalid_config` for an argument that is not accepted; `busy` if there are too
+        many tasks, or too many calls in progress; `not_valid` if the members that store the task
+        run too old a version of seafoam, or if the node runs in a container and needs the setting
+        `arbiter` there.
         """
         options = (to_seconds("grace", grace), retries, overlap, to_seconds("lease", lease))
         _runs_blocking.plain(function)
@@ -294,20 +299,23 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> Locking:
         """Wait for a lock, and hold it while a block of code runs.
 
-        The block runs only with the lock. If the lock is lost, the block is told to stop, and the
-        call fails even if the block has completed. Waiting nodes take turns, so no caller starves.
+        The block runs only if the lock was acquired. If the lock is lost while the block runs, the
+        block is told to stop, and the call fails even if the block completes. Waiting nodes get the
+        lock in turn, so no caller starves.
 
-        By default, the call waits without limit, also during an outage. It fails after 30 s if
-        PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant.
-        Names, leases and hold times are those of `try_lock`.
+        By default, the call waits without a time limit, even during an outage of the arbiter or the
+        voters. However, it fails after 30 s if PostgreSQL or its connection pooler is running but
+        does not serve this node's requests. The lock is not reentrant. The rules for names, leases
+        and hold times are the same as for `try_lock`.
 
         Note: Write `with cluster.lock(name) as lock:`. A thread cannot be interrupted, so the block
         must check `lock.held()`, or call `lock.wait_lost`. After a loss, its end raises LockLost.
 
         Raises `not_leader` if the lock was lost before the block ended; `timeout` if the lock was
-        not acquired in time; `invalid_config` for an argument that is not accepted; `busy` if there
-        are too many open calls; `not_valid` if the members that store the lock are too old, or a
-        container needs `arbiter`.
+        not acquired in time; `invalid_config` for an argument that is not accepted; `busy` if too
+        many calls are in progress; `not_valid` if the members that store the lock run too old a
+        version of seafoam, or if the node runs in a container and needs the setting `arbiter`
+        there.
         """
         times = HoldTimes(
             to_seconds("at_least", at_least),
@@ -326,14 +334,15 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> Worker:
         """Run a function whenever this node leads the cluster or a job.
 
-        If the function fails, the error is logged and the node gives up the lead. It takes part
-        again after 1 s, which doubles up to 60 s with each failure in a row. If the function
-        returns, the same happens after 1 s. The function must stop when its tenure ends, and
-        `leave` waits for that.
+        If the function fails, the node logs the error and gives up the lead. The node competes for
+        the lead again after 1 s. That delay doubles with each consecutive failure, up to 60 s. If
+        the function returns, the node also gives up the lead, and competes again after 1 s. The
+        function must stop when the node no longer leads, and `leave` waits until it has stopped.
 
-        With a progress timeout, the function must report progress at least that often. Otherwise it
-        is told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later
-        with the default leases.
+        If you set a progress timeout, the function must report progress at least that often. If it
+        does not, it is told to stop, and the node gives up the lead even if the function hangs.
+        With the default leases, the node gives up the lead 1 to 3.3 s after the progress timeout
+        has expired.
 
         Note: The call returns immediately, and `function(run)` runs on a thread, which learns
         from `run` that the tenure ends. `progress_timeout` is in seconds.
@@ -354,20 +363,22 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> Events:
         """Open a subscription to the events that follow.
 
-        `kinds` selects the kinds of events, by default all. Every subscription also receives a
-        LaggedEvent for its own losses, and the ClosedEvent. `capacity` is the size of its queue in
-        events, by default `event_capacity`. With `initial`, the subscription begins with the
-        current members (as changes from UNKNOWN), the leader and the quorum, and continues without
-        a gap.
+        `kinds` selects the kinds of events to receive, by default all. Whichever kinds it selects,
+        a subscription receives a LaggedEvent if its own queue drops events, and a ClosedEvent at
+        the end. `capacity` is the number of events that the queue holds, by default
+        `event_capacity`. With `initial`, the first events describe the current members (each as a
+        change of status from UNKNOWN), the leader and the quorum; later events follow without a
+        gap.
 
-        The first subscription to broadcasts or messages also receives those that arrived earlier,
-        until 60 s after the start. To receive every event, subscribe before the start.
+        The first subscription to broadcasts or messages also receives those that arrived before it
+        was opened, provided that it is opened within 60 s after the node starts. To receive every
+        event, subscribe before you start the node.
 
         Note: An iteration raises `timeout` if no event arrives within `timeout` seconds. None waits
         without a limit.
 
-        Raises `invalid_config` if the capacity is not 1 to 1,048,576; `busy` if 1024 subscriptions
-        are open.
+        Raises `invalid_config` if the capacity is not between 1 and 1,048,576; `busy` if 1024
+        subscriptions are open.
         """
         timeout = to_seconds("timeout", timeout)
         return self._subscribe_blocking(kinds, capacity, initial, timeout)
@@ -381,13 +392,14 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> CallbackHandle:
         """Call a function for each event of the selected kinds.
 
-        The function gets one event at a time, and can make any call of the cluster. The returned
-        handle removes the callback. With `initial`, the first calls describe the present state,
-        including the local node, as in `events`.
+        The function gets one event at a time, and can make any call on the cluster. Use the
+        returned handle to remove the callback. With `initial`, the function first gets events that
+        describe the present state, including the local node, as in `events`.
 
-        The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
-        events and has not selected the LaggedEvent, each callback and subscription that has
-        selected it gets one. Without any, the loss is logged.
+        All callbacks of a cluster get the events in the same order, unless one callback is slow. A
+        callback can miss events without having selected the LaggedEvent, which reports such a loss.
+        That event then goes to each callback and subscription that has selected it. If none has
+        selected it, the node logs the loss.
 
         Note: `callback(event)` runs on a thread that all callbacks share, from the start on. If it
         raises, the exception is logged or passed to the argument `on_callback_error` of the
@@ -445,17 +457,18 @@ class Cluster(OwnLogger, LiveSetters):
 
         With `valid`, the call also waits until this node has a quorum (see `is_valid`).
 
-        The call then waits up to 1 s until the members know this node. After the call has returned,
-        each broadcast arrives or a LaggedEvent follows.
+        Before it returns, the call waits up to 1 s for the other members to learn of this node.
+        After it has returned, this node receives every broadcast, or a LaggedEvent reports that
+        some are missing.
 
         `timeout` is in seconds; None waits without a limit.
 
         Note: Without a number, it waits until the other members are found, or it is clear that
         there are none.
 
-        Raises `timeout`, with the number of members, the missing voters and the state of each seed
-        in the message; `not_valid`, immediately, if `valid` is set and the configuration does not
-        allow a quorum.
+        Raises `timeout`, whose message gives the number of members, the missing voters and the
+        state of each seed (an address in `initial_hosts`); `not_valid`, immediately, if `valid` is
+        set and the configuration does not allow a quorum.
         """
         timeout = to_seconds("timeout", timeout)
         self._ready(min_members, valid, timeout).wait()
@@ -463,20 +476,28 @@ class Cluster(OwnLogger, LiveSetters):
     def leave(self, timeout: Duration | None = 5.0) -> None:
         """Announce that this node leaves, so that members do not report it as dead.
 
-        The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive
-        keys move when the application has stopped that work, or after `work_timeout_millis` with a
-        warning. Groups and locks remain usable until then, except a group that this work serves
-        without ever checking its tenure. The timeout begins after that.
+        The node first tells the application to stop its work: it ends its tenures (its periods as
+        the leader of the cluster or of a job), and takes away the keys of work that groups have
+        assigned to it. Its leadership, jobs and exclusive keys move to other nodes when the
+        application has stopped that work. If the work has not stopped after `work_timeout_millis`,
+        the node logs a warning, and they move anyway. The timeout of the call begins only after
+        this wait for the work. The exception is a timeout of 0: the call then does not wait for the
+        work, and the node continues to leave in the background.
 
-        The node delivers its broadcasts and messages as far as the timeout allows, and logs a
-        warning about the rest. The call completes when enough members have acknowledged the
-        announcement, or if no other member is reachable. It is safe to call it again. Read-only
-        calls work until `close`.
+        Groups and locks remain usable while the node waits for the work. There is one exception: if
+        the work runs a group's `serve` and has never checked whether its tenure has ended, the node
+        leaves that group first.
+
+        The node delivers its queued broadcasts and messages until the timeout expires, and logs a
+        warning about any that remain. The call completes when enough members have acknowledged that
+        this node leaves, or if no other member is reachable. It is safe to make this call more than
+        once. Read-only calls work until `close`.
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `timeout` if too few members acknowledged in time, or, with the recommended
-        `defaults`, if members lack messages of a group: the node has left nevertheless.
+        Raises `timeout` if too few members acknowledged the announcement in time; `timeout` if the
+        node uses the recommended `defaults` and some members of a group have not received all of
+        its messages. After a timeout, the node has left nevertheless.
         """
         timeout = to_seconds("timeout", timeout)
         self._work.before_leave()
@@ -485,21 +506,22 @@ class Cluster(OwnLogger, LiveSetters):
     def join(self, addresses: Sequence[str], timeout: Duration | None = 5.0) -> Joined:
         """Contact addresses once, and return the members that responded and the failures.
 
-        The call waits until each address has responded or failed, or until the timeout. An address
-        is written as for `add_node`. A host name counts as reached as soon as one of its addresses
-        responds. The address of this node is left out, so all nodes can have the same list.
+        The call waits until each address has responded or failed, or until the timeout. Addresses
+        have the same format as in `add_node`. A host name counts as reached as soon as one of its
+        addresses responds. The call skips this node's own address, so all nodes can pass the same
+        list.
 
-        An address that did not respond is listed with the reason, and is not contacted again. Use
-        `add_node` or `initial_hosts` for nodes that may start later.
+        If an address does not respond, the result lists it with the reason, and the node does not
+        contact it again. Use `add_node` or `initial_hosts` for nodes that may start later.
 
-        A node that has left cannot join again, so the call fails: close the cluster and start a new
-        one.
+        The call fails if this node has left the cluster, because such a node cannot join again. In
+        that case, close the cluster and start a new one.
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `invalid_address` if a text is not an address; `invalid_config` for more than 256
-        addresses; `busy` if other calls are contacting too many addresses. No address was contacted
-        in these cases.
+        Raises `invalid_address` if an item of the list is not an address; `invalid_config` for more
+        than 256 addresses; `busy` if other calls are contacting too many addresses. No address was
+        contacted in these cases.
         """
         timeout = to_seconds("timeout", timeout)
         joined: Joined = self._join(addresses, timeout).wait()
@@ -521,13 +543,13 @@ class Cluster(OwnLogger, LiveSetters):
     def resign(self) -> None:
         """Give up the lead.
 
-        This node does not lead from the moment of the call. The call completes when the arbiter or
+        This node stops leading as soon as the call is made. The call completes when the arbiter or
         a majority of the voters has confirmed the resignation, so that another node can be elected
         immediately.
 
-        The lead moves when the leader's work has stopped. With the recommended `defaults`, that
-        work has `work_timeout_millis`. Otherwise it has 1 s with the default lease, or 2 s on
-        Kubernetes.
+        Another node takes over when the application has stopped the work that it did as the leader.
+        With the recommended `defaults`, that work has up to `work_timeout_millis` to stop. Without
+        those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
 
         Raises `not_leader`.
         """
@@ -536,25 +558,27 @@ class Cluster(OwnLogger, LiveSetters):
     def transfer_leadership(self, node: Node | str) -> None:
         """Hand the lead over to another node, and wait until that node leads.
 
-        The leader's work stops first, as in `resign`.
+        As with `resign`, the work that the application does as the leader stops before the other
+        node takes over.
 
         The argument `node` is a name, an address or a Node.
 
-        Raises `not_leader`, `unknown_node`; `invalid_config` if the node is not alive or not
-        eligible; `timeout` if the node did not become the leader within 3 s. After a timeout, this
-        node no longer leads either, and a new election follows.
+        Raises `not_leader`, `unknown_node`; `invalid_config` if the other node is not alive, or is
+        not eligible to lead; `timeout` if the other node did not become the leader within 3 s.
+        After a timeout, this node no longer leads either, and a new election follows.
         """
         self._transfer_leadership(node).wait()
 
     def send(self, node: Node | str, bytes: Payload) -> None:
         """Send up to 64 KiB to one node, and wait for its acknowledgement.
 
-        The node can be a member, or the address of a node that is not a member yet. It receives the
-        payload at most once, as a MessageEvent.
+        The node can be a member, or the address of a node that is not a member yet. That node
+        receives the payload at most once, as a MessageEvent.
 
-        The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
-        arrive out of order. If the receiving application reads too slowly, its queue can still drop
-        the message and report a LaggedEvent.
+        An unacknowledged message is retransmitted for 5 s, or until the receiver is dead or has
+        left. Messages can arrive out of order. If the receiving application reads too slowly, its
+        event queue can drop even an acknowledged message, and that application then gets a
+        LaggedEvent.
 
         The argument `node` is a name, an address or a Node.
 
@@ -568,14 +592,15 @@ class Cluster(OwnLogger, LiveSetters):
         """Send a broadcast, and return which members confirmed it and which did not.
 
         The call waits until every member has confirmed the broadcast, has died or has left, or
-        until the timeout. Only members that are healthy at the time of the call count. The node
-        retransmits the payload directly to members that have not confirmed it. A missing
+        until the timeout. The call considers only the members that are healthy when it begins. The
+        node retransmits the payload directly to members that have not confirmed it. A missing
         confirmation is not an error, and the member may have received the broadcast nevertheless.
 
         `timeout` is in seconds; None waits without a limit.
 
         Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
-        is full or 64 receipts are pending. On failure, nothing was sent.
+        is full, or if 64 broadcasts are already waiting for their receipts. On failure, nothing was
+        sent.
         """
         timeout = to_seconds("timeout", timeout)
         receipt: Receipt = self._broadcast_with_receipt(bytes, timeout).wait()
@@ -584,12 +609,13 @@ class Cluster(OwnLogger, LiveSetters):
     def group(self, name: str, shares_state: bool = False, *, reads: bool = True) -> Group:
         """Join a group, whose members exchange ordered messages and requests.
 
-        The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
+        The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can be in
+        up to 1024 groups.
 
-        With `shares_state`, this application must reply to each StateEvent, by which it exchanges
-        its state with other members: when it joins, after a network partition, and once a minute.
-        If `reads` is false, the application only sends: members send it nothing and do not wait for
-        it, and it owns no keys.
+        With `shares_state`, this application exchanges its state with other members when it joins,
+        after a network partition, and once a minute; for that, it must reply to each StateEvent. If
+        `reads` is false, the application only sends: the other members send it nothing and do not
+        wait for it, and it is never chosen as the owner of a key.
 
         Note: With `shares_state`, `Group.serve` replies, and needs the functions `state` and
         `merge`.
@@ -611,13 +637,14 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> Map:
         """Open a map that all members share.
 
-        The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
-        repeatedly. A map stays open until the cluster closes.
+        The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can open
+        up to 64 maps, and can open the same map more than once. A map stays open until the cluster
+        closes.
 
         Raises `invalid_config` for a name or option that is not accepted; `conflict` if this node
-        has opened the map with other options, apart from the timeout; `not_valid` if the cluster
-        can span hosts but has no arbiter or voters; `not_available` if the node runs without peers;
-        `busy` if too many maps are open.
+        has already opened the map with different options (only the timeout may differ); `not_valid`
+        if the cluster can span hosts but has no arbiter or voters; `not_available` if
+        `peers_enabled` is false; `busy` if too many maps are open.
         """
         lease, timeout = to_seconds("lease", lease), to_seconds("timeout", timeout)
         return Map(NativeMap(self, name, max_bytes, evict, copy, lease, timeout))
@@ -631,21 +658,23 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> bool:
         """Claim a name, which only the first caller in the cluster wins.
 
-        The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
-        callers while the claim is remembered, by default for 35 days. `remember` sets that time,
-        1 s to 3650 days, if this call wins. Two calls in one process are two callers.
+        The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
+        callers for as long as the cluster remembers the claim, by default 35 days. If this call
+        wins, `remember` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in
+        one process count as two callers, so at most one of them wins.
 
-        The arbiter decides, or a majority of the voters. Without either, the healthy members
-        decide, and each side of a network partition can have a winner.
+        The arbiter or a majority of the voters decides which caller wins. In a cluster that has
+        neither, the healthy members decide, so each side of a network partition can have its own
+        winner.
 
-        The name stays claimed if the winner crashes. A call that is abandoned can still win,
-        although no caller gets true.
+        The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
+        can still win the name, and in that case no caller gets the result true.
 
         `timeout` is in seconds; None waits without a limit.
 
         Raises `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too
-        many claims are remembered or undecided; `not_valid` if a container needs `arbiter`. In
-        these cases the call has not won, and can be retried.
+        many claims are remembered or undecided; `not_valid` if the node runs in a container and
+        needs the setting `arbiter` there. In these cases the call has not won, and can be retried.
         """
         remember = to_seconds("remember", remember)
         timeout = to_seconds("timeout", timeout)
@@ -674,20 +703,22 @@ class Cluster(OwnLogger, LiveSetters):
         """Acquire a lock if it is free, without waiting for its holder.
 
         If the lock is held, the result names the member that holds it. The name of a lock has 1 to
-        1024 bytes. A lock excludes all other calls, including those of this process. It has a
-        lease, which is renewed until the lock is released, and expires if the process dies.
+        1024 bytes. While a lock is held, no other call can acquire it, not even a call in the same
+        process. The lock has a lease, which the node renews until the lock is released. If the
+        process dies, the lease expires.
 
-        With a minimum hold time, the lock stays held for that long even if it is released or its
-        process exits. With a maximum hold time, it has no lease: it outlives its process, and
-        expires after that time.
+        If you set a minimum hold time, the lock stays held for that long, even if it is released or
+        its process exits. If you set a maximum hold time, the lock has no lease: it stays held even
+        if its process exits, and expires after that time.
 
         Note: The result is true if the lock was acquired. `at_least` and `at_most` are the hold
         times in seconds.
 
-        Raises `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for
-        an argument that is not accepted; `busy` if there are too many locks or open calls;
-        `not_valid` if the members that store the lock are too old, or a container needs `arbiter`.
-        In these cases the lock was not acquired.
+        Raises `timeout` if the cluster could not decide in time (by default 5 s) whether this call
+        gets the lock; `invalid_config` for an argument that is not accepted; `busy` if there are
+        too many locks, or too many calls in progress; `not_valid` if the members that store the
+        lock run too old a version of seafoam, or if the node runs in a container and needs the
+        setting `arbiter` there. In these cases the lock was not acquired.
         """
         times = HoldTimes(
             to_seconds("at_least", at_least),
@@ -701,7 +732,8 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> CallbackHandle:
         """Call a function at each change of a node's status.
 
-        The function gets the node and its new status. Otherwise it works like `on_event`.
+        The function gets the node and its new status. In all other respects, this call works like
+        `on_event`.
 
         Raises `busy` if too many subscriptions and callbacks are open.
         """
@@ -710,7 +742,8 @@ class Cluster(OwnLogger, LiveSetters):
     def on_broadcast(self, callback: Callable[[Node, bytes], object]) -> CallbackHandle:
         """Call a function for each broadcast of another member.
 
-        The function gets the sender and the payload. Otherwise it works like `on_event`.
+        The function gets the sender and the payload. In all other respects, this call works like
+        `on_event`.
 
         Raises `busy` if too many subscriptions and callbacks are open.
         """

@@ -13,8 +13,9 @@ use crate::{Lease, Result};
 impl Cluster {
     /// Returns a job: a named leadership, independent of all others.
     ///
-    /// The name has 1 to 64 letters, digits and `._:/@-`. At most one node leads each job. The call
-    /// itself changes nothing: a node can get a job only while its application waits for it.
+    /// The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. At most one node
+    /// leads each job. This call alone does not make the node a candidate: a node can get a job
+    /// only while its application waits to lead that job.
     ///
     /// # Errors
     /// `invalid_config` for a name that is not accepted; `closed`, `forked`.
@@ -62,9 +63,10 @@ impl Job {
 
     /// Returns this node's tenures of the job, one by one.
     ///
-    /// The node asks for the job while the application waits for a tenure. Another node can begin
-    /// as soon as the tenure ends, so the work must have stopped by then. The terms of different
-    /// jobs are not comparable. Otherwise the call works like [`Cluster::leadership`].
+    /// A tenure is one period in which this node leads the job. The node competes for the job while
+    /// the application waits for a tenure. Another node can take over the job as soon as the tenure
+    /// ends, so the work must have stopped by then. The terms (fencing tokens) of different jobs
+    /// are not comparable. In all other respects, the call works like [`Cluster::leadership`].
     #[must_use]
     pub fn leadership(&self) -> Leadership {
         Leadership { cluster: self.cluster.clone(), key: self.key(), after: 0 }
@@ -91,16 +93,19 @@ impl Job {
 
     /// Returns whether this node leads the job at this instant.
     ///
-    /// Each call reads the clock. The result is false if the cluster is not running.
+    /// Each call compares the job's lease with the clock. The result is false if the cluster is not
+    /// running.
     #[must_use]
     pub fn is_leader(&self) -> bool {
         self.cluster.shared.check_lease(&self.key()).is_some()
     }
 
-    /// Returns this node's permit for the job at this instant, with its term.
+    /// Returns the term and the remaining time of this node's hold on the job.
     ///
-    /// The quality of the term is always `clock_floor`, because a permit does not say whether the
-    /// voters have disks. The terms are as reliable as those of the cluster's leaders.
+    /// A permit is the time-limited permission to work on a job, and its term is the fencing token.
+    /// The result always gives the quality of the term as `clock_floor`, the weaker of the two
+    /// qualities, because a permit does not show whether the voters store terms on disk. The terms
+    /// of a job are nevertheless as reliable as those of the cluster's leaders.
     ///
     /// Returns `None` if this node does not lead the job.
     ///

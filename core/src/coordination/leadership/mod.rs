@@ -53,10 +53,10 @@ pub(crate) use until_lost::run_until_lost;
 impl Cluster {
     /// Returns the tenures of this node, the periods in which it leads, one by one.
     ///
-    /// If the node already leads, the current tenure is the first. Nodes whose applications wait
-    /// for a tenure are preferred in elections. Each tenure has a higher term than all before it.
-    /// To fence off former leaders, send the term with each write, and let the store reject lower
-    /// terms.
+    /// If the node already leads, the first tenure that it returns is the current one. Elections
+    /// prefer nodes whose applications are waiting for a tenure. Each tenure has a term, a fencing
+    /// token that is higher than those of all earlier tenures. To keep a former leader from
+    /// writing, send the term with each write, and let your database reject lower terms.
     #[must_use]
     pub fn leadership(&self) -> Leadership {
         Leadership { cluster: self.clone(), key: HoldKey::Lead, after: 0 }
@@ -86,9 +86,10 @@ impl Cluster {
 
     /// Returns whether this node leads at this instant.
     ///
-    /// Each call reads the clock, but the application can be paused right after it. To fence off
-    /// former leaders, send the term of the [`lease`](Self::lease) with each write. The result is
-    /// false if the cluster is not running.
+    /// Each call compares the lease with the clock, but the process can be paused right after the
+    /// call, and lose the lease meanwhile. To let your database reject the writes of a former
+    /// leader, send the term (the fencing token) from [`lease`](Self::lease) with each write. The
+    /// result is false if the cluster is not running.
     #[must_use]
     pub fn is_leader(&self) -> bool {
         self.shared.check_lease(&HoldKey::Lead).is_some()
@@ -107,8 +108,9 @@ impl Cluster {
     /// Returns the leader that was last announced.
     ///
     /// The result can be out of date. To make sure that only one node acts, check
-    /// [`is_leader`](Self::is_leader) on the leader itself, and send the term of its lease with
-    /// each write, so that the store can reject lower terms.
+    /// [`is_leader`](Self::is_leader) on the leader itself. Also send the term of the leader's
+    /// lease (its fencing token) with each write, so that your database can reject writes with a
+    /// lower term.
     ///
     /// Returns `None` if no leader is known.
     ///
@@ -121,13 +123,13 @@ impl Cluster {
 
     /// Gives up the lead.
     ///
-    /// This node does not lead from the moment of the call. The call completes when the arbiter or
+    /// This node stops leading as soon as the call is made. The call completes when the arbiter or
     /// a majority of the voters has confirmed the resignation, so that another node can be elected
     /// immediately.
     ///
-    /// The lead moves when the leader's work has stopped. With the recommended `defaults`, that
-    /// work has `work_timeout_millis`. Otherwise it has 1 s with the default lease, or 2 s on
-    /// Kubernetes.
+    /// Another node takes over when the application has stopped the work that it did as the leader.
+    /// With the recommended `defaults`, that work has up to `work_timeout_millis` to stop. Without
+    /// those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
     ///
     /// # Errors
     /// `not_leader`, `closed`, `forked`.
@@ -137,14 +139,16 @@ impl Cluster {
 
     /// Hands the lead over to another node, and waits until that node leads.
     ///
-    /// The leader's work stops first, as in [`resign`](Self::resign).
+    /// As with [`resign`](Self::resign), the work that the application does as the leader stops
+    /// before the other node takes over.
     ///
     /// The argument `node` is a name or an address.
     ///
     /// # Errors
-    /// `not_leader`, `unknown_node`; `invalid_config` if the node is not alive or not eligible;
-    /// `timeout` if the node did not become the leader within 3 s; `closed`, `forked`. After a
-    /// timeout, this node no longer leads either, and a new election follows.
+    /// `not_leader`, `unknown_node`; `invalid_config` if the other node is not alive, or is not
+    /// eligible to lead; `timeout` if the other node did not become the leader within 3 s;
+    /// `closed`, `forked`. After a timeout, this node no longer leads either, and a new election
+    /// follows.
     pub fn transfer_leadership(&self, node: &str) -> Pending<()> {
         self.with_peers("transfer_leadership", || {
             self.shared.resign(Some(node), Resigner::Application)

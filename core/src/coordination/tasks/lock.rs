@@ -95,12 +95,14 @@ pub(super) fn lost_lock(name: &str) -> Error {
 impl Cluster {
     /// Waits for a lock, and holds it while a block of code runs.
     ///
-    /// The block runs only with the lock. If the lock is lost, the block is told to stop, and the
-    /// call fails even if the block has completed. Waiting nodes take turns, so no caller starves.
+    /// The block runs only if the lock was acquired. If the lock is lost while the block runs, the
+    /// block is told to stop, and the call fails even if the block completes. Waiting nodes get the
+    /// lock in turn, so no caller starves.
     ///
-    /// By default, the call waits without limit, also during an outage. It fails after 30 s if
-    /// PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant.
-    /// Names, leases and hold times are those of [`try_lock`](Self::try_lock).
+    /// By default, the call waits without a time limit, even during an outage of the arbiter or the
+    /// voters. However, it fails after 30 s if PostgreSQL or its connection pooler is running but
+    /// does not serve this node's requests. The lock is not reentrant. The rules for names, leases
+    /// and hold times are the same as for [`try_lock`](Self::try_lock).
     ///
     /// Note: `timeout` limits the wait. If the lock is lost, the future of `function` is dropped at its
     /// current `await`. Dropping the returned future ends the wait, or releases the lock.
@@ -118,9 +120,10 @@ impl Cluster {
     ///
     /// # Errors
     /// `not_leader` if the lock was lost before the block ended; `timeout` if the lock was not
-    /// acquired in time; `invalid_config` for an argument that is not accepted; `busy` if there are
-    /// too many open calls; `not_valid` if the members that store the lock are too old, or a
-    /// container needs `arbiter`; `closed`, `forked`.
+    /// acquired in time; `invalid_config` for an argument that is not accepted; `busy` if too many
+    /// calls are in progress; `not_valid` if the members that store the lock run too old a version
+    /// of seafoam, or if the node runs in a container and needs the setting `arbiter` there;
+    /// `closed`, `forked`.
     pub async fn lock<T, E: From<Error>>(
         &self,
         name: &str,
@@ -141,20 +144,22 @@ impl Cluster {
     /// Acquires a lock if it is free, without waiting for its holder.
     ///
     /// If the lock is held, the result names the member that holds it. The name of a lock has 1 to
-    /// 1024 bytes. A lock excludes all other calls, including those of this process. It has a
-    /// lease, which is renewed until the lock is released, and expires if the process dies.
+    /// 1024 bytes. While a lock is held, no other call can acquire it, not even a call in the same
+    /// process. The lock has a lease, which the node renews until the lock is released. If the
+    /// process dies, the lease expires.
     ///
-    /// With a minimum hold time, the lock stays held for that long even if it is released or its
-    /// process exits. With a maximum hold time, it has no lease: it outlives its process, and
-    /// expires after that time.
+    /// If you set a minimum hold time, the lock stays held for that long, even if it is released or
+    /// its process exits. If you set a maximum hold time, the lock has no lease: it stays held even
+    /// if its process exits, and expires after that time.
     ///
     /// Note: Dropping the [`Lock`] releases it.
     ///
     /// # Errors
-    /// `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for an
-    /// argument that is not accepted; `busy` if there are too many locks or open calls; `not_valid`
-    /// if the members that store the lock are too old, or a container needs `arbiter`; `closed`,
-    /// `forked`. In these cases the lock was not acquired.
+    /// `timeout` if the cluster could not decide in time (by default 5 s) whether this call gets
+    /// the lock; `invalid_config` for an argument that is not accepted; `busy` if there are too
+    /// many locks, or too many calls in progress; `not_valid` if the members that store the lock
+    /// run too old a version of seafoam, or if the node runs in a container and needs the setting
+    /// `arbiter` there; `closed`, `forked`. In these cases the lock was not acquired.
     pub fn try_lock(&self, name: &str, options: LockOptions) -> Pending<TryLock> {
         let runner = match self.lock_runner(name, options) {
             Ok(runner) => runner,

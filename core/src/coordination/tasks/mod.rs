@@ -64,18 +64,19 @@ fn lost(run: &Run) -> Error {
 impl Cluster {
     /// Runs one occurrence of a scheduled task in one process of the cluster.
     ///
-    /// Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
-    /// The result is true if the function has succeeded in this process, and false if it did not
-    /// run here.
+    /// Make this call in every process, with the same name and the same scheduled time. The name
+    /// has 1 to 100 bytes. The result is true if the function has succeeded in this process, and
+    /// false if it did not run here.
     ///
-    /// The run starts within a grace period after the scheduled time, by default 60 s, or is
-    /// recorded as missed. By default, it waits for an earlier run of the task to end. With
-    /// retries, a run that fails or whose process is lost starts again, in another process if one
-    /// is waiting. The call then lasts until no retry is left to do. If the last attempt in this
-    /// process has failed, so does the call.
+    /// The run must start within a grace period after the scheduled time, by default 60 s.
+    /// Otherwise it is recorded as missed. By default, a run waits until any earlier run of the
+    /// task has ended. With retries, a run starts again if it fails or its process is lost. The
+    /// retry runs in another process if one is waiting. With retries, the call therefore keeps
+    /// waiting until no further retry can be needed. The call fails if the last attempt that ran in
+    /// this process has failed.
     ///
-    /// A run holds a lease, and must stop when that is lost. [`leave`](Self::leave) waits for runs
-    /// in progress.
+    /// A run holds a lease, and must stop if it loses that lease. [`leave`](Self::leave) waits for
+    /// runs in progress.
     ///
     /// Note: With `None` as `scheduled`, the call requests an extra run. If the lease is lost, the future of
     /// `function` is dropped at its current `await`, and the attempt fails with `not_leader`.
@@ -109,14 +110,16 @@ impl Cluster {
 
     /// Runs a function whenever this node leads the cluster or a job.
     ///
-    /// If the function fails, the error is logged and the node gives up the lead. It takes part
-    /// again after 1 s, which doubles up to 60 s with each failure in a row. If the function
-    /// returns, the same happens after 1 s. The function must stop when its tenure ends, and
-    /// [`leave`](Self::leave) waits for that.
+    /// If the function fails, the node logs the error and gives up the lead. The node competes for
+    /// the lead again after 1 s. That delay doubles with each consecutive failure, up to 60 s. If
+    /// the function returns, the node also gives up the lead, and competes again after 1 s. The
+    /// function must stop when the node no longer leads, and [`leave`](Self::leave) waits until it
+    /// has stopped.
     ///
-    /// With a progress timeout, the function must report progress at least that often. Otherwise it
-    /// is told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later
-    /// with the default leases.
+    /// If you set a progress timeout, the function must report progress at least that often. If it
+    /// does not, it is told to stop, and the node gives up the lead even if the function hangs.
+    /// With the default leases, the node gives up the lead 1 to 3.3 s after the progress timeout
+    /// has expired.
     ///
     /// Note: The future completes when the cluster closes. When a tenure ends, the future
     /// of `function` is dropped at its current `await`.

@@ -14,7 +14,7 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    * Returns every node in the member table, sorted by name.
    *
    * <p>A node that has left stays in the table for 60 s. A dead node stays for {@code
-   * forget_dead_after_seconds}, or forever if that is 0.
+   * forget_dead_after_seconds}, or forever if that setting is 0.
    */
   public List<Node> allNodes() {
     return Results.nodes(C.clusterAllNodes(handle()));
@@ -29,12 +29,13 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    * Adds a node by its address, and contacts it until it responds.
    *
    * <p>The address is {@code host}, {@code host:port} or {@code [v6]:port}. The default port is the
-   * {@code listen_port} of this node, or 9999 if that is 0.
+   * {@code listen_port} of this node, or 9999 if that setting is 0.
    *
    * <p>The call returns the node immediately. Until the node responds, its status is {@code
-   * UNKNOWN} and its address serves as its name. A {@link NodeEvent} reports the response.
+   * UNKNOWN} and its address serves as its name. When the node responds, the application receives a
+   * {@link NodeEvent}.
    *
-   * @throws SeafoamException {@code INVALID_ADDRESS}; {@code BUSY} if the table is full.
+   * @throws SeafoamException {@code INVALID_ADDRESS}; {@code BUSY} if the member table is full.
    */
   public Node addNode(String address) {
     return Results.node(C.clusterAddNode(handle(), address));
@@ -43,9 +44,9 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   /**
    * Removes a node from this node's member table only, and returns it.
    *
-   * <p>Gossip about the removed process does not bring it back, but a packet from the process
-   * itself does. The call causes no event, so a list that the application builds from events keeps
-   * the node.
+   * <p>The removed node returns to the table if a packet arrives directly from it, but not if other
+   * members gossip about it. The call emits no event, so if the application builds its own member
+   * list from events, that list still contains the node.
    *
    * <p>The argument {@code node} is a name or an address.
    *
@@ -58,8 +59,9 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   /**
    * Removes a member that is dead or has left from all tables, and returns it.
    *
-   * <p>Members that are cut off remove it when they return, within 24 hours. Gossip does not bring
-   * the member back, but if its process still runs or starts again, it joins as usual.
+   * <p>Members that are unreachable during the call remove the member too, if they become reachable
+   * again within 24 hours. Gossip does not bring the removed member back, but if its process still
+   * runs or starts again, it joins as usual.
    *
    * <p>The argument {@code node} is a name or an address.
    *
@@ -109,13 +111,14 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   /**
    * Gives up the lead.
    *
-   * <p>This node does not lead from the moment of the call. The call completes when the arbiter or
+   * <p>This node stops leading as soon as the call is made. The call completes when the arbiter or
    * a majority of the voters has confirmed the resignation, so that another node can be elected
    * immediately.
    *
-   * <p>The lead moves when the leader's work has stopped. With the recommended {@code defaults},
-   * that work has {@code work_timeout_millis}. Otherwise it has 1 s with the default lease, or 2 s
-   * on Kubernetes.
+   * <p>Another node takes over when the application has stopped the work that it did as the leader.
+   * With the recommended {@code defaults}, that work has up to {@code work_timeout_millis} to stop.
+   * Without those defaults, and with the default lease, the work has 1 s to stop, or 2 s on
+   * Kubernetes.
    *
    * @throws SeafoamException {@code NOT_LEADER}.
    */
@@ -135,14 +138,15 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   /**
    * Hands the lead over to another node, and waits until that node leads.
    *
-   * <p>The leader's work stops first, as in {@link Cluster#resign}.
+   * <p>As with {@link Cluster#resign}, the work that the application does as the leader stops
+   * before the other node takes over.
    *
    * <p>The argument {@code node} is a name or an address.
    *
    * @throws SeafoamException {@code NOT_LEADER}, {@code UNKNOWN_NODE}; {@code INVALID_CONFIG} if
-   *     the node is not alive or not eligible; {@code TIMEOUT} if the node did not become the
-   *     leader within 3 s. After a timeout, this node no longer leads either, and a new election
-   *     follows.
+   *     the other node is not alive, or is not eligible to lead; {@code TIMEOUT} if the other node
+   *     did not become the leader within 3 s. After a timeout, this node no longer leads either,
+   *     and a new election follows.
    */
   public void transferLeadership(String node) throws InterruptedException {
     transferLeadershipCall(node).get();
@@ -174,7 +178,7 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   /**
    * Removes one tag of this node, if it has one with this name.
    *
-   * @throws SeafoamException {@code INVALID_CONFIG} if no tag can have this name.
+   * @throws SeafoamException {@code INVALID_CONFIG} if the name is not a valid name for a tag.
    */
   public void removeTag(String name) {
     C.clusterRemoveTag(handle(), name);
@@ -183,13 +187,14 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   /**
    * Sets the metadata of this node: up to 512 bytes, which all members see.
    *
-   * <p>The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
-   * this node, with a {@link NodeEvent}. An empty payload removes the metadata. If it is configured
-   * as {@code meta}, no member ever sees the node without it.
+   * <p>The bytes can be anything, such as JSON or a protobuf message. The members receive a {@link
+   * NodeEvent}, and find the bytes unchanged in the {@code Node} value that describes this node. An
+   * empty payload removes the metadata. If you configure the metadata with the setting {@code meta}
+   * instead, no member ever sees this node without its metadata.
    *
-   * <p>Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
-   * Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
-   * leaves 127 bytes for tags.
+   * <p>Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name
+   * and value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third
+   * more if it is not UTF-8. In the worst case, the metadata therefore leaves 127 bytes for tags.
    *
    * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}. On failure, the metadata is unchanged.
    */
@@ -200,12 +205,13 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   /**
    * Sends up to 64 KiB to one node, and waits for its acknowledgement.
    *
-   * <p>The node can be a member, or the address of a node that is not a member yet. It receives the
-   * payload at most once, as a {@link MessageEvent}.
+   * <p>The node can be a member, or the address of a node that is not a member yet. That node
+   * receives the payload at most once, as a {@link MessageEvent}.
    *
-   * <p>The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
-   * arrive out of order. If the receiving application reads too slowly, its queue can still drop
-   * the message and report a {@link LaggedEvent}.
+   * <p>An unacknowledged message is retransmitted for 5 s, or until the receiver is dead or has
+   * left. Messages can arrive out of order. If the receiving application reads too slowly, its
+   * event queue can drop even an acknowledged message, and that application then gets a {@link
+   * LaggedEvent}.
    *
    * <p>The argument {@code node} is a name or an address.
    *

@@ -51,7 +51,7 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Name of this node, unique in the cluster. Default: the advertised address. Takes 1 to 253 bytes
-   * of A-Z a-z 0-9 . _ : % [ ] -. Variable: <code>SEAFOAM_NAME</code>.
+   * of ASCII letters, digits and the characters ._:%[]-. Variable: <code>SEAFOAM_NAME</code>.
    */
   public Config name(String value) {
     return set("name", value);
@@ -66,20 +66,22 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Members to join by: addresses, DNS names, <code>srv:NAME</code> for the SRV records of a name,
-   * or <code>file:PATH</code> for a file with one address per line. Names and files are read again
-   * at each attempt. Takes a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port,
-   * srv:name, file:path. Variable: <code>SEAFOAM_INITIAL_HOSTS</code>.
+   * Members that this node contacts to join: addresses, DNS names, <code>srv:NAME</code> for the
+   * SRV records of a name, or <code>file:PATH</code> for a file with one address per line. Names
+   * and files are read again at each attempt. Takes a comma list of at most 256 entries, each host,
+   * host:port, ip:port, [ipv6]:port, srv:name or file:path. Variable:
+   * <code>SEAFOAM_INITIAL_HOSTS</code>.
    */
   public Config initialHosts(String... value) {
     return set("initial_hosts", Arguments.commaList("initial_hosts", Arrays.asList(value)));
   }
 
   /**
-   * Members to join by: addresses, DNS names, <code>srv:NAME</code> for the SRV records of a name,
-   * or <code>file:PATH</code> for a file with one address per line. Names and files are read again
-   * at each attempt. Takes a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port,
-   * srv:name, file:path. Variable: <code>SEAFOAM_INITIAL_HOSTS</code>.
+   * Members that this node contacts to join: addresses, DNS names, <code>srv:NAME</code> for the
+   * SRV records of a name, or <code>file:PATH</code> for a file with one address per line. Names
+   * and files are read again at each attempt. Takes a comma list of at most 256 entries, each host,
+   * host:port, ip:port, [ipv6]:port, srv:name or file:path. Variable:
+   * <code>SEAFOAM_INITIAL_HOSTS</code>.
    */
   public Config initialHosts(List<String> value) {
     return set("initial_hosts", Arguments.commaList("initial_hosts", value));
@@ -130,8 +132,8 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Multicast group. Announcements stay in the subnet for every group. Default: 224.0.0.0 or
-   * ff02::1, by the family of <code>listen_ip</code>. Takes an IPv4 or IPv6 multicast address.
+   * Multicast group. Announcements never leave the subnet. Default: 224.0.0.0 if
+   * <code>listen_ip</code> is IPv4, otherwise ff02::1. Takes an IPv4 or IPv6 multicast address.
    * Variable: <code>SEAFOAM_MULTICAST_ADDRESS</code>.
    */
   public Config multicastAddress(String value) {
@@ -172,8 +174,8 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Whether this node is a lighthouse, that is a voter. Must agree with <code>lighthouses</code> if
-   * that is set. Takes true or false. Default: <code>false</code>. Variable:
+   * Whether this node is a lighthouse, that is, a voter. Must agree with <code>lighthouses</code>
+   * if that is set. Takes true or false. Default: <code>false</code>. Variable:
    * <code>SEAFOAM_IS_LIGHTHOUSE</code>.
    */
   public Config isLighthouse(boolean value) {
@@ -182,10 +184,10 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * The lighthouses (voters) of the cluster: the same list on every node, in any order, each as
-   * <code>ip:port</code> or <code>name=host:port</code>. Nodes also join by them. The leader can
-   * add or remove one while the cluster runs. Takes a comma list of at most 15 of ip:port,
-   * [ipv6]:port or name=host:port, each name once, &#64;datacenter behind it where wanted.
-   * Variable: <code>SEAFOAM_LIGHTHOUSES</code>.
+   * <code>ip:port</code> or <code>name=host:port</code>. They also serve as seeds. The leader can
+   * add or remove one while the cluster runs. Takes a comma list of at most 15 entries with
+   * different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by
+   * &#64;datacenter. Variable: <code>SEAFOAM_LIGHTHOUSES</code>.
    */
   public Config lighthouses(String... value) {
     return set("lighthouses", Arguments.commaList("lighthouses", Arrays.asList(value)));
@@ -193,17 +195,17 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * The lighthouses (voters) of the cluster: the same list on every node, in any order, each as
-   * <code>ip:port</code> or <code>name=host:port</code>. Nodes also join by them. The leader can
-   * add or remove one while the cluster runs. Takes a comma list of at most 15 of ip:port,
-   * [ipv6]:port or name=host:port, each name once, &#64;datacenter behind it where wanted.
-   * Variable: <code>SEAFOAM_LIGHTHOUSES</code>.
+   * <code>ip:port</code> or <code>name=host:port</code>. They also serve as seeds. The leader can
+   * add or remove one while the cluster runs. Takes a comma list of at most 15 entries with
+   * different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by
+   * &#64;datacenter. Variable: <code>SEAFOAM_LIGHTHOUSES</code>.
    */
   public Config lighthouses(List<String> value) {
     return set("lighthouses", Arguments.commaList("lighthouses", value));
   }
 
   /**
-   * The store that decides leaders, jobs and claims instead of voters, and by which nodes find each
+   * The store that decides leaders, jobs and claims instead of voters, and in which nodes find each
    * other: the URL of a PostgreSQL database, <code>kubernetes</code>, or <code>in-process</code>
    * for tests. <code>none</code> states that having no store is intended. Only its kind is ever
    * shown. Takes a text of 1 to 8192 bytes. Variable: <code>SEAFOAM_ARBITER</code>.
@@ -223,9 +225,9 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Number of lighthouses that a side of a partition must reach to be valid, that is to have a
-   * quorum. Takes majority, all, any, or a number from 1 to 15. Default: <code>majority</code>.
-   * Variable: <code>SEAFOAM_VALIDITY_RULE</code>.
+   * Number of lighthouses that a side of a partition must reach to have a quorum. Takes majority,
+   * all, any, or a number from 1 to 15. Default: <code>majority</code>. Variable:
+   * <code>SEAFOAM_VALIDITY_RULE</code>.
    */
   public Config validityRule(String value) {
     return set("validity_rule", value);
@@ -282,10 +284,9 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7
-   * to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All
-   * nodes need the same value. Takes true or false. Default: <code>false</code>. Variable:
-   * <code>SEAFOAM_JOB_LEASES</code>.
+   * With voters, give each job a lease of its own, so that it moves sooner after a crash. In
+   * return, a shorter pause of its holder also ends it. All nodes need the same value. Takes true
+   * or false. Default: <code>false</code>. Variable: <code>SEAFOAM_JOB_LEASES</code>.
    */
   public Config jobLeases(boolean value) {
     return set("job_leases", Boolean.toString(value));
@@ -293,8 +294,8 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Let another member on this host report the exit of this process, so that its leadership and
-   * exclusive work move immediately, and do the same for others. Linux only. Takes true or false.
-   * Default: <code>true</code>. Variable: <code>SEAFOAM_LAST_WILL</code>.
+   * exclusive work move immediately. This node reports the exits of others too. Linux only. Takes
+   * true or false. Default: <code>true</code>. Variable: <code>SEAFOAM_LAST_WILL</code>.
    */
   public Config lastWill(boolean value) {
     return set("last_will", Boolean.toString(value));
@@ -322,7 +323,7 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Directory for what must survive a restart: addresses of members, the voter list, terms, claims,
-   * tasks and locks. Not shared with another node. Takes a path. Variable:
+   * tasks and locks. Each node needs its own. Takes a path. Variable:
    * <code>SEAFOAM_STATE_DIR</code>.
    */
   public Config stateDir(Path value) {
@@ -331,8 +332,8 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with
-   * the first one and decrypts with all. Never shown. Takes 32-byte keys in base64 or hexadecimal
-   * with commas between. Variable: <code>SEAFOAM_KEYS</code>.
+   * the first one and decrypts with all. Never shown. Takes comma-separated 32-byte keys in base64
+   * or hexadecimal. Variable: <code>SEAFOAM_KEYS</code>.
    */
   public Config keys(String... value) {
     return set("keys", Arguments.commaList("keys", Arrays.asList(value)));
@@ -340,8 +341,8 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with
-   * the first one and decrypts with all. Never shown. Takes 32-byte keys in base64 or hexadecimal
-   * with commas between. Variable: <code>SEAFOAM_KEYS</code>.
+   * the first one and decrypts with all. Never shown. Takes comma-separated 32-byte keys in base64
+   * or hexadecimal. Variable: <code>SEAFOAM_KEYS</code>.
    */
   public Config keys(List<String> value) {
     return set("keys", Arguments.commaList("keys", value));
@@ -357,8 +358,8 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Time that the application has to stop its work before an exclusive key, a job or, after
-   * <code>leave</code>, the lead moves regardless, in milliseconds. An application that reads no
+   * Time in which the application must stop its work, in milliseconds. An exclusive key or job then
+   * moves regardless, and after <code>leave</code> so does the lead. An application that reads no
    * events for this long also loses its shared and exclusive keys. 0 means no limit. Takes a whole
    * number from 0 to 86400000. Default: <code>20000</code>. Variable:
    * <code>SEAFOAM_WORK_TIMEOUT_MILLIS</code>.
@@ -449,9 +450,9 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Threshold of the log. It applies to the whole process: the last cluster that sets it wins.
-   * Takes one of all, trace, debug, info, warn, error, fatal, off. Default: <code>info</code>.
-   * Variable: <code>SEAFOAM_LOG_LEVEL</code>.
+   * Lowest level that is logged. It applies to the whole process: the last cluster that sets it
+   * wins. Takes one of all, trace, debug, info, warn, error, fatal, off. Default:
+   * <code>info</code>. Variable: <code>SEAFOAM_LOG_LEVEL</code>.
    */
   public Config logLevel(LogLevel value) {
     return set("log_level", value.toString());

@@ -45,7 +45,7 @@ abstract sealed class LiveKeys permits ClusterCalls {
 
   /**
    * The lighthouses (voters) of the cluster: the same list on every node, in any order, each as
-   * <code>ip:port</code> or <code>name=host:port</code>. Nodes also join by them. The leader can
+   * <code>ip:port</code> or <code>name=host:port</code>. They also serve as seeds. The leader can
    * add or remove one while the cluster runs.
    */
   public void setLighthouses(String... value) {
@@ -54,7 +54,7 @@ abstract sealed class LiveKeys permits ClusterCalls {
 
   /**
    * The lighthouses (voters) of the cluster: the same list on every node, in any order, each as
-   * <code>ip:port</code> or <code>name=host:port</code>. Nodes also join by them. The leader can
+   * <code>ip:port</code> or <code>name=host:port</code>. They also serve as seeds. The leader can
    * add or remove one while the cluster runs.
    */
   public void setLighthouses(List<String> value) {
@@ -71,7 +71,10 @@ abstract sealed class LiveKeys permits ClusterCalls {
     set("leader_priority", Integer.toString(value));
   }
 
-  /** Threshold of the log. It applies to the whole process: the last cluster that sets it wins. */
+  /**
+   * Lowest level that is logged. It applies to the whole process: the last cluster that sets it
+   * wins.
+   */
   public void setLogLevel(LogLevel value) {
     set("log_level", value.toString());
   }

@@ -16,10 +16,11 @@ abstract sealed class MapCalls permits SharedMap {
   /**
    * Waits until the map accepts calls, and this process has its copy.
    *
-   * <p>A replica should not report that it is ready before that, because its predecessor may have
-   * the only copy.
+   * <p>A new replica should not report that it is ready until this call has returned, because the
+   * replica that it replaces may have the only copy of the map.
    *
-   * @throws SeafoamException {@code TIMEOUT}, with the reason.
+   * @throws SeafoamException {@code TIMEOUT}, whose message gives the reason why the map is not
+   *     ready.
    */
   public void ready(Duration timeout) throws InterruptedException {
     readyCall(timeout).get();
@@ -43,8 +44,9 @@ abstract sealed class MapCalls permits SharedMap {
    * <p>The result is empty if the key has no entry.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} unless the key has 1 to 1024 bytes and no NUL;
-   *     {@code TIMEOUT} after the map's timeout; {@code NOT_AVAILABLE}, immediately, if the map has
-   *     been unavailable for longer than that; {@code BUSY} if too many calls wait.
+   *     {@code TIMEOUT} if the call does not complete within the map's timeout; {@code
+   *     NOT_AVAILABLE}, immediately, if the map has been unavailable for longer than that timeout;
+   *     {@code BUSY} if too many calls are waiting.
    */
   public Optional<MapEntry> get(String key) throws InterruptedException {
     return getCall(key).get();
@@ -64,14 +66,14 @@ abstract sealed class MapCalls permits SharedMap {
    * Writes an entry of up to 1 MiB, and returns its version.
    *
    * <p>The entry expires after {@code ttl}. With {@code ifVersion}, the call writes only if the
-   * entry has that version, where 0 stands for no entry.
+   * entry has that version; the version 0 means that the key must have no entry.
    *
    * <p>The result is empty if {@code ifVersion} does not match.
    *
    * @throws SeafoamException the same as {@link SharedMap#get}; {@code PAYLOAD_TOO_LARGE} for a
-   *     longer value; {@code INVALID_CONFIG} unless {@code ttl} is 1 ms to 3650 days; {@code BUSY}
-   *     if the map is full. After a timeout, a cancellation or a shutdown, the write may have
-   *     happened.
+   *     value of more than 1 MiB; {@code INVALID_CONFIG} unless {@code ttl} is between 1 ms and
+   *     3650 days; {@code BUSY} if the map is full. After a timeout, a cancellation or a shutdown,
+   *     the write may have happened.
    */
   public OptionalLong set(
       String key,
@@ -248,11 +250,12 @@ abstract sealed class MapCalls permits SharedMap {
   /**
    * Adds to a counter, and returns the sum.
    *
-   * <p>The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at
-   * 0, and only then does {@code ttl} apply.
+   * <p>A counter is an entry whose value is a signed 64-bit integer, written in decimal digits. If
+   * the key has no entry, the counter starts at 0. {@code ttl} applies only if the call creates the
+   * counter.
    *
-   * @throws SeafoamException the same as {@link SharedMap#set}; {@code CONFLICT} if the value or
-   *     the sum is no such integer.
+   * @throws SeafoamException the same as {@link SharedMap#set}; {@code CONFLICT} if the existing
+   *     value or the sum is not a signed 64-bit integer.
    */
   public MapCounter add(String key, long amount, Duration ttl) throws InterruptedException {
     return addCall(key, amount, ttl).get();
@@ -290,13 +293,13 @@ abstract sealed class MapCalls permits SharedMap {
   /**
    * Changes only the expiry of an entry, and returns its new version.
    *
-   * <p>The entry then expires after {@code ttl}, or never if there is none.
+   * <p>The entry now expires after {@code ttl}. Without {@code ttl}, it never expires.
    *
    * <p>The result is empty if the key has no entry.
    *
    * @throws SeafoamException the same as {@link SharedMap#get}; {@code INVALID_CONFIG} unless
-   *     {@code ttl} is 1 ms to 3650 days. After a timeout, a cancellation or a shutdown, the expiry
-   *     may have been changed.
+   *     {@code ttl} is between 1 ms and 3650 days. After a timeout, a cancellation or a shutdown,
+   *     the expiry may have been changed.
    */
   public OptionalLong touch(String key, Duration ttl) throws InterruptedException {
     return touchCall(key, ttl).get();
@@ -334,10 +337,10 @@ abstract sealed class MapCalls permits SharedMap {
    * Returns the entries whose keys begin with a prefix, sorted by key.
    *
    * <p>The result reflects each write that has completed before the call, in any process. A long
-   * list is no snapshot: it can include writes that happen during the call.
+   * result is not an atomic snapshot: it can include writes that happen during the call.
    *
    * @throws SeafoamException the same as {@link SharedMap#get}; {@code NOT_AVAILABLE} if this
-   *     process keeps no copy.
+   *     process keeps no copy of the map.
    */
   public List<MapEntry> scan(String prefix) throws InterruptedException {
     return scanCall(prefix).get();

@@ -444,7 +444,7 @@ public final class Stats {
   }
 
   /**
-   * Times that this lighthouse voted for no new leader for a while, because its process had been
+   * Times that this voter refused to elect a new leader for a while, because its process had been
    * paused. A counter.
    */
   public long quarantines() {

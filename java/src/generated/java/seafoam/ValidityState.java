@@ -4,16 +4,16 @@ package seafoam;
 
 /** The state of the quorum of the voters. Later versions may add constants. */
 public enum ValidityState {
-  /** Membership only: no lighthouse is configured or known, or <code>fallback</code> is set. */
+  /** Membership only: no voter is configured or known, or <code>fallback</code> is set. */
   FALLBACK(0, "fallback"),
 
   /** Has not had a quorum of the lighthouses yet. */
   FORMING(1, "forming"),
 
-  /** Has a quorum of the lighthouses. */
+  /** Has a quorum of the voters. */
   VALID(2, "valid"),
 
-  /** Has lost the quorum of the lighthouses. */
+  /** Has lost the quorum of the voters. */
   INVALID(3, "invalid");
 
   final int number;

@@ -58,8 +58,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Starts a node, which listens immediately and joins the cluster in the background.
    *
-   * <p>An unreachable seed is not an error: the node keeps trying to reach it. Use {@link #ready}
-   * to wait for other members.
+   * <p>It is not an error if a seed (an address in {@code initial_hosts}) is unreachable: the node
+   * keeps trying to reach it. Use {@link #ready} to wait for other members.
    *
    * <p>Note: This starts a cluster that {@link Seafoam#prepare} returned. It can be called again
    * after a failure, and throws {@code BUSY} if the node runs already.
@@ -75,11 +75,12 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Waits until the cluster has {@code minMembers} healthy members, including this node.
    *
-   * <p>The call then waits up to 1 s until the members know this node. After the call has returned,
-   * each broadcast arrives or a {@link LaggedEvent} follows.
+   * <p>Before it returns, the call waits up to 1 s for the other members to learn of this node.
+   * After it has returned, this node receives every broadcast, or a {@link LaggedEvent} reports
+   * that some are missing.
    *
-   * @throws SeafoamException {@code TIMEOUT}, with the number of members, the missing voters and
-   *     the state of each seed in the message.
+   * @throws SeafoamException {@code TIMEOUT}, whose message gives the number of members, the
+   *     missing voters and the state of each seed (an address in {@code initial_hosts}).
    */
   public void ready(int minMembers, Duration timeout) throws InterruptedException {
     counting(minMembers, false, timeout).get();
@@ -145,18 +146,26 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Announces that this node leaves, so that members do not report it as dead.
    *
-   * <p>The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive
-   * keys move when the application has stopped that work, or after {@code work_timeout_millis} with
-   * a warning. Groups and locks remain usable until then, except a group that this work serves
-   * without ever checking its tenure. The timeout begins after that.
+   * <p>The node first tells the application to stop its work: it ends its tenures (its periods as
+   * the leader of the cluster or of a job), and takes away the keys of work that groups have
+   * assigned to it. Its leadership, jobs and exclusive keys move to other nodes when the
+   * application has stopped that work. If the work has not stopped after {@code
+   * work_timeout_millis}, the node logs a warning, and they move anyway. The timeout of the call
+   * begins only after this wait for the work. The exception is a timeout of 0: the call then does
+   * not wait for the work, and the node continues to leave in the background.
    *
-   * <p>The node delivers its broadcasts and messages as far as the timeout allows, and logs a
-   * warning about the rest. The call completes when enough members have acknowledged the
-   * announcement, or if no other member is reachable. It is safe to call it again. Read-only calls
-   * work until {@link #close}.
+   * <p>Groups and locks remain usable while the node waits for the work. There is one exception: if
+   * the work runs a group's {@code serve} and has never checked whether its tenure has ended, the
+   * node leaves that group first.
    *
-   * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged in time, or, with the
-   *     recommended {@code defaults}, if members lack messages of a group: the node has left
+   * <p>The node delivers its queued broadcasts and messages until the timeout expires, and logs a
+   * warning about any that remain. The call completes when enough members have acknowledged that
+   * this node leaves, or if no other member is reachable. It is safe to make this call more than
+   * once. Read-only calls work until {@link #close}.
+   *
+   * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged the announcement in
+   *     time; {@code TIMEOUT} if the node uses the recommended {@code defaults} and some members of
+   *     a group have not received all of its messages. After a timeout, the node has left
    *     nevertheless.
    */
   public void leave(Duration timeout) throws InterruptedException {
@@ -258,7 +267,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Returns the node with this name or address.
    *
-   * <p>The result is empty if the table does not contain it.
+   * <p>The result is empty if the member table has no such node.
    */
   public Optional<Node> node(String node) {
     return Results.nodeIfAny(C.clusterNode(handle, node));
@@ -267,19 +276,20 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Contacts addresses once, and returns the members that responded and the failures.
    *
-   * <p>The call waits until each address has responded or failed, or until the timeout. An address
-   * is written as for {@link #addNode}. A host name counts as reached as soon as one of its
-   * addresses responds. The address of this node is left out, so all nodes can have the same list.
+   * <p>The call waits until each address has responded or failed, or until the timeout. Addresses
+   * have the same format as in {@link #addNode}. A host name counts as reached as soon as one of
+   * its addresses responds. The call skips this node's own address, so all nodes can pass the same
+   * list.
    *
-   * <p>An address that did not respond is listed with the reason, and is not contacted again. Use
-   * {@link #addNode} or {@code initial_hosts} for nodes that may start later.
+   * <p>If an address does not respond, the result lists it with the reason, and the node does not
+   * contact it again. Use {@link #addNode} or {@code initial_hosts} for nodes that may start later.
    *
-   * <p>A node that has left cannot join again, so the call fails: close the cluster and start a new
-   * one.
+   * <p>The call fails if this node has left the cluster, because such a node cannot join again. In
+   * that case, close the cluster and start a new one.
    *
-   * @throws SeafoamException {@code INVALID_ADDRESS} if a text is not an address; {@code
-   *     INVALID_CONFIG} for more than 256 addresses; {@code BUSY} if other calls are contacting too
-   *     many addresses. No address was contacted in these cases.
+   * @throws SeafoamException {@code INVALID_ADDRESS} if an item of the list is not an address;
+   *     {@code INVALID_CONFIG} for more than 256 addresses; {@code BUSY} if other calls are
+   *     contacting too many addresses. No address was contacted in these cases.
    */
   public Joined join(List<String> addresses, Duration timeout) throws InterruptedException {
     return joining(addresses, timeout).get();
@@ -298,13 +308,14 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Reports the status of another member to the cluster.
    *
-   * <p>{@code DEAD} and {@code SUSPECTED} start a suspicion, which the member can refute. {@code
-   * ALIVE} starts a probe.
+   * <p>If you report {@code DEAD} or {@code SUSPECTED}, the member becomes suspected, and can
+   * refute that by showing that it still runs. If you report {@code ALIVE}, this node probes the
+   * member.
    *
    * <p>The argument {@code node} is a name or an address.
    *
    * @throws SeafoamException {@code UNKNOWN_NODE}; {@code INVALID_CONFIG} for the local node, or
-   *     for any other status.
+   *     for a status other than those three.
    */
   public void updateNodeStatus(String node, NodeStatus status) {
     C.clusterUpdateNodeStatus(handle, node, status.number, -1, -1);
@@ -347,8 +358,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Returns the first {@code count} owners of a key, in order of preference.
    *
-   * <p>The list is shorter if there are not enough members. {@link #owner} returns its first entry,
-   * and considers the tags in the same way.
+   * <p>The list is shorter if there are not enough members. Its first entry is the member that
+   * {@link #owner} returns, and the tags select members in the same way as in that call.
    */
   public List<Node> owners(String key, int count, Map<String, String> tags) {
     return owners(Arguments.utf8(key), count, tags);
@@ -374,9 +385,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Replaces the tags of this node, which all members see.
    *
-   * <p>Members receive a {@link NodeEvent}. Tags can take up to 512 bytes in the form {@code
-   * k=v,k=v}. A name must not be empty or contain {@code =} or a comma. A value must not contain a
-   * comma.
+   * <p>A {@link NodeEvent} reports the change to the members. All tags together can take up to 512
+   * bytes when they are written as {@code k=v,k=v}. The name of a tag must not be empty or contain
+   * {@code =} or a comma. A value must not contain a comma.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} if the tags are not accepted. On failure, the
    *     tags are unchanged.
@@ -389,7 +400,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Returns the current value of a configuration key.
    *
-   * <p>The value of {@code keys} describes the encryption keys without revealing them.
+   * <p>For the setting {@code keys}, the result describes the encryption keys without revealing
+   * them.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} if there is no such key.
    */
@@ -411,8 +423,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Returns the counters and gauges of this node.
    *
-   * <p>Counters start at 0 when the cluster starts. Gauges have their current value. {@code
-   * /metrics} of the admin endpoint describes each one.
+   * <p>Counters start at 0 when the cluster starts. Gauges have their current value. The page
+   * {@code /metrics} of the admin endpoint describes each counter and gauge.
    */
   public Stats stats() {
     return Results.stats(C.clusterStats(handle));
@@ -421,14 +433,15 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Opens a map that all members share.
    *
-   * <p>The name has 1 to 64 letters, digits and {@code ._:/@-}. A node can open 64 maps, and each
-   * of them repeatedly. A map stays open until the cluster closes.
+   * <p>The name has 1 to 64 characters, which can be letters, digits and {@code ._:/@-}. A node can
+   * open up to 64 maps, and can open the same map more than once. A map stays open until the
+   * cluster closes.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for a name or option that is not accepted;
-   *     {@code CONFLICT} if this node has opened the map with other options, apart from the
-   *     timeout; {@code NOT_VALID} if the cluster can span hosts but has no arbiter or voters;
-   *     {@code NOT_AVAILABLE} if the node runs without peers; {@code BUSY} if too many maps are
-   *     open.
+   *     {@code CONFLICT} if this node has already opened the map with different options (only the
+   *     timeout may differ); {@code NOT_VALID} if the cluster can span hosts but has no arbiter or
+   *     voters; {@code NOT_AVAILABLE} if {@code peers_enabled} is false; {@code BUSY} if too many
+   *     maps are open.
    */
   public SharedMap map(String name, MapOptions options) {
     handle.acquire(); // the new handle must be listed before the cluster frees all of them
@@ -458,9 +471,10 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Sets the logger that receives the log lines of this cluster.
    *
-   * <p>With null, the lines go to the logger of the process again. If the logger is too slow, lines
-   * are dropped and counted in {@link Stats#logLinesLost}. {@link Seafoam#setLogLevel} sets the
-   * threshold, for the whole process.
+   * <p>Passing null as the logger sends the lines to the process-wide logger again. If the logger
+   * is too slow, lines are dropped and counted in {@link Stats#logLinesLost}. {@link
+   * Seafoam#setLogLevel} sets the minimum level of the lines that are logged, for the whole
+   * process.
    */
   public void setLogger(Consumer<LogLine> logger) {
     log.set(logger);
@@ -471,8 +485,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Sends a short payload to every other healthy member, and returns its label.
    *
-   * <p>The label is {@code ip:port:index}, and is unique until this node restarts. The call does
-   * not wait for the network.
+   * <p>The label identifies the broadcast. It has the form {@code ip:port:index}, and is unique
+   * until this node restarts. The call does not wait for the network.
    *
    * <p>Each member receives the broadcast at most once, as a {@link BroadcastEvent}. Members that
    * join later do not receive it. Broadcasts can arrive out of order; the index in the event shows
@@ -498,13 +512,13 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * Sends a broadcast, and returns which members confirmed it and which did not.
    *
    * <p>The call waits until every member has confirmed the broadcast, has died or has left, or
-   * until the timeout. Only members that are healthy at the time of the call count. The node
-   * retransmits the payload directly to members that have not confirmed it. A missing confirmation
-   * is not an error, and the member may have received the broadcast nevertheless.
+   * until the timeout. The call considers only the members that are healthy when it begins. The
+   * node retransmits the payload directly to members that have not confirmed it. A missing
+   * confirmation is not an error, and the member may have received the broadcast nevertheless.
    *
    * @throws SeafoamException {@code PAYLOAD_TOO_LARGE} if the payload exceeds {@code
-   *     max_broadcast_bytes}; {@code BUSY} if the queue is full or 64 receipts are pending. On
-   *     failure, nothing was sent.
+   *     max_broadcast_bytes}; {@code BUSY} if the queue is full, or if 64 broadcasts are already
+   *     waiting for their receipts. On failure, nothing was sent.
    */
   public Receipt broadcastWithReceipt(byte[] bytes, Duration timeout) throws InterruptedException {
     return broadcasting(bytes, timeout).get();
@@ -524,12 +538,13 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Sends up to 64 KiB to one node, and waits for its acknowledgement.
    *
-   * <p>The node can be a member, or the address of a node that is not a member yet. It receives the
-   * payload at most once, as a {@link MessageEvent}.
+   * <p>The node can be a member, or the address of a node that is not a member yet. That node
+   * receives the payload at most once, as a {@link MessageEvent}.
    *
-   * <p>The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
-   * arrive out of order. If the receiving application reads too slowly, its queue can still drop
-   * the message and report a {@link LaggedEvent}.
+   * <p>An unacknowledged message is retransmitted for 5 s, or until the receiver is dead or has
+   * left. Messages can arrive out of order. If the receiving application reads too slowly, its
+   * event queue can drop even an acknowledged message, and that application then gets a {@link
+   * LaggedEvent}.
    *
    * <p>The argument {@code node} is a name or an address.
    *
@@ -544,7 +559,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Joins a group, whose members exchange ordered messages and requests.
    *
-   * <p>The name has 1 to 64 letters, digits and {@code ._:/@-}. A node can be in 1024 groups.
+   * <p>The name has 1 to 64 characters, which can be letters, digits and {@code ._:/@-}. A node can
+   * be in up to 1024 groups.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for a name that is not accepted; {@code
    *     CONFLICT} if this node is already in the group; {@code BUSY} if this node is in too many
@@ -565,8 +581,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Joins a group only to send messages and requests.
    *
-   * <p>The application never has to read: members send it nothing and do not wait for it, and it
-   * owns no keys.
+   * <p>The application never has to read the group's events. The other members send it nothing and
+   * do not wait for it, and it is never chosen as the owner of a key.
    *
    * @throws SeafoamException the same as {@link #group}.
    */
@@ -587,16 +603,18 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Opens a subscription to the events that follow.
    *
-   * <p>{@code kinds} selects the kinds of events, by default all. Every subscription also receives
-   * a {@link LaggedEvent} for its own losses, and the {@link ClosedEvent}.
+   * <p>{@code kinds} selects the kinds of events to receive, by default all. Whichever kinds it
+   * selects, a subscription receives a {@link LaggedEvent} if its own queue drops events, and a
+   * {@link ClosedEvent} at the end.
    *
-   * <p>The first subscription to broadcasts or messages also receives those that arrived earlier,
-   * until 60 s after the start. To receive every event, subscribe before the start.
+   * <p>The first subscription to broadcasts or messages also receives those that arrived before it
+   * was opened, provided that it is opened within 60 s after the node starts. To receive every
+   * event, subscribe before you start the node.
    *
    * <p>Note: Without kinds, it gets all events. To subscribe early, see {@link Seafoam#prepare}.
    *
-   * @throws SeafoamException {@code INVALID_CONFIG} if the capacity is not 1 to 1,048,576; {@code
-   *     BUSY} if 1024 subscriptions are open.
+   * @throws SeafoamException {@code INVALID_CONFIG} if the capacity is not between 1 and 1,048,576;
+   *     {@code BUSY} if 1024 subscriptions are open.
    */
   public Events events(EventKind... kinds) {
     return events(EventOptions.of(kinds));
@@ -624,12 +642,13 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Calls a function for each event of the selected kinds.
    *
-   * <p>The function gets one event at a time, and can make any call of the cluster. The returned
-   * handle removes the callback.
+   * <p>The function gets one event at a time, and can make any call on the cluster. Use the
+   * returned handle to remove the callback.
    *
-   * <p>The callbacks of a cluster get events in one order, unless one is slow. If a callback misses
-   * events and has not selected the {@link LaggedEvent}, each callback and subscription that has
-   * selected it gets one. Without any, the loss is logged.
+   * <p>All callbacks of a cluster get the events in the same order, unless one callback is slow. A
+   * callback can miss events without having selected the {@link LaggedEvent}, which reports such a
+   * loss. That event then goes to each callback and subscription that has selected it. If none has
+   * selected it, the node logs the loss.
    *
    * <p>Note: Without kinds, it gets all events. It runs on a platform thread of its own. If it
    * throws, the exception is logged and the function stays installed.
@@ -652,7 +671,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Calls a function at each change of a node's status.
    *
-   * <p>The function gets the node and its new status. Otherwise it works like {@link #onEvent}.
+   * <p>The function gets the node and its new status. In all other respects, this call works like
+   * {@link #onEvent}.
    *
    * @throws SeafoamException {@code BUSY} if too many subscriptions and callbacks are open.
    */
@@ -664,7 +684,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Calls a function for each broadcast of another member.
    *
-   * <p>The function gets the sender and the payload. Otherwise it works like {@link #onEvent}.
+   * <p>The function gets the sender and the payload. In all other respects, this call works like
+   * {@link #onEvent}.
    *
    * @throws SeafoamException {@code BUSY} if too many subscriptions and callbacks are open.
    */
@@ -708,8 +729,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * Returns the leader that was last announced.
    *
    * <p>The result can be out of date. To make sure that only one node acts, check {@link #isLeader}
-   * on the leader itself, and send the term of its lease with each write, so that the store can
-   * reject lower terms.
+   * on the leader itself. Also send the term of the leader's lease (its fencing token) with each
+   * write, so that your database can reject writes with a lower term.
    *
    * <p>The result is empty if no leader is known.
    */
@@ -720,8 +741,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Returns the state of the quorum: which voters are present, missing and needed.
    *
-   * <p>The state is that of this node's side of a network partition. A {@link ValidityEvent}
-   * reports each change.
+   * <p>During a network partition, the result describes the side that this node is on. A {@link
+   * ValidityEvent} reports each change.
    */
   public Validity validity() {
     return Results.validity(C.clusterValidity(handle));
@@ -731,12 +752,14 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * Returns whether this node's side of a partition has a quorum at this instant.
    *
    * <p>Each call reads the clock, so the result is correct even after the process was paused. With
-   * an arbiter ({@code arbiter}), it is true while a member of this side leads. Without that or
-   * voters ({@code lighthouses}), it can only be true if {@code validity_rule} is a number. It is
-   * false if the cluster is not running.
+   * an arbiter ({@code arbiter}), the result is true while a member on this node's side is the
+   * leader. With neither an arbiter nor a voter list ({@code lighthouses}), the result can be true
+   * only if {@code validity_rule} is set to a number. The result is false if the cluster is not
+   * running.
    *
-   * <p>This is the view of one node. It does not prevent two nodes from acting at the same time:
-   * use the leader's {@link #lease} and its term for that.
+   * <p>The result is only this node's view, so checking it does not prevent two nodes from acting
+   * at the same time. To prevent that, use the leader's {@link #lease} and its term (the fencing
+   * token).
    */
   public boolean isValid() {
     return handle.test(C::clusterIsValid, false);
@@ -745,8 +768,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Returns a job: a named leadership, independent of all others.
    *
-   * <p>The name has 1 to 64 letters, digits and {@code ._:/@-}. At most one node leads each job.
-   * The call itself changes nothing: a node can get a job only while its application waits for it.
+   * <p>The name has 1 to 64 characters, which can be letters, digits and {@code ._:/@-}. At most
+   * one node leads each job. This call alone does not make the node a candidate: a node can get a
+   * job only while its application waits to lead that job.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for a name that is not accepted.
    */
@@ -759,20 +783,21 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Claims a name, which only the first caller in the cluster wins.
    *
-   * <p>The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
-   * callers while the claim is remembered, by default for 35 days. Two calls in one process are two
-   * callers.
+   * <p>The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
+   * callers for as long as the cluster remembers the claim, by default 35 days. Two calls in one
+   * process count as two callers, so at most one of them wins.
    *
-   * <p>The arbiter decides, or a majority of the voters. Without either, the healthy members
-   * decide, and each side of a network partition can have a winner.
+   * <p>The arbiter or a majority of the voters decides which caller wins. In a cluster that has
+   * neither, the healthy members decide, so each side of a network partition can have its own
+   * winner.
    *
-   * <p>The name stays claimed if the winner crashes. A call that is abandoned can still win,
-   * although no caller gets true.
+   * <p>The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
+   * can still win the name, and in that case no caller gets the result true.
    *
    * @throws SeafoamException {@code TIMEOUT}; {@code INVALID_CONFIG} for a name or a time that is
    *     not accepted; {@code BUSY} if too many claims are remembered or undecided; {@code
-   *     NOT_VALID} if a container needs {@code arbiter}. In these cases the call has not won, and
-   *     can be retried.
+   *     NOT_VALID} if the node runs in a container and needs the setting {@code arbiter} there. In
+   *     these cases the call has not won, and can be retried.
    */
   public boolean claim(String name, Duration timeout) throws InterruptedException {
     return claiming(name, () -> 0, timeout).get();

@@ -52,11 +52,11 @@ public final class Group implements AutoCloseable {
   }
 
   /**
-   * Returns the member that owns a key, among those of the group that read.
+   * Returns the group's member that owns a key, skipping those that do not read events.
    *
    * <p>The owner is chosen as in {@link Cluster#owner}.
    *
-   * <p>The result is empty if no member reads.
+   * <p>The result is empty if the group has no member that reads messages.
    */
   public Optional<Node> owner(byte[] key) {
     return Results.nodeIfAny(C.groupOwner(handle, key));
@@ -71,12 +71,13 @@ public final class Group implements AutoCloseable {
    * Waits until the group has {@code minMembers} members, including this node.
    *
    * <p>If the group shares state and has other members, the call also waits until this application
-   * has merged the state of one.
+   * has merged the state of one of those members.
    *
-   * <p>The call then waits up to 1 s until the members know this one. After the call has returned,
-   * each message arrives or a {@link LaggedEvent} follows.
+   * <p>Before it returns, the call waits up to 1 s for the other members to learn that this node is
+   * in the group. After it has returned, this node receives every message, or a {@link LaggedEvent}
+   * reports that some are missing.
    *
-   * @throws SeafoamException {@code TIMEOUT}, with the number of members in the message.
+   * @throws SeafoamException {@code TIMEOUT}, whose message gives the number of members.
    */
   public void ready(int minMembers, Duration timeout) throws InterruptedException {
     counting(minMembers, timeout).get();
@@ -133,9 +134,9 @@ public final class Group implements AutoCloseable {
    * Sends up to 64 MiB to all other members, in order, and returns a receipt.
    *
    * <p>The call applies backpressure: it completes when each member has queued the message for its
-   * application, or is gone. It waits only 0.1 s for a member whose application does not read, and
-   * 4 s for one that this node cannot reach. The receipt then names that member as missing, and the
-   * message stays queued for it.
+   * application, or has died or left. The call waits only 0.1 s for a member whose application is
+   * not reading its messages, and 4 s for a member that this node cannot reach. The receipt lists
+   * such a member as missing, and the message stays queued for that member.
    *
    * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for a member
    *     is full (64 MiB). Nothing was sent in these cases.
@@ -185,8 +186,8 @@ public final class Group implements AutoCloseable {
   /**
    * Sends a message as {@link #publish} does, but only to some members.
    *
-   * <p>They are given by name or address. This node and names that are not those of members are
-   * skipped, so an empty list sends nothing.
+   * <p>Specify the members by name or address. The call skips this node, and any name that does not
+   * belong to a member of the group. With an empty list, it sends nothing.
    *
    * @throws SeafoamException the same as {@link #publish}.
    */
@@ -252,16 +253,16 @@ public final class Group implements AutoCloseable {
    * Sends up to 64 MiB to one member, in order.
    *
    * <p>The call applies backpressure: it completes when the member has queued the message for its
-   * application. It waits only 0.1 s for an application that does not read, and the message then
-   * stays queued for it.
+   * application. If that application is not reading its messages, the call waits only 0.1 s, and
+   * the message stays queued for the member.
    *
    * <p>The argument {@code node} is a name or an address.
    *
    * @throws SeafoamException {@code UNKNOWN_NODE} if the node is not a member of the group; {@code
-   *     TIMEOUT} if the member has died or left; {@code TIMEOUT} if this node cannot reach the
-   *     member for 10 s and has the recommended {@code defaults}, although it can still get the
-   *     message; {@code NOT_AVAILABLE} if the member only sends; {@code PAYLOAD_TOO_LARGE}; {@code
-   *     BUSY} if the send queue for the member is full (64 MiB).
+   *     TIMEOUT} if the member has died or left; {@code TIMEOUT} if this node uses the recommended
+   *     {@code defaults} and cannot reach the member for 10 s (the message can still arrive later);
+   *     {@code NOT_AVAILABLE} if the member has joined the group only to send; {@code
+   *     PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for the member is full (64 MiB).
    */
   public void send(String node, byte[] bytes) throws InterruptedException {
     sending(node, bytes).to(node).get();
@@ -305,13 +306,15 @@ public final class Group implements AutoCloseable {
   /**
    * Sends a request to one member and returns its response.
    *
-   * <p>The member can be this node, such as when it owns a key.
+   * <p>A node can send a request to itself, for example when it is the owner of the key that the
+   * request is about.
    *
    * <p>The argument {@code node} is a name or an address.
    *
    * @throws SeafoamException {@code TIMEOUT} if the member has died, has left, is unreachable or
-   *     did not respond in time; {@code NOT_AVAILABLE} if its application rejected the request;
-   *     {@code BUSY} if 16,384 requests wait for the member; those of {@link #send}.
+   *     did not respond in time; {@code NOT_AVAILABLE} if the member's application rejected the
+   *     request; {@code BUSY} if 16,384 requests to the member are still unanswered; those of
+   *     {@link #send}.
    */
   public byte[] request(String node, byte[] bytes, Duration timeout) throws InterruptedException {
     return requesting(node, bytes, timeout).get();
@@ -341,8 +344,8 @@ public final class Group implements AutoCloseable {
   /**
    * Sends a request to all other members, and yields their responses.
    *
-   * <p>There is one {@link AnswerEvent} for each member. It has an error if the member dies,
-   * leaves, rejects the request, or does not respond in time.
+   * <p>The call yields one {@link AnswerEvent} for each member. That event contains an error if the
+   * member dies, leaves, rejects the request, or does not respond in time.
    *
    * <p>Note: An interrupt ends the stream early, and stays set.
    *
@@ -369,20 +372,23 @@ public final class Group implements AutoCloseable {
    * Subscribes to the messages and requests that other members send to a subject.
    *
    * <p>A subject has 1 to 16 tokens separated by dots, such as {@code room.42}, with at most 255
-   * bytes and no whitespace. The wildcard token {@code *} matches one token, and a last token
-   * {@code >} matches one or more. A message arrives once, as a {@link SubjectMessageEvent},
-   * however many subscriptions match. Subscribing twice changes nothing.
+   * bytes and no whitespace. The wildcard token {@code *} matches one token, and {@code >} as the
+   * last token matches one or more tokens. A message arrives once, as a {@link
+   * SubjectMessageEvent}, even if several subscriptions match it. Subscribing twice changes
+   * nothing.
    *
-   * <p>When the call has completed, later messages of every healthy member arrive; a new process
-   * first waits for {@link #ready}. The call does not wait for a member that has been suspected for
-   * 1 s or has acknowledged nothing for 5 s. A {@link LaggedEvent} follows if that can have lost a
-   * message.
+   * <p>Once the call has completed, this node receives the matching messages that any healthy
+   * member sends afterwards. A new process must first wait for {@link #ready} to get this
+   * guarantee. The call does not wait for a member that has been suspected for 1 s or has
+   * acknowledged nothing for 5 s. If this node may have missed a message from such a member as a
+   * result, it receives a {@link LaggedEvent}.
    *
    * <p>Note: An interrupt or a cancellation ends only the wait. The subscription stays.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject; {@code CONFLICT} if
-   *     this application only sends; {@code BUSY} beyond 1,000,000 subscriptions, or 64
-   *     arrangements of wildcards.
+   *     this application has joined the group only to send; {@code BUSY} if there would be more
+   *     than 1,000,000 subscriptions, or more than 64 different arrangements of wildcards ({@code
+   *     a.*} and {@code b.*} have the same arrangement).
    */
   public void subscribe(String subject) throws InterruptedException {
     subscribing(subject).get();
@@ -412,8 +418,8 @@ public final class Group implements AutoCloseable {
    * Sends a message as {@link #publish} does, but only to the other members that have subscribed to
    * a subject.
    *
-   * <p>It is no error if there are none. The receipt can also name members whose subscriptions were
-   * not known yet.
+   * <p>It is not an error if the subject has no subscribers. Besides the subscribers, the receipt
+   * can list members whose subscriptions this node did not know yet.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject, or one with a wildcard;
    *     those of {@link #publish}.
@@ -473,8 +479,8 @@ public final class Group implements AutoCloseable {
   /**
    * Sends a request to one other subscriber of a subject, and returns its response.
    *
-   * <p>It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
-   * {@link SubjectRequestEvent}. A request that fails is not retried.
+   * <p>The request goes to the healthy subscriber that has the fewest unanswered requests from this
+   * node, and arrives there as a {@link SubjectRequestEvent}. A request that fails is not retried.
    *
    * @throws SeafoamException {@code NOT_AVAILABLE}, immediately, if there is no subscriber; {@code
    *     NOT_AVAILABLE} if the subscriber rejected the request; {@code TIMEOUT} if the subscriber
@@ -503,14 +509,16 @@ public final class Group implements AutoCloseable {
   /**
    * Adds a presence entry of this node under a subject, or replaces its value.
    *
-   * <p>The entry vanishes when this node leaves the group or dies, and returns when a partition
-   * heals. The call waits for the other members as {@link #subscribe} does.
+   * <p>The entry vanishes when this node leaves the group or dies. If it has vanished because of a
+   * network partition, it returns when the partition heals. The call waits for the other members as
+   * {@link #subscribe} does.
    *
    * <p>Note: An interrupt or a cancellation ends only the wait. The entry stays.
    *
-   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject, or a key that is empty
-   *     or has control characters or more than 255 bytes; {@code PAYLOAD_TOO_LARGE} for a value of
-   *     more than 1024 bytes; {@code BUSY} beyond 100,000 entries.
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject, or for a key that is
+   *     empty, contains control characters or is longer than 255 bytes; {@code PAYLOAD_TOO_LARGE}
+   *     for a value of more than 1024 bytes; {@code BUSY} if this node would have more than 100,000
+   *     entries.
    */
   public void announce(String subject, String key, byte[] value) throws InterruptedException {
     announcing(subject, key, value).get();
@@ -543,8 +551,8 @@ public final class Group implements AutoCloseable {
   /**
    * Returns the presence entries of all members under a subject, which can have wildcards.
    *
-   * <p>They include those of this node, and are sorted by subject, key and node name. The call
-   * waits only while the entries of a new member are arriving.
+   * <p>The result includes this node's own entries, and is sorted by subject, key and node name.
+   * The call has to wait only if the entries of a new member are still arriving.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject.
    */
@@ -564,11 +572,13 @@ public final class Group implements AutoCloseable {
   /**
    * Reports the presence entries under a subject, which can have wildcards, as events.
    *
-   * <p>There is a {@link PresenceEvent} for each entry that was not watched before, and then for
-   * changes. Changes of an entry in quick succession can arrive as one.
+   * <p>The application first receives a {@link PresenceEvent} for each existing entry that it was
+   * not already watching. After that, it receives such events when entries change. If an entry
+   * changes several times in quick succession, the changes can arrive as one event.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject; {@code CONFLICT} if
-   *     this application only sends; {@code BUSY} at the limits of {@link #subscribe}.
+   *     this application has joined the group only to send; {@code BUSY} if the watches would
+   *     exceed the limits that {@link #subscribe} has for subscriptions.
    */
   public void watchPresence(String subject) {
     C.groupWatchPresence(handle, subject);
@@ -647,12 +657,13 @@ public final class Group implements AutoCloseable {
   /**
    * Replies to a request or to an exchange of state.
    *
-   * <p>The {@code id} is that of the {@link RequestEvent}, the {@link SubjectRequestEvent} or the
-   * {@link StateEvent}. The call does nothing if the application has replied already, or if the
-   * other member is gone.
+   * <p>{@code id} is the id of the {@link RequestEvent}, the {@link SubjectRequestEvent} or the
+   * {@link StateEvent} that you reply to. The call does nothing if the application has replied
+   * already, or if the other member is gone.
    *
-   * <p>With the id of a {@link WorkEvent} and an empty payload, it confirms that this application
-   * has stopped working on the removed keys of {@link #shareExclusively}.
+   * <p>If you use {@link #shareExclusively}, also make this call when a {@link WorkEvent} removes
+   * keys. Pass the id of that event and an empty payload, to confirm that this application has
+   * stopped working on the removed keys.
    *
    * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if 64 MiB of responses are
    *     queued for that member.
@@ -674,12 +685,13 @@ public final class Group implements AutoCloseable {
   /**
    * Rejects a request, an exchange of state, or work.
    *
-   * <p>The sender of a request gets {@code NOT_AVAILABLE} with the reason. An exchange of state is
-   * retried later.
+   * <p>If you reject a request, its sender gets the error {@code NOT_AVAILABLE} with the reason
+   * that you pass. If you reject an exchange of state, the exchange is retried later.
    *
-   * <p>With the id of a {@link WorkEvent}, the application gives up all its keys: a further such
-   * event removes them, and other members get them. The application takes part again after a pause
-   * of 5 s, which doubles with each further failure, up to a minute.
+   * <p>If you pass the id of a {@link WorkEvent}, the application gives up all its keys of work.
+   * Another {@link WorkEvent} then removes these keys, and other members get them. The application
+   * can get keys again after a pause of 5 s. That pause doubles with each further rejection, up to
+   * a minute.
    */
   public void refuse(long id, String reason) {
     C.groupRefuse(handle, id, reason);
@@ -688,7 +700,7 @@ public final class Group implements AutoCloseable {
   /**
    * Counts an event that this application could not handle.
    *
-   * <p>The count is the statistic {@link Stats#groupFailures}.
+   * <p>The call adds one to the statistic {@link Stats#groupFailures}.
    */
   public void countFailure() {
     SeafoamException.ignoring(() -> C.groupCountFailure(handle), ErrorCode.CLOSED);
@@ -700,17 +712,19 @@ public final class Group implements AutoCloseable {
    * Divides keys of work among the members that list them.
    *
    * <p>A {@link WorkEvent} reports the keys that this application gains and loses. Each member gets
-   * a number of keys in proportion to its weight, 1 to 100. The first keys arrive after a second,
-   * in which the node finds the other members. When a member joins or leaves, only its own keys
-   * move. During a network partition, both sides work on all keys, so the work must do no harm if
-   * it is done twice.
+   * a number of keys in proportion to its weight (1 to 100). The application gets its first keys
+   * after one second, which gives the node time to find the other members. When a member joins or
+   * leaves, the only keys that move are those that this member gains or loses. During a network
+   * partition, both sides work on all keys, so the work must do no harm if it is done twice.
    *
-   * <p>A new list replaces the earlier one. An empty one ends the work of this application.
+   * <p>Each call replaces the list of keys from the previous call. An empty list ends the work of
+   * this application.
    *
    * <p>Note: The weight is 1.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for more than 100,000 keys, for a weight that
-   *     is not accepted, or for a key that is empty or has more than one line or 1024 bytes.
+   *     is not accepted, or for a key that is empty, has more than one line or is longer than 1024
+   *     bytes.
    */
   public void share(Collection<String> keys) {
     share(keys, 1);
@@ -728,25 +742,28 @@ public final class Group implements AutoCloseable {
   /**
    * Divides keys so that at most one member works on each, even in a partition.
    *
-   * <p>The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on
-   * one machine.
+   * <p>The leader of the cluster assigns the keys, so this call needs an arbiter or voters, unless
+   * all nodes run on one machine.
    *
-   * <p>A {@link WorkEvent} reports changes. Other members get the removed keys when this
-   * application confirms with {@link #reply} that it has stopped working on them. The keys of a
-   * member that is lost move within one lease ({@code leader_lease_millis}) with an arbiter. With
-   * voters and the default lease, they move after 7 s, or 10 s if that member also led the cluster.
-   * Send the result of {@link #token} with each write, so that the store can reject late writes.
+   * <p>A {@link WorkEvent} reports the keys that this application gains and loses. Other members
+   * get the lost keys when this application confirms with {@link #reply} that it has stopped
+   * working on them. If a member crashes or becomes unreachable in a cluster with an arbiter, its
+   * keys move within one lease ({@code leader_lease_millis}). With voters and the default lease,
+   * the keys of such a member move after 7 s, or after 10 s if it also led the cluster. Send the
+   * result of {@link #token} with each write, so that your database can reject late writes.
    *
-   * <p>A new list replaces the earlier one. An empty one ends the work of this application. When
-   * the application leaves, a last event removes all of its keys, and they move when it has
-   * replied. Release the group only after the work has stopped.
+   * <p>Each call replaces the list of keys from the previous call. An empty list ends the work of
+   * this application. When the application leaves, a last {@link WorkEvent} removes all of its
+   * keys, and they move to other members when the application has replied to that event. Do not
+   * free or drop the group object until the work has stopped.
    *
    * <p>Note: The weight is 1. {@link #serve} confirms when {@link Handlers#onWork} has returned.
    *
    * @throws SeafoamException {@code NOT_VALID} if this node listens on loopback without an arbiter
-   *     or voters, but has a seed on another machine; {@code NOT_AVAILABLE} if no node can lead for
-   *     another reason, or if each datacenter has a leader of its own; {@code CONFLICT} if this
-   *     application has called {@link #share} in the group; those of {@link #share}.
+   *     or voters, but has a seed (an address in {@code initial_hosts}) on another machine; {@code
+   *     NOT_AVAILABLE} if no node can lead for another reason, or if each datacenter has a leader
+   *     of its own; {@code CONFLICT} if this application has called {@link #share} in the group;
+   *     those of {@link #share}.
    */
   public void shareExclusively(Collection<String> keys) {
     shareExclusively(keys, 1);
@@ -767,8 +784,8 @@ public final class Group implements AutoCloseable {
   /**
    * Returns the fencing token to send with writes about a key of exclusive work.
    *
-   * <p>Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript
-   * and the scripts of Redis keep them exact.
+   * <p>Each member that takes over the key gets a higher token than the members that worked on it
+   * before. Tokens are below 2^53, so they lose no precision in JSON, JavaScript or Redis scripts.
    *
    * <p>The result is empty if this application must not work on the key at this moment.
    */
@@ -779,9 +796,9 @@ public final class Group implements AutoCloseable {
   /**
    * Returns a fencing token of 63 bits, for stores that already have such numbers.
    *
-   * <p>The result of {@link #token} is this number divided by 2048, rounded down, so a store must
-   * not mix the two. To switch a store, stop all workers, divide its numbers by 2048, and start
-   * workers that use tokens.
+   * <p>The result of {@link #token} is this number divided by 2048, rounded down, so do not mix the
+   * two kinds of numbers in one database. To switch a database over to {@link #token}, stop all
+   * workers, divide the stored numbers by 2048, and start workers that use {@link #token}.
    *
    * <p>The result is empty if this application must not work on the key at this moment.
    */
@@ -798,10 +815,10 @@ public final class Group implements AutoCloseable {
   /**
    * Leaves the group, without waiting.
    *
-   * <p>Other members stop sending to this one. What they have sent before still arrives, and the
-   * events end a fraction of a second later. The application can respond to the requests that it
-   * has received for another 10 s at most. {@link Cluster#leave} waits for all of this. It is safe
-   * to call it again.
+   * <p>The other members stop sending to this node. Messages that they have already sent still
+   * arrive, and the group's stream of events ends a fraction of a second later. The application has
+   * up to 10 s more to respond to the requests that it has received. {@link Cluster#leave} waits
+   * until all of these steps are complete. It is safe to leave a group more than once.
    */
   public void leave() {
     SeafoamException.ignoring(() -> C.groupLeave(handle), ErrorCode.CLOSED);

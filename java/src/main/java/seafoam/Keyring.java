@@ -33,8 +33,8 @@ public final class Keyring {
    * <p>The node does not encrypt with the key until {@link #useKey} or {@link #rotate} is called.
    * Installing a key again is not an error.
    *
-   * @throws SeafoamException {@code BAD_KEY} if the key is malformed, another key has its id, the
-   *     keyring is full, or the cluster was started without keys. On failure, the keyring is
+   * @throws SeafoamException {@code BAD_KEY} if the key is malformed, another key has the same id,
+   *     the keyring is full, or the cluster was started without keys. On failure, the keyring is
    *     unchanged.
    */
   public String install(String key) {
@@ -53,11 +53,12 @@ public final class Keyring {
   /**
    * Removes an installed key from this node only.
    *
-   * <p>The node then drops packets that are encrypted with it. This call does not ask the members:
-   * first check in the keyring's report that none of them still encrypts with the key.
+   * <p>Afterwards, the node drops packets that are encrypted with the removed key. This call does
+   * not check which keys the other members use, so first confirm with {@link #report} that none of
+   * them still encrypts with the key.
    *
    * @throws SeafoamException {@code BAD_KEY} if no installed key has this id, or if the node
-   *     encrypts with it.
+   *     currently encrypts with that key.
    */
   public void retire(String keyId) {
     C.clusterKeyringRetire(cluster, keyId);
@@ -102,9 +103,9 @@ public final class Keyring {
    * returns their responses. Nothing changes as long as a healthy member lacks the key. It is safe
    * to retry the call at any time.
    *
-   * @throws SeafoamException {@code TIMEOUT} if a healthy member lacks the key or did not respond,
-   *     with its name in the message; {@code BAD_KEY} if the key is not installed on this node;
-   *     {@code BUSY} if too many such calls are waiting.
+   * @throws SeafoamException {@code TIMEOUT} if a healthy member lacks the key or did not respond
+   *     (the error message names that member); {@code BAD_KEY} if the key is not installed on this
+   *     node; {@code BUSY} if too many such calls are waiting.
    */
   public List<MemberKeys> rotate(String keyId, Duration timeout) throws InterruptedException {
     return rotating(keyId, timeout).get();

@@ -54,9 +54,10 @@ public sealed interface Leadership permits Cluster, Job {
   /**
    * Returns whether this node leads at this instant.
    *
-   * <p>Each call reads the clock, but the application can be paused right after it. To fence off
-   * former leaders, send the term of the {@link #lease} with each write. The result is false if the
-   * cluster is not running.
+   * <p>Each call compares the lease with the clock, but the process can be paused right after the
+   * call, and lose the lease meanwhile. To let your database reject the writes of a former leader,
+   * send the term (the fencing token) from {@link #lease} with each write. The result is false if
+   * the cluster is not running.
    */
   boolean isLeader();
 

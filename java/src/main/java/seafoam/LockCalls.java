@@ -11,12 +11,14 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
   /**
    * Waits for a lock, and holds it while a block of code runs.
    *
-   * <p>The block runs only with the lock. If the lock is lost, the block is told to stop, and the
-   * call fails even if the block has completed. Waiting nodes take turns, so no caller starves.
+   * <p>The block runs only if the lock was acquired. If the lock is lost while the block runs, the
+   * block is told to stop, and the call fails even if the block completes. Waiting nodes get the
+   * lock in turn, so no caller starves.
    *
-   * <p>By default, the call waits without limit, also during an outage. It fails after 30 s if
-   * PostgreSQL or its pooler is up, but does not serve this node. The lock is not reentrant. Names,
-   * leases and hold times are those of {@link #tryLock}.
+   * <p>By default, the call waits without a time limit, even during an outage of the arbiter or the
+   * voters. However, it fails after 30 s if PostgreSQL or its connection pooler is running but does
+   * not serve this node's requests. The lock is not reentrant. The rules for names, leases and hold
+   * times are the same as for {@link #tryLock}.
    *
    * <p>Note: {@code timeout} limits the wait, and can be null. The block runs on the calling
    * thread, which is interrupted if the lock is lost. An exception of the block is thrown as it is,
@@ -24,8 +26,9 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
    *
    * @throws SeafoamException {@code NOT_LEADER} if the lock was lost before the block ended; {@code
    *     TIMEOUT} if the lock was not acquired in time; {@code INVALID_CONFIG} for an argument that
-   *     is not accepted; {@code BUSY} if there are too many open calls; {@code NOT_VALID} if the
-   *     members that store the lock are too old, or a container needs {@code arbiter}.
+   *     is not accepted; {@code BUSY} if too many calls are in progress; {@code NOT_VALID} if the
+   *     members that store the lock run too old a version of seafoam, or if the node runs in a
+   *     container and needs the setting {@code arbiter} there.
    */
   public <E extends Exception> void lock(
       String name, Duration timeout, LockOptions options, ClusterLock.Block<E> block)
@@ -69,19 +72,22 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
    * Acquires a lock if it is free, without waiting for its holder.
    *
    * <p>If the lock is held, the result names the member that holds it. The name of a lock has 1 to
-   * 1024 bytes. A lock excludes all other calls, including those of this process. It has a lease,
-   * which is renewed until the lock is released, and expires if the process dies.
+   * 1024 bytes. While a lock is held, no other call can acquire it, not even a call in the same
+   * process. The lock has a lease, which the node renews until the lock is released. If the process
+   * dies, the lease expires.
    *
-   * <p>With a minimum hold time, the lock stays held for that long even if it is released or its
-   * process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
-   * after that time.
+   * <p>If you set a minimum hold time, the lock stays held for that long, even if it is released or
+   * its process exits. If you set a maximum hold time, the lock has no lease: it stays held even if
+   * its process exits, and expires after that time.
    *
    * <p>Note: {@code atMost} is null for a lock with a lease. The wait cannot be interrupted.
    *
-   * @throws SeafoamException {@code TIMEOUT} if nothing could be decided in time, by default 5 s;
-   *     {@code INVALID_CONFIG} for an argument that is not accepted; {@code BUSY} if there are too
-   *     many locks or open calls; {@code NOT_VALID} if the members that store the lock are too old,
-   *     or a container needs {@code arbiter}. In these cases the lock was not acquired.
+   * @throws SeafoamException {@code TIMEOUT} if the cluster could not decide in time (by default 5
+   *     s) whether this call gets the lock; {@code INVALID_CONFIG} for an argument that is not
+   *     accepted; {@code BUSY} if there are too many locks, or too many calls in progress; {@code
+   *     NOT_VALID} if the members that store the lock run too old a version of seafoam, or if the
+   *     node runs in a container and needs the setting {@code arbiter} there. In these cases the
+   *     lock was not acquired.
    */
   public ClusterLock tryLock(String name, Duration atLeast, Duration atMost) {
     return trying(name, () -> LockOptions.of(atLeast, atMost)).getUninterruptibly();

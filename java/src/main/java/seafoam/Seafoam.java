@@ -109,7 +109,8 @@ public final class Seafoam {
   /**
    * Creates an encryption key: 32 random bytes in base64.
    *
-   * <p>Give the same key to all nodes, as {@code keys} or in a {@code keys_file}.
+   * <p>Give the same key to all nodes, either in the setting {@code keys} or in the file that
+   * {@code keys_file} names.
    *
    * @throws SeafoamException {@code INTERNAL} if the system provides no random bytes.
    */
@@ -120,8 +121,9 @@ public final class Seafoam {
   /**
    * Returns the address of this machine.
    *
-   * <p>It is the address of the default route. Without such a route, global addresses come before
-   * private ones and those before link-local ones, and IPv6 comes before IPv4.
+   * <p>The result is the local address that the default route uses. If there is no default route,
+   * the call prefers global addresses to private ones, private addresses to link-local ones, and
+   * IPv6 to IPv4.
    *
    * <p>The result is empty if the machine has only loopback addresses.
    *
@@ -157,7 +159,7 @@ public final class Seafoam {
   /**
    * Sets the threshold of the log for the whole process.
    *
-   * <p>Lines below it are not created.
+   * <p>Log lines with a lower level are not created.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} if the level does not exist.
    */
@@ -168,8 +170,8 @@ public final class Seafoam {
   /**
    * Sets the function that receives the log lines of the process.
    *
-   * <p>It also receives the lines of clusters that have no logger of their own. Passing null
-   * restores the default.
+   * <p>The function also receives the lines of clusters that have no logger of their own. Passing
+   * null restores the default logger.
    *
    * <p>Note: The default is the {@link System.Logger} named {@code seafoam}. Several threads can
    * call the logger at once.

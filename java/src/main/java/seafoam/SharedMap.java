@@ -43,13 +43,13 @@ public final class SharedMap extends MapCalls {
   /**
    * Returns the entry of a key from this process's copy.
    *
-   * <p>The copy is usually some milliseconds behind the writes of other processes. It stays behind
-   * while this process is cut off.
+   * <p>The copy is usually some milliseconds behind the writes of other processes. While this
+   * process cannot reach the others, the copy stays out of date.
    *
    * <p>The result is empty if the key has no entry.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for a key that is not accepted; {@code
-   *     NOT_AVAILABLE} if this process has no copy, or has not loaded it yet.
+   *     NOT_AVAILABLE} if this process keeps no copy of the map, or has not loaded its copy yet.
    */
   public Optional<MapEntry> peek(String key) {
     return MapResults.entry(C.mapPeek(handle, key));
@@ -58,8 +58,8 @@ public final class SharedMap extends MapCalls {
   /**
    * Returns the entries of this process's copy whose keys begin with a prefix.
    *
-   * <p>They are sorted by key. A long list is no snapshot: it can include writes that happen during
-   * the call.
+   * <p>The entries are sorted by key. A long result is not an atomic snapshot: it can include
+   * writes that happen during the call.
    *
    * @throws SeafoamException the same as {@link SharedMap#peek}.
    */
@@ -70,9 +70,10 @@ public final class SharedMap extends MapCalls {
   /**
    * Reports the entries whose keys begin with a prefix, and then each change, in order.
    *
-   * <p>The watch begins when it is first read. A watch that is not read keeps at most 1024 events,
-   * and starts over if it falls too far behind. Reading fails with {@code NOT_AVAILABLE} if this
-   * process keeps no copy.
+   * <p>The watch begins when the application first reads from it. While the application does not
+   * read, the watch keeps at most 1024 events. If the watch falls too far behind, it starts over
+   * and reports the existing entries again. Reading fails with {@code NOT_AVAILABLE} if this
+   * process keeps no copy of the map.
    */
   public MapWatch watch(String prefix) {
     return new MapWatch(handle, Arguments.text("prefix", prefix));

@@ -20,27 +20,29 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
   /**
    * Runs one occurrence of a scheduled task in one process of the cluster.
    *
-   * <p>Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
-   * The result is true if the function has succeeded in this process, and false if it did not run
-   * here.
+   * <p>Make this call in every process, with the same name and the same scheduled time. The name
+   * has 1 to 100 bytes. The result is true if the function has succeeded in this process, and false
+   * if it did not run here.
    *
-   * <p>The run starts within a grace period after the scheduled time, by default 60 s, or is
-   * recorded as missed. By default, it waits for an earlier run of the task to end. With retries, a
-   * run that fails or whose process is lost starts again, in another process if one is waiting. The
-   * call then lasts until no retry is left to do. If the last attempt in this process has failed,
-   * so does the call.
+   * <p>The run must start within a grace period after the scheduled time, by default 60 s.
+   * Otherwise it is recorded as missed. By default, a run waits until any earlier run of the task
+   * has ended. With retries, a run starts again if it fails or its process is lost. The retry runs
+   * in another process if one is waiting. With retries, the call therefore keeps waiting until no
+   * further retry can be needed. The call fails if the last attempt that ran in this process has
+   * failed.
    *
-   * <p>A run holds a lease, and must stop when that is lost. {@link Cluster#leave} waits for runs
-   * in progress.
+   * <p>A run holds a lease, and must stop if it loses that lease. {@link Cluster#leave} waits for
+   * runs in progress.
    *
    * <p>Note: With null as {@code scheduled}, the call requests an extra run. The function runs on
    * the calling thread, which is interrupted if the lease is lost. An ExecutionException has the
    * exception of the function as its cause.
    *
-   * @throws SeafoamException {@code TIMEOUT} if nothing could be decided within the grace period;
-   *     {@code INVALID_CONFIG} for an argument that is not accepted; {@code BUSY} if there are too
-   *     many tasks or open calls; {@code NOT_VALID} if the members that store the task are too old,
-   *     or a container needs {@code arbiter}.
+   * @throws SeafoamException {@code TIMEOUT} if the cluster could not decide within the grace
+   *     period which process runs the task; {@code INVALID_CONFIG} for an argument that is not
+   *     accepted; {@code BUSY} if there are too many tasks, or too many calls in progress; {@code
+   *     NOT_VALID} if the members that store the task run too old a version of seafoam, or if the
+   *     node runs in a container and needs the setting {@code arbiter} there.
    */
   public boolean runTask(String name, Instant scheduled, TaskOptions options, Handler<Run> function)
       throws InterruptedException, ExecutionException {
@@ -94,14 +96,15 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
   /**
    * Runs a function whenever this node leads the cluster or a job.
    *
-   * <p>If the function fails, the error is logged and the node gives up the lead. It takes part
-   * again after 1 s, which doubles up to 60 s with each failure in a row. If the function returns,
-   * the same happens after 1 s. The function must stop when its tenure ends, and {@link
-   * Cluster#leave} waits for that.
+   * <p>If the function fails, the node logs the error and gives up the lead. The node competes for
+   * the lead again after 1 s. That delay doubles with each consecutive failure, up to 60 s. If the
+   * function returns, the node also gives up the lead, and competes again after 1 s. The function
+   * must stop when the node no longer leads, and {@link Cluster#leave} waits until it has stopped.
    *
-   * <p>With a progress timeout, the function must report progress at least that often. Otherwise it
-   * is told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later
-   * with the default leases.
+   * <p>If you set a progress timeout, the function must report progress at least that often. If it
+   * does not, it is told to stop, and the node gives up the lead even if the function hangs. With
+   * the default leases, the node gives up the lead 1 to 3.3 s after the progress timeout has
+   * expired.
    *
    * <p>Note: {@code job} and {@code progressTimeout} can be null. The function runs on a thread of
    * its own, which is interrupted when the tenure ends. Closing the registration stops it, and

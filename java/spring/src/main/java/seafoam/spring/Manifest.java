@@ -144,7 +144,7 @@ final class Manifest {
           new ClusterMetrics.Statistic("subscriptions", false, "Open event subscriptions."),
           new ClusterMetrics.Statistic("election_sent", true, "Election messages sent."),
           new ClusterMetrics.Statistic("election_ignored", true, "Election messages ignored: of another configuration, from a node that may not send them, or too many."),
-          new ClusterMetrics.Statistic("quarantines", true, "Times that this lighthouse voted for no new leader for a while, because its process had been paused."),
+          new ClusterMetrics.Statistic("quarantines", true, "Times that this voter refused to elect a new leader for a while, because its process had been paused."),
           new ClusterMetrics.Statistic("group_messages_missed", true, "Messages that members of groups missed, because their applications did not read or they were cut off."),
           new ClusterMetrics.Statistic("group_members_stuck", false, "Members of this node's groups whose applications have not read for a second although messages wait."),
           new ClusterMetrics.Statistic("group_failures", true, "Messages and other events of groups that this application failed to handle."),
