@@ -102,6 +102,26 @@ fn broadcasts_after_a_leave_are_delivered_by_close() {
 }
 
 #[test]
+fn a_leave_hands_over_broadcasts_on_both_sides_of_the_wrap_of_their_indexes() {
+    for before_the_wrap in 0..6 {
+        let mut checked =
+            formed(1, &[1, 1, 1], Age { count: u32::MAX - before_the_wrap, ..Age::default() });
+        // The members get these broadcasts only from the handover.
+        checked.world.isolate(1);
+        (0..3).for_each(|_| assert!(checked.broadcast(1, 8)));
+        checked.run(millis(500));
+        checked.world.network.heal();
+        checked.leave(1);
+        checked.run(millis(1));
+        (0..3).for_each(|_| assert!(checked.broadcast(1, 8)));
+        checked.run(seconds(2));
+        assert!(checked.world.has_left(1), "{before_the_wrap}");
+        checked.close(1);
+        assert_eq!(checked.conclude().lost, 0, "{before_the_wrap}");
+    }
+}
+
+#[test]
 fn close_warns_of_broadcasts_after_a_leave_that_it_cannot_deliver() {
     let mut checked = formed(1, &[1, 1], Age::default());
     checked.leave(1);
@@ -242,7 +262,7 @@ impl Story {
             self.checked.world.network.loss_permille = 20;
         }
         let end = self.checked.world.now + seconds(60);
-        while self.checked.world.now < end.max(self.calm_from) {
+        while self.checked.world.now < end.max(self.calm_from) || !self.leaving.is_empty() {
             let (now, node) = (self.checked.world.now, *self.random.pick(&self.serving).unwrap());
             if now >= self.calm_from {
                 self.checked.world.network.heal();

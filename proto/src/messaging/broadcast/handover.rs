@@ -35,7 +35,7 @@ const RESEND: Retransmit =
     Retransmit::doubling(Duration::from_millis(40), Duration::from_millis(320));
 /// Number of members that get one more burst when the time is up, and pass it on.
 const LAST_RECEIVERS: usize = 5;
-/// The next index of a member that has exited, so that it is owed nothing.
+/// The next position of a member that has exited, so that it is owed nothing.
 const EXITED: u32 = u32::MAX;
 
 /// Returns whether `set` only marks these offers, and names no broadcast.
@@ -47,11 +47,11 @@ pub(super) fn is_mark(offers: &[IndexSet], set: IndexSet) -> bool {
 
 /// The delivery to one member.
 struct MemberDelivery {
-    /// The first index that the member has not acknowledged.
+    /// The first position that the member has not acknowledged.
     next: u32,
     /// Changes with each response, so that duplicates are ignored.
     mark: u32,
-    /// The last index of the offer that waits for a response.
+    /// The last position of the offer that waits for a response.
     offered: Option<u32>,
     resend: Retransmit,
     is_abandoned: bool,
@@ -59,8 +59,10 @@ struct MemberDelivery {
 
 #[derive(Default)]
 pub(super) struct BroadcastHandover {
-    /// The broadcasts with their times, by index.
+    /// The broadcasts with their times, by position.
     records: PagedMap<u32, (Time, BroadcastRecord)>,
+    /// A position is the distance of an index from this one. Indexes wrap around, and positions do not.
+    base: u32,
     /// Whether gossip had not finished with all of them.
     has_unsent: bool,
     /// By short id.
@@ -82,15 +84,17 @@ impl BroadcastHandover {
         let member = ctx.members.get(id)?;
         let mut indexes: Vec<_> =
             self.owed(member).take(OFFERED as usize).map(|it| it.index).collect();
-        let next = *indexes.first()?;
-        let mark = next.wrapping_add(MARK_DISTANCE);
+        let position = |index: &u32| index.wrapping_sub(self.base);
+        let first = *indexes.first()?;
+        let (next, mark) = (position(&first), first.wrapping_add(MARK_DISTANCE));
         let new = MemberDelivery { next, mark, offered: None, resend: RESEND, is_abandoned: false };
         let progress = self.members.get_or_insert_with(member.short_id, || new);
-        indexes
-            .retain(|index| *index <= progress.offered.unwrap_or(next.saturating_add(OFFERED - 1)));
+        // An offer ends at the wrap, because its sets cannot span that.
+        let last = progress.offered.unwrap_or(next + OFFERED - 1);
+        indexes.retain(|index| *index >= first && position(index) <= last);
         indexes.reverse();
         let is_retransmission =
-            mem::replace(&mut progress.offered, indexes.first().copied()).is_some();
+            mem::replace(&mut progress.offered, indexes.first().map(position)).is_some();
         progress.resend.on_sent(now);
         let (to, origin) = (member.address(), ctx.short_id());
         let mark = IndexSet { origin, highest: progress.mark, below: 0 };
@@ -135,16 +139,20 @@ impl Broadcasts {
 
     /// Adds the broadcasts so far to those that the leave delivers.
     pub(crate) fn extend_handover(&mut self, ctx: &Context, now: Time) {
-        let BroadcastHandover { records, has_unsent, .. } = &mut self.handover;
+        let BroadcastHandover { records, base, has_unsent, .. } = &mut self.handover;
         if mem::replace(&mut self.handed_over, self.last_index) == self.last_index {
             return;
+        }
+        if records.is_empty() {
+            *base = self.last_index.wrapping_sub(MARK_DISTANCE);
         }
         *has_unsent |= self.queue.own_len() > 0;
         let own = self.recent.of_origin(now, ctx.short_id()).chain(self.queue.own());
         // After a change of the generation, members count earlier broadcasts for another origin.
         let me = ctx.me().identity;
         records.extend(
-            own.filter(|(_, it)| it.origin == me).map(|(at, it)| (it.index, (at, it.clone()))),
+            own.filter(|(_, it)| it.origin == me)
+                .map(|(at, it)| (it.index.wrapping_sub(*base), (at, it.clone()))),
         );
         while records.len() > limits::NUMBER_WINDOW as usize {
             records.pop_first(); // members no longer accept it
@@ -184,7 +192,8 @@ impl Broadcasts {
         let is_current = (mark.origin, mark.highest) == (ctx.short_id(), progress.mark);
         let after = progress.offered.take_if(|_| is_current)?.saturating_add(1);
         let missing: Vec<_> = missing.iter().flat_map(|set| set.iter()).collect();
-        progress.next = missing.iter().copied().fold(after, u32::min);
+        progress.next =
+            missing.iter().map(|it| it.wrapping_sub(self.handover.base)).fold(after, u32::min);
         progress.mark = progress.mark.wrapping_add(1);
         progress.is_abandoned = false;
         progress.resend =
@@ -197,7 +206,7 @@ impl Broadcasts {
     /// Handles a member that has failed a probe. The leave waits for it only until other members have the
     /// broadcasts, and can repair what it lacks.
     pub(crate) fn on_silent_receiver(&mut self, member: u32, has_exited: bool) {
-        let BroadcastHandover { records, has_unsent, members } = &mut self.handover;
+        let BroadcastHandover { records, has_unsent, members, .. } = &mut self.handover;
         let has_all =
             |it: &MemberDelivery| it.next != EXITED && records.range(it.next..).next().is_none();
         let is_spread = !*has_unsent || members.values().any(has_all);
