@@ -441,6 +441,14 @@ fn distant_candidates_do_not_block_each_other_for_a_lease() {
     }
 }
 
+/// Their checks are timed by an earlier renewal, and coincide with that of the first candidate.
+#[test]
+fn late_candidates_do_not_split_the_votes() {
+    for seed in [45, 143] {
+        assert_eq!(swarm_regions::run(seed).violations, [""; 0], "seed {seed}");
+    }
+}
+
 #[test]
 fn the_candidates_of_a_datacenter_that_cannot_receive_do_not_delay_the_others() {
     assert_eq!(swarm_regions::run(38).violations, [""; 0]);

@@ -9,6 +9,7 @@ use super::owners::own_owner;
 use super::peers::Peers;
 use super::rules::{
     Accepted, CANDIDATES_PER_LEASE, Candidate, Flaws, LAST_COUNTER, Next, Promise, Timing,
+    campaign_delay,
 };
 use super::succession::Succession;
 use super::transfer::LeaseReturn;
@@ -363,12 +364,16 @@ impl Campaign {
     /// Continues after a successful pre-vote.
     ///
     /// If the voters were silent at first, as after a start of the whole cluster, all
-    /// candidates get their responses at the same moment. So each of them waits for its turn again. So does a
-    /// late candidate: it has not followed the lease, so it can ask together with the first one, and split the votes.
+    /// candidates get their responses at the same moment. So each of them waits for its turn again.
+    ///
+    /// So does a candidate whose turn is longer than the interval of renewals. It may have counted from the end of an earlier
+    /// renewal, and would then campaign together with the first candidate, and split the votes.
     fn campaign_in_turn(&mut self, io: &mut ElectionIo<'_>) {
         let waited = io.now.since(self.round_began) >= RESEND;
-        let starting = if waited { 1 } else { CANDIDATES_PER_LEASE };
-        if io.candidates.own_rank(io.ctx) < starting {
+        let (rank, lease) = (io.candidates.own_rank(io.ctx), io.voters.timing.lease);
+        // When this check was scheduled, the lost leader still came first.
+        let is_late = campaign_delay(rank + 1, lease) >= lease / 3;
+        if rank == 0 || !(waited || is_late) {
             self.begin_round(io, false);
             return;
         }
