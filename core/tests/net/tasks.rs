@@ -60,6 +60,19 @@ fn a_failed_run_is_retried_by_another_node_and_recorded() {
 }
 
 #[test]
+fn a_close_after_a_run_changes_the_result_only_of_one_that_has_failed() {
+    for (failure, expected) in [(None, Ok(false)), (Some("intended"), Err(ErrorCode::Closed))] {
+        let (_voter, cluster) = pair();
+        let runner =
+            cluster.task_runner("report", None, TaskOptions::default().retries(1)).unwrap();
+        while runner.ready().wait().unwrap() && runner.start().unwrap().is_none() {}
+        runner.end(failure).wait().unwrap();
+        cluster.close().wait().unwrap();
+        assert_eq!(runner.ready().wait().map_err(|error| error.code()), expected);
+    }
+}
+
+#[test]
 fn an_extension_replaces_both_hold_times() {
     let (first, second) = pair();
     let lock = try_lock(&second, LockOptions::default().at_least(HOUR).at_most(HOUR)).unwrap();

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use seafoam_proto::unstable::{EngineExt, HoldKey, RunId, RunStatus};
@@ -27,6 +27,8 @@ struct Inner {
     source: Source,
     /// The token of the run in progress, or 0.
     token: AtomicU64,
+    /// Whether a run has returned without a failure while it was held.
+    has_succeeded: AtomicBool,
     /// The name of a lock, for its errors. Otherwise it is empty.
     lock_name: Box<str>,
 }
@@ -51,6 +53,7 @@ impl Runner {
             cluster: cluster.clone(),
             source,
             token: AtomicU64::new(0),
+            has_succeeded: AtomicBool::new(false),
             lock_name: lock_name.into(),
         }))
     }
@@ -58,7 +61,13 @@ impl Runner {
     /// Waits until [`start`](Self::start) is worth calling. The result is false if no further run follows.
     pub fn ready(&self) -> Pending<bool> {
         match &self.0.source {
-            Source::Engine(id) => self.0.cluster.shared.await_run(*id, Until::Decided),
+            Source::Engine(id) => {
+                let decided = self.0.cluster.shared.await_run(*id, Until::Decided);
+                // A leave that has waited for the run can close the cluster before this call.
+                let is_done =
+                    self.0.has_succeeded.load(Ordering::Acquire) && self.0.cluster.is_closed();
+                if is_done { Pending::ready(Ok(false)) } else { decided }
+            }
             Source::Leadership(supervisor) => supervisor.ready(),
         }
     }
@@ -91,6 +100,8 @@ impl Runner {
         match &self.0.source {
             Source::Engine(id) => {
                 let ended = shared.with_engine(|engine, now| {
+                    let has_succeeded = failure.is_none() && engine.run_status(now, *id).is_held();
+                    self.0.has_succeeded.store(has_succeeded, Ordering::Release);
                     engine.end_run(now, *id, failure);
                     Ok(())
                 });
