@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 import seafoam
 from seafoam import _shared, blocking
+from seafoam._lifespan import leave_shared
 from support import SECONDS, fails, joined_blocking, needs_unix, next_of, own, python, run, until
 
 from harness import free_port
@@ -33,6 +34,17 @@ def test_threads_and_loops_get_one_cluster(config: dict[str, Any]) -> None:
     with ThreadPoolExecutor(8) as pool:
         clusters = list(pool.map(lambda _: seafoam.shared(**config), range(8)))
     assert {*clusters, run(in_a_loop()), run(in_a_loop())} == {seafoam.shared()}
+
+
+def test_a_server_leaves_although_its_executor_is_busy(config: dict[str, Any]) -> None:
+    async def stop_server() -> None:
+        loop, cluster = asyncio.get_running_loop(), seafoam.shared(**config)
+        loop.set_default_executor(ThreadPoolExecutor(1))
+        work = loop.run_in_executor(None, until, cluster.is_closed)
+        await leave_shared()
+        assert await work
+
+    run(stop_server())
 
 
 def test_settings_can_be_repeated_in_another_spelling(config: dict[str, Any]) -> None:

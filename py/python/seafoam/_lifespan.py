@@ -4,10 +4,17 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from seafoam import _shared
 from seafoam._errors import SeafoamError
+
+
+async def leave_shared() -> None:
+    """Leave and close the shared cluster, without blocking the event loop."""
+    # Work that only this leave stops can occupy all threads of the default executor.
+    await asyncio.get_running_loop().run_in_executor(ThreadPoolExecutor(1), _shared.leave)
 
 
 async def run_lifespan(
@@ -24,5 +31,5 @@ async def run_lifespan(
         return
     await send({"type": "lifespan.startup.complete"})
     await receive()
-    await asyncio.to_thread(_shared.leave)
+    await leave_shared()
     await send({"type": "lifespan.shutdown.complete"})

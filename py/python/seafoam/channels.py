@@ -9,7 +9,6 @@ This module needs the packages `channels` and `msgpack`.
 
 from __future__ import annotations
 
-import asyncio
 import re
 import secrets
 from collections.abc import Awaitable, Callable, Mapping
@@ -20,11 +19,10 @@ from channels.exceptions import ChannelFull, MessageTooLarge
 from channels.layers import BaseChannelLayer, channel_layers
 from msgpack import packb, unpackb
 
-from seafoam import _shared
 from seafoam._channel_router import Router, token_in
 from seafoam._duration import Duration
 from seafoam._errors import failure
-from seafoam._lifespan import run_lifespan
+from seafoam._lifespan import leave_shared, run_lifespan
 from seafoam._log import records
 from seafoam._rooms import checked_route_by_room
 from seafoam._words import ErrorCode
@@ -106,7 +104,7 @@ class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no t
 
     async def close(self) -> None:
         """Leave and close the shared cluster of the process. The next call starts a new one."""
-        await asyncio.to_thread(_shared.leave)
+        await leave_shared()
 
     async def new_channel(self, prefix: str = "specific") -> str:
         """Return the name of a new channel, which only this process can read."""

@@ -8,7 +8,6 @@ This module needs the package `python-socketio`.
 
 from __future__ import annotations
 
-import asyncio
 import math
 import select
 import threading
@@ -24,6 +23,7 @@ from socketio.pubsub_manager import PubSubManager
 
 from seafoam import _shared
 from seafoam._forked import call_in_child
+from seafoam._lifespan import leave_shared
 from seafoam._link import Link
 from seafoam._log import records
 from seafoam._mailbox import BURST, Mailbox, Waiter, wake
@@ -249,7 +249,7 @@ class AsyncManager(AsyncPubSubManager, _Subscribing):  # type: ignore[misc]
 
     async def close(self) -> None:
         """Leave and close the shared cluster of the process, for `on_shutdown`."""
-        await asyncio.to_thread(_shared.leave)
+        await leave_shared()
 
     def initialize(self) -> None:
         """Begin to receive the events of other servers. The server calls this."""
