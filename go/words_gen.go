@@ -479,7 +479,7 @@ type ValidityBasis int
 const (
 	// BasisListed: The configured list, the same on every node.
 	BasisListed ValidityBasis = 0
-	// BasisLearned: Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections.
+	// BasisLearned: Nodes that declare themselves voters. That suffices for a quorum, but not for elections.
 	BasisLearned ValidityBasis = 1
 )
 

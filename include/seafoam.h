@@ -223,7 +223,7 @@ typedef int32_t seafoam_basis;
 enum {
   /** The configured list, the same on every node. */
   SEAFOAM_BASIS_LISTED = 0,
-  /** Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections. */
+  /** Nodes that declare themselves voters. That suffices for a quorum, but not for elections. */
   SEAFOAM_BASIS_LEARNED = 1,
 };
 

@@ -213,7 +213,7 @@ export type ValidityBasisWord = 'listed' | 'learned'
 export declare const ValidityBasis: {
   /** The configured list, the same on every node. */
   readonly LISTED: 0
-  /** Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections. */
+  /** Nodes that declare themselves voters. That suffices for a quorum, but not for elections. */
   readonly LEARNED: 1
 }
 

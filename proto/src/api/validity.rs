@@ -24,7 +24,7 @@ words! {
     /// Origin of the list of voters.
     ValidityBasis {
         Listed = 0, "listed", "The configured list, the same on every node.";
-        Learned = 1, "learned", "Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections.";
+        Learned = 1, "learned", "Nodes that declare themselves voters. That suffices for a quorum, but not for elections.";
     }
 }
 

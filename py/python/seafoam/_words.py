@@ -167,7 +167,7 @@ class ValidityBasis(Word):
     LISTED = 0
     """The configured list, the same on every node."""
     LEARNED = 1
-    """Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections."""
+    """Nodes that declare themselves voters. That suffices for a quorum, but not for elections."""
 
 
 class TermQuality(Word):

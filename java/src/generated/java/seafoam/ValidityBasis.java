@@ -8,7 +8,7 @@ public enum ValidityBasis {
   LISTED(0, "listed"),
 
   /**
-   * Nodes that declare themselves voters. Such a list suffices for a quorum, but not for elections.
+   * Nodes that declare themselves voters. That suffices for a quorum, but not for elections.
    */
   LEARNED(1, "learned");
 
