@@ -366,8 +366,8 @@ impl Campaign {
     /// If the voters were silent at first, as after a start of the whole cluster, all
     /// candidates get their responses at the same moment. So each of them waits for its turn again.
     ///
-    /// So does a candidate whose turn is longer than the interval of renewals. It may have counted from the end of an earlier
-    /// renewal, and would then campaign together with the first candidate, and split the votes.
+    /// A candidate whose turn is longer than the interval of renewals may have counted it from an earlier renewal. It
+    /// gives the first candidate a head start, because the two would split the votes.
     fn campaign_in_turn(&mut self, io: &mut ElectionIo<'_>) {
         let waited = io.now.since(self.round_began) >= RESEND;
         let (rank, lease) = (io.candidates.own_rank(io.ctx), io.voters.timing.lease);
@@ -377,7 +377,8 @@ impl Campaign {
             self.begin_round(io, false);
             return;
         }
-        self.next_round = io.campaign_time(io.now);
+        self.next_round =
+            if waited { io.campaign_time(io.now) } else { io.now + campaign_delay(1, lease) };
         self.pre_voted = true;
     }
 
