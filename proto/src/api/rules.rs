@@ -329,13 +329,6 @@ impl Settings {
         Duration::from_millis(u64::from(self.leader_lease_millis))
     }
 
-    /// Returns whether the proof that this process has exited also covers its child processes.
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn awaits_children(&self) -> bool {
-        self.last_will && self.last_will_awaits_children
-    }
-
     /// Returns what this node publishes about itself as a candidate.
     #[must_use]
     pub fn candidacy(&self) -> Candidacy {

@@ -41,7 +41,7 @@ pub(super) fn start(shared: &Arc<Shared>, state: Option<&Arc<StateDir>>) {
     let seeds = shared.settings.read().initial_hosts.clone();
     seeds.iter().for_each(|seed| shared.expect_seed(seed));
     // The application may start its children before it asks for work. The task retries after a failure.
-    let sockets = shared.settings.read().awaits_children().then(|| take_slot(&host).ok()).flatten();
+    let sockets = awaits_children(shared).then(|| take_slot(&host).ok()).flatten();
     super::spawn(shared, run(host, sockets));
 }
 
@@ -80,6 +80,11 @@ fn keep(sockets: impl Send + Sync + 'static, time: Duration) {
     }
 }
 
+fn awaits_children(shared: &Shared) -> bool {
+    let settings = shared.settings.read();
+    settings.last_will && settings.last_will_awaits_children
+}
+
 fn take_slot(host: &Host) -> io::Result<Sockets> {
     let sockets = Sockets::new(host)?;
     share(&host.shared, &sockets).map(|()| sockets)
@@ -88,16 +93,13 @@ fn take_slot(host: &Host) -> io::Result<Sockets> {
 /// Makes the named sockets available to the rest of the cluster.
 fn share(shared: &Shared, sockets: &Sockets) -> io::Result<()> {
     *shared.machine.lock.lock() = sockets.lock_sockets().map(Arc::downgrade).collect();
-    shared.machine.set_slot(
-        sockets.slot_sockets().cloned().collect(),
-        shared.settings.read().awaits_children(),
-    )
+    shared.machine.set_slot(sockets.slot_sockets().cloned().collect(), awaits_children(shared))
 }
 
 /// Runs from the moment at which the node needs a slot until the cluster closes.
 async fn run(host: Host, mut sockets: Option<Sockets>) {
     let shared = &*host.shared;
-    if !shared.settings.read().awaits_children() {
+    if !awaits_children(shared) {
         shared.machine.wake.notified().await;
     }
     let failures = LogLimiter::default();

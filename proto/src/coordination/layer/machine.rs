@@ -22,7 +22,7 @@ impl Coordination {
             let machine = self.machine.insert(Box::default());
             machine.set_keys(&settings.keys);
             // Only children that are started after the slot was taken inherit it.
-            if settings.awaits_children() {
+            if settings.last_will && settings.last_will_awaits_children {
                 machine.take_slot();
             }
         }
