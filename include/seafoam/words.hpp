@@ -221,8 +221,7 @@ inline std::ostream& operator<<(std::ostream& out, ValidityState value) {
 enum class ValidityBasis : std::int32_t {
   /// The configured list, the same on every node.
   listed = 0,
-  /// Nodes that declare themselves voters. That suffices for a quorum, but not for
-  /// elections.
+  /// Nodes that declare themselves voters. That suffices for a quorum, but not for elections.
   learned = 1,
 };
 

@@ -7,9 +7,7 @@ public enum ValidityBasis {
   /** The configured list, the same on every node. */
   LISTED(0, "listed"),
 
-  /**
-   * Nodes that declare themselves voters. That suffices for a quorum, but not for elections.
-   */
+  /** Nodes that declare themselves voters. That suffices for a quorum, but not for elections. */
   LEARNED(1, "learned");
 
   final int number;
