@@ -225,11 +225,12 @@ impl Membership {
         }
     }
 
+    /// Returns the position of this node among the bridges to a datacenter, or `BRIDGES` or more if it is none.
     fn place_as_bridge(&self, number: u8) -> usize {
         let score = |name: &str| hash::bridge(number, name);
         let Some(me) = self.ctx.members.existing(SELF) else { return usize::MAX };
         let mine = score(&me.identity.name);
-        self.near_others().filter(|(_, member)| score(&member.identity.name) > mine).count()
+        self.near_others().filter(|(_, it)| score(&it.identity.name) > mine).take(BRIDGES).count()
     }
 
     // Probes across datacenters.

@@ -355,7 +355,9 @@ impl Membership {
         };
         let mine = rank(self.ctx.short_id());
         let others = self.near_others().filter(|(other, _)| *other != id);
-        Some(others.filter(|(_, other)| rank(other.short_id) < mine).count())
+        let earlier = others.filter(|(_, other)| rank(other.short_id) < mine);
+        // Later positions never probe, so most nodes of a large cluster hash only a few members.
+        Some(earlier.take(CONFIRMERS * (ESCALATIONS as usize + 1)).count())
     }
 
     /// Applies a DEAD record of another member. It is accepted if this node has suspected the
