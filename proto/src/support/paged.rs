@@ -72,7 +72,10 @@ impl<K, V> PagedMap<K, V> {
     }
 
     pub(crate) fn retain(&mut self, mut wanted: impl FnMut(&K, &mut V) -> bool) {
-        self.retain_dyn(&mut wanted);
+        // Each probe interval sweeps several maps that are empty at rest.
+        if self.len > 0 {
+            self.retain_dyn(&mut wanted);
+        }
     }
 
     fn retain_dyn(&mut self, wanted: &mut dyn FnMut(&K, &mut V) -> bool) {
