@@ -139,8 +139,11 @@ fn seconds_until(world: &mut World, is_done: impl Fn(&World) -> bool) -> Option<
     let began = world.now;
     while !is_done(world) {
         (world.now.since(began) < PATIENCE).then_some(())?;
-        world.run(STEP);
-        world.seen.clear();
+        // The loss of a datacenter causes millions of events, which would not fit into memory together.
+        for _ in 0..STEP.as_millis() {
+            world.run(Duration::from_millis(1));
+            world.seen.clear();
+        }
     }
     Some(world.now.since(began).as_secs_f64())
 }

@@ -304,8 +304,11 @@ fn each_broadcast_arrives_or_is_reported() {
     check_stories(0..12);
 }
 
+/// `STORIES=300..5000` selects other seeds.
 #[test]
 #[ignore = "long"]
 fn each_broadcast_arrives_or_is_reported_in_many_seeds() {
-    check_stories(12..300);
+    let seeds = std::env::var("STORIES").unwrap_or_else(|_| "12..300".into());
+    let (first, end) = seeds.split_once("..").expect("STORIES is a range, such as 0..100");
+    check_stories(first.parse().unwrap()..end.parse().unwrap());
 }
