@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use seafoam_proto::api::task::TaskOptions;
 use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{NodeStatus, Notice};
 use seafoam_sim::{Happening, World};
@@ -183,6 +184,27 @@ fn a_node_stays_for_a_blocking_function_although_its_leave_completes() {
         waiter.held(&mut world);
         assert!(world.now < ended + seconds(1));
         world.wait_until(seconds(2), |world| world.status(3, 0) == Some(NodeStatus::Left));
+    }
+}
+
+#[test]
+fn a_kept_run_has_a_short_lease_when_leave_returns() {
+    for config in [postgres(), voters()] {
+        let world = &mut World::like_runtime(1, config.defaults("0.5"));
+        world.start_many(4);
+        world.run(seconds(20));
+        let (scheduled, options) = (world.wall_millis(), TaskOptions::default().retries(1));
+        let run = Call::report(world, 3, scheduled, options);
+        let (key, token) = (HoldKey::Run(run.id), run.acquire(world).unwrap().unwrap());
+        world.command(3, |engine, _| engine.report_work(&key, token, WorkState::Blocking));
+        let retry = Call::report(world, 0, scheduled, options);
+        world.shut_down(3);
+        world.wait_until(seconds(21), |world| world.has_left(3));
+        world.crash(3);
+        let crashed = world.now;
+        retry.held(world);
+        let waited = world.now.since(crashed);
+        assert!(seconds(17) < waited && waited < seconds(20), "{waited:?}");
     }
 }
 

@@ -603,21 +603,30 @@ impl RunCall {
         (self.status, self.due) = (RunStatus::Lost, Time::NEVER);
     }
 
+    fn time_to_stop(&self, io: &TaskIo<'_>) -> Duration {
+        self.short_lease(io).max(stopping_part_of(self.lease))
+    }
+
     /// Does what [`lose`](Self::lose) does, and shortens a long hold to the time that the work needs to stop.
     fn yield_hold(&mut self, io: &mut TaskIo<'_>, why: &str) {
         self.lose(io, why);
-        let time_to_stop = self.short_lease(io).max(stopping_part_of(self.lease));
+        let time_to_stop = self.time_to_stop(io);
         if let Some(start) = self.start.clone().filter(|_| self.expires_at > io.now + time_to_stop)
         {
             self.send(io, Step::Yield(start, time_to_stop), false);
         }
     }
 
-    /// Tells the work of a task or lock to stop, and continues to renew its lease.
-    pub(super) fn interrupt(&mut self) {
-        if self.status.is_held() && self.has_lease() && !self.is_job() {
-            self.status = RunStatus::Lost;
-        }
+    /// Tells the work of a task or lock to stop, and continues to renew its lease. The lease becomes as short as in
+    /// [`yield_hold`](Self::yield_hold), because a server can end the process as soon as `leave` returns.
+    pub(super) fn interrupt(&mut self, io: &mut TaskIo<'_>) {
+        let is_renewed = self.status.is_held() && self.has_lease() && !self.is_job();
+        let Some(start) = self.start.clone().filter(|_| is_renewed) else { return };
+        let time_to_stop = self.time_to_stop(io);
+        let (CallTarget::Lock(LockRequest { lease, .. })
+        | CallTarget::Task(TaskRequest { lease, .. })) = &mut self.subject;
+        (self.status, *lease) = (RunStatus::Lost, time_to_stop);
+        self.send(io, Step::Renew(start), false);
     }
 
     /// Ends the requests of a run, because its node leaves. A lock without a lease stays held.

@@ -390,7 +390,7 @@ impl Tasks {
     /// Tells the work of all runs and locks to stop, but keeps them.
     pub(crate) fn interrupt(&mut self, io: &mut TaskIo<'_>) {
         self.close(io);
-        self.update_all(io, |_| true, |call, _| call.interrupt());
+        self.update_all(io, |_| true, RunCall::interrupt);
     }
 
     /// Ends all calls and leases. Returns whether the leave should wait for requests.
@@ -399,8 +399,12 @@ impl Tasks {
             self.close(io);
             self.update_all(io, |_| true, RunCall::abandon);
         }
+        self.awaits_response(io.now)
+    }
+
+    pub(crate) fn awaits_response(&self, now: Time) -> bool {
         let mut requests = self.calls.values().filter_map(|call| call.request.as_ref());
-        requests.any(|(_, since)| io.now.since(*since) < PATIENCE)
+        requests.any(|(_, since)| now.since(*since) < PATIENCE)
     }
 
     /// Returns whether the application does work under this call for which a shutdown waits.

@@ -150,7 +150,12 @@ impl Engine {
         is_waiting |= phase != Phase::Left
             && self.coordination.work.is_giving_back(now)
             && self.coordination.has_work_quorum(&self.membership.ctx);
-        is_waiting |= phase.is_winding_up() && !keeps_holds && self.with_tasks(now, Tasks::leave);
+        // Leases that the node keeps must be shortened before the process can exit.
+        is_waiting |= phase.is_winding_up()
+            && match keeps_holds {
+                true => self.coordination.tasks.awaits_response(now),
+                false => self.with_tasks(now, Tasks::leave),
+            };
         let silent =
             self.messaging.deliver_before_leave(&mut self.membership.ctx, now, !is_waiting);
         if let Some(silent) = &silent {
