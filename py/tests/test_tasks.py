@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from datetime import datetime
 from typing import Any
 
@@ -231,27 +231,39 @@ def test_wrong_arguments_and_configurations_are_rejected_immediately() -> None:
 
 
 @pytest.mark.parametrize(
-    ("rest", "outcome"),
-    [("nothing", "done"), ("await", "done"), ("thread", "failed"), ("hang", "failed")],
+    ("form", "outcome", "expected"),
+    [
+        ("one call", "done", ["exported"]),
+        ("failing call", "failed", []),
+        ("further steps", "failed", ["exported", "cleaned"]),
+    ],
 )
 @in_loop
-async def test_a_task_that_completes_during_its_cancellation_is_done(
-    rest: str, outcome: str
-) -> None:
-    begun, may_end = threading.Event(), threading.Event()
+async def test_a_task_that_completes_during_its_cancellation_is_done(form, outcome, expected):
+    begun, may_end, steps = threading.Event(), threading.Event(), []
 
-    async def work(run: seafoam.Run) -> None:
-        await run.to_thread(lambda: (begun.set(), may_end.wait(SECONDS)))
-        with suppress(asyncio.CancelledError):  # that is no success
-            if rest == "thread":
-                await run.to_thread(pytest.fail, "a further step has begun")
-            elif rest != "nothing":
-                await asyncio.sleep(SECONDS if rest == "hang" else 0)
+    def export():
+        begun.set()
+        may_end.wait(SECONDS)
+        if form == "failing call":
+            raise ValueError(form)
+        steps.append("exported")
+
+    async def with_cleanup(run):
+        try:
+            await run.to_thread(export)
+            steps.append("a further step")
+        finally:
+            await run.to_thread(steps.append, "cleaned")
+
+    def work(run):
+        return with_cleanup(run) if form == "further steps" else run.to_thread(export)
 
     async with joined(1) as (cluster,):
         task = asyncio.create_task(cluster.run_task("export", None, work))
         await until_true(begun.is_set)
-        for _ in range(2):
+        # A second cancellation, as by `asyncio.run`, would not wait for a cleanup.
+        for _ in range(1 if form == "further steps" else 2):
             task.cancel()
             await asyncio.sleep(0)
         may_end.set()
@@ -260,7 +272,7 @@ async def test_a_task_that_completes_during_its_cancellation_is_done(
         await cluster.run_task("other", None, lambda _: asyncio.sleep(0))
         last_run = (await cluster.tasks())[0].last_run
         assert last_run is not None
-        assert last_run.outcome == outcome
+        assert (last_run.outcome, steps) == (outcome, expected)
 
 
 @pytest.mark.parametrize("is_awaited", [True, False])

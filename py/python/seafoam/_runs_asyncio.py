@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
-_FINISHING_SECONDS = 1.0
 
 
 class Run(BaseRun):
@@ -31,10 +30,8 @@ class Run(BaseRun):
         """Create a run. Applications get runs from `run_task` and `run_as_leader`."""
         super().__init__(native)
         self._threads = set[asyncio.Future[Any]]()
-        self._cancelled: asyncio.Future[object] | None = None
-        """The function of a task, if it was cancelled while a thread was running."""
-        self._is_finishing = False
-        """Whether that cancellation is postponed, so that a return counts as a success."""
+        self._is_one_call = False
+        """Whether the whole work is one call of `to_thread`, so nothing is left to do after it."""
         self._has_completed = False
         self._has_seen_loss = False
         """Whether the function has learned of a loss, and may therefore have returned early."""
@@ -53,32 +50,22 @@ class Run(BaseRun):
         function, and the run outlasts `leave`. The lease can still expire: a long function should
         check `held()`.
 
-        A task that is cancelled during this call gets its result, and succeeds if it returns within
-        1 s, or after a loss without awaiting anything. A further `to_thread` cancels it, and so
-        does a loss that it has seen.
+        If this call is the whole task, as in `lambda run: run.to_thread(report)`, the run succeeds
+        in spite of a cancellation, unless `held()` has returned false.
 
         Raises LeadershipLost, without calling the function, if the run is not held.
         """
-        if self._is_finishing:
-            self._is_finishing = False
-            raise asyncio.CancelledError
         call, lost = partial(function, *args, **kwargs), LeadershipLost(self.token)
         thread = start_thread(call, self._native, lost, self._threads)
         try:
             await join([thread])
         except asyncio.CancelledError:
-            work = asyncio.current_task()
-            if self._has_seen_loss or work is None or work is not self._cancelled:
+            # Any other work may have further steps, or a cleanup that relies on the cancellation.
+            if self._has_seen_loss or not self._is_one_call:
                 raise
-            # If the work were cancelled here, another process would repeat what is complete.
-            self._cancelled, self._is_finishing = None, True
-            delay = _FINISHING_SECONDS if self._native.is_held() else 0
-            thread.get_loop().call_later(delay, self._cancel_again, work)
-        return thread.result()
-
-    def _cancel_again(self, work: asyncio.Future[object]) -> None:
-        if self._is_finishing and work.cancel():
-            self._is_finishing = False
+        value = thread.result()
+        self._has_completed = self._is_one_call and not self._has_seen_loss
+        return value
 
     async def wait_lost(self) -> None:
         """Wait until this run is no longer held, for any reason."""
@@ -89,25 +76,23 @@ class Run(BaseRun):
 Function = Callable[[Run], Awaitable[object]]
 
 
-async def call_while_held(function: Function, run: Run, *, is_task: bool = True) -> None:
+async def call_while_held(function: Function, run: Run) -> None:
     """Await the function in a task of its own. Raise LeadershipLost if a loss cancels it."""
     awaitable: object = function(run)
     if not inspect.isawaitable(awaitable):
         return
+    run._is_one_call = getattr(awaitable, "cr_code", None) is Run.to_thread.__code__
     work, lost = asyncio.ensure_future(awaitable), asyncio.ensure_future(result(run._native.lost()))
     try:
         await asyncio.wait([work, lost], return_when=asyncio.FIRST_COMPLETED)
     finally:
         is_lost = not work.done()
-        run._cancelled = work if is_task and run._threads else None
         work.cancel()
         lost.cancel()
         try:
             # The run must not end before its work has stopped.
-            await (join if run._cancelled else asyncio.wait)([work, lost])
+            await (join if run._is_one_call else asyncio.wait)([work, lost])
         finally:
-            has_result = run._is_finishing and not work.cancelled()
-            run._has_completed = has_result and work.exception() is None
             await join(run._threads)
     if is_lost and work.cancelled():
         raise LeadershipLost(run.token)
@@ -158,7 +143,7 @@ class Worker:
     async def _work(self, function: Function) -> None:
         async def call(run: Run) -> None:
             try:
-                await call_while_held(function, run, is_task=False)
+                await call_while_held(function, run)
             except LeadershipLost:
                 if run.held():
                     raise
