@@ -266,6 +266,23 @@ async def test_the_task_and_its_instance_get_the_lease(kind: type[Any]) -> None:
     assert (task_lease, try_lock.call_args.kwargs["lease"]) == (77, 77)
 
 
+async def test_a_run_outlasts_its_scheduler_until_the_thread_has_ended():
+    executor = AsyncIOExecutor()
+    scheduler = AsyncIOScheduler(executors={"default": executor})
+    scheduler.start(paused=True)
+    begun, may_end = threading.Event(), threading.Event()
+    job = nightly(scheduler, lambda: (begun.set(), may_end.wait(SECONDS)), id="outlasting")
+    submit(scheduler, job, utc_now())
+    (run,) = executor._pending_futures
+    assert await asyncio.to_thread(begun.wait, SECONDS)
+    scheduler.shutdown()
+    ended_early, _ = await asyncio.wait([run], timeout=0.2)  # lets the run end, if it can
+    may_end.set()
+    await asyncio.wait([run], timeout=SECONDS)
+    assert not ended_early
+    assert run.cancelled()
+
+
 def test_a_wrong_key_is_refused_at_once() -> None:
     with pytest.raises((TypeError, seafoam.SeafoamError), match="initial_host"):
         AsyncIOExecutor(initial_host=["a"])
