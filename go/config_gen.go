@@ -221,7 +221,7 @@ var configKeys = []ConfigKey{
 	{"lighthouses", "SEAFOAM_LIGHTHOUSES", "", "a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter", true, true, false, "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one while the cluster runs."},
 	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, true, "The store that decides leaders, jobs and claims instead of voters, and in which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown."},
 	{"peers_enabled", "SEAFOAM_PEERS_ENABLED", "true", "true or false", false, true, false, "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`."},
-	{"validity_rule", "SEAFOAM_VALIDITY_RULE", "majority", "majority, all, any, or a number from 1 to 15", false, true, false, "Number of lighthouses that a side of a partition must reach to have a quorum."},
+	{"validity_rule", "SEAFOAM_VALIDITY_RULE", "majority", "majority, all, any, or a number from 1 to 15", false, true, false, "Number of voters that a side of a partition must reach to have a quorum."},
 	{"fallback", "SEAFOAM_FALLBACK", "false", "true or false", false, true, false, "Membership only: no quorum and no leader."},
 	{"leader_eligible", "SEAFOAM_LEADER_ELIGIBLE", "true", "true or false", true, true, false, "Whether this node may become the leader."},
 	{"leader_scope", "SEAFOAM_LEADER_SCOPE", "global", "one of global, datacenter", false, true, false, "Elect one leader for the whole cluster, or one for each datacenter."},
@@ -401,7 +401,7 @@ func WithPeersEnabled(value bool) Option {
 	return With("peers_enabled", strconv.FormatBool(value))
 }
 
-// WithValidityRule sets validity_rule. Number of lighthouses that a side of a partition must reach to have a quorum.
+// WithValidityRule sets validity_rule. Number of voters that a side of a partition must reach to have a quorum.
 //
 // Takes majority, all, any, or a number from 1 to 15; majority by default.
 func WithValidityRule(value string) Option {

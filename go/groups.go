@@ -294,8 +294,8 @@ func (g *Group) CountFailure() {
 // only keys that move are those that this member gains or loses. During a network partition, both
 // sides work on all keys, so the work must do no harm if it is done twice.
 //
-// Each call replaces the list of keys from the previous call. An empty list ends the work of this
-// application.
+// Each call replaces the list of keys from the previous call. With an empty list, this application
+// gives up all its keys.
 //
 // Errors: ErrInvalidConfig for more than 100,000 keys, for a weight that is not accepted, or for a
 // key that is empty, has more than one line or is longer than 1024 bytes; ErrClosed.
@@ -315,10 +315,10 @@ func (g *Group) Share(keys []string, weight uint8) error {
 // after 7 s, or after 10 s if it also led the cluster. Send the result of [Group.Token] with each
 // write, so that your database can reject late writes.
 //
-// Each call replaces the list of keys from the previous call. An empty list ends the work of this
-// application. When the application leaves, a last WorkEvent removes all of its keys, and they move
-// to other members when the application has replied to that event. Do not free or drop the group
-// object until the work has stopped.
+// Each call replaces the list of keys from the previous call. With an empty list, this application
+// gives up all its keys. When the application leaves, a last WorkEvent removes all of its keys, and
+// they move to other members when the application has replied to that event. Do not free or drop
+// the group object until the work has stopped.
 //
 // Note: [Group.Serve] confirms when its function Work has returned.
 //

@@ -80,7 +80,7 @@ type Stats struct {
 	SuspicionsLearned uint64
 	// Times that this node refuted a suspicion of itself. A counter.
 	Refutations uint64
-	// Members that this node declared DEAD. A counter.
+	// Members that this node declared dead. A counter.
 	DeathsDeclared uint64
 	// Deaths learned from other members. A counter.
 	DeathsLearned uint64
@@ -136,11 +136,11 @@ type Stats struct {
 	Members uint64
 	// Nodes that are UNKNOWN. A gauge.
 	MembersUnknown uint64
-	// Nodes that are ALIVE. A gauge.
+	// Nodes that are alive. A gauge.
 	MembersAlive uint64
-	// Nodes that are SUSPECTED. A gauge.
+	// Nodes that are suspected. A gauge.
 	MembersSuspected uint64
-	// Nodes that are DEAD. A gauge.
+	// Nodes that are dead. A gauge.
 	MembersDead uint64
 	// Nodes that have LEFT. A gauge.
 	MembersLeft uint64
@@ -237,7 +237,7 @@ var statsRows = []statsRow{
 	{StatsRow{"suspicions_raised", "Suspicions that began with a failed probe of this node.", true}, func(s *Stats) *uint64 { return &s.SuspicionsRaised }},
 	{StatsRow{"suspicions_learned", "Suspicions learned from other members.", true}, func(s *Stats) *uint64 { return &s.SuspicionsLearned }},
 	{StatsRow{"refutations", "Times that this node refuted a suspicion of itself.", true}, func(s *Stats) *uint64 { return &s.Refutations }},
-	{StatsRow{"deaths_declared", "Members that this node declared DEAD.", true}, func(s *Stats) *uint64 { return &s.DeathsDeclared }},
+	{StatsRow{"deaths_declared", "Members that this node declared dead.", true}, func(s *Stats) *uint64 { return &s.DeathsDeclared }},
 	{StatsRow{"deaths_learned", "Deaths learned from other members.", true}, func(s *Stats) *uint64 { return &s.DeathsLearned }},
 	{StatsRow{"verdicts_withheld", "Deaths that this node did not declare yet, because it may itself be isolated or was paused.", true}, func(s *Stats) *uint64 { return &s.VerdictsWithheld }},
 	{StatsRow{"stalls", "Times that the engine ran more than 100 ms late, because the process was paused or starved.", true}, func(s *Stats) *uint64 { return &s.Stalls }},
@@ -265,9 +265,9 @@ var statsRows = []statsRow{
 	{StatsRow{"log_lines_lost", "Log lines lost because the logger was too slow, in the whole process.", true}, func(s *Stats) *uint64 { return &s.LogLinesLost }},
 	{StatsRow{"members", "Nodes in the table, including the local node.", false}, func(s *Stats) *uint64 { return &s.Members }},
 	{StatsRow{"members_unknown", "Nodes that are UNKNOWN.", false}, func(s *Stats) *uint64 { return &s.MembersUnknown }},
-	{StatsRow{"members_alive", "Nodes that are ALIVE.", false}, func(s *Stats) *uint64 { return &s.MembersAlive }},
-	{StatsRow{"members_suspected", "Nodes that are SUSPECTED.", false}, func(s *Stats) *uint64 { return &s.MembersSuspected }},
-	{StatsRow{"members_dead", "Nodes that are DEAD.", false}, func(s *Stats) *uint64 { return &s.MembersDead }},
+	{StatsRow{"members_alive", "Nodes that are alive.", false}, func(s *Stats) *uint64 { return &s.MembersAlive }},
+	{StatsRow{"members_suspected", "Nodes that are suspected.", false}, func(s *Stats) *uint64 { return &s.MembersSuspected }},
+	{StatsRow{"members_dead", "Nodes that are dead.", false}, func(s *Stats) *uint64 { return &s.MembersDead }},
 	{StatsRow{"members_left", "Nodes that have LEFT.", false}, func(s *Stats) *uint64 { return &s.MembersLeft }},
 	{StatsRow{"tombstones", "Ended processes that late gossip must not bring back into the table.", false}, func(s *Stats) *uint64 { return &s.Tombstones }},
 	{StatsRow{"update_queue", "Membership updates that this node still gossips.", false}, func(s *Stats) *uint64 { return &s.UpdateQueue }},

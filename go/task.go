@@ -61,8 +61,8 @@ func notNegative(name string, span time.Duration) error {
 // if one is waiting. With retries, the call therefore keeps waiting until no further retry can be
 // needed. The call fails if the last attempt that ran in this process has failed.
 //
-// A run holds a lease, and must stop if it loses that lease. [Cluster.Leave] waits for runs in
-// progress.
+// A run holds a lease, and must stop if it loses that lease. A function that stops early must fail,
+// because a normal return counts as a success. [Cluster.Leave] waits for runs in progress.
 //
 // Note: The zero time requests an extra run. The context of the function ends when the lease is lost.
 //

@@ -20,7 +20,7 @@ const (
 	ErrPayloadTooLarge ErrorCode = 6
 	// ErrNotLeader: The call requires this node to be the leader, or a lock or run was lost.
 	ErrNotLeader ErrorCode = 7
-	// ErrNotValid: The call requires a quorum, an arbiter or lighthouses.
+	// ErrNotValid: The call requires a quorum, an arbiter or voters.
 	ErrNotValid ErrorCode = 8
 	// ErrNotAvailable: A request was rejected, or there is no subscriber, map or leader for it.
 	ErrNotAvailable ErrorCode = 9
@@ -505,7 +505,7 @@ type ValidityState int
 const (
 	// ValidityFallback: Membership only: no voter is configured or known, or fallback is set.
 	ValidityFallback ValidityState = 0
-	// ValidityForming: Has not had a quorum of the lighthouses yet.
+	// ValidityForming: Has not had a quorum of the voters yet.
 	ValidityForming ValidityState = 1
 	// ValidityValid: Has a quorum of the voters.
 	ValidityValid ValidityState = 2

@@ -73,7 +73,7 @@ enum {
   SEAFOAM_PAYLOAD_TOO_LARGE = 6,
   /** The call requires this node to be the leader, or a lock or run was lost. */
   SEAFOAM_NOT_LEADER = 7,
-  /** The call requires a quorum, an arbiter or lighthouses. */
+  /** The call requires a quorum, an arbiter or voters. */
   SEAFOAM_NOT_VALID = 8,
   /** A request was rejected, or there is no subscriber, map or leader for it. */
   SEAFOAM_NOT_AVAILABLE = 9,
@@ -207,7 +207,7 @@ typedef int32_t seafoam_state;
 enum {
   /** Membership only: no voter is configured or known, or `fallback` is set. */
   SEAFOAM_VALIDITY_FALLBACK = 0,
-  /** Has not had a quorum of the lighthouses yet. */
+  /** Has not had a quorum of the voters yet. */
   SEAFOAM_VALIDITY_FORMING = 1,
   /** Has a quorum of the voters. */
   SEAFOAM_VALIDITY_VALID = 2,
@@ -501,7 +501,7 @@ enum {
 #define SEAFOAM_DEFAULT_PEERS_ENABLED "true"
 
 /**
- * Number of lighthouses that a side of a partition must reach to have a quorum.
+ * Number of voters that a side of a partition must reach to have a quorum.
  * Takes majority, all, any, or a number from 1 to 15; fixed at start.
  */
 #define SEAFOAM_KEY_VALIDITY_RULE "validity_rule"
@@ -851,7 +851,7 @@ typedef struct seafoam_events seafoam_events;
 typedef struct seafoam_group seafoam_group;
 
 /**
- * Removes entries from the caches with one name in all processes, in any language.
+ * Removes entries from the caches that have the same name in all processes, in any language.
  */
 typedef struct seafoam_invalidator seafoam_invalidator;
 
@@ -2800,8 +2800,8 @@ void seafoam_group_count_failure(const seafoam_group *group);
  * or leaves, the only keys that move are those that this member gains or loses. During a network
  * partition, both sides work on all keys, so the work must do no harm if it is done twice.
  *
- * Each call replaces the list of keys from the previous call. An empty list ends the work of this
- * application.
+ * Each call replaces the list of keys from the previous call. With an empty list, this application
+ * gives up all its keys.
  *
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
@@ -2830,10 +2830,10 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
  * the result of `seafoam_group_token` with each write, so that your database can reject late
  * writes.
  *
- * Each call replaces the list of keys from the previous call. An empty list ends the work of this
- * application. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes all of its
- * keys, and they move to other members when the application has replied to that event. Do not free
- * or drop the group object until the work has stopped.
+ * Each call replaces the list of keys from the previous call. With an empty list, this application
+ * gives up all its keys. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes
+ * all of its keys, and they move to other members when the application has replied to that event.
+ * Do not free or drop the group object until the work has stopped.
  *
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
@@ -4585,8 +4585,9 @@ seafoam_code seafoam_run_holder(const seafoam_run *run, char **holder, seafoam_e
  * process if one is waiting. With retries, the call therefore keeps waiting until no further retry
  * can be needed. The call fails if the last attempt that ran in this process has failed.
  *
- * A run holds a lease, and must stop if it loses that lease. `seafoam_cluster_leave` waits for
- * runs in progress.
+ * A run holds a lease, and must stop if it loses that lease. A function that stops early must
+ * fail, because a normal return counts as a success. `seafoam_cluster_leave` waits for runs in
+ * progress.
  *
  * Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
  * that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A

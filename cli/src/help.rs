@@ -41,10 +41,12 @@ ask shop stats
 presence chat room.lobby --watch
 announce chat room.lobby ann online
 lead --job beat -- celery -A shop beat
-once migrate-42 -- ./migrate
+once migrate-42 --config app.toml -- ./migrate
 once backup --task --config app.toml -- ./backup
 work mailer
+tasks
 tasks --remove report
+locks
 locks --release migrate
 claims migrate-42
 leader --is-me
@@ -55,6 +57,7 @@ map flags set checkout off --ttl 600
 voters replace c d=10.0.0.4:9999
 keys generate
 sql --role shop
+store
 store rows
 completions bash
 manual members";

@@ -56,7 +56,7 @@ enum Action {
     #[command(after_long_help = manual::LEAD)]
     Lead(Box<lead::Lead>),
 
-    /// Run a command or a scheduled task on one host only
+    /// Run a command or a scheduled task on one host of a cluster
     #[command(after_long_help = once::HELP)]
     Once(Box<once::Once>),
 
@@ -102,7 +102,7 @@ enum Action {
     /// Show the locks with their holders and ages, or release one
     Locks(query::Locks),
 
-    /// Show the state of each map, and fail if one is not available
+    /// Show each map, and fail if one is unavailable or none is open
     Maps(query::Query),
 
     /// Read or change the entries of a shared map

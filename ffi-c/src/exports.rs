@@ -2446,8 +2446,8 @@ pub unsafe extern "C" fn seafoam_group_count_failure(
 /// or leaves, the only keys that move are those that this member gains or loses. During a network
 /// partition, both sides work on all keys, so the work must do no harm if it is done twice.
 ///
-/// Each call replaces the list of keys from the previous call. An empty list ends the work of this
-/// application.
+/// Each call replaces the list of keys from the previous call. With an empty list, this application
+/// gives up all its keys.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
@@ -2482,10 +2482,10 @@ pub unsafe extern "C" fn seafoam_group_share(
 /// the result of `seafoam_group_token` with each write, so that your database can reject late
 /// writes.
 ///
-/// Each call replaces the list of keys from the previous call. An empty list ends the work of this
-/// application. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes all of its
-/// keys, and they move to other members when the application has replied to that event. Do not free
-/// or drop the group object until the work has stopped.
+/// Each call replaces the list of keys from the previous call. With an empty list, this application
+/// gives up all its keys. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes
+/// all of its keys, and they move to other members when the application has replied to that event.
+/// Do not free or drop the group object until the work has stopped.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
@@ -5829,8 +5829,9 @@ pub unsafe extern "C" fn seafoam_run_holder(
 /// process if one is waiting. With retries, the call therefore keeps waiting until no further retry
 /// can be needed. The call fails if the last attempt that ran in this process has failed.
 ///
-/// A run holds a lease, and must stop if it loses that lease. `seafoam_cluster_leave` waits for
-/// runs in progress.
+/// A run holds a lease, and must stop if it loses that lease. A function that stops early must
+/// fail, because a normal return counts as a success. `seafoam_cluster_leave` waits for runs in
+/// progress.
 ///
 /// Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
 /// that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A

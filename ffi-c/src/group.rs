@@ -392,8 +392,8 @@ pub(crate) fn seafoam_group_count_failure(group: &Group) {
 /// or leaves, the only keys that move are those that this member gains or loses. During a network
 /// partition, both sides work on all keys, so the work must do no harm if it is done twice.
 ///
-/// Each call replaces the list of keys from the previous call. An empty list ends the work of this
-/// application.
+/// Each call replaces the list of keys from the previous call. With an empty list, this application
+/// gives up all its keys.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
@@ -422,10 +422,10 @@ pub(crate) fn seafoam_group_share(
 /// the result of `seafoam_group_token` with each write, so that your database can reject late
 /// writes.
 ///
-/// Each call replaces the list of keys from the previous call. An empty list ends the work of this
-/// application. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes all of its
-/// keys, and they move to other members when the application has replied to that event. Do not free
-/// or drop the group object until the work has stopped.
+/// Each call replaces the list of keys from the previous call. With an empty list, this application
+/// gives up all its keys. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes
+/// all of its keys, and they move to other members when the application has replied to that event.
+/// Do not free or drop the group object until the work has stopped.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.

@@ -7,7 +7,7 @@ use seafoam_core::{Cluster, Invalidator, Result};
 use crate::abi::{Out, SharedData, UserData, bad_argument};
 use crate::callback::no_function;
 
-/// Removes entries from the caches with one name in all processes, in any language.
+/// Removes entries from the caches that have the same name in all processes, in any language.
 pub struct seafoam_invalidator(pub(crate) Invalidator);
 
 /// Removes a key from the cache of this process, or all entries if `key` is NULL. `key` has `length`

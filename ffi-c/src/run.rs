@@ -95,8 +95,9 @@ impl<T: Send + 'static> Operation for Next<T> {
 /// process if one is waiting. With retries, the call therefore keeps waiting until no further retry
 /// can be needed. The call fails if the last attempt that ran in this process has failed.
 ///
-/// A run holds a lease, and must stop if it loses that lease. `seafoam_cluster_leave` waits for
-/// runs in progress.
+/// A run holds a lease, and must stop if it loses that lease. A function that stops early must
+/// fail, because a normal return counts as a success. `seafoam_cluster_leave` waits for runs in
+/// progress.
 ///
 /// Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
 /// that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A

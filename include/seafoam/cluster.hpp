@@ -735,7 +735,8 @@ public:
   /// process if one is waiting. With retries, the call therefore keeps waiting until no further
   /// retry can be needed. The call fails if the last attempt that ran in this process has failed.
   ///
-  /// A run holds a lease, and must stop if it loses that lease. `leave` waits for runs in progress.
+  /// A run holds a lease, and must stop if it loses that lease. A function that stops early must
+  /// fail, because a normal return counts as a success. `leave` waits for runs in progress.
   ///
   /// Note: `scheduled` is `nullopt` for an extra run. `function` runs on the
   /// calling thread, and fails by throwing a `std::exception`.

@@ -159,7 +159,7 @@ public:
     return self().set("peers_enabled", value.text());
   }
 
-  /// Number of lighthouses that a side of a partition must reach to have a quorum.
+  /// Number of voters that a side of a partition must reach to have a quorum.
   /// Takes majority, all, any, or a number from 1 to 15; default `majority`; fixed at start.
   Self& validity_rule(std::string_view value) {
     return self().set("validity_rule", value);

@@ -139,7 +139,7 @@ enum class ErrorCode : std::int32_t {
   payload_too_large = 6,
   /// The call requires this node to be the leader, or a lock or run was lost.
   not_leader = 7,
-  /// The call requires a quorum, an arbiter or lighthouses.
+  /// The call requires a quorum, an arbiter or voters.
   not_valid = 8,
   /// A request was rejected, or there is no subscriber, map or leader for it.
   not_available = 9,
@@ -201,7 +201,7 @@ inline std::ostream& operator<<(std::ostream& out, LogLevel value) {
 enum class ValidityState : std::int32_t {
   /// Membership only: no voter is configured or known, or `fallback` is set.
   fallback = 0,
-  /// Has not had a quorum of the lighthouses yet.
+  /// Has not had a quorum of the voters yet.
   forming = 1,
   /// Has a quorum of the voters.
   valid = 2,

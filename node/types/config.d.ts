@@ -47,7 +47,7 @@ export interface Settings {
   arbiter: string
   /** Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`. Environment: `SEAFOAM_PEERS_ENABLED`. Default: `true`. Takes true or false. */
   peersEnabled: boolean
-  /** Number of lighthouses that a side of a partition must reach to have a quorum. Environment: `SEAFOAM_VALIDITY_RULE`. Default: `majority`. Takes majority, all, any, or a number from 1 to 15. */
+  /** Number of voters that a side of a partition must reach to have a quorum. Environment: `SEAFOAM_VALIDITY_RULE`. Default: `majority`. Takes majority, all, any, or a number from 1 to 15. */
   validityRule: string
   /** Membership only: no quorum and no leader. Environment: `SEAFOAM_FALLBACK`. Default: `false`. Takes true or false. */
   fallback: boolean

@@ -79,7 +79,7 @@ export interface Stats {
   readonly suspicionsLearned: number
   /** Times that this node refuted a suspicion of itself. A counter. */
   readonly refutations: number
-  /** Members that this node declared DEAD. A counter. */
+  /** Members that this node declared dead. A counter. */
   readonly deathsDeclared: number
   /** Deaths learned from other members. A counter. */
   readonly deathsLearned: number
@@ -135,11 +135,11 @@ export interface Stats {
   readonly members: number
   /** Nodes that are UNKNOWN. A gauge. */
   readonly membersUnknown: number
-  /** Nodes that are ALIVE. A gauge. */
+  /** Nodes that are alive. A gauge. */
   readonly membersAlive: number
-  /** Nodes that are SUSPECTED. A gauge. */
+  /** Nodes that are suspected. A gauge. */
   readonly membersSuspected: number
-  /** Nodes that are DEAD. A gauge. */
+  /** Nodes that are dead. A gauge. */
   readonly membersDead: number
   /** Nodes that have LEFT. A gauge. */
   readonly membersLeft: number

@@ -146,7 +146,7 @@ export declare const ErrorCode: {
   readonly PAYLOAD_TOO_LARGE: 6
   /** The call requires this node to be the leader, or a lock or run was lost. */
   readonly NOT_LEADER: 7
-  /** The call requires a quorum, an arbiter or lighthouses. */
+  /** The call requires a quorum, an arbiter or voters. */
   readonly NOT_VALID: 8
   /** A request was rejected, or there is no subscriber, map or leader for it. */
   readonly NOT_AVAILABLE: 9
@@ -198,7 +198,7 @@ export type ValidityStateWord = 'fallback' | 'forming' | 'valid' | 'invalid'
 export declare const ValidityState: {
   /** Membership only: no voter is configured or known, or `fallback` is set. */
   readonly FALLBACK: 0
-  /** Has not had a quorum of the lighthouses yet. */
+  /** Has not had a quorum of the voters yet. */
   readonly FORMING: 1
   /** Has a quorum of the voters. */
   readonly VALID: 2

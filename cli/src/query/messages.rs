@@ -15,7 +15,7 @@ use crate::stdio::Blocking;
 /// What to send: an argument, or standard input.
 #[derive(Args, Debug)]
 pub struct Payload {
-    /// Text to send, or `-` for the bytes of standard input
+    /// The text, or `-` for the bytes of standard input
     #[arg(value_name = "TEXT", allow_hyphen_values = true)]
     text: String,
 }

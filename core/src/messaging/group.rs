@@ -482,8 +482,8 @@ impl Group {
     /// member gains or loses. During a network partition, both sides work on all keys, so the work
     /// must do no harm if it is done twice.
     ///
-    /// Each call replaces the list of keys from the previous call. An empty list ends the work of
-    /// this application.
+    /// Each call replaces the list of keys from the previous call. With an empty list, this
+    /// application gives up all its keys.
     ///
     /// # Errors
     /// `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or for a key
@@ -510,10 +510,11 @@ impl Group {
     /// after 7 s, or after 10 s if it also led the cluster. Send the result of
     /// [`token`](Self::token) with each write, so that your database can reject late writes.
     ///
-    /// Each call replaces the list of keys from the previous call. An empty list ends the work of
-    /// this application. When the application leaves, a last [`Work`](crate::GroupEvent::Work)
-    /// event removes all of its keys, and they move to other members when the application has
-    /// replied to that event. Do not free or drop the group object until the work has stopped.
+    /// Each call replaces the list of keys from the previous call. With an empty list, this
+    /// application gives up all its keys. When the application leaves, a last
+    /// [`Work`](crate::GroupEvent::Work) event removes all of its keys, and they move to other
+    /// members when the application has replied to that event. Do not free or drop the group object
+    /// until the work has stopped.
     ///
     /// # Errors
     /// `not_valid` if this node listens on loopback without an arbiter or voters, but has a seed

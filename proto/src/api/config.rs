@@ -297,7 +297,7 @@ config_table! {
     #[later] peers_enabled: bool = "true", "SEAFOAM_PEERS_ENABLED", Accepts::Bool, start, stands,
         "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`.";
     validity_rule: String = "majority", "SEAFOAM_VALIDITY_RULE", Accepts::Rule, start, stands,
-        "Number of lighthouses that a side of a partition must reach to have a quorum.";
+        "Number of voters that a side of a partition must reach to have a quorum.";
     fallback: bool = "false", "SEAFOAM_FALLBACK", Accepts::Bool, start, stands,
         "Membership only: no quorum and no leader.";
     leader_eligible: bool = "true", "SEAFOAM_LEADER_ELIGIBLE", Accepts::Bool, live, stands,

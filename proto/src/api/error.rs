@@ -14,7 +14,7 @@ words! {
         UnknownNode = 5, "unknown_node", "No node in the table has this name or address.";
         PayloadTooLarge = 6, "payload_too_large", "The payload exceeds the limit. Nothing was sent.";
         NotLeader = 7, "not_leader", "The call requires this node to be the leader, or a lock or run was lost.";
-        NotValid = 8, "not_valid", "The call requires a quorum, an arbiter or lighthouses.";
+        NotValid = 8, "not_valid", "The call requires a quorum, an arbiter or voters.";
         NotAvailable = 9, "not_available", "A request was rejected, or there is no subscriber, map or leader for it.";
         Timeout = 10, "timeout", "The timeout passed before the condition was met.";
         Busy = 11, "busy", "A bounded queue is full. Try again later.";

@@ -98,7 +98,7 @@ stats! {
     suspicions_raised: counter, "Suspicions that began with a failed probe of this node.";
     suspicions_learned: counter, "Suspicions learned from other members.";
     refutations: counter, "Times that this node refuted a suspicion of itself.";
-    deaths_declared: counter, "Members that this node declared DEAD.";
+    deaths_declared: counter, "Members that this node declared dead.";
     deaths_learned: counter, "Deaths learned from other members.";
     verdicts_withheld: counter, "Deaths that this node did not declare yet, because it may itself be isolated or was paused.";
     stalls: counter, "Times that the engine ran more than 100 ms late, because the process was paused or starved.";
@@ -126,9 +126,9 @@ stats! {
     log_lines_lost: counter, "Log lines lost because the logger was too slow, in the whole process.";
     members: gauge, "Nodes in the table, including the local node.";
     members_unknown: gauge, "Nodes that are UNKNOWN.";
-    members_alive: gauge, "Nodes that are ALIVE.";
-    members_suspected: gauge, "Nodes that are SUSPECTED.";
-    members_dead: gauge, "Nodes that are DEAD.";
+    members_alive: gauge, "Nodes that are alive.";
+    members_suspected: gauge, "Nodes that are suspected.";
+    members_dead: gauge, "Nodes that are dead.";
     members_left: gauge, "Nodes that have LEFT.";
     tombstones: gauge, "Ended processes that late gossip must not bring back into the table.";
     update_queue: gauge, "Membership updates that this node still gossips.";

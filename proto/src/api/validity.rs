@@ -14,7 +14,7 @@ words! {
     /// Whether this side of a partition has a quorum of the voters.
     ValidityState {
         Fallback = 0, "fallback", "Membership only: no voter is configured or known, or `fallback` is set.";
-        Forming = 1, "forming", "Has not had a quorum of the lighthouses yet.";
+        Forming = 1, "forming", "Has not had a quorum of the voters yet.";
         Valid = 2, "valid", "Has a quorum of the voters.";
         Invalid = 3, "invalid", "Has lost the quorum of the voters.";
     }

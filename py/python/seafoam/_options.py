@@ -147,7 +147,7 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_PEERS_ENABLED. Default: true.
     """
     validity_rule: int | str | None
-    """Number of lighthouses that a side of a partition must reach to have a quorum.
+    """Number of voters that a side of a partition must reach to have a quorum.
 
     Environment: SEAFOAM_VALIDITY_RULE. Default: majority.
     """

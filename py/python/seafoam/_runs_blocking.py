@@ -20,6 +20,7 @@ class Run(BaseRun):
     """One call of the function of a task or a leader.
 
     A thread cannot be interrupted. Check `held()`, and call `wait_lost` instead of sleeping.
+    A task that stops early must raise an exception, because a return counts as a success.
     """
 
     def wait_lost(self, timeout: Duration | None = None) -> bool:

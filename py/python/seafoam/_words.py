@@ -106,7 +106,7 @@ class ErrorCode(Word):
     NOT_LEADER = 7
     """The call requires this node to be the leader, or a lock or run was lost."""
     NOT_VALID = 8
-    """The call requires a quorum, an arbiter or lighthouses."""
+    """The call requires a quorum, an arbiter or voters."""
     NOT_AVAILABLE = 9
     """A request was rejected, or there is no subscriber, map or leader for it."""
     TIMEOUT = 10
@@ -154,7 +154,7 @@ class ValidityState(Word):
     FALLBACK = 0
     """Membership only: no voter is configured or known, or `fallback` is set."""
     FORMING = 1
-    """Has not had a quorum of the lighthouses yet."""
+    """Has not had a quorum of the voters yet."""
     VALID = 2
     """Has a quorum of the voters."""
     INVALID = 3

@@ -270,8 +270,8 @@ class Cluster(OwnLogger, LiveSetters):
         waiting until no further retry can be needed. The call fails if the last attempt that ran in
         this process has failed.
 
-        A run holds a lease, and must stop if it loses that lease. `leave` waits for runs in
-        progress.
+        A run holds a lease, and must stop if it loses that lease. A function that stops early must
+        fail, because a normal return counts as a success. `leave` waits for runs in progress.
 
         Note: `scheduled` is an aware datetime, a timestamp, or None for an extra run. `grace` and
         `lease` are in seconds. `overlap` can also be "skip" or "allow".

@@ -26,7 +26,7 @@ __all__ = ["Invalidator"]
 
 
 class Invalidator:
-    """Removes entries from the caches with one name in all processes.
+    """Removes entries from the caches that have the same name in all processes.
 
     `evict(key)` removes an entry from the cache of this process, and `clear()` all of them. Without
     `evict`, each invalidation calls `clear`. Both functions run on a thread of seafoam too, so they

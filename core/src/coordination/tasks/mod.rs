@@ -75,8 +75,9 @@ impl Cluster {
     /// waiting until no further retry can be needed. The call fails if the last attempt that ran in
     /// this process has failed.
     ///
-    /// A run holds a lease, and must stop if it loses that lease. [`leave`](Self::leave) waits for
-    /// runs in progress.
+    /// A run holds a lease, and must stop if it loses that lease. A function that stops early must
+    /// fail, because a normal return counts as a success. [`leave`](Self::leave) waits for runs in
+    /// progress.
     ///
     /// Note: With `None` as `scheduled`, the call requests an extra run. If the lease is lost, the future of
     /// `function` is dropped at its current `await`, and the attempt fails with `not_leader`.

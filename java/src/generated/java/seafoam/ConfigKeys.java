@@ -225,8 +225,8 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Number of lighthouses that a side of a partition must reach to have a quorum. Takes majority,
-   * all, any, or a number from 1 to 15. Default: <code>majority</code>. Variable:
+   * Number of voters that a side of a partition must reach to have a quorum. Takes majority, all,
+   * any, or a number from 1 to 15. Default: <code>majority</code>. Variable:
    * <code>SEAFOAM_VALIDITY_RULE</code>.
    */
   public Config validityRule(String value) {

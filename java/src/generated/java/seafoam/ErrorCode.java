@@ -25,7 +25,7 @@ public enum ErrorCode {
   /** The call requires this node to be the leader, or a lock or run was lost. */
   NOT_LEADER(7, "not_leader"),
 
-  /** The call requires a quorum, an arbiter or lighthouses. */
+  /** The call requires a quorum, an arbiter or voters. */
   NOT_VALID(8, "not_valid"),
 
   /** A request was rejected, or there is no subscriber, map or leader for it. */

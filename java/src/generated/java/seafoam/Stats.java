@@ -219,7 +219,7 @@ public final class Stats {
     return values.get("refutations");
   }
 
-  /** Members that this node declared DEAD. A counter. */
+  /** Members that this node declared dead. A counter. */
   public long deathsDeclared() {
     return values.get("deaths_declared");
   }
@@ -365,17 +365,17 @@ public final class Stats {
     return values.get("members_unknown");
   }
 
-  /** Nodes that are ALIVE. A gauge. */
+  /** Nodes that are alive. A gauge. */
   public long membersAlive() {
     return values.get("members_alive");
   }
 
-  /** Nodes that are SUSPECTED. A gauge. */
+  /** Nodes that are suspected. A gauge. */
   public long membersSuspected() {
     return values.get("members_suspected");
   }
 
-  /** Nodes that are DEAD. A gauge. */
+  /** Nodes that are dead. A gauge. */
   public long membersDead() {
     return values.get("members_dead");
   }

@@ -7,7 +7,7 @@ public enum ValidityState {
   /** Membership only: no voter is configured or known, or <code>fallback</code> is set. */
   FALLBACK(0, "fallback"),
 
-  /** Has not had a quorum of the lighthouses yet. */
+  /** Has not had a quorum of the voters yet. */
   FORMING(1, "forming"),
 
   /** Has a quorum of the voters. */

@@ -717,8 +717,8 @@ public final class Group implements AutoCloseable {
    * leaves, the only keys that move are those that this member gains or loses. During a network
    * partition, both sides work on all keys, so the work must do no harm if it is done twice.
    *
-   * <p>Each call replaces the list of keys from the previous call. An empty list ends the work of
-   * this application.
+   * <p>Each call replaces the list of keys from the previous call. With an empty list, this
+   * application gives up all its keys.
    *
    * <p>Note: The weight is 1.
    *
@@ -752,10 +752,10 @@ public final class Group implements AutoCloseable {
    * the keys of such a member move after 7 s, or after 10 s if it also led the cluster. Send the
    * result of {@link #token} with each write, so that your database can reject late writes.
    *
-   * <p>Each call replaces the list of keys from the previous call. An empty list ends the work of
-   * this application. When the application leaves, a last {@link WorkEvent} removes all of its
-   * keys, and they move to other members when the application has replied to that event. Do not
-   * free or drop the group object until the work has stopped.
+   * <p>Each call replaces the list of keys from the previous call. With an empty list, this
+   * application gives up all its keys. When the application leaves, a last {@link WorkEvent}
+   * removes all of its keys, and they move to other members when the application has replied to
+   * that event. Do not free or drop the group object until the work has stopped.
    *
    * <p>Note: The weight is 1. {@link #serve} confirms when {@link Handlers#onWork} has returned.
    *

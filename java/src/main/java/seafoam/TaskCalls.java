@@ -31,8 +31,9 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
    * further retry can be needed. The call fails if the last attempt that ran in this process has
    * failed.
    *
-   * <p>A run holds a lease, and must stop if it loses that lease. {@link Cluster#leave} waits for
-   * runs in progress.
+   * <p>A run holds a lease, and must stop if it loses that lease. A function that stops early must
+   * fail, because a normal return counts as a success. {@link Cluster#leave} waits for runs in
+   * progress.
    *
    * <p>Note: With null as {@code scheduled}, the call requests an extra run. The function runs on
    * the calling thread, which is interrupted if the lease is lost. An ExecutionException has the
