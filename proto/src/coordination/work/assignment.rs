@@ -445,10 +445,8 @@ impl Assigner {
     fn keys_for(&mut self, id: u32, ask: &Ask) -> Option<KeySet> {
         self.divide();
         let others = self.workers().filter(|(other, _)| *other != id);
-        // A process that wakes from a pause still stops keys that have moved. Their new holder keeps them.
-        let taken = others.fold(KeySet::default(), |all, (_, record)| {
-            all.union(&record.held.without(&ask.keys)).union(&record.told.1)
-        });
+        // This applies even to the keys in the question, which can be so late that they have moved meanwhile.
+        let taken = others.fold(KeySet::default(), |all, (_, record)| all.union(&record.held));
         // Its program must have stopped before it can begin again: another worker may have changed
         // what it read.
         let stopping = ask.stopping.without(&ask.keys);
@@ -613,6 +611,22 @@ mod tests {
         fn key_of(&self, place: usize) -> u32 {
             (0..1024).find(|hash| self.workers[place].0.keys.contains(*hash)).expect("a key")
         }
+    }
+
+    #[test]
+    fn a_late_question_does_not_regain_keys_that_their_next_worker_still_stops() {
+        let mut table = Table::new(&[1, 0]);
+        table.run(8);
+        let late = table.workers[0].0.ask(table.now + PERMIT / 2, 5, offer(1));
+        table.now = table.now + HOLD;
+        for weight in [1, 1, 0, 0] {
+            table.workers[1].1 = offer(weight);
+            table.ask(1);
+        }
+        assert_eq!(table.workers[1].0.stopping(), late.keys);
+        assert!(table.leader.on_ask(table.now, 1, &"worker 1".into(), &late));
+        let answer = table.leader.answer(table.now, 1, &late, || true).expect("an answer");
+        assert_eq!((late.keys.slot_count(), answer.keys.slot_count()), (SLOTS.into(), 0));
     }
 
     #[test]
