@@ -88,6 +88,10 @@ pub(crate) fn leave_at_exit(number: u64) {
 #[pyfunction]
 pub(crate) fn close_all(py: Python<'_>) {
     let running = std::mem::take(&mut *lock(&RUNNING));
+    // A node that has stayed for a blocking function first records its end, unless Ctrl-C is pressed.
+    while running.iter().any(|it| it.1.defer_close()) && py.check_signals().is_ok() {
+        py.detach(|| std::thread::sleep(CLOSE_ALL / 50));
+    }
     py.detach(|| {
         let deadline = Instant::now() + CLOSE_ALL;
         let closing: Vec<_> = running.iter().map(|(_, cluster)| cluster.close_at_exit()).collect();

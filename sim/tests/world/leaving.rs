@@ -187,24 +187,43 @@ fn a_node_stays_for_a_blocking_function_although_its_leave_completes() {
     }
 }
 
+/// Returns a world in which `leave` has just returned on node 3, the run that blocks there, and a call for its retry.
+fn keeping_a_run(config: seafoam_proto::Config) -> (World, Call, Call) {
+    let mut world = World::like_runtime(1, config.defaults("0.5"));
+    world.start_many(4);
+    world.run(seconds(20));
+    let (scheduled, options) = (world.wall_millis(), TaskOptions::default().retries(1));
+    let run = Call::report(&mut world, 3, scheduled, options);
+    let (key, token) = (HoldKey::Run(run.id), run.acquire(&mut world).unwrap().unwrap());
+    world.command(3, |engine, _| engine.report_work(&key, token, WorkState::Blocking));
+    let retry = Call::report(&mut world, 0, scheduled, options);
+    world.shut_down(3);
+    world.wait_until(seconds(21), |world| world.has_left(3));
+    (world, run, retry)
+}
+
 #[test]
 fn a_kept_run_has_a_short_lease_when_leave_returns() {
     for config in [postgres(), voters()] {
-        let world = &mut World::like_runtime(1, config.defaults("0.5"));
-        world.start_many(4);
-        world.run(seconds(20));
-        let (scheduled, options) = (world.wall_millis(), TaskOptions::default().retries(1));
-        let run = Call::report(world, 3, scheduled, options);
-        let (key, token) = (HoldKey::Run(run.id), run.acquire(world).unwrap().unwrap());
-        world.command(3, |engine, _| engine.report_work(&key, token, WorkState::Blocking));
-        let retry = Call::report(world, 0, scheduled, options);
-        world.shut_down(3);
-        world.wait_until(seconds(21), |world| world.has_left(3));
+        let (mut world, _, retry) = keeping_a_run(config);
         world.crash(3);
         let crashed = world.now;
-        retry.held(world);
+        retry.held(&mut world);
         let waited = world.now.since(crashed);
         assert!(seconds(17) < waited && waited < seconds(20), "{waited:?}");
+    }
+}
+
+#[test]
+fn the_end_of_a_kept_run_waits_for_the_store_up_to_the_work_timeout() {
+    for (outage, is_retried) in [(8, false), (40, true)] {
+        let (mut world, run, retry) = keeping_a_run(postgres());
+        world.run(seconds(30));
+        world.store().down_until = world.now + seconds(outage);
+        run.end(&mut world, None);
+        world.wait_until(seconds(25), |world| world.status(3, 0) == Some(NodeStatus::Left));
+        world.crash(3);
+        assert_eq!(retry.acquire(&mut world).unwrap().is_some(), is_retried);
     }
 }
 

@@ -29,7 +29,7 @@ pub(in crate::engine) enum Phase {
     /// Other members take over the claims and registers, and acknowledge the last broadcasts.
     HandingOverClaims,
     /// The calls of `leave` have completed, but a blocking function still uses a hold. The node renews it, which only a
-    /// member can do, and then continues with [`Draining`](Self::Draining).
+    /// member can do, records its end, and then continues with [`Draining`](Self::Draining).
     Keeping,
     /// The node announces that it has left. A voter can then linger for the work of other members.
     Left,
