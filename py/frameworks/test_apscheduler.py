@@ -8,6 +8,7 @@ import asyncio
 import queue
 import threading
 from collections.abc import Iterator
+from contextvars import ContextVar
 from datetime import datetime, timedelta, timezone
 from typing import Any
 from unittest import mock
@@ -281,6 +282,16 @@ async def test_a_run_outlasts_its_scheduler_until_the_thread_has_ended():
     await asyncio.wait([run], timeout=SECONDS)
     assert not ended_early
     assert run.cancelled()
+
+
+async def test_a_function_does_not_inherit_the_context_of_a_request():
+    tenant, seen = ContextVar("tenant", default="none"), queue.Queue()
+    tenant.set("shop")
+    scheduler = AsyncIOScheduler(executors={"default": AsyncIOExecutor()})
+    scheduler.start(paused=True)
+    submit(scheduler, nightly(scheduler, lambda: seen.put(tenant.get()), id="context"), utc_now())
+    assert await asyncio.to_thread(seen.get, timeout=SECONDS) == "none"
+    scheduler.shutdown()
 
 
 def test_a_wrong_key_is_refused_at_once() -> None:

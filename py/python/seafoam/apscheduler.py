@@ -13,6 +13,7 @@ import asyncio
 import concurrent.futures
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import AsyncExitStack, ExitStack, closing, suppress
+from contextvars import Context
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from functools import partial
@@ -362,7 +363,8 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
             if iscoroutinefunction_partial(job.func):
                 events.extend(await base.run_coroutine_job(*arguments))
             else:
-                events.extend(await to_thread(base.run_job, *arguments))
+                # Otherwise the job would get the context of whatever last woke the scheduler.
+                events.extend(await to_thread(Context().run, base.run_job, *arguments))
 
         async def as_task(held: _runs_asyncio.Run) -> None:
             async with AsyncExitStack() as stack:
