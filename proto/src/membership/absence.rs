@@ -113,7 +113,9 @@ impl Membership {
         // The others of its side return later, or have exited there without a trace.
         let earliest = Some(since - TOGETHER);
         let is_lost_too = |(other, member): (MemberId, &Member)| {
-            !member.has_exited() && self.separated_since(other) >= earliest
+            // A new suspicion can stem from the returning member, which took all others for dead.
+            !member.has_exited()
+                && (earliest..Some(now - SHORT)).contains(&self.separated_since(other))
         };
         if !self.absence.is_reported(now, since)
             && (self.absence.replaced >= earliest || self.ctx.members.iter().any(is_lost_too))
