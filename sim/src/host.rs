@@ -19,6 +19,8 @@ use crate::world::World;
 /// Number of datagrams that a kernel buffers for a process that does not read. The usual buffer of
 /// 208 KiB holds this many small datagrams, at 768 bytes of bookkeeping each.
 pub(crate) const SOCKET_DATAGRAMS: usize = 277;
+/// Time after which the runtime closes a tunnel to a process that does not respond. A new one needs a handshake.
+const TUNNEL_SILENCE: Duration = Duration::from_millis(2500);
 
 /// An input of a host.
 #[derive(Debug)]
@@ -217,6 +219,8 @@ pub(crate) struct Host {
     pub(crate) waiting: VecDeque<Arrival>,
     /// Number of datagrams in `waiting`.
     pub(crate) datagrams_waiting: usize,
+    /// By sender, when its first tunneled packet in `waiting` arrived.
+    pub(crate) tunneled_since: BTreeMap<usize, Time>,
     /// Packets to send when the sockets are no longer blocked.
     pub(crate) held: Vec<Transmit>,
     /// Time to process one packet. `busy_until` is the time at which all earlier packets are
@@ -351,7 +355,15 @@ impl Host {
 
     /// Buffers an input while the process does not read. Returns false if the buffer is full, so
     /// that the datagram is lost.
-    pub(crate) fn keep(&mut self, arrival: Arrival) -> bool {
+    pub(crate) fn keep(&mut self, now: Time, arrival: Arrival) -> bool {
+        if self.waiting.is_empty() {
+            self.tunneled_since.clear();
+        }
+        if let Arrival::Tunneled { from, .. } = arrival
+            && now.since(*self.tunneled_since.entry(from).or_insert(now)) > TUNNEL_SILENCE
+        {
+            return false;
+        }
         if matches!(arrival, Arrival::Datagram { .. }) {
             if self.datagrams_waiting >= SOCKET_DATAGRAMS {
                 return false;

@@ -154,7 +154,7 @@ impl World {
             host.disk.list = Some(file.clone());
         }
         if host.unresponsive_until().is_some() {
-            if !host.keep(arrival) {
+            if !host.keep(now, arrival) {
                 self.network.lost += 1;
             }
             return;
