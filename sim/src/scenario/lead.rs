@@ -16,6 +16,10 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Resolution of the times. It is coarse because checking all nodes is slow.
 const STEP: Duration = Duration::from_millis(20);
 
+type Measure = fn(&mut World) -> Option<f64>;
+const MEASURES: [(&str, Measure); 3] =
+    [("lost leader", failover), ("cut", loss_of_quorum), ("lost region", loss_of_region)];
+
 /// Measures the traffic at rest, the failover after a silent crash, the loss of the quorum in a cut,
 /// and the loss of the leader's datacenter.
 #[must_use]
@@ -50,7 +54,11 @@ pub fn lead(plan: &Plan) -> Report {
             [others.at(50), mean, others.at(100), voters.at(100)].map(|it| format!("{it:.0}")),
         );
         (plan.progress)(&row.join(" | "));
-        for measure in [failover, loss_of_quorum, loss_of_region] {
+        for (name, measure) in MEASURES {
+            if !name.contains(&plan.only) {
+                row.push(String::new());
+                continue;
+            }
             let seconds = measure(&mut world);
             report.broken.extend(seconds.is_none().then(|| format!("{nodes} nodes do not react")));
             row.push(two(seconds.unwrap_or(f64::INFINITY)));
