@@ -100,7 +100,7 @@ def two_terminals(directory: Path) -> Iterator[list[Terminal]]:
     """Open two shells at the top of the clone. Their commands are placed in `directory`."""
     python = directory / "python3"
     # As at a terminal, Python writes whole lines. With -u, the log could interrupt one.
-    buffering = "import sys\nsys.stdout.reconfigure(line_buffering=True)\n"
+    buffering = "import sys\nsys.stdout.reconfigure(line_buffering=True, write_through=False)\n"
     (directory / "sitecustomize.py").write_text(buffering)
     path = f'PYTHONPATH={shlex.quote(str(directory))}"${{PYTHONPATH:+:$PYTHONPATH}}"'
     python.write_text(f'#!/bin/sh\n{path} exec {shlex.quote(sys.executable)} "$@"\n')
