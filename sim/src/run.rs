@@ -130,7 +130,7 @@ impl World {
         let waiting = std::mem::take(&mut host.waiting);
         host.datagrams_waiting = 0;
         for transmit in held {
-            self.send(node, transmit);
+            self.pass_on(node, transmit);
         }
         for arrival in waiting {
             self.arrive(node, false, arrival);
@@ -510,6 +510,14 @@ impl World {
     }
 
     fn send(&mut self, from: usize, transmit: Transmit) {
+        // The rate of an engine does not depend on when its blocked sockets pass the datagrams on.
+        if let Transmit::Datagram { bytes, .. } = &transmit {
+            self.tell(from, Happening::Sent { bytes: bytes.len() });
+        }
+        self.pass_on(from, transmit);
+    }
+
+    fn pass_on(&mut self, from: usize, transmit: Transmit) {
         let Some(host) = self.hosts.get_mut(from) else { return };
         if host.blocked_until.is_some() {
             host.held.push(transmit);
@@ -519,7 +527,6 @@ impl World {
             Transmit::Datagram { to, bytes } => {
                 self.datagrams += 1;
                 self.bytes += bytes.len() as u64;
-                self.tell(from, Happening::Sent { bytes: bytes.len() });
                 if let Some(to) = self.host_at(to) {
                     self.send_datagram(from, to, bytes);
                 }
