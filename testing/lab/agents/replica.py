@@ -33,6 +33,7 @@ PERIOD_S = float(os.environ["RIG_PERIOD_S"])
 """Interval between two occurrences or new claims. It is the same in all replicas."""
 CHOSEN_LEASE_S = int(os.environ.get("SEAFOAM_LEADER_LEASE_MILLIS", "0")) / 1000 or None
 LEASE_S = CHOSEN_LEASE_S or PERIOD_S
+TASK_LEASE_S = None if "RIG_DEFAULT_TASK_LEASE" in os.environ else CHOSEN_LEASE_S
 GRACE_S = 5 * CHOSEN_LEASE_S if CHOSEN_LEASE_S else 60.0
 """Like the default, it outlasts an election or a handover."""
 SAMPLE_S = 0.02
@@ -254,7 +255,7 @@ class Replica:
                 await asyncio.sleep(GRACE_S + PERIOD_S if DEFECT == "is late" else 0)
                 function = partial(occurrence, number)
                 await self._cluster.run_task(
-                    "tick", number * PERIOD_S, function, grace=GRACE_S, lease=CHOSEN_LEASE_S
+                    "tick", number * PERIOD_S, function, grace=GRACE_S, lease=TASK_LEASE_S
                 )
 
     async def retry(self) -> None:
@@ -287,7 +288,7 @@ class Replica:
             # A call raises the failure of its own last attempt, even if another replica succeeds.
             with contextlib.suppress(AttemptError, seafoam.LeadershipLost):
                 await self._cluster.run_task(
-                    name, scheduled, attempt, retries=100, lease=CHOSEN_LEASE_S
+                    name, scheduled, attempt, retries=100, lease=TASK_LEASE_S
                 )
             if not self._is_leaving:
                 report_step("return")

@@ -61,7 +61,10 @@ class Site:
             "SEAFOAM_CLUSTER_NAME": "shop",
             "RIG_PERIOD_S": str(self.lease_s),
         }
-        if not conditions.has_default_leases:
+        if conditions.has_default_leases:
+            # The checks rely on it, also for a replica that restarts with another leader's lease.
+            self.variables["RIG_DEFAULT_TASK_LEASE"] = "1"
+        else:
             self.variables["SEAFOAM_LEADER_LEASE_MILLIS"] = f"{self.lease_s * 1000:.0f}"
         if not conditions.has_peers:
             self.variables["SEAFOAM_PEERS_ENABLED"] = "false"
