@@ -186,6 +186,8 @@ _PAGE_SCRIPT = {
         "it calls private functions of the admin page's script with a model of its own"
     ),
 }
+# The test follows today's page, which also changes the directory and variables of its shell.
+_TUTORIAL_SHELL = ('"cd examples/tutorial"', '"cd ", "unset SEAFOAM_KEYS"')
 _CONTINUES = "without `stop_on_error`, `serve` continues after an exception of a handler"
 
 
@@ -618,7 +620,7 @@ RELEASES = (
                 'claim("0.3") == "ran"',
                 r're.fullmatch(r"ran(\n.*the claim table is .* full.*)?", claim("0.3"))',
             ),
-            "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"'),
+            "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"', *_TUTORIAL_SHELL),
             # `lock` failed after 30 s, although its docstring promised to wait through an outage.
             "sim/tests/world/locks.rs": ("(None, 30), ", ""),
             # Replicas that started together lost messages without `lagged`. Today's rig checks that
@@ -637,6 +639,7 @@ RELEASES = (
             **_LATER_DEFAULTS,
             **_HOLD_CHANGES,
             **_NOTES,
+            "cli/tests/test_tutorial.py": _TUTORIAL_SHELL,
             "sim/src/coordination/store/rows.rs": _NO_PIPELINING,
             "sim/src/trace.rs": ('(["group_frame"])', '(["group_frame", "hold_change"])'),
             "sim/tests/world/map_calls.rs": (
