@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
 import sys
 from collections.abc import Iterator
@@ -83,6 +84,7 @@ def test_a_process_that_starts_during_a_pause_does_not_create_the_map_again() ->
     with Process([sys.executable, "-c", HOLDER], env=env) as holder:
         assert holder.read_line() == "1"
         holder.send_signal(signal.SIGSTOP)
+        os.waitpid(holder.pid, os.WUNTRACED)  # until then, its other threads can respond
         with blocking.Cluster(cluster_name=name) as cluster:
             shop = cluster.map("shop")
             with pytest.raises(SeafoamError, match="lock of this machine"):
