@@ -10,7 +10,7 @@ from codegen.calls import TABLE, parse
 from codegen.tree import HEADER, MANIFEST, SourceError, Sources
 from generate import TREE, generate
 
-PROMISE = "Gossip about the removed process does not bring it back,"
+PROMISE = "The removed node returns to the table"
 DOCUMENTED = {
     "core/src/cluster/mod.rs",
     "ffi-c/src/exports.rs",
@@ -69,7 +69,7 @@ def test_edits_of_generated_text_are_undone() -> None:
 
 
 def test_a_note_is_kept() -> None:
-    old = "        Raises `invalid_address` if a text"
+    old = "        Raises `invalid_address` if an item"
     path = "py/python/seafoam/_cluster.py"
     sources = edited(path, old, f"        Note: One.\n\n            two()\n\n{old}")
     written = sources.read(path)
