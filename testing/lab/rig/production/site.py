@@ -62,7 +62,7 @@ class Site:
             "RIG_PERIOD_S": str(self.lease_s),
         }
         if conditions.has_default_leases:
-            # The checks rely on it, also for a replica that restarts with another leader's lease.
+            # The checks rely on it, even after a restart with another `leader_lease_millis`.
             self.variables["RIG_DEFAULT_TASK_LEASE"] = "1"
         else:
             self.variables["SEAFOAM_LEADER_LEASE_MILLIS"] = f"{self.lease_s * 1000:.0f}"
