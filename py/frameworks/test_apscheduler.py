@@ -8,7 +8,6 @@ import asyncio
 import queue
 import threading
 from collections.abc import Iterator
-from contextvars import ContextVar
 from datetime import datetime, timedelta, timezone
 from typing import Any
 from unittest import mock
@@ -265,33 +264,6 @@ async def test_the_task_and_its_instance_get_the_lease(kind: type[Any]) -> None:
     scheduler.shutdown()
     *_, task_lease = runner.task.call_args.args[-1]
     assert (task_lease, try_lock.call_args.kwargs["lease"]) == (77, 77)
-
-
-async def test_a_run_outlasts_its_scheduler_until_the_thread_has_ended():
-    executor = AsyncIOExecutor()
-    scheduler = AsyncIOScheduler(executors={"default": executor})
-    scheduler.start(paused=True)
-    begun, may_end = threading.Event(), threading.Event()
-    job = nightly(scheduler, lambda: (begun.set(), may_end.wait(SECONDS)), id="outlasting")
-    submit(scheduler, job, utc_now())
-    (run,) = executor._pending_futures
-    assert await asyncio.to_thread(begun.wait, SECONDS)
-    scheduler.shutdown()
-    ended_early, _ = await asyncio.wait([run], timeout=0.2)  # lets the run end, if it can
-    may_end.set()
-    await asyncio.wait([run], timeout=SECONDS)
-    assert not ended_early
-    assert run.cancelled()
-
-
-async def test_a_function_does_not_inherit_the_context_of_a_request():
-    tenant, seen = ContextVar("tenant", default="none"), queue.Queue()
-    tenant.set("shop")
-    scheduler = AsyncIOScheduler(executors={"default": AsyncIOExecutor()})
-    scheduler.start(paused=True)
-    submit(scheduler, nightly(scheduler, lambda: seen.put(tenant.get()), id="context"), utc_now())
-    assert await asyncio.to_thread(seen.get, timeout=SECONDS) == "none"
-    scheduler.shutdown()
 
 
 def test_a_wrong_key_is_refused_at_once() -> None:

@@ -312,9 +312,9 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks:
         assert [it.status for it in voter.all_nodes() if it.name != voter.local_node().name] == [
             "left"
         ]
-        if kind == "task" and checks:  # it may have stopped early
+        if kind == "task":  # it may have stopped early
             with pytest.raises(seafoam.LeadershipLost):
                 await first
         else:
-            assert await first is (True if kind == "task" else None)
+            assert await first is None
         second.cancel()

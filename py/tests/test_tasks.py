@@ -231,15 +231,16 @@ def test_wrong_arguments_and_configurations_are_rejected_immediately() -> None:
 
 
 @pytest.mark.parametrize(
-    ("form", "outcome", "expected"),
+    ("form", "expected"),
     [
-        ("one call", "done", ["exported"]),
-        ("failing call", "failed", []),
-        ("further steps", "failed", ["exported", "cleaned"]),
+        ("one call", ["exported"]),
+        ("failing call", []),
+        ("further steps", ["exported", "cleaned"]),
     ],
 )
 @in_loop
-async def test_a_task_that_completes_during_its_cancellation_is_done(form, outcome, expected):
+async def test_a_task_that_is_cancelled_during_its_thread_has_failed(form, expected):
+    """The function may have returned early, at a stop flag of the application."""
     begun, may_end, steps = threading.Event(), threading.Event(), []
 
     def export():
@@ -272,7 +273,7 @@ async def test_a_task_that_completes_during_its_cancellation_is_done(form, outco
         await cluster.run_task("other", None, lambda _: asyncio.sleep(0))
         last_run = (await cluster.tasks())[0].last_run
         assert last_run is not None
-        assert (last_run.outcome, steps) == (outcome, expected)
+        assert (last_run.outcome, steps) == ("failed", expected)
 
 
 @pytest.mark.parametrize("is_awaited", [True, False])

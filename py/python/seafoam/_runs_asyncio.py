@@ -30,16 +30,6 @@ class Run(BaseRun):
         """Create a run. Applications get runs from `run_task` and `run_as_leader`."""
         super().__init__(native)
         self._threads = set[asyncio.Future[Any]]()
-        self._is_one_call = False
-        """Whether the whole work is one call of `to_thread`, so nothing is left to do after it."""
-        self._has_completed = False
-        self._has_seen_loss = False
-        """Whether the function has learned of a loss, and may therefore have returned early."""
-
-    def held(self) -> bool:
-        """Return whether this run still excludes all others. Each call reads the clock."""
-        self._has_seen_loss |= not self._native.is_held()
-        return not self._has_seen_loss
 
     async def to_thread(
         self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
@@ -50,27 +40,16 @@ class Run(BaseRun):
         function, and the run outlasts `leave`. The lease can still expire: a long function should
         check `held()`.
 
-        If this call is the whole task, as in `lambda run: run.to_thread(report)`, the run succeeds
-        in spite of a cancellation, unless `held()` has returned false.
-
         Raises LeadershipLost, without calling the function, if the run is not held.
         """
         call, lost = partial(function, *args, **kwargs), LeadershipLost(self.token)
         thread = start_thread(call, self._native, lost, self._threads)
-        try:
-            await join([thread])
-        except asyncio.CancelledError:
-            # Any other work may have further steps, or a cleanup that relies on the cancellation.
-            if self._has_seen_loss or not self._is_one_call:
-                raise
-        value = thread.result()
-        self._has_completed = self._is_one_call and not self._has_seen_loss
-        return value
+        await join([thread])
+        return thread.result()
 
     async def wait_lost(self) -> None:
         """Wait until this run is no longer held, for any reason."""
         await result(self._native.lost())
-        self._has_seen_loss = True
 
 
 Function = Callable[[Run], Awaitable[object]]
@@ -81,8 +60,7 @@ async def call_while_held(function: Function, run: Run) -> None:
     awaitable: object = function(run)
     if not inspect.isawaitable(awaitable):
         return
-    run._is_one_call = getattr(awaitable, "cr_code", None) is Run.to_thread.__code__
-    work, lost = asyncio.ensure_future(awaitable), asyncio.ensure_future(result(run._native.lost()))
+    work, lost = asyncio.ensure_future(awaitable), asyncio.create_task(run.wait_lost())
     try:
         await asyncio.wait([work, lost], return_when=asyncio.FIRST_COMPLETED)
     finally:
@@ -90,8 +68,7 @@ async def call_while_held(function: Function, run: Run) -> None:
         work.cancel()
         lost.cancel()
         try:
-            # The run must not end before its work has stopped.
-            await (join if run._is_one_call else asyncio.wait)([work, lost])
+            await asyncio.wait([work, lost])  # the run must not end before its work has stopped
         finally:
             await join(run._threads)
     if is_lost and work.cancelled():
@@ -107,15 +84,11 @@ async def drive(runner: NativeRunner, function: Function) -> bool:
     has_run, failure = False, None
     try:
         while await result(runner.ready()):
-            if (native := runner.start()) is None:
+            if (run := runner.start()) is None:
                 continue
-            has_run, failure, run = True, None, Run(native)
+            has_run, failure = True, None
             try:
-                await function(run)
-            except asyncio.CancelledError:
-                if run._has_completed:
-                    runner.end(None)
-                raise
+                await function(Run(run))
             except Exception as error:  # noqa: BLE001 - it is raised below unless a retry succeeds
                 failure = error
             await result(runner.end(describe(failure)))

@@ -11,9 +11,8 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
-from collections.abc import Awaitable, Callable, Generator
+from collections.abc import Generator
 from contextlib import AsyncExitStack, ExitStack, closing, suppress
-from contextvars import Context
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from functools import partial
@@ -353,7 +352,7 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
         cluster = self._cluster().asyncio
         events: list[object] = []
 
-        async def execute(to_thread: Callable[..., Awaitable[Any]]) -> None:
+        async def execute() -> None:
             for name in run.claims:
                 if not await cluster.claim(name, remember=run.remember, timeout=run.timeout()):
                     self._on_claim_lost(job, name)
@@ -363,10 +362,9 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
             if iscoroutinefunction_partial(job.func):
                 events.extend(await base.run_coroutine_job(*arguments))
             else:
-                # Otherwise the job would get the context of whatever last woke the scheduler.
-                events.extend(await to_thread(Context().run, base.run_job, *arguments))
+                events.extend(await self._eventloop.run_in_executor(None, base.run_job, *arguments))
 
-        async def as_task(held: _runs_asyncio.Run) -> None:
+        async def as_task(_: object) -> None:
             async with AsyncExitStack() as stack:
                 locks = self._instance_locks(job, run)
                 for name in locks:
@@ -377,7 +375,7 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
                     if locks:
                         self._warn_of_instances(job)
                         raise _JobFailedError
-                await execute(held.to_thread)
+                await execute()
             _check(events)
 
         if run.is_task:
@@ -388,5 +386,5 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
                 self._fall_back(job, error)
             else:
                 return events
-        await execute(asyncio.to_thread)
+        await execute()
         return events
