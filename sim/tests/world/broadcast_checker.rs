@@ -2,7 +2,9 @@
 //! or `lagged` follows it in time.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Arguments;
 use std::ops::Range;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use crate::steps::Steps;
@@ -18,6 +20,7 @@ const RETURN: Duration = seconds(10);
 /// Time that a broadcast needs to leave its origin, unless the queue is crowded.
 const FIRST_COPY: Duration = seconds(1);
 
+#[derive(Debug)]
 struct Sent {
     origin: usize,
     at: Time,
@@ -71,7 +74,16 @@ impl Checked {
         self.members.entry(node).or_insert(Member { owed, exit: None, arrivals, lagged: vec![] })
     }
 
+    /// Prints a step of the run if `VERBOSE` is set.
+    pub fn log(&self, text: Arguments<'_>) {
+        static IS_VERBOSE: LazyLock<bool> = LazyLock::new(|| std::env::var_os("VERBOSE").is_some());
+        if *IS_VERBOSE {
+            eprintln!("{:.3?}: {text}", self.world.now.since(Time::ZERO));
+        }
+    }
+
     pub fn note_ready(&mut self, node: usize) {
+        self.log(format_args!("{node} is ready"));
         self.member(node).owed.start = self.world.now;
     }
 
@@ -91,6 +103,7 @@ impl Checked {
     }
 
     pub fn leave(&mut self, node: usize) {
+        self.log(format_args!("{node} leaves"));
         self.member(node).owed.end = self.world.now;
         self.world.leave(node);
     }
@@ -103,6 +116,7 @@ impl Checked {
         {
             self.run(millis(5));
         }
+        self.log(format_args!("{node} exits"));
         let (now, member) = (self.world.now, self.member(node));
         member.exit = Some((now, member.owed.end != Time::NEVER));
         member.owed.end = member.owed.end.min(now);
@@ -117,8 +131,11 @@ impl Checked {
                 let number = usize::from_le_bytes(*bytes.first_chunk().unwrap());
                 let earlier = self.member(seen.by).arrivals.insert(number, seen.at);
                 assert_eq!(earlier, None, "{:?}: {number} came twice to {}", self.world, seen.by);
-            } else if let Event::Lagged { .. } = seen.event {
+            } else if let Event::Lagged { missed } = seen.event {
+                self.log(format_args!("{} gets lagged with {missed} at {:?}", seen.by, seen.at));
                 self.member(seen.by).lagged.push(seen.at);
+            } else if let Event::Status { node, status, .. } = &seen.event {
+                self.log(format_args!("{} sees {} as {status:?}", seen.by, node.name));
             }
         }
     }
@@ -159,12 +176,14 @@ impl Checked {
                 }
                 let arrival = member.arrivals.get(&number);
                 if arrival.is_none() {
+                    self.log(format_args!("{node} lacks {number}: {sent:?}"));
                     first_loss = first_loss.min(sent.at);
                     verdict.lost += usize::from(member.exit.is_none());
                 }
                 let due = self.calm_until(sent.at, BOUND);
                 let mut news = member.lagged.iter().chain(arrival);
                 if due < member.owed.end && !news.any(|at| (sent.at..=due).contains(at)) {
+                    self.log(format_args!("{node} has no news of {number}: {sent:?}"));
                     let is_last = newest.get(&sent.origin) < Some(&number);
                     match is_last && self.is_cut_short(sent) {
                         true => verdict.untold.insert((sent.origin, *node)),

@@ -186,6 +186,7 @@ impl Story {
             }
         };
         let until = self.checked.world.now + self.random.span(seconds(1), seconds(most));
+        self.checked.log(format_args!("{node} sends {} per second until {until:?}", rate / 10));
         self.senders.push(Sender {
             node,
             until,
@@ -208,6 +209,8 @@ impl Story {
         }
         self.calm_from = world.now + span;
         self.checked.note_fault(span);
+        let fault = if kind == 2 { "pause" } else { "cut" };
+        self.checked.log(format_args!("{fault} of {side:?} for {span:?}"));
     }
 
     fn replace(&mut self, node: usize, crashes: bool) {
@@ -221,6 +224,7 @@ impl Story {
         let datacenter = self.datacenters[node];
         self.starting.insert(start_in(&mut self.checked.world, datacenter, &self.serving));
         self.datacenters.push(datacenter);
+        self.checked.log(format_args!("a node starts; datacenters: {:?}", self.datacenters));
     }
 
     /// Lets the applications send, await `ready`, and close.
