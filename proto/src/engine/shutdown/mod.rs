@@ -33,8 +33,6 @@ pub(super) struct Shutdown {
     timeout: Duration,
     deadlines: Deadlines,
     progress: Progress,
-    /// Until when the node tries to record the end of the work for which it has stayed.
-    recording_until: Time,
     /// End of the delivery of broadcasts that followed the leave.
     late_handover_until: Option<Time>,
     /// The first warning about messages that the leave could not deliver.
@@ -137,11 +135,10 @@ impl Engine {
         let keeps_holds = is_patient && self.coordination.holds.has_overdue_work();
         let was_keeping = self.shutdown.phase == Phase::Keeping;
         if keeps_holds {
-            self.shutdown.recording_until = self.membership.ctx.work_deadline(now);
+            self.shutdown.deadlines.recording_end = self.membership.ctx.work_deadline(now);
         }
         // Without its recorded end, work that has completed would be retried.
-        let records_end = is_patient
-            && now < self.shutdown.recording_until
+        let records_end = now < self.shutdown.deadlines.recording_end
             && self.coordination.tasks.has_open_releases();
         if was_keeping && (keeps_holds || records_end) {
             return true;

@@ -54,12 +54,14 @@ pub(super) struct Deadlines {
     pub(super) budget: Option<Duration>,
     /// The deadline. At this time the node announces its leave, even if steps are still pending.
     end: Time,
+    /// Until when the node tries to record the end of the work for which it has stayed in [`Phase::Keeping`].
+    pub(super) recording_end: Time,
 }
 
 impl Deadlines {
     pub(super) fn within(timeout: Duration) -> Self {
         let budget = timeout.saturating_sub(ANNOUNCEMENT_RESERVE.min(timeout / 2));
-        Self { budget: Some(budget), end: Time::ZERO }
+        Self { budget: Some(budget), ..Self::default() }
     }
 
     /// Lets the timeout count from `now`.
