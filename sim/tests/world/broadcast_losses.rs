@@ -9,7 +9,7 @@ use crate::steps::Steps;
 use crate::support::{millis, plain, seconds};
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Notice, Time};
-use seafoam_sim::{Age, Random, World, parallel};
+use seafoam_sim::{Age, Delay, Random, World, parallel};
 
 /// Interval between the broadcasts of a sender at the documented rate.
 const TICK: Duration = millis(10);
@@ -23,10 +23,13 @@ fn start_in(world: &mut World, datacenter: u8, seeds: &[usize]) -> usize {
     node
 }
 
-/// Starts one node for each entry of `datacenters`.
+/// Starts one node for each entry of `datacenters`. With every fifth seed, these are far apart.
 fn formed(seed: u64, datacenters: &[u8], age: Age) -> Checked {
     let mut world = World::new(seed, plain());
     world.set_age(age);
+    if seed.is_multiple_of(5) {
+        world.network.far_delay = Some(Delay::Uniform(millis(35), millis(45)));
+    }
     datacenters.iter().for_each(|number| _ = start_in(&mut world, *number, &[0]));
     world.wait_until(seconds(30), World::is_counted);
     world.run(seconds(6 + seed % 3 * 20) + millis(seed * 137 % 1000));
@@ -131,6 +134,50 @@ fn close_warns_of_broadcasts_after_a_leave_that_it_cannot_deliver() {
     checked.broadcast(1, 8);
     checked.close(1);
     assert_eq!(checked.world.take_warnings("unacknowledged broadcasts: 1 for").len(), 1);
+}
+
+/// Node 0 broadcasts while it is cut off. Later, only its link to node 2 stays broken.
+#[test]
+fn lost_first_broadcasts_are_reported_if_the_origin_leaves_behind_a_broken_link() {
+    for (seed, has_left) in [(0, false), (1, false), (2, true), (3, true)] {
+        let mut checked = formed(seed, &[1, 1, 1], Age::default());
+        checked.note_fault(seconds(20));
+        checked.world.isolate(0);
+        checked.broadcast(0, 8);
+        checked.run(seconds(11));
+        checked.world.network.heal();
+        checked.world.network.partition(&[0], &[2]);
+        checked.run(seconds(4));
+        if !has_left {
+            checked.broadcast(0, 8);
+        }
+        checked.leave(0);
+        checked.run(seconds(4));
+        if has_left {
+            checked.broadcast(0, 8);
+        }
+        checked.close(0);
+        let verdict = checked.conclude();
+        assert_eq!(verdict.lost, 2, "seed {seed}");
+        assert!(verdict.silent.is_empty() && verdict.untold.is_empty(), "{seed}: {verdict:?}");
+    }
+}
+
+#[test]
+fn a_leave_reports_recent_broadcasts_that_have_made_room_for_later_ones() {
+    let mut checked = formed(1, &[1, 1], Age::default());
+    checked.note_fault(seconds(7));
+    checked.world.isolate(0);
+    checked.broadcast(0, 8);
+    checked.run(seconds(5));
+    while checked.broadcast(0, 8) && checked.world.stats(0).unwrap().broadcasts_sent <= 1024 {}
+    checked.world.network.heal();
+    checked.world.wait_until(seconds(2), World::is_whole);
+    checked.leave(0);
+    checked.run(seconds(2));
+    checked.close(0);
+    let verdict = checked.conclude();
+    assert_eq!((verdict.lost, verdict.silent), (1, [].into()));
 }
 
 struct Sender {
@@ -306,6 +353,14 @@ fn check_stories(seeds: Range<u64>) {
 #[test]
 fn each_broadcast_arrives_or_is_reported() {
     check_stories(0..12);
+}
+
+#[test]
+#[ignore = "long"]
+fn stories_that_revealed_defects_pass() {
+    for seed in [2168, 2823, 3554, 4056, 4386, 4744] {
+        check_stories(seed..seed + 1);
+    }
 }
 
 /// `STORIES=300..5000` selects other seeds.

@@ -87,6 +87,19 @@ impl Members {
         self.slots.get(id).and_then(Option::as_deref)
     }
 
+    pub(crate) fn get_healthy(&self, id: MemberId) -> Option<&Member> {
+        self.get(id).filter(|member| member.is_healthy())
+    }
+
+    pub(crate) fn short_id_of(&self, id: MemberId) -> Option<u32> {
+        Some(self.get(id)?.short_id)
+    }
+
+    /// Returns the member with this short id, unless it is this node.
+    pub(crate) fn other_by_short_id(&self, short_id: u32) -> Option<MemberId> {
+        self.by_short_id(short_id).filter(|id| *id != SELF)
+    }
+
     pub(crate) fn status_of(&self, id: MemberId) -> Option<Status> {
         Some(self.get(id)?.status)
     }

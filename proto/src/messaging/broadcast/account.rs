@@ -5,9 +5,11 @@
 
 use std::time::Duration;
 
+use super::repair::SET_REACH;
 use crate::limits::NUMBER_WINDOW;
 use crate::support::window::{Seen, Window, is_newer};
 use crate::time::Time;
+use crate::wire::{Identity, IndexSet};
 
 pub(super) struct Account {
     pub(super) received: Window,
@@ -24,7 +26,8 @@ pub(super) struct Account {
     awaited: Option<(u32, Time)>,
     /// Number of lost broadcasts that have not been reported, and an index that none of them follows.
     lost: (u64, u32),
-    /// When the last copy arrived.
+    /// When the first and the last copy arrived.
+    pub(super) first_copy: Time,
     pub(super) last_copy: Option<Time>,
 }
 
@@ -38,12 +41,14 @@ impl Account {
             known: (start, Time::ZERO),
             awaited: None,
             lost: (0, start),
+            first_copy: Time::NEVER,
             last_copy: None,
         }
     }
 
     /// Marks an index as received, and returns its state before.
     pub(super) fn take(&mut self, now: Time, index: u32) -> Seen {
+        self.first_copy = self.first_copy.min(now);
         self.last_copy = Some(now);
         if !self.received.has(index) {
             self.owe_after(index.wrapping_sub(1));
@@ -101,6 +106,13 @@ impl Account {
     pub(super) fn lacks(&mut self, last: u32) -> bool {
         self.settle(self.settled);
         self.lost.0 > 0 || is_newer(last, self.settled)
+    }
+
+    /// Returns the oldest missing indexes that fit into one set, as of the last review.
+    pub(super) fn oldest_missing(&self, origin: &Identity) -> Option<IndexSet> {
+        let count = self.awaited?.0.wrapping_sub(self.settled).min(SET_REACH);
+        let indexes = (1..=count).rev().map(|ahead| self.settled.wrapping_add(ahead));
+        IndexSet::of(origin.short_id(), indexes.filter(|index| !self.received.has(*index)))
     }
 
     /// Returns the number of broadcasts that have been missing for `patience`, and `None` if none is missing.

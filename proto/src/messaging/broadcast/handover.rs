@@ -12,7 +12,6 @@ use crate::limits;
 use crate::membership::members::{Member, MemberId};
 use crate::messaging::Undelivered;
 use crate::messaging::broadcast::repair::{SET_REACH, SETS, index_sets};
-use crate::messaging::broadcast::tally::REPAIR_MARGIN;
 use crate::messaging::broadcast::{Broadcasts, send_burst};
 use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
@@ -226,7 +225,9 @@ impl Broadcasts {
         });
         let (ids, counts): (Vec<_>, _) = counts.filter(|(_, (_, count))| *count > 0).unzip();
         ids.into_iter().take(LAST_RECEIVERS).for_each(|id| handover.send_burst(ctx, id, |_| true));
-        self.tallies.settle(now + REPAIR_MARGIN); // those that were too old for the handover
+        // The last tally covers what the handover could not: broadcasts that had expired, or made room for others.
+        let first = handover.records.values().next().map_or(now, |(at, _)| *at);
+        self.tallies.settle_before(first.max(now - limits::BROADCAST_KEPT));
         self.send_tallies(ctx, now);
         counts
     }

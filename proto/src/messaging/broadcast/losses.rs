@@ -6,15 +6,16 @@
 use std::time::Duration;
 
 use super::account::Account;
+use super::repair::SETS;
 use super::{Broadcasts, tally};
 use crate::api::event::Event;
 use crate::context::Context;
 use crate::limits::{self, BROADCAST_KEPT};
-use crate::membership::members::{Member, MemberId, SELF};
+use crate::membership::members::{MemberId, SELF};
 use crate::support::window::is_newer;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
-use crate::wire::{Identity, IndexSet};
+use crate::wire::{Identity, IndexSet, Status};
 
 /// Interval between two reviews of the accounts while a broadcast is missing.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
@@ -22,6 +23,11 @@ const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 /// Returns whether this node has run for longer than members offer a broadcast.
 fn is_owed_all_offers(ctx: &Context, now: Time) -> bool {
     ctx.members.get(SELF).is_some_and(|me| now.since(me.healthy_since) >= tally::SETTLED)
+}
+
+/// Returns whether all members have had the time to learn of this node by the time `at`.
+pub(super) fn has_joined(ctx: &Context, at: Time) -> bool {
+    ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < at)
 }
 
 /// Returns whether an origin has started after this node, which is then owed all its broadcasts.
@@ -94,6 +100,8 @@ impl Broadcasts {
         let open =
             self.accounts.values_mut().filter_map(|it| it.review(now, patience, self.reported));
         let missed = open.reduce(|sum, missed| sum + missed);
+        let wanted = self.accounts.iter().filter_map(|(origin, it)| it.oldest_missing(origin));
+        self.wanted = wanted.take(SETS).collect();
         if missed.is_some() || !strangers.is_empty() {
             schedule_review(ctx, now);
         }
@@ -103,19 +111,28 @@ impl Broadcasts {
         }
     }
 
-    /// Handles the death of a member. If it was broadcasting, no tally will prove which broadcast was its last.
-    pub(crate) fn on_death(&self, ctx: &mut Context, now: Time, id: MemberId) {
-        let Some(member) = ctx.members.get(id) else { return };
-        let last_copy = self.accounts.get(&member.identity).and_then(|it| it.last_copy);
-        if last_copy.is_some_and(|at| now.since(at) < tally::SETTLED) {
+    /// Schedules a report if a member that was broadcasting has gone without completing its account.
+    pub(crate) fn check_departure(&self, ctx: &mut Context, now: Time, id: MemberId) -> Option<()> {
+        let member = ctx.members.get(id).filter(|it| !it.is_healthy())?;
+        let account = self.accounts.get(&member.identity)?;
+        // The copies came through other members, and no handover followed. Earlier broadcasts are then lost,
+        // unless they preceded this node's start.
+        let lacks_start = !account.has_tally
+            && account.start != 0
+            && member.direct < account.first_copy
+            && has_joined(ctx, account.first_copy);
+        // No tally will prove which broadcast of a dead member was its last.
+        let lacks_end = member.status == Status::Dead;
+        if (lacks_start || lacks_end) && now.since(account.last_copy?) < tally::SETTLED {
             ctx.timers.arm(now + BROADCAST_KEPT, MessagingTimer::LostOrigin(member.short_id));
         }
+        Some(())
     }
 
     /// Reports a possible loss, unless the origin has returned in time for the repair.
     pub(crate) fn lost_origin_timer(&mut self, ctx: &mut Context, now: Time, origin: u32) {
         let is_reported = self.reported.is_some_and(|at| now.since(at) < BROADCAST_KEPT);
-        if !is_reported && !ctx.members.with_short_id(origin).is_some_and(Member::is_healthy) {
+        if !is_reported && !ctx.is_healthy(origin) {
             self.report_unknown_loss(ctx, now);
         }
     }

@@ -32,7 +32,7 @@ use crate::support::sorted::SortedMap;
 use crate::support::window::Seen;
 use crate::time::Time;
 use crate::wire::{
-    BroadcastRecord, Identity, MIN_PACKET_BYTES, MemberRecord, Message, Status,
+    BroadcastRecord, Identity, IndexSet, MIN_PACKET_BYTES, MemberRecord, Message, Status,
     broadcast_record_len,
 };
 use account::Account;
@@ -71,6 +71,8 @@ pub(crate) struct Broadcasts {
     /// Whether the log has reported a broadcast that is too long for the datagrams of this node.
     logged_too_long: bool,
     recent: RepairBuffer,
+    /// Missing broadcasts that the next probe requests. In a busy cluster, they can expire before any offer names them.
+    wanted: Vec<IndexSet>,
     /// By short id: origins that this node knows only from offers, and the time of the first one.
     strangers: SortedMap<u32, Time>,
     pub(crate) receipts: Receipts,
@@ -163,6 +165,7 @@ impl Broadcasts {
         }
         ctx.stats.broadcasts_received += 1;
         let member = ctx.members.by_name(name).filter(|id| *id != SELF);
+        member.and_then(|id| self.check_departure(ctx, now, id));
         let node = member.and_then(|id| ctx.node(id));
         let origin = node.unwrap_or_else(|| Arc::new(unknown_origin(ctx, now, record)));
         let datacenter = origin.datacenter;
@@ -284,7 +287,7 @@ mod tests {
     use super::*;
     use crate::limits;
     use crate::output::{Notice, Transmit};
-    use crate::wire::{Carrier, IndexSet, Packet, Record};
+    use crate::wire::{Carrier, Packet, Record};
 
     const FANOUT: Fanout = Fanout { near: 8, far: 0 };
 

@@ -102,7 +102,8 @@ impl Receipts {
     pub(crate) fn on_timer(&mut self, ctx: &mut Context, now: Time, index: u32) {
         self.report_if_done(ctx, now, index);
         let Some(pending) = self.pending.get(&index) else { return };
-        let members = pending.missing.keys().filter_map(|short_id| find(ctx, *short_id));
+        let members =
+            pending.missing.keys().filter_map(|short_id| ctx.members.with_short_id(*short_id));
         let healthy = members.filter(|member| member.is_healthy());
         let mut targets: Vec<_> = healthy.map(Member::address).collect();
         ctx.shuffle(&mut targets);
@@ -135,9 +136,8 @@ impl Receipts {
     /// Reports the result to the host program after the timeout, or as soon as no healthy member is
     /// missing.
     fn report_if_done(&mut self, ctx: &mut Context, now: Time, index: u32) {
-        let is_healthy = |short_id: &u32| find(ctx, *short_id).is_some_and(Member::is_healthy);
         let Some(pending) = self.pending.get(&index) else { return };
-        if now < pending.until && pending.missing.keys().any(is_healthy) {
+        if now < pending.until && pending.missing.keys().any(|short_id| ctx.is_healthy(*short_id)) {
             return;
         }
         let Some(done) = self.pending.remove(&index) else { return };
@@ -155,10 +155,6 @@ impl Receipts {
         let (confirmed, missing) = (by_name(&done.confirmed), by_name(&done.missing));
         ctx.notices.push_back(Notice::Receipt { ticket: done.ticket.0, index, confirmed, missing });
     }
-}
-
-fn find(ctx: &Context, short_id: u32) -> Option<&Member> {
-    ctx.members.with_short_id(short_id)
 }
 
 /// Sends a receipt to the origin of a broadcast.

@@ -137,16 +137,16 @@ impl RepairBuffer {
         let offered = |(key, stored): (&BroadcastId, &StoredBroadcast)| {
             stored.is_offered(now).then_some(*key)
         };
-        let (mut origin, mut below) = self.last_offered;
+        let mut origin = self.last_offered.0;
+        let mut older = self.stored.range((origin, 0)..self.last_offered);
         let mut first = None;
         loop {
-            let mut older = self.stored.range((origin, 0)..(origin, below)).rev();
-            if let Some(key) = older.find_map(offered) {
+            if let Some(key) = older.rev().find_map(offered) {
                 return Some(key);
             }
             let next = self.stored.range((origin.saturating_add(1), 0)..).next();
             origin = next.or_else(|| self.stored.iter().next())?.0.0;
-            below = u32::MAX;
+            older = self.stored.range((origin, 0)..=(origin, u32::MAX));
             // Stops after one search through all origins.
             if first == Some(origin) {
                 return None;
@@ -177,10 +177,13 @@ impl Broadcasts {
         index_sets(origin, &indexes)
     }
 
-    /// Writes into a packet which broadcasts this node can repeat.
+    /// Writes into a packet which broadcasts this node can repeat, and which it lacks.
     pub(crate) fn write_offers(&mut self, now: Time, packet: &mut PacketWriter<'_>) {
         for set in self.recent.next_offers(now) {
             packet.push(&Record::Have(set));
+        }
+        while let Some(set) = self.wanted.pop() {
+            packet.push(&Record::Want(set));
         }
     }
 
@@ -215,8 +218,8 @@ impl Broadcasts {
     }
 
     pub(super) fn identity_of<'a>(&'a self, ctx: &'a Context, origin: u32) -> Option<&'a Identity> {
-        match ctx.members.by_short_id(origin) {
-            Some(id) => ctx.members.get(id).map(|member| &member.identity),
+        match ctx.members.with_short_id(origin) {
+            Some(member) => Some(&member.identity),
             None => self.accounts.keys().find(|known| known.short_id() == origin),
         }
     }
@@ -234,7 +237,7 @@ impl Broadcasts {
         if requested.is_empty() {
             return;
         }
-        let Some(member) = ctx.members.get(requester).filter(|member| member.is_healthy()) else {
+        let Some(member) = ctx.members.get_healthy(requester) else {
             return;
         };
         let (since, short_id) = (member.joined(), member.short_id);
@@ -281,6 +284,17 @@ pub(super) mod tests {
         let sets = buffer.next_offers(OFFERED);
         let indexes: Vec<_> = sets.iter().map(|set| (set.highest, set.below)).collect();
         assert_eq!(indexes, [(1, 0)]);
+    }
+
+    #[test]
+    fn the_indexes_at_the_wrap_are_offered() {
+        let mut buffer = RepairBuffer::default();
+        let indexes = [u32::MAX, u32::MAX - 1, 1, 0];
+        for index in indexes {
+            buffer.keep(Time::ZERO, &record("a", index, 10));
+        }
+        let offered = buffer.next_offers(OFFERED).into_iter().flat_map(IndexSet::iter);
+        assert_eq!(offered.collect::<Vec<_>>(), indexes);
     }
 
     #[test]

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use crate::context::Context;
 use crate::limits;
-use crate::membership::members::{Members, SELF};
+use crate::membership::members::Members;
 use crate::messaging::broadcast::{Broadcasts, losses};
 use crate::messaging::ready::{Ready, is_owed};
 use crate::support::paged::PagedMap;
@@ -23,7 +23,7 @@ use crate::timers::MessagingTimer;
 use crate::wire::{Record, Tally};
 
 /// Time for which other members may keep a broadcast longer than its origin.
-pub(super) const REPAIR_MARGIN: Duration = Duration::from_secs(5);
+const REPAIR_MARGIN: Duration = Duration::from_secs(5);
 /// Age from which a broadcast is in tallies. Other members no longer keep it then.
 pub(super) const SETTLED: Duration = limits::BROADCAST_KEPT.saturating_add(REPAIR_MARGIN);
 /// Interval between two rounds of tallies.
@@ -53,16 +53,16 @@ pub(super) struct Tallies {
 
 impl Tallies {
     pub(super) fn on_broadcast(&mut self, now: Time, index: u32) {
-        self.settle(now);
+        self.settle_before(now - SETTLED);
         match self.recent.back_mut().filter(|(began, ..)| now.since(*began) < RESOLUTION) {
             Some(entry) => (entry.1, entry.2) = (now, index),
             None => self.recent.push_back((now, now, index)),
         }
     }
 
-    pub(super) fn settle(&mut self, now: Time) {
+    pub(super) fn settle_before(&mut self, end: Time) {
         while let Some((_, at, index)) = self.recent.front().copied()
-            && now.since(at) >= SETTLED
+            && at < end
         {
             self.settled = Some((at, index));
             self.recent.pop_front();
@@ -105,7 +105,7 @@ impl Broadcasts {
 
     /// Returns the tally for the member with this short id, unless it has confirmed the last one.
     pub(crate) fn tally_for(&mut self, ctx: &Context, now: Time, member: u32) -> Option<Record> {
-        self.tallies.settle(now);
+        self.tallies.settle_before(now - SETTLED);
         let earlier = self.tallies.earlier.get(&member).copied();
         let (at, last) = earlier.or(self.tallies.settled)?;
         let after = self.tallies.confirmed.get(&member).copied().unwrap_or(self.tallies.initial);
@@ -123,7 +123,7 @@ impl Broadcasts {
 
     /// Sends a round of tallies. Members of other datacenters get none on probes.
     pub(crate) fn send_tallies(&mut self, ctx: &mut Context, now: Time) {
-        self.tallies.settle(now);
+        self.tallies.settle_before(now - SETTLED);
         let mut due: Vec<_> = ctx
             .members
             .healthy_others()
@@ -156,8 +156,7 @@ impl Broadcasts {
         let is_meant = (tally.origin, tally.member) == (sender, ctx.short_id());
         let Some(member) = ctx.members.with_short_id(sender).filter(|_| is_meant) else { return };
         let sent = now - from_millis(tally.age_millis);
-        let has_joined =
-            ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < sent);
+        let has_joined = losses::has_joined(ctx, sent);
         let is_owed = is_owed(self.tallies.ready.as_ref(), has_joined, sender, sent, now);
         let is_reported = self.reported >= Some(sent);
         let account = self.account(ctx, &member.identity, tally.after);

@@ -70,9 +70,8 @@ impl Messaging {
             MembershipEvent::Joining(short_id) => self.broadcasts.on_new_member(ctx, now, short_id),
             MembershipEvent::RecordChanged(id) => self.on_member_change(membership, work, now, id),
             MembershipEvent::StatusChanged(id, status) => {
-                if status == Status::Dead {
-                    self.broadcasts.on_death(ctx, now, id);
-                } else if status == Status::Alive {
+                self.broadcasts.check_departure(ctx, now, id);
+                if status == Status::Alive {
                     self.broadcasts.schedule_tallies(ctx, now);
                 }
                 if matches!(status, Status::Dead | Status::Left) {
