@@ -154,7 +154,7 @@ impl Context {
 
     /// The short id of the local node.
     pub(crate) fn short_id(&self) -> u32 {
-        self.members.get(SELF).map_or(0, |me| me.short_id)
+        self.members.short_id_of(SELF).unwrap_or(0)
     }
 
     pub(crate) const fn wall_millis(&self, now: Time) -> u64 {
@@ -265,12 +265,10 @@ impl Context {
         self.log(LogLevel::Warn, text.into());
     }
 
-    /// Logs the message of an unencrypted datagram, if datagrams are traced. Records are only counted,
+    /// Logs the message of an unencrypted datagram. Call it only if `traces` is set. Records are only counted,
     /// because they hold payloads.
+    #[cold]
     pub(crate) fn trace(&mut self, direction: &str, peer: SocketAddr, bytes: &[u8]) {
-        if !self.traces {
-            return;
-        }
         let content = match Packet::decode(bytes, self.cluster_tag, Carrier::Datagram) {
             Ok(packet) => format!("{:?}, {} records", packet.message, packet.records.count()),
             Err(error) => format!("{error:?}"),
@@ -282,7 +280,9 @@ impl Context {
     /// Returns the next output for the network or the disk.
     pub(crate) fn pop_transmit(&mut self) -> Option<Transmit> {
         let transmit = self.transmits.pop_front()?;
-        if let Transmit::Datagram { to, bytes } = &transmit {
+        if self.traces
+            && let Transmit::Datagram { to, bytes } = &transmit
+        {
             self.trace("to", *to, bytes);
         }
         Some(transmit)

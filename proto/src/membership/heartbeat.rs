@@ -191,7 +191,7 @@ impl Membership {
         sequence: u32,
     ) -> Option<Repeat> {
         let Repeat { millis, times } = self.heartbeats.received.take()?;
-        let short_id = self.ctx.members.get(id).filter(|member| member.is_healthy())?.short_id;
+        let short_id = self.ctx.members.get_healthy(id)?.short_id;
         let own = self.rest_interval_millis();
         // A member that probes much more often is served better by the answers to its pings.
         if u64::from(own) * u64::from(INTERVAL_TENTHS) > u64::from(millis) * 20 {

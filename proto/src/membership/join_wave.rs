@@ -205,6 +205,6 @@ impl Membership {
     /// Returns the seed, if it is healthy.
     fn wave_seed(&self) -> Option<(MemberId, SocketAddr)> {
         let id = self.ctx.members.by_short_id(self.join_wave.seed?).filter(|id| *id != SELF)?;
-        self.ctx.members.get(id).filter(|seed| seed.is_healthy()).map(|seed| (id, seed.address()))
+        self.ctx.members.get_healthy(id).map(|seed| (id, seed.address()))
     }
 }

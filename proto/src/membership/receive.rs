@@ -72,7 +72,9 @@ impl Membership {
         from: SocketAddr,
         bytes: &[u8],
     ) {
-        self.ctx.trace("from", from, bytes);
+        if self.ctx.traces {
+            self.ctx.trace("from", from, bytes);
+        }
         match Packet::decode(bytes, self.ctx.cluster_tag, Carrier::Datagram) {
             Ok(packet) => self.handle_packet(layers, now, from, packet),
             Err(error) => self.refuse_plain(now, from, error),
@@ -273,7 +275,7 @@ impl Membership {
         short_id: u32,
         from: SocketAddr,
     ) -> Option<MemberId> {
-        let id = self.ctx.members.by_short_id(short_id).filter(|id| *id != SELF)?;
+        let id = self.ctx.members.other_by_short_id(short_id)?;
         let was_deaf = self.is_isolated(now);
         let last_heard = self.heard_other_than(SELF);
         let direct = self.is_direct(id, from);

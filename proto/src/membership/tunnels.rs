@@ -96,6 +96,7 @@ impl Tunnels {
     }
 
     /// Returns the engine's next output that is not for a tunnel.
+    #[inline]
     pub(crate) fn pop_transmit(&mut self, ctx: &mut Context) -> Option<Transmit> {
         while let Some(transmit) = ctx.pop_transmit() {
             let Transmit::Datagram { to, bytes } = &transmit else { return Some(transmit) };

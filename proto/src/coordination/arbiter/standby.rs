@@ -15,7 +15,6 @@ use crate::coordination::lead::clock_term;
 use crate::coordination::work::assignment::TERM_STEP;
 use crate::coordination::work::{is_note_for_locks, term_of_note};
 use crate::limits::TERMS_PER_MILLI;
-use crate::membership::members::SELF;
 use crate::time::Time;
 use crate::wire::Status;
 
@@ -121,7 +120,7 @@ impl Arbiter {
         let Some((latest, at)) = self.announcements.latest() else {
             return (Time::ZERO, Duration::ZERO);
         };
-        let holder = ctx.members.by_short_id(latest.leader).filter(|id| *id != SELF);
+        let holder = ctx.members.other_by_short_id(latest.leader);
         let is_alive = holder.and_then(|id| ctx.members.status_of(id)) == Some(Status::Alive);
         let is_own_release = self.record.as_ref().is_some_and(|it| it.name == ctx.name())
             && self.holder.has_written();

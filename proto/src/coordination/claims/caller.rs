@@ -252,7 +252,7 @@ impl ClaimCalls {
         sent: Time,
         answer: ClaimAnswer,
     ) {
-        let Some(short_id) = io.ctx.members.get(sender).map(|member| member.short_id) else {
+        let Some(short_id) = io.ctx.members.short_id_of(sender) else {
             return;
         };
         if answer == ClaimAnswer::Ended {

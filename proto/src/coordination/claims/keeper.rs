@@ -213,7 +213,7 @@ impl Keeper {
         voters: u64,
         round: u32,
     ) {
-        let Some(source) = io.ctx.members.get(sender).map(|member| member.short_id) else { return };
+        let Some(source) = io.ctx.members.short_id_of(sender) else { return };
         if (io.voters.exist() && !io.voters.includes_self) || self.kept.is_leaving {
             return;
         }

@@ -7,7 +7,6 @@ use super::io::{ClaimIo, STREAM_ROWS};
 use super::keepers::{best, candidates, healthy};
 use super::kept_rows::KeptRows;
 use crate::context::Context;
-use crate::membership::members::SELF;
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::wire::claims::{HAS_REGISTERS, KeeperPage, SERVES_STREAMS};
@@ -53,7 +52,7 @@ impl Offers {
             }
         }
         self.open.retain(|short_id, offer| {
-            let Some(to) = io.ctx.members.by_short_id(*short_id).filter(|id| *id != SELF) else {
+            let Some(to) = io.ctx.members.other_by_short_id(*short_id) else {
                 return false;
             };
             io.send(to, ClaimMessage::Offer { voters: io.voters.digest, round: offer.round });

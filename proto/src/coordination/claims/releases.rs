@@ -82,7 +82,7 @@ impl Releases {
         if release.round != number || release.voters != io.voters.digest {
             return None;
         }
-        let short_id = |id| io.ctx.members.get(id).map(|member| member.short_id);
+        let short_id = |id| io.ctx.members.short_id_of(id);
         release.accepted_by.extend(short_id(sender));
         let has_accepted =
             |id: &MemberId| short_id(*id).is_some_and(|id| release.accepted_by.contains(&id));

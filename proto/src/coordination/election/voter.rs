@@ -244,7 +244,7 @@ impl Voter {
         sender: MemberId,
         prepare: &Prepare,
     ) {
-        let short_id = io.ctx.members.get(sender).map_or(0, |member| member.short_id);
+        let short_id = io.ctx.members.short_id_of(sender).unwrap_or(0);
         if !self.is_active(io.local) || self.is_reserved_for_other(io.now, short_id) {
             return;
         }

@@ -215,7 +215,7 @@ impl VoterList {
 
 pub(super) fn healthy_member<'a>(ctx: &'a Context, name: &str) -> Option<(MemberId, &'a Member)> {
     let id = ctx.members.by_name(name)?;
-    Some((id, ctx.members.get(id).filter(|member| member.is_healthy())?))
+    Some((id, ctx.members.get_healthy(id)?))
 }
 
 /// Returns a set of voters that holds only the one at `index`.

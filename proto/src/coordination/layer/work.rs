@@ -172,7 +172,7 @@ impl Coordination {
     ) {
         let ctx = &mut membership.ctx;
         let term = self.work_tenure(now).filter(|term| Some(*term) == self.work.leader.term());
-        let Some(short_id) = ctx.members.get(worker).map(|member| member.short_id) else { return };
+        let Some(short_id) = ctx.members.short_id_of(worker) else { return };
         let mut needs_term = false;
         if let Some(arbiter) = &mut self.arbiter {
             // This also applies before the tenure, whose first write could otherwise rule out plain permits.

@@ -270,7 +270,7 @@ impl Quorum {
             return QuorumChange::None;
         }
         // A short id belongs to one instance, so beacons of earlier instances match no member.
-        let id = ctx.members.by_short_id(short_id).filter(|id| *id != SELF);
+        let id = ctx.members.other_by_short_id(short_id);
         let Some(member) = id.and_then(|id| ctx.members.get(id)) else {
             return QuorumChange::None;
         };

@@ -53,7 +53,7 @@ impl Engine {
         let message = self.read_message_stream(now, request);
         let message = message.map_err(|error| self.membership.count_refused(error)).ok()?;
         let StreamMessage { from, header, payload } = message;
-        let sender = self.membership.ctx.members.by_short_id(from).filter(|id| *id != SELF)?;
+        let sender = self.membership.ctx.members.other_by_short_id(from)?;
         match self.messaging.unicast.on_message(
             &mut self.membership.ctx,
             now,

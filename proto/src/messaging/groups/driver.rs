@@ -9,7 +9,7 @@ use super::peer::Peer;
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::{ConnectionId, GroupId, PeerRef};
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::MemberId;
 use crate::messaging::transport::{
     Channel, Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupRun, Opening,
 };
@@ -58,7 +58,7 @@ impl Groups {
         mut env: Env<'_>,
         opening: &Opening,
     ) -> Option<(ConnectionId, Vec<u8>)> {
-        let id = env.ctx.members.by_short_id(opening.from).filter(|id| *id != SELF)?;
+        let id = env.ctx.members.other_by_short_id(opening.from)?;
         if opening.to != env.ctx.short_id() {
             return None;
         }

@@ -148,7 +148,7 @@ pub(super) fn note_report(group: &mut Group, io: &mut GroupIo<'_>) {
 /// Handles the first frame of a member that last published `age` before it met this node.
 pub(super) fn on_start(group: &mut Group, io: &mut GroupIo<'_>, member: MemberId, age: Duration) {
     let Losses { reported, joining_until, ready, .. } = &group.losses;
-    let sender = io.ctx.members.get(member).map_or(0, |member| member.short_id);
+    let sender = io.ctx.members.short_id_of(member).unwrap_or(0);
     let is_owed = is_owed(ready.as_ref(), io.now > *joining_until, sender, io.now - age, io.now);
     if is_owed && age < io.now.since(*reported) {
         report_loss(group, io);

@@ -244,7 +244,7 @@ impl Unicast {
         let message = self.queues.get_mut(sequence)?;
         let found = message.receiver.or_else(|| {
             let id = ctx.members.by_address(message.to)?;
-            ctx.members.get(id).filter(|member| member.is_healthy())?;
+            ctx.members.get_healthy(id)?;
             receiver(ctx, id)
         });
         let Some(receiver) = found else { return Some((message.to, 0)) };
