@@ -6,8 +6,8 @@ use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
 use crate::net_support::{
-    LONG, Pauses, SAFETY, address, cluster_name, config, eventually, free_ports, ready,
-    retry_if_paused, skip, start,
+    LONG, LONG_LEASE_MILLIS, Pauses, address, cluster_name, config, eventually, free_ports, ready,
+    skip, start,
 };
 use seafoam::{Cluster, ErrorCode, GroupEvent, Handlers, Job, Leadership, Tenure, limits};
 
@@ -20,6 +20,8 @@ fn pair_with_lease(millis: u32) -> (Cluster, Cluster) {
     let (cluster, port) = (cluster_name(), free_ports(1)[0]);
     let list = [format!("127.0.0.1:{port}")];
     let config = || config(&cluster).lighthouses(list.to_vec()).leader_lease_millis(millis);
+    // A leave that waits for the wrong work does not end within `LONG`.
+    let config = || config().work_timeout_millis(600_000_u32);
     let (first, second) = (start(config().listen_port(port)), start(config()));
     ready(&[&first, &second], 2);
     (first, second)
@@ -53,65 +55,58 @@ fn a_job_has_one_holder_and_rising_terms() {
 
 #[test]
 fn jobs_are_independent_and_move_when_a_tenure_ends() {
-    retry_if_paused(|| {
-        let (first, second) = pair();
-        let (here, there) = (first.job("mailer").unwrap(), second.job("mailer").unwrap());
-        let (mailer, reports) = (tenure(&here), tenure(&second.job("reports").unwrap()));
-        let (term, lost, next) = (mailer.term(), mailer.lost(), there.elected(0));
-        assert!(term < 1 << 53 && here.lease().unwrap().is_some_and(|lease| lease.term == term));
-        let has_moved = next.wait_for(Duration::from_millis(300)).is_some() || there.is_leader();
-        assert!(!(has_moved && mailer.is_held()), "{SAFETY}");
-        assert!(!has_moved);
+    let (first, second) = pair_with_lease(LONG_LEASE_MILLIS);
+    let (here, there) = (first.job("mailer").unwrap(), second.job("mailer").unwrap());
+    let (mailer, reports) = (tenure(&here), tenure(&second.job("reports").unwrap()));
+    let (term, lost, next) = (mailer.term(), mailer.lost(), there.elected(0));
+    assert!(term < 1 << 53 && here.lease().unwrap().is_some_and(|lease| lease.term == term));
+    let has_moved = next.wait_for(Duration::from_millis(300)).is_some() || there.is_leader();
+    assert!(!has_moved);
 
-        drop(mailer);
-        assert!(!here.is_leader());
-        assert_eq!(lost.wait_for(LONG), Some(Ok(())));
-        let later = next.wait_for(LONG).expect("a tenure").unwrap().term;
-        assert!(later > term, "{SAFETY}");
-        assert!(there.is_leader() && reports.is_held());
+    drop(mailer);
+    assert!(!here.is_leader());
+    assert_eq!(lost.wait_for(LONG), Some(Ok(())));
+    let later = next.wait_for(LONG).expect("a tenure").unwrap().term;
+    assert!(later > term);
+    assert!(there.is_leader() && reports.is_held());
 
-        let back = here.elected(term);
-        second.leave(LONG).wait().unwrap();
-        assert!(!there.is_leader() && !reports.is_held());
-        assert_eq!(reports.lost().wait_for(LONG), Some(Ok(())));
-        assert!(back.wait_for(LONG).expect("a tenure").unwrap().term > later, "{SAFETY}");
-    });
+    let back = here.elected(term);
+    second.leave(LONG).wait().unwrap();
+    assert!(!there.is_leader() && !reports.is_held());
+    assert_eq!(reports.lost().wait_for(LONG), Some(Ok(())));
+    assert!(back.wait_for(LONG).expect("a tenure").unwrap().term > later);
 }
 
 #[test]
 fn a_job_moves_to_the_next_node_if_no_program_takes_the_result() {
-    retry_if_paused(|| {
-        let (first, second) = pair();
-        let here = first.job("mailer").unwrap();
-        let ignored = here.elected(0);
-        eventually("a grant", || here.is_leader());
-        drop(ignored);
-        assert!(!here.is_leader());
-        let taken = tenure(&second.job("mailer").unwrap());
+    let (first, second) = pair_with_lease(LONG_LEASE_MILLIS);
+    let here = first.job("mailer").unwrap();
+    let ignored = here.elected(0);
+    eventually("a grant", || here.is_leader());
+    drop(ignored);
+    assert!(!here.is_leader());
+    let taken = tenure(&second.job("mailer").unwrap());
 
-        // Another leader of the cluster does not end the tenure.
-        let (leader, other) = if first.is_leader() { (first, second) } else { (second, first) };
-        leader.transfer_leadership(&address(&other)).wait().unwrap();
-        let end = taken.lease().expect("it is held").remaining_millis;
-        assert_eq!(taken.lost().wait_for(Duration::from_millis(end + 100)), None);
-    });
+    // Another leader of the cluster does not end the tenure.
+    let (leader, other) = if first.is_leader() { (first, second) } else { (second, first) };
+    leader.transfer_leadership(&address(&other)).wait().unwrap();
+    let end = taken.lease().expect("it is held").remaining_millis;
+    assert_eq!(taken.lost().wait_for(Duration::from_millis(end + 100)), None);
 }
 
 #[test]
 fn callbacks_report_the_end_of_a_permit_that_is_not_renewed() {
-    retry_if_paused(|| {
-        let (lighthouse, worker) = pair();
-        let job = worker.job("mailer").unwrap();
-        let (begins, calls) = channel();
-        let ends = begins.clone();
-        let elected = move |lease: &seafoam::Lease| begins.send((true, lease.term)).unwrap();
-        let _handle = job.on_leadership(elected, move |term| ends.send((false, term)).unwrap());
-        let (is_elected, term) = calls.recv_timeout(LONG).unwrap();
-        assert!(is_elected && job.is_leader());
-        lighthouse.close().wait().unwrap();
-        assert_eq!(calls.recv_timeout(LONG), Ok((false, term)));
-        assert!(!job.is_leader());
-    });
+    let (lighthouse, worker) = pair_with_lease(LONG_LEASE_MILLIS);
+    let job = worker.job("mailer").unwrap();
+    let (begins, calls) = channel();
+    let ends = begins.clone();
+    let elected = move |lease: &seafoam::Lease| begins.send((true, lease.term)).unwrap();
+    let _handle = job.on_leadership(elected, move |term| ends.send((false, term)).unwrap());
+    let (is_elected, term) = calls.recv_timeout(LONG).unwrap();
+    assert!(is_elected && job.is_leader());
+    lighthouse.close().wait().unwrap();
+    assert_eq!(calls.recv_timeout(LONG), Ok((false, term)));
+    assert!(!job.is_leader());
 }
 
 /// The time that the work in these tests needs to stop: more than a permit of 2 s and its margin.
@@ -174,10 +169,8 @@ fn a_leave_waits_for_the_lost_callback() {
     let elected = move |_: &seafoam::Lease| begins.send("began").unwrap();
     let _handle = node.job("mailer").unwrap().on_leadership(elected, lost).unwrap();
     assert_eq!(calls.recv_timeout(LONG), Ok("began"));
-    let began = Instant::now();
-    node.leave(LONG).wait().unwrap();
+    assert_eq!(node.leave(LONG).wait_for(LONG), Some(Ok(())));
     assert_eq!(calls.try_recv(), Ok("stopped"));
-    assert!(began.elapsed() < Duration::from_secs(10), "not the work timeout");
 }
 
 #[test]
@@ -194,9 +187,7 @@ fn a_leave_does_not_wait_for_work_that_cannot_be_running() {
     let untaken = node.job("untaken").unwrap();
     let result = untaken.elected(0);
     eventually("a grant", || untaken.is_leader());
-    let began = Instant::now();
-    node.leave(LONG).wait().unwrap();
-    assert!(began.elapsed() < Duration::from_secs(10), "not the work timeout");
+    assert_eq!(node.leave(LONG).wait_for(LONG), Some(Ok(())));
     assert_eq!(result.wait().map_err(|error| error.code()), Err(ErrorCode::Closed));
 }
 

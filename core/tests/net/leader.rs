@@ -8,8 +8,8 @@ mod restarts;
 use std::time::{Duration, Instant};
 
 use crate::net_support::{
-    SAFETY, cluster_name, config, crash, events, eventually, free_ports, leave, ready,
-    retry_if_paused, start, temp_dir, wait_for, within,
+    LONG_LEASE_MILLIS, cluster_name, config, crash, events, eventually, free_ports, leave, ready,
+    start, temp_dir, wait_for, within,
 };
 use seafoam::{Cluster, Config, ErrorCode, Event, Lease, TermQuality};
 
@@ -87,42 +87,44 @@ fn each_leader_has_a_higher_term_than_the_one_before() {
 
 #[test]
 fn all_nodes_know_the_leader_which_can_transfer_and_resign() {
-    retry_if_paused(|| {
-        let fleet = Fleet::new(3);
-        let nodes: Vec<_> = (0..3).map(|number| fleet.lighthouse(number)).collect();
-        ready(&nodes.iter().collect::<Vec<_>>(), 3);
-        eventually("one leads", || nodes.iter().any(Cluster::is_leader));
-        let first = nodes.iter().position(Cluster::is_leader).unwrap();
-        for node in &nodes {
-            eventually("all agree", || led_by(node) == Some(name(&nodes[first])));
-            assert_eq!(node.is_leader(), node.lease().unwrap().is_some());
-        }
-        let lease = nodes[first].lease().unwrap().unwrap();
-        assert!(lease.remaining_millis <= 950 && lease.term > 0, "{lease:?}");
-        assert_eq!(lease.term_quality, TermQuality::ClockFloor);
-        let others: Vec<_> = (0..3).filter(|number| *number != first).collect();
-        let error = nodes[others[0]].resign().wait().unwrap_err();
-        assert_eq!(error.code(), ErrorCode::NotLeader);
+    let fleet = Fleet::new(3);
+    let config = || fleet.config().leader_lease_millis(LONG_LEASE_MILLIS);
+    let nodes: Vec<_> = fleet.ports.iter().map(|port| start(config().listen_port(*port))).collect();
+    ready(&nodes.iter().collect::<Vec<_>>(), 3);
+    eventually("one leads", || nodes.iter().any(Cluster::is_leader));
+    let first = nodes.iter().position(Cluster::is_leader).unwrap();
+    for node in &nodes {
+        eventually("all agree", || led_by(node) == Some(name(&nodes[first])));
+        assert_eq!(node.is_leader(), node.lease().unwrap().is_some());
+    }
+    let lease = nodes[first].lease().unwrap().unwrap();
+    assert!(
+        lease.remaining_millis <= u64::from(LONG_LEASE_MILLIS) * 95 / 100 && lease.term > 0,
+        "{lease:?}"
+    );
+    assert_eq!(lease.term_quality, TermQuality::ClockFloor);
+    let others: Vec<_> = (0..3).filter(|number| *number != first).collect();
+    let error = nodes[others[0]].resign().wait().unwrap_err();
+    assert_eq!(error.code(), ErrorCode::NotLeader);
 
-        // Transfer the lead to a given node.
-        let heir = &nodes[others[1]];
-        let events_of_leader = events(&nodes[first]);
-        nodes[first].transfer_leadership(&name(heir)).wait().unwrap();
-        assert!(!nodes[first].is_leader());
-        let (loss, _) =
-            wait_for(&events_of_leader, "a loss", |event| matches!(event, Event::Leader { .. }));
-        assert!(matches!(&*loss, Event::Leader { leader: None, .. }), "{loss:?}");
-        eventually("it is handed on", || heir.is_leader());
-        let second = heir.lease().unwrap().unwrap();
-        assert!(second.term > lease.term, "{SAFETY}");
-        let error = heir.transfer_leadership("nobody").wait().unwrap_err();
-        assert_eq!(error.code(), ErrorCode::UnknownNode);
-        assert!(heir.is_leader(), "a refused call changed something");
+    // Transfer the lead to a given node.
+    let heir = &nodes[others[1]];
+    let events_of_leader = events(&nodes[first]);
+    nodes[first].transfer_leadership(&name(heir)).wait().unwrap();
+    assert!(!nodes[first].is_leader());
+    let (loss, _) =
+        wait_for(&events_of_leader, "a loss", |event| matches!(event, Event::Leader { .. }));
+    assert!(matches!(&*loss, Event::Leader { leader: None, .. }), "{loss:?}");
+    eventually("it is handed on", || heir.is_leader());
+    let second = heir.lease().unwrap().unwrap();
+    assert!(second.term > lease.term);
+    let error = heir.transfer_leadership("nobody").wait().unwrap_err();
+    assert_eq!(error.code(), ErrorCode::UnknownNode);
+    assert!(heir.is_leader(), "a refused call changed something");
 
-        heir.resign().wait().unwrap();
-        assert!(!heir.is_leader());
-        nodes.into_iter().for_each(crash);
-    });
+    heir.resign().wait().unwrap();
+    assert!(!heir.is_leader());
+    nodes.into_iter().for_each(crash);
 }
 
 #[test]

@@ -8,8 +8,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
 use crate::net_support::{
-    LONG, SAFETY, cluster_name, config, crash, eventually, free_ports, retry_if_paused, start,
-    within,
+    LONG, LONG_LEASE_MILLIS, cluster_name, config, crash, eventually, free_ports, start, within,
 };
 use seafoam::limits::CALLBACK_WAIT;
 use seafoam::{Cluster, ErrorCode, Tenure};
@@ -18,11 +17,15 @@ const LEASE_MILLIS: u32 = 1000;
 
 /// Starts this number of lighthouses of one cluster.
 fn fleet(count: usize) -> Vec<Cluster> {
+    fleet_with_lease(count, LEASE_MILLIS)
+}
+
+fn fleet_with_lease(count: usize, millis: u32) -> Vec<Cluster> {
     let cluster = cluster_name();
     let ports = free_ports(count);
     let list: Vec<_> = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
     let node = |port: &u16| {
-        let config = config(&cluster).lighthouses(list.clone()).leader_lease_millis(LEASE_MILLIS);
+        let config = config(&cluster).lighthouses(list.clone()).leader_lease_millis(millis);
         start(config.listen_port(*port))
     };
     ports.iter().map(node).collect()
@@ -53,52 +56,49 @@ fn ends(tenure: &Tenure) {
 
 #[test]
 fn a_tenure_begins_and_ends_and_the_next_one_follows() {
-    retry_if_paused(|| {
-        let nodes = fleet(1);
-        let mut leadership = nodes[0].leadership();
-        let first = leadership.next_timeout(LONG).unwrap().expect("a tenure");
-        let lease = first.lease().expect("it is held");
-        assert!(lease.term == first.term() && lease.remaining_millis <= 950, "{lease:?}");
-        let lost = first.lost();
-        assert_eq!(lost.try_take(), None);
-        assert!(
-            leadership.next_timeout(Duration::ZERO).unwrap().is_none(),
-            "the same tenure twice"
-        );
-        let term = first.term();
-        // The node may lead again before this thread continues.
-        let is_over = |term| nodes[0].lease().unwrap().is_none_or(|lease| lease.term > term);
-        first.resign().wait().unwrap();
-        assert!(is_over(term), "{SAFETY}");
-        assert_eq!(lost.wait_for(LONG), Some(Ok(())));
-        let second = leadership.next_timeout(LONG).unwrap().expect("another tenure");
-        assert!(second.term() > term, "{SAFETY}");
-        nodes[0].step_down(term).wait().unwrap();
-        assert!(second.is_held(), "ending an old tenure also ended the current one");
-        let term = second.term();
-        drop(second);
-        assert!(is_over(term), "dropping a tenure gives up the lead");
-        tenure(&nodes[0]).keep();
-        assert!(nodes[0].is_leader());
-        crash(nodes.into_iter().next().unwrap());
-    });
+    let nodes = fleet_with_lease(1, LONG_LEASE_MILLIS);
+    let mut leadership = nodes[0].leadership();
+    let first = leadership.next_timeout(LONG).unwrap().expect("a tenure");
+    let lease = first.lease().expect("it is held");
+    assert!(
+        lease.term == first.term()
+            && lease.remaining_millis <= u64::from(LONG_LEASE_MILLIS) * 95 / 100,
+        "{lease:?}"
+    );
+    let lost = first.lost();
+    assert_eq!(lost.try_take(), None);
+    assert!(leadership.next_timeout(Duration::ZERO).unwrap().is_none(), "the same tenure twice");
+    let term = first.term();
+    // The node may lead again before this thread continues.
+    let is_over = |term| nodes[0].lease().unwrap().is_none_or(|lease| lease.term > term);
+    first.resign().wait().unwrap();
+    assert!(is_over(term));
+    assert_eq!(lost.wait_for(LONG), Some(Ok(())));
+    let second = leadership.next_timeout(LONG).unwrap().expect("another tenure");
+    assert!(second.term() > term);
+    nodes[0].step_down(term).wait().unwrap();
+    assert!(second.is_held(), "ending an old tenure also ended the current one");
+    let term = second.term();
+    drop(second);
+    assert!(is_over(term), "dropping a tenure gives up the lead");
+    tenure(&nodes[0]).keep();
+    assert!(nodes[0].is_leader());
+    crash(nodes.into_iter().next().unwrap());
 }
 
 #[test]
 fn a_leader_without_a_waiting_program_hands_over_to_a_node_with_one() {
-    retry_if_paused(|| {
-        let nodes = fleet(3);
-        let leader = || nodes.iter().position(Cluster::is_leader);
-        eventually("a leader", || leader().is_some());
-        let waits = (leader().unwrap() + 1) % 3;
-        let held = tenure(&nodes[waits]);
-        assert_eq!(leader(), Some(waits));
-        // It keeps the lead without a tenure. The next node that waits still gets its turn.
-        held.keep();
-        nodes[waits].resign().wait().unwrap();
-        drop(tenure(&nodes[(waits + 1) % 3]));
-        drop(tenure(&nodes[waits]));
-    });
+    let nodes = fleet_with_lease(3, LONG_LEASE_MILLIS);
+    let leader = || nodes.iter().position(Cluster::is_leader);
+    eventually("a leader", || leader().is_some());
+    let waits = (leader().unwrap() + 1) % 3;
+    let held = tenure(&nodes[waits]);
+    assert_eq!(leader(), Some(waits));
+    // It keeps the lead without a tenure. The next node that waits still gets its turn.
+    held.keep();
+    nodes[waits].resign().wait().unwrap();
+    drop(tenure(&nodes[(waits + 1) % 3]));
+    drop(tenure(&nodes[waits]));
 }
 
 #[test]
@@ -144,23 +144,21 @@ fn two_tenures_never_overlap() {
 
 #[test]
 fn a_tenure_ends_by_transfer_and_by_close() {
-    retry_if_paused(|| {
-        let nodes = fleet(3);
-        let (number, held) = elected(&nodes);
-        let heir = (number + 1) % 3;
-        let name = nodes[heir].local_node().unwrap().name.to_string();
-        nodes[number].transfer_leadership(&name).wait().unwrap();
-        ends(&held);
-        let next = tenure(&nodes[heir]);
-        assert!(next.term() > held.term(), "{SAFETY}");
-        nodes[heir].close().wait().unwrap();
-        ends(&next);
-        let refused = nodes[heir].leadership().next_timeout(LONG).map(drop);
-        assert_eq!(refused.map_err(|error| error.code()), Err(ErrorCode::Closed));
-        nodes[heir].step_down(next.term()).wait().unwrap();
-        drop((held, next));
-        nodes.into_iter().for_each(crash);
-    });
+    let nodes = fleet_with_lease(3, LONG_LEASE_MILLIS);
+    let (number, held) = elected(&nodes);
+    let heir = (number + 1) % 3;
+    let name = nodes[heir].local_node().unwrap().name.to_string();
+    nodes[number].transfer_leadership(&name).wait().unwrap();
+    ends(&held);
+    let next = tenure(&nodes[heir]);
+    assert!(next.term() > held.term());
+    nodes[heir].close().wait().unwrap();
+    ends(&next);
+    let refused = nodes[heir].leadership().next_timeout(LONG).map(drop);
+    assert_eq!(refused.map_err(|error| error.code()), Err(ErrorCode::Closed));
+    nodes[heir].step_down(next.term()).wait().unwrap();
+    drop((held, next));
+    nodes.into_iter().for_each(crash);
 }
 
 #[test]
@@ -218,54 +216,50 @@ fn callbacks(cluster: &Cluster) -> (seafoam::LeadershipHandle, Receiver<(&'stati
 
 #[test]
 fn callbacks_alternate_until_they_are_removed_or_the_cluster_closes() {
-    retry_if_paused(|| {
-        let nodes = fleet(1);
-        let (handle, calls) = callbacks(&nodes[0]);
-        let (name, term) = calls.recv_timeout(LONG).unwrap();
-        assert_eq!(name, "elected");
-        nodes[0].resign().wait().unwrap();
-        assert_eq!(calls.recv_timeout(LONG), Ok(("lost", term)));
-        let (name, next) = calls.recv_timeout(LONG).unwrap();
-        assert!(name == "elected" && next > term, "{SAFETY}");
-        handle.remove();
-        assert!(calls.recv_timeout(LONG).is_err(), "the removed callbacks still exist");
-        assert!(nodes[0].is_leader(), "removing callbacks does not give up the lead");
+    let nodes = fleet_with_lease(1, LONG_LEASE_MILLIS);
+    let (handle, calls) = callbacks(&nodes[0]);
+    let (name, term) = calls.recv_timeout(LONG).unwrap();
+    assert_eq!(name, "elected");
+    nodes[0].resign().wait().unwrap();
+    assert_eq!(calls.recv_timeout(LONG), Ok(("lost", term)));
+    let (name, next) = calls.recv_timeout(LONG).unwrap();
+    assert!(name == "elected" && next > term);
+    handle.remove();
+    assert!(calls.recv_timeout(LONG).is_err(), "the removed callbacks still exist");
+    assert!(nodes[0].is_leader(), "removing callbacks does not give up the lead");
 
-        let (handle, calls) = callbacks(&nodes[0]);
-        assert_eq!(calls.recv_timeout(LONG), Ok(("elected", next)), "it leads already");
-        handle.detach();
-        let begin = Instant::now();
-        nodes[0].close().wait().unwrap();
-        let last = calls.try_recv();
-        let waited = last == Ok(("lost", next)) || begin.elapsed() >= CALLBACK_WAIT;
-        assert!(waited, "closing waits for the last call, up to a limit: {last:?}");
-        assert!(calls.recv_timeout(LONG).is_err());
-    });
+    let (handle, calls) = callbacks(&nodes[0]);
+    assert_eq!(calls.recv_timeout(LONG), Ok(("elected", next)), "it leads already");
+    handle.detach();
+    let begin = Instant::now();
+    nodes[0].close().wait().unwrap();
+    let last = calls.try_recv();
+    let waited = last == Ok(("lost", next)) || begin.elapsed() >= CALLBACK_WAIT;
+    assert!(waited, "closing waits for the last call, up to a limit: {last:?}");
+    assert!(calls.recv_timeout(LONG).is_err());
 }
 
 /// If too many calls are waiting, the callbacks must not mistake the error for the end of a tenure.
 #[test]
 fn callbacks_report_no_end_if_too_many_calls_are_waiting() {
-    retry_if_paused(|| {
-        let nodes = fleet(1);
-        let (node, (sender, calls)) = (nodes[0].clone(), channel());
-        let lost = sender.clone();
-        let (kept, waits) = channel();
-        let _handle = nodes[0].on_leadership(
-            move |lease| {
-                let all: Vec<_> = (0..1024).map(|_| node.elected(u64::MAX)).collect();
-                kept.send(all).unwrap();
-                sender.send(("elected", lease.term)).unwrap();
-            },
-            move |term| lost.send(("lost", term)).unwrap(),
-        );
-        let (name, term) = calls.recv_timeout(LONG).unwrap();
-        assert_eq!(name, "elected");
-        assert!(calls.recv_timeout(Duration::from_millis(200)).is_err(), "it still leads");
-        drop(waits.recv_timeout(LONG).unwrap());
-        nodes[0].resign().wait().unwrap();
-        assert_eq!(calls.recv_timeout(LONG), Ok(("lost", term)));
-    });
+    let nodes = fleet_with_lease(1, LONG_LEASE_MILLIS);
+    let (node, (sender, calls)) = (nodes[0].clone(), channel());
+    let lost = sender.clone();
+    let (kept, waits) = channel();
+    let _handle = nodes[0].on_leadership(
+        move |lease| {
+            let all: Vec<_> = (0..1024).map(|_| node.elected(u64::MAX)).collect();
+            kept.send(all).unwrap();
+            sender.send(("elected", lease.term)).unwrap();
+        },
+        move |term| lost.send(("lost", term)).unwrap(),
+    );
+    let (name, term) = calls.recv_timeout(LONG).unwrap();
+    assert_eq!(name, "elected");
+    assert!(calls.recv_timeout(Duration::from_millis(200)).is_err(), "it still leads");
+    drop(waits.recv_timeout(LONG).unwrap());
+    nodes[0].resign().wait().unwrap();
+    assert_eq!(calls.recv_timeout(LONG), Ok(("lost", term)));
 }
 
 #[test]

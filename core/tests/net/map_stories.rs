@@ -6,7 +6,7 @@ use std::time::Duration;
 use seafoam::{Cluster, Map, MapEntry, MapInfo, MapOptions, MapWatch, Result};
 use serde_json::Value;
 
-use crate::net_support::{LONG, SAFETY, address, cluster_name, config, eventually, start};
+use crate::net_support::{LONG, address, cluster_name, config, eventually, start};
 
 #[derive(Default)]
 struct Play<'a> {
@@ -98,7 +98,7 @@ impl<'a> Play<'a> {
         let if_version = step["if_version"].as_str().map(version_of);
         let least = step["above"].as_str().map_or(0, version_of);
         let mut numbered = |version: u64, line: String| {
-            assert!(least < version && version < 1 << 53, "{SAFETY}: version {version} in {step}");
+            assert!(least < version && version < 1 << 53, "version {version} in {step}");
             self.versions.insert(text(&step["as"]), version);
             line
         };
@@ -179,11 +179,7 @@ fn stories_pass_and_controls_fail() {
             for story in stories {
                 threads.spawn(move || {
                     let difference = first_difference(&story);
-                    assert_eq!(
-                        difference.is_some(),
-                        part == "controls",
-                        "{SAFETY}: {difference:?}"
-                    );
+                    assert_eq!(difference.is_some(), part == "controls", "{difference:?}");
                 });
             }
         }

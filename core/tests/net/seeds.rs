@@ -151,9 +151,12 @@ fn the_first_search_covers_the_whole_range() {
     for ip in [&other, &web] {
         let command = start(worker(&name, (ip, &web)));
         // Under load, `settled` may give up first, so this does not wait for it.
-        let begin = std::time::Instant::now();
-        ready(&[&command], 2);
-        assert!(begin.elapsed() < Duration::from_secs(9), "not by a later search");
+        let before_the_next_search = Duration::from_secs(9);
+        crate::net_support::within(before_the_next_search, || {
+            let begin = std::time::Instant::now();
+            ready(&[&command], 2);
+            begin.elapsed()
+        });
         leave(&command);
     }
 }

@@ -2,9 +2,9 @@
 #![allow(dead_code)] // each test file uses a part of it
 #![allow(clippy::expect_used, clippy::needless_pass_by_value, clippy::wildcard_enum_match_arm)]
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::net::{TcpListener, UdpSocket};
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -15,23 +15,17 @@ use seafoam::{Cluster, Config, Event, EventOptions, EventType, Events, NodeStatu
 
 /// Deadline that even a loaded machine never reaches.
 pub const LONG: Duration = Duration::from_secs(60);
-/// Number of attempts for measurements that a process pause can spoil.
-const TRIES: usize = 10;
-/// Message of an assertion whose failure [`retry_if_paused`] must not retry.
-pub const SAFETY: &str = "a safety property is violated";
-/// The variable that names the file for skips and retries. See `tools/testrun/notes.py`.
+/// A lease that outlasts the stalls of a loaded machine, for tests in which a tenure must not end by itself.
+pub const LONG_LEASE_MILLIS: u32 = 5000;
+/// The variable that names the file for skips. See `tools/testrun/notes.py`.
 const NOTES: &str = "TEST_NOTES";
 
 /// Reports that the current test cannot run. The test must then return. The harness of Rust counts
 /// it as passed, and `make test` corrects that.
 pub fn skip(reason: &str) {
-    note("skipped", reason);
-}
-
-fn note(kind: &str, reason: &str) {
     let thread = std::thread::current();
     let reason = reason.lines().next().unwrap_or_default();
-    write_note(&format!("{kind}\t{}\t{reason}", thread.name().unwrap_or("a thread of a test")));
+    write_note(&format!("skipped\t{}\t{reason}", thread.name().unwrap_or("a thread of a test")));
 }
 
 fn write_note(line: &str) {
@@ -71,7 +65,7 @@ pub fn ran_in_own_process() -> bool {
     // The runner of all tests would count the lines of a second harness.
     let is_own = |line: &&str| !line.starts_with("test result:") && !line.starts_with("failures:");
     out.lines().chain(err.lines()).filter(is_own).for_each(|line| println!("{line}"));
-    let is_note = |line: &&str| line.starts_with("skipped\t") || line.starts_with("retried\t");
+    let is_note = |line: &&str| line.starts_with("skipped\t");
     err.lines().filter(is_note).for_each(write_note);
     assert!(output.status.success(), "its process has ended with {}", output.status);
     assert!(out.contains(" 1 passed;"), "its process has not run the test");
@@ -192,15 +186,28 @@ pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// Repeats a measurement if it took as long as `limit`, because a thread may have been paused. Each
-/// retry is reported, and a panic is not retried.
-pub fn within(limit: Duration, mut measure: impl FnMut() -> Duration) {
-    let mut all = vec![measure()];
-    while let Some(took) = all.last().filter(|took| **took >= limit) {
-        assert!(all.len() < TRIES, "never within {limit:?}: {all:?}");
-        note("retried", &format!("took {took:?}, and the limit is {limit:?}"));
-        all.push(measure());
-    }
+/// Returns how long this thread and the engine thread have waited for a processor. Only Linux reports that, in the
+/// second field of `schedstat` (`Documentation/scheduler/sched-stats.rst`).
+fn run_queue_delays() -> BTreeMap<PathBuf, Duration> {
+    let read = |task: &Path, file| std::fs::read_to_string(task.join(file)).unwrap_or_default();
+    let tasks = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
+    let engine = tasks.map(|task| task.path()).filter(|task| read(task, "comm") == "seafoam\n");
+    let delay = |task: PathBuf| {
+        let nanos = read(&task, "schedstat").split(' ').nth(1)?.parse().ok()?;
+        Some((task, Duration::from_nanos(nanos)))
+    };
+    engine.chain(["/proc/thread-self".into()]).filter_map(delay).collect()
+}
+
+/// Checks that the code does not sit out a fixed timeout. Time spent waiting for a processor does not count.
+/// Where a setting can make that timeout endless, prefer that.
+pub fn within(limit: Duration, measure: impl FnOnce() -> Duration) {
+    let (before, took) = (run_queue_delays(), measure());
+    let added = |(task, delay): (PathBuf, Duration)| {
+        delay.saturating_sub(before.get(&task).copied().unwrap_or_default())
+    };
+    let delay: Duration = run_queue_delays().into_iter().map(added).sum();
+    assert!(took < limit + delay, "took {took:?}, with {delay:?} of delay; the limit is {limit:?}");
 }
 
 /// Detects pauses of the engine thread of 250 ms or more, which can make a leader lose its lease.
@@ -228,23 +235,6 @@ impl Pauses {
             std::thread::park_timeout(Duration::from_millis(5));
         }
         occurred()
-    }
-}
-
-/// Runs a test in which a node must not lose the lead unexpectedly. If it fails after a pause of the
-/// engine thread, it is retried and the retry is reported.
-///
-/// Do not use this for a safety test. An assertion with the message [`SAFETY`] is never retried.
-pub fn retry_if_paused(test: impl Fn()) {
-    for left in (0..TRIES).rev() {
-        let pauses = Pauses::watch();
-        let Err(panic) = catch_unwind(AssertUnwindSafe(&test)) else { return };
-        let formatted = panic.downcast_ref::<String>().map(String::as_str);
-        let message = formatted.or(panic.downcast_ref::<&str>().copied()).unwrap_or_default();
-        if left == 0 || message.contains(SAFETY) || !pauses.occurred() {
-            resume_unwind(panic);
-        }
-        note("retried", &format!("after a pause of the process: {message}"));
     }
 }
 
