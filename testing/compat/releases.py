@@ -583,6 +583,7 @@ RELEASES = (
             **_NOTES,
             **_NAMED_CLUSTER,
             **_UNSTABLE,
+            "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"', *_TUTORIAL_SHELL),
             # The test removes the optional dependencies from its class path. There is a new one.
             "java/spring/src/test/java/seafoam/spring/BareTest.java": (
                 "(spring-boot-actuator|",
