@@ -11,7 +11,6 @@ import sys
 import textwrap
 import threading
 import time
-import traceback
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from functools import wraps
@@ -29,20 +28,17 @@ MANIFEST: dict[str, Any] = json.loads((TREE / "include" / "seafoam-api.json").re
 # Long enough for a busy machine; nothing waits for all of it unless it fails.
 SECONDS = 20.0
 
-# How often a test is tried at most that a busy machine may spoil.
-TRIES = 5
-
-# A thread that sleeps for a hundredth of a second and wakes up so late was held up.
-STALL = 0.1
-
-# Message of an assertion whose failure `retried` must not retry.
-SAFETY = "a safety property is violated"
+# For a lease or timeout that must not expire. It outlasts the time limit of a test.
+ENDLESS_MILLIS = 600_000
 
 # What makes the loops of `run` where it is not asyncio itself.
 new_loop: Callable[[], asyncio.AbstractEventLoop] | None = None
 
 # Nobody listens at this port: n0 is the only voter.
 VOTER: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1", "leader_lease_millis": 500}
+
+# No stall ends a tenure. The kernel lock decides, because voters wait a lease before they elect.
+LONG_LEASE: dict[str, Any] = {"arbiter": "none", "leader_lease_millis": ENDLESS_MILLIS}
 
 needs_proc = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 needs_unix = pytest.mark.skipif(
@@ -51,39 +47,6 @@ needs_unix = pytest.mark.skipif(
 
 P = ParamSpec("P")
 T = TypeVar("T")
-
-
-def retried(test: Callable[P, None]) -> Callable[P, None]:
-    """Retry a test that failed during a stall, which expires leases and deadlines, and report it.
-
-    Do not use this for a safety test. An assertion with the message `SAFETY` is never retried.
-    """
-
-    @wraps(test)
-    def several(*given: P.args, **named: P.kwargs) -> None:
-        late = time.monotonic() + SECONDS  # the limit of the whole test counts all of them
-        for left in reversed(range(TRIES)):
-            with watched() as was_held_up:
-                try:
-                    test(*given, **named)
-                    break
-                except (Exception, pytest.fail.Exception) as error:
-                    is_final = left == 0 or time.monotonic() > late or SAFETY in str(error)
-                    if is_final or not was_held_up():
-                        raise
-                    traceback.print_exc()
-                    _report_retry(error)
-
-    return several
-
-
-def _report_retry(error: BaseException) -> None:
-    """Append a line to the file that tools/testrun/notes.py reads."""
-    if file := os.environ.get("TEST_NOTES"):
-        test = os.environ["PYTEST_CURRENT_TEST"].removesuffix(" (call)")
-        reason = f"{type(error).__name__}: {error}".splitlines()[0]
-        with Path(file).open("a", encoding="utf-8") as notes:
-            notes.write(f"retried\t{test}\tafter a stall: {reason}\n")
 
 
 @contextmanager
@@ -102,7 +65,7 @@ def lease_is_renewed(lease_millis: int) -> Iterator[None]:
 
 
 @contextmanager
-def watched(stall: float = STALL) -> Iterator[Callable[[], bool]]:
+def watched(stall: float) -> Iterator[Callable[[], bool]]:
     """Watch whether threads have to wait for a processor."""
     stalled, ended = threading.Event(), threading.Event()
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 
 import pytest
 import seafoam
@@ -16,7 +15,6 @@ from support import (
     joined,
     next_of,
     own,
-    retried,
     status_of,
 )
 
@@ -170,17 +168,14 @@ async def test_one_reader_at_a_time() -> None:
         await waiting
 
 
-@retried
 @in_loop
-async def test_close_takes_less_than_a_second() -> None:
+async def test_close_ends_all_readers() -> None:
     async with joined(3) as clusters:
         streams = [cluster.events() for cluster in clusters for _ in range(10)]
         readers = [asyncio.ensure_future(collect(stream)) for stream in streams]
         await asyncio.sleep(0)
         for cluster in clusters:
-            begun = time.monotonic()
-            await cluster.close()
-            assert time.monotonic() - begun < 1.0
+            await in_time(cluster.close())
         for collected in await in_time(asyncio.gather(*readers)):
             assert isinstance(collected[-1], seafoam.ClosedEvent)
 

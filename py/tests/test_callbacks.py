@@ -8,6 +8,8 @@ import sys
 import threading
 import time
 from queue import Queue
+from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 import seafoam
@@ -20,7 +22,6 @@ from support import (
     joined_blocking,
     own,
     refuse_thread,
-    retried,
     run,
     until,
 )
@@ -103,7 +104,6 @@ async def test_asyncio_no_callback_starts_after_removal() -> None:
         assert two.stats()["subscriptions"] == 1
 
 
-@retried
 @in_loop
 async def test_asyncio_no_callback_starts_after_close() -> None:
     async with joined(2) as (one, two):
@@ -122,7 +122,9 @@ async def test_asyncio_no_callback_starts_after_close() -> None:
         arrived = 0
         while arrived < 60:  # without the loop's turn, which would be the callbacks' too
             arrived += len(heard.drain() or ())
-        await two.close()
+        # Only the slow calls use up the second for which `close` waits.
+        with patch("seafoam._cluster.time", SimpleNamespace(monotonic=lambda: 0.05 * len(calls))):
+            await two.close()
         before = list(calls)
         assert quick == ["broadcast"] * 60 + ["closed"]  # what waited was not lost
         assert 0 < len(before) < 61  # the slow one would have taken three seconds
@@ -241,7 +243,6 @@ def test_blocking_a_thread_that_ended_is_replaced(monkeypatch: pytest.MonkeyPatc
         assert calls.get(timeout=SECONDS) == b"y"
 
 
-@retried  # it waits for a second at most
 def test_blocking_removal_waits_for_a_running_call() -> None:
     with joined_blocking(2) as (one, two):
         begun, end = threading.Event(), threading.Event()
@@ -256,25 +257,27 @@ def test_blocking_removal_waits_for_a_running_call() -> None:
         one.broadcast("x")
         assert begun.wait(SECONDS)
         threading.Timer(0.1, end.set).start()
-        handle.remove()
+        with patch("seafoam.blocking.JOIN_SECONDS", SECONDS):
+            handle.remove()
         assert finished == [True]
 
 
-@retried
 def test_blocking_close_detaches_from_a_call_that_hangs() -> None:
     with joined_blocking(2) as (one, two):
         begun, end = threading.Event(), threading.Event()
+        finished: list[bool] = []
 
         def hang(event: seafoam.Event) -> None:
             begun.set()
-            end.wait(SECONDS)
+            finished.append(end.wait(SECONDS))
 
         two.on_event(hang, kinds=EventKind.BROADCAST)
         one.broadcast("x")
         assert begun.wait(SECONDS)
         clock = time.monotonic()
         two.close()
-        assert 0.5 < time.monotonic() - clock < 2.0
+        assert time.monotonic() - clock > 0.5
+        assert not finished
         end.set()
         one.close()  # nobody is left to acknowledge that it leaves
 

@@ -31,6 +31,16 @@ def tick():
         time.sleep(0.01)
         ticks.append(None)
 
+def after_ticks(send):
+    # The message is never sent if the wait for it stops the other threads.
+    def run():
+        before = len(ticks)
+        while len(ticks) <= before + 5:
+            time.sleep(0.01)
+        send()
+
+    threading.Thread(target=run).start()
+
 threading.Thread(target=tick, daemon=True).start()
 """
 PROGRAMS = {
@@ -45,9 +55,10 @@ with blocking.Cluster(name="one") as one:
         readers = [threading.Thread(target=lambda: got.append(next(events).bytes)) for _ in "ab"]
         for reader in readers:
             reader.start()
-        before = len(ticks)
-        assert two.events(kinds="message").next(timeout=0.5) is None
-        assert len(ticks) > before + 5, "the wait stopped the others"
+        messages = two.events(kinds="message")
+        assert messages.next(timeout=0.05) is None
+        after_ticks(lambda: one.send("two", "ticked"))
+        assert messages.next(timeout=20) is not None, "the wait stopped the others"
         two.broadcast("first")
         two.broadcast("second")
         for reader in readers:
@@ -69,10 +80,7 @@ async def main():
         async with seafoam.Cluster(name="two", initial_hosts=[seed]) as two:
             await one.ready(2, timeout=20)
             await two.ready(2, timeout=20)
-            before = len(ticks)
-            await asyncio.sleep(0.5)
-            assert len(ticks) > before + 5, "the loop stopped the others"
-            two.broadcast("hello")
+            after_ticks(lambda: two.broadcast("hello"))
             async for event in events:
                 assert event.bytes == b"hello"
                 break

@@ -10,10 +10,9 @@ import math
 import pytest
 import seafoam
 from seafoam import blocking
-from support import SECONDS, VOTER, in_loop, joined, own, retried
+from support import LONG_LEASE, SECONDS, VOTER, in_loop, joined, own
 
 
-@retried
 @in_loop
 async def test_the_block_of_a_job_resigns_and_is_cancelled_with_its_tenure() -> None:
     async def until_closed(cluster: seafoam.Cluster) -> None:
@@ -21,9 +20,11 @@ async def test_the_block_of_a_job_resigns_and_is_cancelled_with_its_tenure() -> 
             await cluster.close()
             await asyncio.sleep(SECONDS)
 
-    async with joined(1, **VOTER) as (cluster,):
-        with pytest.raises(asyncio.TimeoutError):  # long before the first election
-            await asyncio.wait_for(until_closed(cluster), 0.01)
+    async with joined(2, **LONG_LEASE) as (cluster, other):
+        async with other.leadership(job="mailer"):
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(until_closed(cluster), 0.01)
+        await other.leave()
         async with cluster.leadership(job="mailer") as tenure:
             assert tenure.job == "mailer"
             assert repr(tenure) == f"<tenure of job mailer, term {tenure.term}, held>"

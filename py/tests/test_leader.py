@@ -6,17 +6,20 @@ from __future__ import annotations
 
 import seafoam
 from seafoam import EventKind, NodeRank, TermQuality, ValidityBasis, ValidityState, blocking
-from support import SECONDS, own, retried
+from support import SECONDS, own
 
 LIST = "n0=127.0.0.1:1"
 
 
-@retried
 def test_a_lease_and_the_events_have_all_fields() -> None:
     with blocking.Cluster(name="n0", **own(lighthouses=LIST, leader_lease_millis=1000)) as cluster:
         events = cluster.events(kinds=EventKind.LEADER, initial=True, timeout=SECONDS)
-        elected = next(it for it in events if isinstance(it, seafoam.LeaderEvent) and it.leader)
-        lease, leader = cluster.lease(), cluster.leader()
+        # A stall can end a term before its lease is read. Another election then follows.
+        for elected in events:
+            assert isinstance(elected, seafoam.LeaderEvent)
+            leader, lease = cluster.leader(), cluster.lease()
+            if elected.leader and lease and lease.term <= elected.term:
+                break
         assert lease is not None
         assert lease.term == elected.term
         assert 0 < lease.remaining_millis < 1000

@@ -17,7 +17,8 @@ import pytest
 import seafoam
 from seafoam import ErrorCode, LeadershipLost, blocking
 from support import (
-    SAFETY,
+    ENDLESS_MILLIS,
+    LONG_LEASE,
     SECONDS,
     VOTER,
     fails,
@@ -28,7 +29,6 @@ from support import (
     needs_unix,
     output_of,
     own,
-    retried,
 )
 
 # Nobody listens at these ports: the nodes find each other by their seed.
@@ -40,6 +40,12 @@ LEASE_SECONDS = THREE["leader_lease_millis"] / 1000
 
 async def for_ever() -> None:
     await asyncio.get_running_loop().create_future()
+
+
+def has_resigned(cluster: seafoam.Cluster | blocking.Cluster, term: int) -> bool:
+    """Return whether a term is over. A node that is alone soon leads again, in a later term."""
+    lease = cluster.lease()
+    return lease is None or lease.term > term
 
 
 async def entered(clusters: list[seafoam.Cluster]) -> tuple[seafoam.Cluster, seafoam.Tenure]:
@@ -56,10 +62,9 @@ async def entered(clusters: list[seafoam.Cluster]) -> tuple[seafoam.Cluster, sea
     return done.pop().result()
 
 
-@retried
 @in_loop
 async def test_leaving_the_block_resigns() -> None:
-    async with joined(1, **VOTER) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         async with cluster.leadership() as tenure:
             assert cluster.is_leader()
             assert tenure.held()
@@ -67,22 +72,21 @@ async def test_leaving_the_block_resigns() -> None:
             assert lease is not None
             assert (lease.term, lease.term_quality) == (tenure.term, tenure.term_quality)
             assert "held" in repr(tenure)
-        assert not cluster.is_leader()
+        assert has_resigned(cluster, tenure.term)
         assert not tenure.held()
         await tenure.wait_lost()
         await tenure.resign()
         async with cluster.leadership(resign=False) as kept:
-            assert kept.term > tenure.term, SAFETY
+            assert kept.term > tenure.term
             await tenure.resign()  # of a tenure that is over
             assert kept.held()
         assert cluster.is_leader()
         assert kept.held()
 
 
-@retried
 @in_loop
 async def test_a_lost_lead_cancels_the_block_and_raises() -> None:
-    async with joined(1, **VOTER) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         with pytest.raises(LeadershipLost) as caught:
             async with cluster.leadership() as tenure:
                 await cluster.resign()
@@ -98,10 +102,10 @@ async def test_a_lost_lead_cancels_the_block_and_raises() -> None:
         await asyncio.sleep(0)  # the task goes on
 
 
-@retried
 @in_loop
 async def test_a_transfer_and_a_close_end_the_block() -> None:
-    async with joined(3, **THREE) as clusters:
+    # This lease outlasts a stall of 2 s. The first election waits for one lease.
+    async with joined(3, **THREE | {"leader_lease_millis": 6000}) as clusters:
         leader, _ = await entered(clusters)
         heir = next(cluster for cluster in clusters if cluster is not leader)
         with pytest.raises(LeadershipLost):
@@ -110,7 +114,7 @@ async def test_a_transfer_and_a_close_end_the_block() -> None:
                 await for_ever()
         with pytest.raises(LeadershipLost):
             async with heir.leadership() as next_tenure:
-                assert next_tenure.term > tenure.term, SAFETY
+                assert next_tenure.term > tenure.term
                 await heir.close()
                 await for_ever()
         with fails(ErrorCode.CLOSED):
@@ -140,10 +144,9 @@ async def test_the_block_ends_within_the_lease_if_the_lighthouses_fail() -> None
             await in_time(block)
 
 
-@retried
 @in_loop
 async def test_an_outer_cancellation_propagates() -> None:
-    async with joined(1, **VOTER) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         inside = asyncio.Event()
 
         async def block(then: str) -> None:
@@ -171,14 +174,13 @@ async def test_an_outer_cancellation_propagates() -> None:
         assert not isinstance(caught.value, seafoam.SeafoamError)
 
 
-@retried
 @in_loop
 async def test_an_exception_in_the_block_propagates_and_resigns() -> None:
-    async with joined(1, **VOTER) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         with pytest.raises(ZeroDivisionError):
-            async with cluster.leadership():
+            async with cluster.leadership() as tenure:
                 _ = 1 // 0
-        assert not cluster.is_leader()
+        assert has_resigned(cluster, tenure.term)
         leadership = cluster.leadership()
         async with leadership:
             with pytest.raises(RuntimeError, match="entered already"):
@@ -228,9 +230,8 @@ async def test_leadership_fails_at_once_if_the_node_can_never_lead() -> None:
                 pass
 
 
-@retried
 def test_threads_can_hold_a_tenure() -> None:
-    with joined_blocking(1, **VOTER) as (cluster,):
+    with joined_blocking(1, **LONG_LEASE) as (cluster,):
         with cluster.leadership(timeout=SECONDS) as tenure:
             assert tenure.held()
             assert not tenure.wait_lost(0.01)
@@ -241,15 +242,20 @@ def test_threads_can_hold_a_tenure() -> None:
             thread.join(SECONDS)
             assert waiter == [True]
             assert not tenure.held()
-        with pytest.raises(seafoam.SeafoamTimeoutError) as late, cluster.leadership(timeout=0.01):
-            pass
-        assert late.value.code is ErrorCode.TIMEOUT
         with cluster.leadership(resign=False) as kept:
-            assert kept.term > tenure.term, SAFETY
+            assert kept.term > tenure.term
         assert kept.held()
         with cluster.leadership():
             pass
-        assert not cluster.is_leader()
+        assert has_resigned(cluster, kept.term)
+
+
+def test_the_wait_of_a_thread_for_the_lead_times_out() -> None:
+    # A voter waits a lease before the first election.
+    with joined_blocking(1, **VOTER | {"leader_lease_millis": ENDLESS_MILLIS}) as (cluster,):
+        with pytest.raises(seafoam.SeafoamTimeoutError) as late, cluster.leadership(timeout=0.01):
+            pass
+        assert late.value.code is ErrorCode.TIMEOUT
 
 
 def test_threads_see_a_tenure_end_by_expiry_and_by_close() -> None:

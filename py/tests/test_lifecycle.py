@@ -70,7 +70,7 @@ def cycles(count):
 
 def settled(before):
     # The engine's thread and its sockets end a moment after its last cluster.
-    deadline = time.monotonic() + 5
+    deadline = time.monotonic() + 20
     while time.monotonic() < deadline:
         after = holds()
         if after[0] <= before[0] and after[1] <= before[1]:

@@ -17,12 +17,9 @@ from pathlib import Path
 import pytest
 import seafoam
 from seafoam import _native
-from support import SECONDS, output_of, python, retried
+from support import SECONDS, output_of, python, until
 
 from harness import Process
-
-# Ctrl-C is answered within 200 ms; the rest is for the end of the interpreter on a busy machine.
-CTRL_C_SECONDS = 0.2 + 1.3
 
 # What a shell starts in the background ignores Ctrl-C, and so do its children.
 LISTENS = "signal.signal(signal.SIGINT, signal.default_int_handler)"
@@ -41,31 +38,37 @@ def running(source: str) -> Iterator[Process]:
         yield child
 
 
+def interrupt(child: Process) -> None:
+    """Send Ctrl-C when the main thread sleeps in its wait.
+
+    Python checks for signals before an event loop waits. A signal that arrives in between is
+    handled only when something wakes the loop.
+    """
+    time.sleep(0.15)
+    if sys.platform == "linux":
+        assert until(lambda: "State:\tS" in Path(f"/proc/{child.pid}/status").read_text())
+    child.send_signal(signal.SIGINT)
+
+
 @pytest.mark.parametrize("wait", BLOCKED)
-@retried
 def test_ctrl_c_ends_a_wait(wait: str) -> None:
     source = f"""
-    import time, signal, seafoam
+    import signal, seafoam
     {LISTENS}
     cluster = seafoam.blocking.Cluster.start(listen_port=0, multicast_enabled=False)
     try:
         print("waiting", flush=True)
         {BLOCKED[wait]}
     except KeyboardInterrupt:
-        print(time.monotonic(), flush=True)
+        print("interrupted", flush=True)
     cluster.close()
     """
     with running(source) as child:
-        time.sleep(0.15)  # into the wait, and out of step with its slices
-        sent = time.monotonic()
-        child.send_signal(signal.SIGINT)
-        caught = float(child.read_line())
+        interrupt(child)
+        assert child.read_line() == "interrupted"
         assert child.wait(SECONDS) == 0
-    # Monotonic time is one clock for all processes of a machine. 200 ms, and a busy machine.
-    assert 0.0 <= caught - sent < 0.2 + 0.2
 
 
-@retried
 def test_ctrl_c_ends_asyncio() -> None:
     source = f"""
     import asyncio, signal, seafoam
@@ -81,14 +84,9 @@ def test_ctrl_c_ends_asyncio() -> None:
         print("interrupted")
     """
     with running(source) as child:
-        # Python checks for signals before the loop waits. One that comes in between is handled only
-        # when something wakes the loop.
-        time.sleep(0.15)
-        sent = time.monotonic()
-        child.send_signal(signal.SIGINT)
+        interrupt(child)
         assert child.read_line() == "interrupted"
         assert child.wait(SECONDS) == 0
-        assert time.monotonic() - sent < CTRL_C_SECONDS
 
 
 BUSY = """

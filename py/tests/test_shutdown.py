@@ -9,8 +9,8 @@ import json
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -18,10 +18,13 @@ import pytest
 import seafoam
 from seafoam import blocking
 from support import (
+    ENDLESS_MILLIS,
+    LONG_LEASE,
     SECONDS,
     VOTER,
     fails,
     in_loop,
+    in_time,
     joined,
     joined_blocking,
     lease_is_renewed,
@@ -35,14 +38,8 @@ from support import (
 LEASE_MILLIS = 1000
 STEADY: dict[str, Any] = {**VOTER, "leader_lease_millis": LEASE_MILLIS}
 STOP_SECONDS = 3  # longer than a permit and its margin
-
-
-@contextmanager
-def promptly() -> Iterator[None]:
-    """Fail if the block takes anything like the work timeout of 20 s."""
-    began = time.monotonic()
-    yield
-    assert time.monotonic() - began < 10
+# A call that waits for the work timeout hangs, and so fails its test.
+PATIENT: dict[str, Any] = {"work_timeout_millis": ENDLESS_MILLIS}
 
 
 @pytest.mark.parametrize("job", [None, "mailer"])
@@ -56,7 +53,7 @@ async def test_a_tenure_moves_after_its_block_has_ended(job: str | None) -> None
             async with cluster.leadership(job=job):
                 began.set()
                 try:
-                    await asyncio.sleep(SECONDS)
+                    await asyncio.Event().wait()
                 finally:
                     await asyncio.sleep(STOP_SECONDS)
                     seen.append("stopped")
@@ -65,12 +62,11 @@ async def test_a_tenure_moves_after_its_block_has_ended(job: str | None) -> None
         async with cluster.leadership(job=job):
             seen.append("successor")
 
-    async with joined(2, **STEADY) as (voter, node):
+    async with joined(2, **STEADY, **PATIENT) as (voter, node):
         began = asyncio.Event()
         work = asyncio.create_task(lead(node, began))
         await began.wait()
-        with promptly():
-            await asyncio.gather(work, succeed(voter), node.leave(timeout=1))
+        await asyncio.gather(work, succeed(voter), node.leave(timeout=1))
         assert seen == ["stopped", "successor"]
 
 
@@ -101,12 +97,13 @@ def test_keys_move_after_a_busy_reader_has_confirmed() -> None:
 
 
 def test_leave_does_not_wait_for_the_thread_that_calls_it() -> None:
-    with blocking.Cluster(name="n0", **own(**VOTER)) as cluster:
+    with blocking.Cluster(**own(**LONG_LEASE, **PATIENT)) as cluster:
         group = cluster.group("feeds")
         group.share_exclusively(["feed"])
         next(each for each in group.events(SECONDS) if isinstance(each, seafoam.WorkEvent))
-        with cluster.leadership(job="mailer"), promptly():
+        with cluster.leadership(job="mailer"):
             cluster.leave()
+            assert cluster.local_node().status == "left"
 
 
 @in_loop
@@ -116,7 +113,7 @@ async def test_leave_does_not_wait_for_its_caller_or_for_tasks_that_have_ended()
             if isinstance(event, seafoam.WorkEvent):
                 return
 
-    async with joined(1, **VOTER) as (cluster,):
+    async with joined(1, **LONG_LEASE, **PATIENT) as (cluster,):
         async with cluster.leadership(resign=False):
             pass
         unread, served = cluster.group("unread"), cluster.group("served")
@@ -128,8 +125,8 @@ async def test_leave_does_not_wait_for_its_caller_or_for_tasks_that_have_ended()
             if added:
                 await cluster.leave()
 
-        with promptly():
-            await served.serve(work=work, stop_on_error=True)
+        await in_time(served.serve(work=work, stop_on_error=True))
+        assert cluster.local_node().status == "left"
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="last wills need Linux")
@@ -194,8 +191,8 @@ async def test_each_handover_waits_for_all_functions_of_the_leader(decider: dict
 
 
 def test_resign_does_not_wait_for_the_thread_that_calls_it() -> None:
-    cluster = blocking.Cluster(**own(arbiter="in-process", defaults="0.3"))
-    with cluster, cluster.leadership() as tenure, promptly():
+    cluster = blocking.Cluster(**own(arbiter="in-process", defaults="0.3", **PATIENT))
+    with cluster, cluster.leadership() as tenure:
         cluster.resign()
         assert not tenure.held()
 
@@ -236,7 +233,7 @@ def test_work_can_send_and_lock_while_its_node_leaves(kind: str) -> None:
 
 @pytest.mark.parametrize("kind", ["reads", "polls", "waits"])
 def test_a_job_that_can_stop_by_itself_gets_messages_during_a_leave(kind: str) -> None:
-    with joined_blocking(2, work_timeout_millis=600_000) as (node, other):
+    with joined_blocking(2, **PATIENT) as (node, other):
         group, sender = node.group("news"), other.group("news")
         sender.ready(2)
         began, received = threading.Event(), []
@@ -301,8 +298,8 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks:
         await until_true(lambda: "begins" in seen)
         second = asyncio.create_task(hold(voter, follow, scheduled + 0.001))
         try:
-            with promptly():
-                await node.__aexit__(None, None, None)
+            await in_time(node.__aexit__(None, None, None))
+            assert "ends" not in seen
             await until_true(told_to_stop.is_set)
             await asyncio.wait([second], timeout=STOP_SECONDS)
         finally:

@@ -14,7 +14,7 @@ from test_asyncio import (
     test_a_broadcast_event_has_the_returned_label,
     test_aclose_ends_a_reader_that_waits,
     test_batches,
-    test_close_takes_less_than_a_second,
+    test_close_ends_all_readers,
     test_many_pings_at_once,
 )
 from test_callbacks import (
