@@ -11,16 +11,16 @@ import {
   camel,
   cluster,
   handleOf,
+  holdCloseTimers,
   LONG,
   manifest,
+  mostPerTurn,
   nameOf,
   native,
   publish,
-  retried,
   subscriptionsOf,
   testWithNode,
   testWithPair,
-  tickShare,
   turns,
   within,
 } from './helpers.mjs'
@@ -344,7 +344,7 @@ testWithNode('callbacks run even if the thread was paused between two reads of t
   await all.reached()
 })
 
-retried('concurrent calls of close end together', async (t) => {
+test('concurrent calls of close end together', async (t) => {
   const [one] = await cluster(t)
   let calls = 0
   one.on('broadcast', () => {
@@ -352,25 +352,29 @@ retried('concurrent calls of close end together', async (t) => {
     calls += 1
   })
   publish(one, 20)
-  const start = performance.now()
-  await Promise.all([one.close(), one.close(), one.close()])
-  const millis = performance.now() - start
-  assert.equal(calls, 20)
-  assert.ok(millis < 900, `closing took ${millis} ms: somebody waited until the time was up`)
+  holdCloseTimers(t)
+  const closing = [one.close(), one.close(), one.close()].map((closed) => closed.then(() => calls))
+  assert.deepEqual(await within('the end of each close', Promise.all(closing)), [20, 20, 20])
   await one.close()
 })
 
-retried('a slow callback delays close by at most a second, and does not block the loop', async (t) => {
+test('a slow callback delays close by at most a second, and does not block the loop', async (t) => {
   const [one] = await cluster(t)
+  const timers = holdCloseTimers(t)
+  let calls = 0
+  let callsInWait = 0
   one.on('broadcast', () => {
     spin(5)
+    calls += 1
+    if (timers.length > 0 && ++callsInWait === 20) timers[0]()
   })
   publish(one, 1000)
-  const start = performance.now()
-  const share = await tickShare(() => one.close())
-  const millis = performance.now() - start
-  assert.ok(millis < 1500, `closing took ${millis} ms`)
-  assert.ok(share >= 0.5, `the timer had ${(share * 100).toFixed(0)} % of its ticks`)
+  const most = await mostPerTurn(
+    () => calls,
+    () => one.close(),
+  )
+  assert.ok(most <= 4, `${most} calls of 5 ms in one turn`)
+  assert.ok(callsInWait >= 20 && callsInWait <= 20 + most, `close waited for ${callsInWait} calls`)
 })
 
 test('onCallbackError receives what callbacks throw, and they stay', async (t) => {

@@ -12,10 +12,10 @@ import {
   first,
   freshName,
   handleOf,
+  holdCloseTimers,
   LONG,
   native,
   newcomer,
-  retried,
   seedOf,
   testWithNode,
   testWithPair,
@@ -142,7 +142,7 @@ testWithNode('clusters of other names stay apart', async (one, t) => {
   assert.equal(one.allNodes().length, 1)
 })
 
-retried('close is fast with open readers, callbacks and waits', async (t) => {
+test('close does not wait for open readers, callbacks and waits', async (t) => {
   const [one, two] = await cluster(t, 2)
   const flood = new native.Flood(handleOf(one), 64, 64, 100)
   t.after(() => flood.stop())
@@ -153,11 +153,9 @@ retried('close is fast with open readers, callbacks and waits', async (t) => {
   })
   one.on('broadcast', () => {})
   const pending = assert.rejects(one.ready({ minMembers: 9 }), { code: 'closed' })
-  const start = performance.now()
-  await Promise.all([one.close(), two.close(), one.close()])
-  const millis = performance.now() - start
+  holdCloseTimers(t)
+  await within('the end of each close', Promise.all([one.close(), two.close(), one.close()]))
   flood.stop()
-  assert.ok(millis < 1000, `closing took ${millis} ms`)
   await pending
   for (const last of await within('the end of all readers', Promise.all(readers))) {
     assert.deepEqual(last, { type: 'closed', error: null })

@@ -4,14 +4,11 @@ import assert from 'node:assert/strict'
 
 import {
   cluster,
-  handleOf,
-  native,
+  mostPerTurn,
   publish,
-  retried,
   slow,
   subscriptionsOf,
   testWithNode,
-  tickShare,
   turns,
   until,
   within,
@@ -155,42 +152,33 @@ testWithNode('payloads of one batch are independent views', async (one) => {
   await stream.return()
 })
 
-slow(
-  'a saturated stream leaves the event loop at least half of its ticks',
-  async (t) => {
-    const [one] = await cluster(t)
-    const stream = one.events(broadcasts)
-    publish(one, 512) // and more before they are read, so that it never runs dry
-    let read = 0
-    const until = performance.now() + 1000
-    const share = await tickShare(async () => {
-      for await (const event of stream) {
-        assert.equal(event.type, 'broadcast')
-        read += 1
-        if (read % 256 === 0) publish(one, 256, 64)
-        if (performance.now() > until) break
-      }
-    })
-    assert.ok(read > 10_000, `only ${read} events were read`)
-    assert.ok(share >= 0.5, `the timer had ${(share * 100).toFixed(0)} % of its ticks`)
-  },
-  retried,
-)
-
-slow('a loop that works for a millisecond on each event leaves the ticks, too', async (t) => {
+/** Reads a stream that never runs dry, on a clock that advances only by `millisPerEvent`. */
+async function longestTurnMillis(t, events, millisPerEvent) {
   const [one] = await cluster(t)
+  let read = 0
+  const now = () => read * millisPerEvent
+  t.mock.method(performance, 'now', now)
   const stream = one.events(broadcasts)
-  const flood = new native.Flood(handleOf(one), 256, 64, 200)
-  t.after(() => flood.stop())
-  const until = performance.now() + 1000
-  const share = await tickShare(async () => {
+  publish(one, 512)
+  return mostPerTurn(now, async () => {
     for await (const event of stream) {
-      const busy = performance.now() + 1
-      while (performance.now() < busy) assert.ok(event)
-      if (performance.now() > until) break
+      assert.equal(event.type, 'broadcast')
+      read += 1
+      if (read % 256 === 0) publish(one, 256, 64)
+      if (read === events) break
     }
+    assert.equal(read, events)
   })
-  assert.ok(share >= 0.5, `the timer had ${(share * 100).toFixed(0)} % of its ticks`)
+}
+
+slow('a saturated stream lets the event loop run', async (t) => {
+  const millis = await longestTurnMillis(t, 50_000, 0.001)
+  assert.ok(millis > 1 && millis <= 20, `the longest turn took ${millis} ms`)
+})
+
+slow('a loop that works for a millisecond on each event lets the event loop run', async (t) => {
+  const millis = await longestTurnMillis(t, 1000, 1)
+  assert.ok(millis <= 20, `the longest turn took ${millis} ms`)
 })
 
 testWithNode('the event loop runs between notifications that follow each other', async (one) => {

@@ -3,9 +3,8 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -16,8 +15,10 @@ export const native = createRequire(import.meta.url)('../native.js')
 export const manifest = JSON.parse(readFileSync(new URL('../../include/seafoam-api.json', import.meta.url)))
 /** Milliseconds: long enough for a busy machine; nothing waits for all of it unless it fails. */
 export const LONG = 20_000
-/** Who is called so late was held up. */
-const STALL_NANOS = 100_000_000
+/** Milliseconds for a lease or timeout that must not expire. It outlasts the time limit of a test. */
+export const ENDLESS = 600_000
+/** No stall ends a tenure. The kernel lock decides, because voters wait a lease before they elect. */
+export const LONG_LEASE = { arbiter: 'none', leaderLeaseMillis: ENDLESS }
 export const camel = (name) => name.replace(/_([a-z0-9])/g, (_, letter) => letter.toUpperCase())
 
 /** The addon's own object of a cluster, for its doors. */
@@ -118,33 +119,21 @@ export function first(stream, what, condition) {
   return within(what, search())
 }
 
-/** Message of an assertion whose failure `retried` must not retry. */
-export const SAFETY = 'a safety property is violated'
-
 /**
- * Declares a test that is retried if it failed during a stall, which expires leases and deadlines. Each retry is
- * reported. Do not use this for a safety test.
+ * Keeps the second for which `close` waits for callbacks from expiring. Returns an array that receives the
+ * function of each such timer.
  */
-export const retried = (name, body) =>
-  test(name, async (t) => {
-    const delays = monitorEventLoopDelay()
-    delays.enable()
-    t.after(() => delays.disable())
-    const wasHeldUp = () => delays.max > STALL_NANOS
-    const late = performance.now() + LONG
-    for (let left = 4; ; left -= 1) {
-      try {
-        return await body(t)
-      } catch (error) {
-        const isFinal = left === 0 || performance.now() > late || String(error).includes(SAFETY)
-        if (isFinal || !wasHeldUp()) throw error
-        // tools/testrun/notes.py reads this file.
-        const note = `retried\t${name}\tafter a stall: ${String(error).split('\n')[0]}`
-        if (process.env.TEST_NOTES) appendFileSync(process.env.TEST_NOTES, `${note}\n`)
-        t.diagnostic(note)
-      }
-    }
+export function holdCloseTimers(t) {
+  const held = []
+  const real = setTimeout
+  t.mock.method(globalThis, 'setTimeout', (expire, millis, ...args) => {
+    if (millis !== 1000) return real(expire, millis, ...args)
+    held.push(expire)
+    // It expires after the deadline of `within`, so that a failed test can close its nodes.
+    return real(expire, 2 * LONG).unref()
   })
+  return held
+}
 
 /** Whether the slow tests run too. */
 export const SLOW = process.env.SLOW_TESTS === '1'
@@ -191,17 +180,17 @@ export function busyMillis() {
   }
 }
 
-/**
- * How many of its ticks a 10 ms timer had while `work` went on, of those that fit into the time which
- * this thread computed: on a machine with other things to do it cannot have more of the wall clock.
- */
-export async function tickShare(work) {
-  let ticks = 0
-  const start = busyMillis()
-  const timer = setInterval(() => {
-    ticks += 1
-  }, 10)
-  await work()
-  clearInterval(timer)
-  return ticks / ((busyMillis() - start) / 10)
+/** Runs `work`, and resolves to the largest increase of `count()` within one turn of the event loop. */
+export async function mostPerTurn(count, work) {
+  let most = 0
+  let last = count()
+  let next
+  const turn = () => {
+    most = Math.max(most, count() - last)
+    last = count()
+    next = setImmediate(turn)
+  }
+  turn()
+  await work().finally(() => clearImmediate(next))
+  return Math.max(most, count() - last)
 }

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 
-import { cluster, retried } from './helpers.mjs'
+import { cluster, LONG_LEASE } from './helpers.mjs'
 
 // Nobody listens at this port: the node is its own lighthouse.
 const ALONE = { name: 'a', lighthouses: ['a=127.0.0.1:1'], leaderLeaseMillis: 500 }
 
-retried('the loop of a job ends with its signal, and resigns', async (t) => {
-  const [one] = await cluster(t, 1, ALONE)
+test('the loop of a job ends with its signal, and resigns', async (t) => {
+  const [one] = await cluster(t, 1, LONG_LEASE)
   const job = 'mailer'
   const stop = new AbortController()
   const waiting = one.leadership({ job, signal: stop.signal }).next()

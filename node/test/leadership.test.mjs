@@ -7,25 +7,21 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Cluster, SeafoamError } from 'seafoam'
 
-import { addressOf, cluster, freshName, local, retried, SAFETY, until, within } from './helpers.mjs'
+import { addressOf, cluster, freshName, LONG_LEASE, local, until, within } from './helpers.mjs'
 
 // Nobody listens at these ports: the nodes find each other by their seed.
 const names = ['a', 'b', 'c']
 const LEASE_MILLIS = 1000
 
-/** So many lighthouses, which all stand, with leases of a second. */
-async function voters(t, count) {
+/** Starts `count` lighthouses, which are all candidates. */
+async function voters(t, count, leaderLeaseMillis = LEASE_MILLIS) {
   const name = freshName()
   const lighthouses = names.slice(0, count).map((own, index) => `${own}=127.0.0.1:${index + 1}`)
   const nodes = []
   t.after(() => Promise.all(nodes.map((node) => node.close())))
   for (const own of names.slice(0, count)) {
     const initialHosts = nodes.slice(0, 1).map(addressOf)
-    nodes.push(
-      await Cluster.start(
-        local(name, { name: own, lighthouses, initialHosts, leaderLeaseMillis: LEASE_MILLIS }),
-      ),
-    )
+    nodes.push(await Cluster.start(local(name, { name: own, lighthouses, initialHosts, leaderLeaseMillis })))
   }
   return nodes
 }
@@ -45,8 +41,8 @@ async function leads(nodes) {
   return leader
 }
 
-retried('the loop runs once for each tenure, and resigns after each iteration', async (t) => {
-  const [one] = await voters(t, 1)
+test('the loop runs once for each tenure, and resigns after each iteration', async (t) => {
+  const [one] = await cluster(t, 1, LONG_LEASE)
   const terms = []
   for await (const tenure of one.leadership()) {
     terms.push(tenure.term)
@@ -63,21 +59,22 @@ retried('the loop runs once for each tenure, and resigns after each iteration', 
     }
     if (terms.length === 3) break
   }
-  assert.equal(one.isLeader(), false)
+  // A node that is alone soon leads again, in a later term.
+  assert.notEqual(one.lease()?.term, terms[2])
   assert.deepEqual(
     terms,
     [...new Set(terms)].sort((a, b) => a - b),
-    SAFETY,
   )
   for await (const tenure of one.leadership({ resign: false })) {
-    assert.ok(tenure.term > terms[2], SAFETY)
+    assert.ok(tenure.term > terms[2])
     break
   }
   assert.equal(one.isLeader(), true)
 })
 
-retried('a tenure ends by transfer, and by close, which ends the loop', async (t) => {
-  const nodes = await voters(t, 3)
+test('a tenure ends by transfer, and by close, which ends the loop', async (t) => {
+  // This lease outlasts a stall of 2 s. The first election waits for one lease.
+  const nodes = await voters(t, 3, 6000)
   const leader = await leads(nodes)
   const heir = nodes.find((node) => node !== leader)
   for await (const tenure of leader.leadership()) {
@@ -110,8 +107,8 @@ test('a tenure ends with its lease if no lighthouse answers', async (t) => {
   assert.equal(leader.isLeader(), false)
 })
 
-retried('a signal ends the wait, and also a running tenure', async (t) => {
-  const [one] = await voters(t, 1)
+test('a signal ends the wait, and also a running tenure', async (t) => {
+  const [one] = await cluster(t, 1, LONG_LEASE)
   const turn = new AbortController()
   const inside = async () => {
     for await (const tenure of one.leadership({ signal: turn.signal, resign: false })) {

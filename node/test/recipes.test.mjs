@@ -9,7 +9,13 @@ import { describe, test } from 'node:test'
 import { WebSocket } from 'ws'
 
 import { example, withPackages } from './examples.mjs'
-import { cluster, seedOf, slow, until, within } from './helpers.mjs'
+import { cluster, ENDLESS, seedOf, slow, until, within } from './helpers.mjs'
+
+// The examples inherit this lease, so that no stall moves a job.
+process.env.SEAFOAM_LEADER_LEASE_MILLIS = String(ENDLESS)
+
+/** Returns the standard error without the warnings of node-cron about seconds that a stall has skipped. */
+const errorsOf = (program) => program.errors().replace(/^.*NODE-CRON.*missed execution.*\n/gm, '')
 
 /** Starts an example twice, and waits for the first line of each. */
 async function twice(t, file) {
@@ -18,8 +24,8 @@ async function twice(t, file) {
     const started = example(t, file, name, ...seedOf(seed), folder, [folder])
     const printed = []
     started.lines.on('line', (line) => printed.push(line))
-    await until(`the start of ${name}`, () => printed.length > 0 || started.errors())
-    assert.equal(started.errors(), '')
+    await until(`the start of ${name}`, () => printed.length > 0 || errorsOf(started))
+    assert.equal(errorsOf(started), '')
     return { ...started, folder, printed, url: printed.shift().split(' ').at(-1) }
   }
   return [await start('ada'), await start('grace')]
@@ -27,7 +33,7 @@ async function twice(t, file) {
 
 async function stop(program) {
   program.stop('SIGTERM')
-  assert.deepEqual([await within('the end', program.exit), program.errors()], [[0, null], ''])
+  assert.deepEqual([await within('the end', program.exit), errorsOf(program)], [[0, null], ''])
 }
 
 const sideBySide = (name, body) => describe(name, { concurrency: true }, body)

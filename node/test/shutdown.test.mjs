@@ -5,14 +5,11 @@ import { once } from 'node:events'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { cluster, retried, until, within } from './helpers.mjs'
+import { cluster, ENDLESS, LONG_LEASE, until, within } from './helpers.mjs'
 
-// Nobody listens at this port: the node is its own voter.
-const ALONE = { name: 'a', lighthouses: ['a=127.0.0.1:1'], leaderLeaseMillis: 500 }
-/** Much less than the work timeout. */
-const PROMPT_MILLIS = 10_000
+// A call that waits for the work timeout hangs, and so fails its test.
+const ALONE = { ...LONG_LEASE, workTimeoutMillis: ENDLESS }
 
-// A stall can end the work and begin it again before the leave, which does not affect the assertion.
 test('leave waits for the loop of a job and for the function work', async (t) => {
   const [one] = await cluster(t, 1, ALONE)
   const running = new Set()
@@ -33,31 +30,31 @@ test('leave waits for the loop of a job and for the function work', async (t) =>
   }
   const served = group.serve({ work })
   await until('the job and the key', () => running.size === 2)
-  await within('the leave', one.leave({ timeoutMillis: 1000 }), PROMPT_MILLIS)
+  await within('the leave', one.leave({ timeoutMillis: 1000 }))
   assert.deepEqual([...running], [])
   await one.close()
   await Promise.all([loop, served])
 })
 
-retried('leave does not wait for loops that have ended', async (t) => {
+test('leave does not wait for loops that have ended', async (t) => {
   const [one] = await cluster(t, 1, ALONE)
   for await (const _ of one.leadership({ resign: false })) break
   const group = one.group('feeds')
   group.shareExclusively(['feed'])
   for await (const event of group) if (event.type === 'work') break
   assert.equal(one.isLeader(), true)
-  await within('the leave', one.leave(), PROMPT_MILLIS)
+  await within('the leave', one.leave())
 })
 
-retried('leave and resign do not wait for the loop that awaits them', async (t) => {
+test('leave and resign do not wait for the loop that awaits them', async (t) => {
   const [one] = await cluster(t, 1, { ...ALONE, defaults: '0.3' })
   const work = async (options, end) => {
     for await (const _ of one.leadership(options)) return await end()
   }
   const resign = () => one.resign()
   const leave = () => one.leave()
-  await within('the resignation', work({}, resign), PROMPT_MILLIS)
-  await within('the leave', work({ job: 'migrate' }, leave), PROMPT_MILLIS)
+  await within('the resignation', work({}, resign))
+  await within('the leave', work({ job: 'migrate' }, leave))
 })
 
 test('leave waits for a loop in another call of the function that awaits it', async (t) => {
@@ -81,7 +78,7 @@ test('leave waits for a loop in another call of the function that awaits it', as
   await long
 })
 
-retried('the signal of a tenure aborts even after its loop', async (t) => {
+test('the signal of a tenure aborts even after its loop', async (t) => {
   const [one] = await cluster(t, 1, ALONE)
   const signalOf = async (options) => {
     for await (const { signal } of one.leadership(options)) return signal
