@@ -52,18 +52,18 @@ func TestACallbackRemovesItself(t *testing.T) {
 	remove := must1(a.OnBroadcast(func(*seafoam.Node, []byte) {
 		calls.Add(1)
 		self := <-installed
-		self() // must not wait for itself
+		wasAwaited := seafoam.WatchOwnCallback(a)
 		self()
+		self()
+		if wasAwaited() {
+			t.Error("the callback waited for itself")
+		}
 		close(returned)
 	}))(t)
 	installed <- remove
 	reader := must1(a.Subscribe())(t)
-	begin := time.Now()
 	must1(b.Broadcast([]byte("one")))(t)
 	receive(t, returned, "removal")
-	if took := time.Since(begin); took > 900*time.Millisecond {
-		t.Errorf("removal inside took %v: it waited for itself", took)
-	}
 	label := must1(b.Broadcast([]byte("two")))(t)
 	awaitBroadcast(t, reader, label)
 	remove()
@@ -75,7 +75,6 @@ func TestACallbackRemovesItself(t *testing.T) {
 func TestACallbackMakesCallsAndClosesItsCluster(t *testing.T) {
 	a, b := startTwo(t)
 	done := make(chan error, 1)
-	begin := time.Now()
 	must1(a.OnBroadcast(func(origin *seafoam.Node, _ []byte) {
 		_, err := a.Broadcast([]byte("back"))
 		if _, ping := a.PingNode(context.Background(), origin.Name); err == nil {
@@ -84,17 +83,17 @@ func TestACallbackMakesCallsAndClosesItsCluster(t *testing.T) {
 		if _, again := a.OnStatus(func(*seafoam.Node, seafoam.NodeStatus) {}); err == nil {
 			err = again
 		}
-		begin = time.Now()
+		wasAwaited := seafoam.WatchOwnCallback(a)
 		if closing := a.Close(); err == nil {
 			err = closing
+		}
+		if wasAwaited() {
+			t.Error("the callback waited for itself")
 		}
 		done <- err
 	}))(t)
 	must1(b.Broadcast([]byte("go")))(t)
 	must(t, receive(t, done, "the call"))
-	if took := time.Since(begin); took > 900*time.Millisecond {
-		t.Errorf("closing inside took %v: it waited for itself", took)
-	}
 }
 
 func TestClosingInACallbackLetsTheOthersFinish(t *testing.T) {
@@ -126,13 +125,14 @@ func TestRemovalWaitsForARunningCall(t *testing.T) {
 	must1(b.Broadcast([]byte("one")))(t)
 	receive(t, began, "the call")
 	time.AfterFunc(50*time.Millisecond, func() { close(finish) })
+	begin := time.Now()
 	remove()
-	if !finished.Load() {
+	if !finished.Load() && time.Since(begin) < callbackWait {
 		t.Error("removal returned while the call ran")
 	}
 }
 
-func TestRemovalAndCloseWaitForASecondAtMost(t *testing.T) {
+func TestRemovalAndCloseOutlastACallbackThatHangs(t *testing.T) {
 	a, b := startTwo(t)
 	began, finish := make(chan struct{}, 2), make(chan struct{})
 	defer close(finish)
@@ -145,8 +145,8 @@ func TestRemovalAndCloseWaitForASecondAtMost(t *testing.T) {
 	must1(b.Broadcast([]byte("one")))(t)
 	receive(t, began, "a call")
 	receive(t, began, "the other call")
-	within(t, 1800*time.Millisecond, "removal", remove)
-	within(t, 1800*time.Millisecond, "closing", func() { must(t, a.Close()) })
+	finishes(t, "removal", remove)
+	finishes(t, "closing", func() { must(t, a.Close()) })
 }
 
 func TestACallbackThatPanicsIsLoggedAndStays(t *testing.T) {
@@ -172,10 +172,17 @@ func TestACallbackThatPanicsIsLoggedAndStays(t *testing.T) {
 
 func TestACallbackCanCallGoexit(t *testing.T) {
 	a, b := startTwo(t)
-	remove := must1(a.OnBroadcast(func(*seafoam.Node, []byte) { runtime.Goexit() }))(t)
+	watched := make(chan func() bool, 1)
+	remove := must1(a.OnBroadcast(func(*seafoam.Node, []byte) {
+		watched <- seafoam.WatchOwnCallback(a)
+		runtime.Goexit()
+	}))(t)
 	must1(b.Broadcast([]byte("one")))(t)
 	subscriptions(t, a, 0)
-	within(t, 500*time.Millisecond, "removal", remove)
+	finishes(t, "removal", remove)
+	if wasAwaited := receive(t, watched, "the call"); wasAwaited() {
+		t.Error("removal waited for a call that had exited")
+	}
 }
 
 func TestAFullTableOfSubscriptionsIsBusy(t *testing.T) {

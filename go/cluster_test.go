@@ -136,8 +136,9 @@ func TestAbsentResultsAreErrNotFound(t *testing.T) {
 	if node, err := cluster.Node("nobody"); node != nil || !errors.Is(err, seafoam.ErrNotFound) {
 		t.Errorf("nobody is %v, %v", node, err)
 	}
-	if before := time.UnixMilli(int64(seafoam.NowMillis())); time.Since(before).Abs() > time.Second {
-		t.Errorf("now is %v", before)
+	before := time.Now().UnixMilli()
+	if now := int64(seafoam.NowMillis()); now < before || now > time.Now().UnixMilli() {
+		t.Errorf("now is %d, and was %d before", now, before)
 	}
 }
 

@@ -34,7 +34,7 @@ func TestWaitingCallsTakeNoThreadsAndCanBeCancelled(t *testing.T) {
 		t.Errorf("%d waiting calls have added %d threads", calls, added)
 	}
 	cancel()
-	within(t, patience, "the cancellation", returned.Wait)
+	finishes(t, "the cancellation", returned.Wait)
 }
 
 func TestATimeoutHasTheDetailsOfTheEngineAndTheErrorOfTheContext(t *testing.T) {

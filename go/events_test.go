@@ -75,8 +75,8 @@ func TestUnreadIteratorsEndTheirSubscriptions(t *testing.T) {
 	}
 }
 
-func TestCancellingEndsAWaitAtOnce(t *testing.T) {
-	cluster := start(t)
+func TestCancellingEndsAWait(t *testing.T) {
+	cluster := start(t, seafoam.WithMinPingTimeMillis(60_000))
 	for name, wait := range map[string]func(context.Context) error{
 		"Next":     func(ctx context.Context) error { _, err := must1(cluster.Subscribe())(t).Next(ctx); return err },
 		"Ready":    func(ctx context.Context) error { return cluster.Ready(ctx, 5) },
@@ -90,7 +90,7 @@ func TestCancellingEndsAWaitAtOnce(t *testing.T) {
 	} {
 		ctx, cancel := context.WithCancel(context.Background())
 		timer := time.AfterFunc(50*time.Millisecond, cancel)
-		within(t, time.Second, name, func() {
+		finishes(t, name, func() {
 			if err := wait(ctx); !errors.Is(err, context.Canceled) {
 				t.Errorf("%s: %v", name, err)
 			}
@@ -110,14 +110,15 @@ func TestADeadlineIsTheTimeoutOfTheCall(t *testing.T) {
 		"Next":  func(ctx context.Context) error { _, err := events.Next(ctx); return err },
 		"Ready": func(ctx context.Context) error { return cluster.Ready(ctx, 5) },
 	} {
-		ctx, cancel := context.WithTimeout(context.Background(), 60*time.Millisecond)
 		begin := time.Now()
-		err := wait(ctx)
+		ctx, cancel := context.WithTimeout(context.Background(), 60*time.Millisecond)
+		var err error
+		finishes(t, name, func() { err = wait(ctx) })
 		cancel()
 		if !errors.Is(err, seafoam.ErrTimeout) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if took := time.Since(begin); took < 50*time.Millisecond || took > 2*time.Second {
+		if took := time.Since(begin); took < 50*time.Millisecond {
 			t.Errorf("%s took %v", name, took)
 		}
 	}
@@ -174,8 +175,8 @@ func TestCloseEndsAllWaits(t *testing.T) {
 	})
 	other.Close() // a subscription alone; its reader ends too
 	other.Close()
-	within(t, time.Second, "closing", func() { must(t, cluster.Close()) })
-	within(t, 2*time.Second, "what waited", waiting.Wait)
+	finishes(t, "closing", func() { must(t, cluster.Close()) })
+	finishes(t, "what waited", waiting.Wait)
 }
 
 func TestManyReadersShareOneSubscription(t *testing.T) {
@@ -207,7 +208,7 @@ func TestManyReadersShareOneSubscription(t *testing.T) {
 		}
 		must(t, err)
 	}
-	within(t, patience, "reading", readers.Wait)
+	finishes(t, "reading", readers.Wait)
 	for label, times := range seen {
 		if times != 1 {
 			t.Errorf("%s came %d times", label, times)

@@ -4,7 +4,6 @@ package seafoam_test
 
 import (
 	"testing"
-	"time"
 
 	"seafoam.internal/seafoam"
 )
@@ -21,7 +20,7 @@ func TestAReaderThatSleepsSlowsNobody(t *testing.T) {
 	other := start(t, seafoam.WithClusterName(t.Name()), seafoam.WithName("b"),
 		seafoam.WithInitialHosts(local(t, cluster).Address))
 	must(t, cluster.Ready(soon(t), 2))
-	within(t, 10*time.Second, "publishing and reading", func() {
+	finishes(t, "publishing and reading", func() {
 		for sent := 0; sent < count; sent += chunk {
 			must(t, cluster.BenchPublish(chunk, payloadBytes))
 			for range chunk {

@@ -49,7 +49,7 @@ func TestServeAnswersRequests(t *testing.T) {
 	}
 	groups[1].Leave()
 	groups[2].Leave()
-	within(t, patience, "Serve", served.Wait)
+	finishes(t, "Serve", served.Wait)
 	failsWith(t, errorOf(groups[1].Publish(soon(t), nil)), seafoam.ErrClosed)
 }
 

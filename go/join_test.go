@@ -50,12 +50,18 @@ func TestJoinFailsIfNobodyAnswers(t *testing.T) {
 func TestADeadlineEndsAJoin(t *testing.T) {
 	t.Parallel()
 	cluster, mute := start(t), silent(t)
-	short := expiring(t, 100*time.Millisecond)
-	var err error
-	within(t, 4*time.Second, "the join", func() { _, err = cluster.Join(short, mute) })
-	// If the engine's result is late, the call returns the context's error.
-	if !errors.Is(err, seafoam.ErrNotAvailable) && !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("the error is %v", err)
+	// The second deadline is later than the default timeout, so a join that ignores it ends too early.
+	for _, limit := range []time.Duration{100 * time.Millisecond, 5500 * time.Millisecond} {
+		begin := time.Now()
+		var err error
+		finishes(t, "the join", func() { _, err = cluster.Join(expiring(t, limit), mute) })
+		// If the engine's result is late, the call returns the context's error.
+		if !errors.Is(err, seafoam.ErrNotAvailable) && !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("the error is %v", err)
+		}
+		if took := time.Since(begin); took < limit-50*time.Millisecond {
+			t.Errorf("a join with a deadline of %v ended after %v", limit, took)
+		}
 	}
 }
 
@@ -81,8 +87,9 @@ func TestJoinReturnsAfterItsCallbacks(t *testing.T) {
 	}))(t)
 	for range 4 {
 		other := local(t, start(t))
+		begin := time.Now()
 		must1(cluster.Join(soon(t), other.Address))(t)
-		if _, isSeen := seen.Load(other.Name); !isSeen {
+		if _, isSeen := seen.Load(other.Name); !isSeen && time.Since(begin) < callbackWait {
 			t.Fatalf("Join returned before the callback for %s", other.Name)
 		}
 	}
@@ -93,5 +100,5 @@ func TestJoinOutlastsACallbackThatWaitsForItsCaller(t *testing.T) {
 	cluster, other, returned := start(t), local(t, start(t)), make(chan struct{})
 	defer close(returned)
 	must1(cluster.OnStatus(func(*seafoam.Node, seafoam.NodeStatus) { <-returned }))(t)
-	within(t, 10*time.Second, "Join", func() { _, _ = cluster.Join(context.Background(), other.Address) })
+	finishes(t, "Join", func() { _, _ = cluster.Join(context.Background(), other.Address) })
 }

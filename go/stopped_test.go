@@ -32,10 +32,11 @@ func stopped(t *testing.T, cluster *seafoam.Cluster) {
 	}
 }
 
-func TestACancelledLeaveDelaysCloseBriefly(t *testing.T) {
-	cluster := start(t)
+func TestCloseEndsACancelledLeave(t *testing.T) {
+	// Neither the death of the member nor a timeout ends the leave.
+	cluster := start(t, seafoam.WithSuspicionFloorMillis(endlessMillis), seafoam.WithHungPatienceMillis(endlessMillis))
 	stopped(t, cluster)
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithTimeout(context.Background(), endlessMillis*time.Millisecond)
 	defer cancel()
 	must1(cluster.OnStatus(func(_ *seafoam.Node, status seafoam.NodeStatus) {
 		if status == seafoam.StatusLeft {
@@ -43,5 +44,5 @@ func TestACancelledLeaveDelaysCloseBriefly(t *testing.T) {
 		}
 	}))(t)
 	failsWith(t, cluster.Leave(ctx), context.Canceled)
-	within(t, 950*time.Millisecond, "closing", func() { must(t, cluster.Close()) })
+	finishes(t, "closing", func() { must(t, cluster.Close()) })
 }

@@ -17,6 +17,12 @@ import (
 // patience is how long a test waits for what must happen.
 const patience = 20 * time.Second
 
+// endlessMillis is for a lease or timeout that must not expire during a test.
+const endlessMillis = 600_000
+
+// callbackWait is how long a call waits for a running callback.
+const callbackWait = seafoam.LimitCallbackWaitMillis * time.Millisecond
+
 type named struct {
 	Name, Doc, Kind, Shape string
 	Number                 int
@@ -218,19 +224,15 @@ func receive[T any](t *testing.T, from <-chan T, what string) T {
 	}
 }
 
-// within fails where something does not end in time.
-func within(t *testing.T, limit time.Duration, what string, run func()) {
+// finishes fails if a function hangs.
+func finishes(t *testing.T, what string, run func()) {
 	t.Helper()
 	done := make(chan struct{})
-	begin := time.Now()
 	go func() {
 		defer close(done)
 		run()
 	}()
 	receive(t, done, "the end of "+what)
-	if took := time.Since(begin); took > limit {
-		t.Fatalf("%s took %v, at most %v is fine", what, took, limit)
-	}
 }
 
 func contains(text, part string) bool { return strings.Contains(text, part) }

@@ -118,7 +118,12 @@ func TestATenureEndsWithItsLeaseIfNoLighthouseAnswers(t *testing.T) {
 				must(t, cluster.Close())
 			}
 		}
-		within(t, 4*time.Second, "a tenure without lighthouses", func() { ended(t, tenure) })
+		// Every successful renewal began before now, so no lease outlasts this sleep.
+		time.Sleep(time.Second)
+		if tenure.IsHeld() {
+			t.Error("the tenure has outlasted its lease")
+		}
+		ended(t, tenure)
 		break
 	}
 	if clusters[leader].IsLeader() {

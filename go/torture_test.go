@@ -28,7 +28,7 @@ func TestSlowFiftyClustersRunInOneProcess(t *testing.T) {
 	events := must1(first.Subscribe())(t)
 	label := must1(clusters[count-1].Broadcast([]byte("to all")))(t)
 	awaitBroadcast(t, events, label)
-	within(t, 10*time.Second, "closing all at once", func() {
+	finishes(t, "closing all at once", func() {
 		var closing sync.WaitGroup
 		for _, cluster := range clusters {
 			spawn(&closing, func() {

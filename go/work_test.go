@@ -4,6 +4,8 @@ package seafoam_test
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,18 +13,29 @@ import (
 	"seafoam.internal/seafoam"
 )
 
-// leavesPromptly fails if Leave waits for anything like the work timeout of 20 s.
-func leavesPromptly(t *testing.T, cluster *seafoam.Cluster) {
+// patientNodes counts the calls of startPatient.
+var patientNodes atomic.Int32
+
+// startPatient starts a node whose lease and work timeout never expire. The kernel lock decides,
+// because voters wait a lease before they elect.
+func startPatient(t *testing.T) *seafoam.Cluster {
 	t.Helper()
-	began := time.Now()
-	if err := cluster.Leave(context.Background()); err != nil || time.Since(began) > 10*time.Second {
-		t.Errorf("leaving took %v: %v", time.Since(began), err)
-	}
+	// The lock is shared by all processes that use a cluster name.
+	return start(t, seafoam.WithClusterName(fmt.Sprint(os.Getpid(), "-", patientNodes.Add(1))), seafoam.WithArbiter("none"),
+		seafoam.WithLeaderLeaseMillis(endlessMillis), seafoam.WithWorkTimeoutMillis(endlessMillis))
+}
+
+// leaves calls Leave on this goroutine, and fails if it hangs.
+func leaves(t *testing.T, cluster *seafoam.Cluster) {
+	t.Helper()
+	ctx := soon(t)
+	must(t, cluster.Leave(ctx))
+	must(t, ctx.Err())
 }
 
 func TestLeaveWaitsForTheWorkOfOtherGoroutines(t *testing.T) {
 	t.Parallel()
-	cluster := voters(t, 1)[0]
+	cluster := startPatient(t)
 	var stopped atomic.Int32
 	working := make(chan struct{})
 	stop := func(duration time.Duration) {
@@ -52,7 +65,7 @@ func TestLeaveWaitsForTheWorkOfOtherGoroutines(t *testing.T) {
 	}()
 	<-working
 	<-working
-	leavesPromptly(t, cluster)
+	leaves(t, cluster)
 	if stopped.Load() != 2 {
 		t.Errorf("%d of 2 workers had stopped", stopped.Load())
 	}
@@ -60,7 +73,7 @@ func TestLeaveWaitsForTheWorkOfOtherGoroutines(t *testing.T) {
 
 func TestLeaveDoesNotWaitForItsOwnWorkOrForAReaderThatHasExited(t *testing.T) {
 	t.Parallel()
-	cluster := voters(t, 1)[0]
+	cluster := startPatient(t)
 	group := must1(cluster.Group("feeds"))(t)
 	must(t, group.ShareExclusively([]string{"feed"}, 1))
 	read := make(chan error)
@@ -75,7 +88,7 @@ func TestLeaveDoesNotWaitForItsOwnWorkOrForAReaderThatHasExited(t *testing.T) {
 	}
 	for _, err := range cluster.Job("mailer").Leadership(soon(t)) {
 		must(t, err)
-		leavesPromptly(t, cluster)
+		leaves(t, cluster)
 		return
 	}
 	t.Error("no tenure began")
