@@ -1,5 +1,6 @@
 // Calls of a cluster: reads, changes, errors, use after close and after a move, a forked child.
 #include <chrono>
+#include <future>
 #include <sys/wait.h>
 #include <thread>
 
@@ -221,17 +222,19 @@ static void the_end_of_a_scope_leaves() {
 }
 
 static void the_end_of_a_scope_is_short() {
-  const auto began = std::chrono::steady_clock::now();
-  {
-    const Cluster alone = start("short", "a");
-  }
-  { // with a peer that is gone and cannot acknowledge
+  static_assert(Cluster::scope_leave == 1s);
+  auto scopes = std::async(std::launch::async, [] {
+    {
+      const Cluster alone = start("short", "a");
+    }
+    // The peer is gone and cannot acknowledge, and its suspicion does not expire.
     Cluster a = start("short", "a");
-    const Cluster b = start("short", "b", a.local_node().address());
+    const Cluster b(config("short", "b", a.local_node().address()).suspicion_floor_millis(600'000));
     b.ready(2, check::deadline);
     a.close();
-  }
-  CHECK(std::chrono::steady_clock::now() - began < 10s);
+  });
+  CHECK(scopes.wait_for(check::deadline) == std::future_status::ready);
+  scopes.get();
 }
 
 static void a_wait_ends_when_another_thread_closes() {

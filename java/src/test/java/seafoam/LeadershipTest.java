@@ -124,7 +124,9 @@ class LeadershipTest extends Support {
 
   @Test
   void closeDoesNotWaitForTheWorkThatCallsIt() throws Exception {
-    var a = startLeader();
+    // A close that waits for the lease or the work timeout exceeds the time limit of the test.
+    var a =
+        start(config("a").arbiter("none").leaderLeaseMillis(600_000).workTimeoutMillis(600_000));
     var group = a.group("feeds");
     group.shareExclusively(List.of("feed"));
     next(group.events(), WorkEvent.class);
@@ -133,9 +135,8 @@ class LeadershipTest extends Support {
             Threads.virtual("test"), () -> a.job("left").leadershipAsync().join().isHeld());
     exited.join();
     try (var unused = a.job("mailer").leadership()) {
-      var began = System.nanoTime();
       a.close();
-      assertTrue(System.nanoTime() - began < Duration.ofSeconds(10).toNanos());
+      assertTrue(a.isClosed());
     }
   }
 
