@@ -118,7 +118,7 @@ def _macos(platform: Platform, binary: _Binary, path: Path) -> Iterator[str]:
         yield f"needs macOS {version}, not {MACOS}"
     if binary.symbol_command.strings_offset % 8:
         # https://github.com/rust-lang/rust/issues/157750
-        yield "has a misaligned string table; macOS 27 would not load it: build with Rust 1.98"
+        yield "has a misaligned string table; macOS 27 would not load it"
     if binary.code_signature is None:
         # On Intel, macOS loads libraries without a signature, and zig writes none.
         if platform.arm64:

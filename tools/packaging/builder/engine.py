@@ -86,6 +86,9 @@ def follow(platform: Platform, recipe: Recipe) -> Path:
     if platform.musl:
         # Python and Node load shared libraries, which Rust does not make for musl by default.
         flags.append("-Ctarget-feature=-crt-static")
+    elif platform.system == "macos":
+        # The linker strips, because Rust before 1.98 can misalign the file (rust-lang/rust#157750).
+        flags += ["-Cstrip=none", "-Clink-arg=-Wl,-S,-x"]
     elif platform.glibc and recipe.shares_unwinder:
         more["RUSTC_WORKSPACE_WRAPPER"] = str(unwinder.wrapper(platform))
     options = ["--profile", "dist", "--locked", "--target", _target(platform)]
