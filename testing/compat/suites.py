@@ -123,6 +123,10 @@ def overlay(release: Release, folder: Path) -> Path:
     for name in release.replaced:
         top, _, rest = name.replace("src/swarm_groups", "src/messaging/swarm_groups").partition("/")
         shutil.copy2(TREE / MOVED.get(top, top) / rest, folder / name)
+        if top == "node":  # today's test needs today's helpers, and the others those of the release
+            shutil.copy2(TREE / "node/test/helpers.mjs", folder / "node/test/current_helpers.mjs")
+            text = (folder / name).read_text("utf-8").replace("./helpers", "./current_helpers")
+            (folder / name).write_text(text, "utf-8")
     lab = release.tree() / ("lab" if _has_old_places(release) else "testing/lab")
     if (release.tree() / "cli").is_dir():  # its tests use the rig of their own version
         for name in ("rig", "agents"):
