@@ -99,7 +99,7 @@ fn all_nodes_know_the_leader_which_can_transfer_and_resign() {
     }
     let lease = nodes[first].lease().unwrap().unwrap();
     assert!(
-        lease.remaining_millis <= u64::from(LONG_LEASE_MILLIS) * 95 / 100 && lease.term > 0,
+        lease.remaining_millis <= u64::from(LONG_LEASE_MILLIS) - 50 && lease.term > 0,
         "{lease:?}"
     );
     assert_eq!(lease.term_quality, TermQuality::ClockFloor);

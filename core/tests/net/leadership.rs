@@ -61,8 +61,7 @@ fn a_tenure_begins_and_ends_and_the_next_one_follows() {
     let first = leadership.next_timeout(LONG).unwrap().expect("a tenure");
     let lease = first.lease().expect("it is held");
     assert!(
-        lease.term == first.term()
-            && lease.remaining_millis <= u64::from(LONG_LEASE_MILLIS) * 95 / 100,
+        lease.term == first.term() && lease.remaining_millis <= u64::from(LONG_LEASE_MILLIS) - 50,
         "{lease:?}"
     );
     let lost = first.lost();
