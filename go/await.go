@@ -9,13 +9,12 @@ import (
 	"unsafe"
 )
 
-const (
-	// forever is the timeout of a call without a deadline.
-	forever time.Duration = -1
-	// grace is how long await waits for the engine's own error after a deadline, because its message
-	// contains more details.
-	grace = 250 * time.Millisecond
-)
+// forever is the timeout of a call without a deadline.
+const forever time.Duration = -1
+
+// grace is how long await waits for the engine's own error after a deadline, because its message
+// contains more details. Only tests change it.
+var grace = 250 * time.Millisecond
 
 // millis converts a timeout to milliseconds for the C functions, rounded up. A negative timeout
 // means no limit.

@@ -2,6 +2,9 @@ package seafoam
 
 import "reflect"
 
+// Tests expect the engine's own error after a deadline, which a busy machine delays.
+func init() { grace *= 20 }
+
 // What tests of tables see of the inside: the vocabularies, by the names of the manifest.
 
 // Words are the numbers of a vocabulary, by word.

@@ -627,13 +627,21 @@ func TestScenarios(t *testing.T) {
 	t.Parallel()
 	list := stories(t)
 	deadline := time.Duration(list.DeadlineMillis) * time.Millisecond
-	t.Run("all", func(t *testing.T) {
+	play := func(t *testing.T, withLease bool) {
 		for _, each := range list.Scenarios {
+			if _, hasLease := each.Config["leader_lease_millis"]; hasLease != withLease {
+				continue
+			}
 			t.Run(each.Name, func(t *testing.T) {
 				t.Parallel() // most of it is waiting
 				must(t, each.play(t, deadline))
 			})
 		}
+	}
+	// All nodes share one runtime, so the floods and long messages of the other stories would delay renewals.
+	t.Run("with a lease", func(t *testing.T) { play(t, true) })
+	t.Run("others", func(t *testing.T) {
+		play(t, false)
 		for _, each := range list.Controls {
 			t.Run("control "+each.Name, func(t *testing.T) {
 				t.Parallel()

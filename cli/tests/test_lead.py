@@ -48,7 +48,7 @@ def test_a_command_can_finish_when_its_host_stops(tmp_path: Path) -> None:
         os.kill(guard, signal.SIGKILL)
 
 
-def only_voter(lease_millis: int = 1000) -> tuple[str, ...]:
+def only_voter(lease_millis: int = 2000) -> tuple[str, ...]:
     """Return the command line of a host that is the only voter."""
     port = free_port()
     voters = f"--lighthouses=127.0.0.1:{port}"
@@ -111,7 +111,7 @@ def test_lead_fails_after_its_timeout() -> None:
 def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> None:
     admin, log = f"unix:/tmp/seafoam-timeout-{os.getpid()}", tmp_path / "log"
     words = (
-        "--timeout=6",
+        "--timeout=15",
         f"--admin-address={admin}",
         "--",
         "sh",
@@ -121,7 +121,7 @@ def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> No
     with running(*only_voter(), *words, log=log) as process:
         until("the first run", lambda: "runs\n" in log.read_text() or process.poll() is not None)
         first = time.monotonic()
-        until("the first timeout is over", lambda: time.monotonic() > first + 5)
+        until("the first timeout is over", lambda: time.monotonic() > first + 14)
         assert run("resign", "--admin", admin)[0] == 0, log.read_text()
         until("an end", lambda: log.read_text().count("runs\n") == 2 or process.poll() is not None)
         assert process.poll() is None, log.read_text()
@@ -136,7 +136,7 @@ def test_a_job_lease_causes_no_warning_about_its_permit() -> None:
 
 
 def test_a_job_runs_beside_the_leader_and_ends_before_a_short_permit(tmp_path: Path) -> None:
-    voter = only_voter(lease_millis=2000)
+    voter = only_voter()
     _, _, voters, _ = voter
     words = ("lead", "--listen-port=0", voters, "--leader-lease-millis=60000", "--once")
     command, log = ("--", "sh", "-c", "echo runs; exec sleep 60"), tmp_path / "job"

@@ -16,9 +16,12 @@ test('the list has the format that this reader knows', () => {
   assert.equal(new Set(names).size, names.length)
 })
 
+const hasLease = ({ config }) => config?.leader_lease_millis !== undefined
+const play = (scenario) => it(scenario.name, () => new Run(scenario).all())
+
 // Most of a story is waiting, so they run side by side.
 describe('stories', { concurrency: 16 }, () => {
-  for (const scenario of list.scenarios) it(scenario.name, () => new Run(scenario).all())
+  list.scenarios.filter((scenario) => !hasLease(scenario)).forEach(play)
   for (const scenario of list.controls) {
     it(`the control ${scenario.name} fails at once`, async () => {
       await assert.rejects(new Run(scenario).all(), (error) => {
@@ -29,6 +32,9 @@ describe('stories', { concurrency: 16 }, () => {
     })
   }
 })
+
+// All nodes share one runtime, so the floods and long messages of the other stories would delay renewals.
+describe('stories with a lease', { concurrency: 16 }, () => list.scenarios.filter(hasLease).forEach(play))
 
 describe('normalisation', () => {
   for (const { what, lines, gives } of list.normalisation) {

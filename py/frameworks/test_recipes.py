@@ -35,14 +35,23 @@ def uvicorn(module: str, port: int) -> tuple[str, ...]:
 
 # Safety test: never retried.
 def test_apscheduler_runs_each_second_once_although_a_process_is_killed() -> None:
-    with copies(("scheduled.py",), ("scheduled.py",), ("scheduled.py",)) as all_:
-        runs = [all_.next() for _ in range(3)]
-        runs[-1][0].kill()
-        runs += [all_.next() for _ in range(3)]
-    seconds = [int(line.split()[-1]) for _, line in runs]
-    # A run that waits for the verdict on the killed process shares its second with a later one.
-    assert len(runs) <= seconds[-1] - seconds[0] + 3, seconds
-    assert runs[-1][0] is not runs[2][0]
+    # The log has the scheduled time of each run, which does not depend on when the run starts.
+    log = "import logging, runpy, sys; logging.basicConfig(level='INFO', stream=sys.stdout)"
+    recipe, marker = (
+        ("-c", f"{log}; runpy.run_path('scheduled.py', {{}}, '__main__')"),
+        "scheduled at",
+    )
+    with copies(recipe, recipe, recipe) as all_:
+        runs = [all_.next(marker) for _ in range(3)]
+        killed = runs[-1][0]
+        killed.kill()
+        while sum(process is not killed for process, _ in runs[3:]) < 3:
+            runs.append(all_.next(marker))
+        all_.next("sends report")
+    # Only the run that the kill may have interrupted can start again.
+    runs.remove([run for run in runs if run[0] is killed][-1])
+    times = [line.partition(marker)[2] for _, line in runs]
+    assert len(set(times)) == len(times), times
 
 
 # Safety test: never retried.

@@ -8,7 +8,8 @@ import json
 import os
 import sys
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from itertools import product
 
 import jsonschema
 import pytest
@@ -44,8 +45,16 @@ def play(name: str, kind: str) -> None:
 
 @pytest.fixture(scope="module")
 def verdicts() -> Iterator[Verdicts]:
+    leased = [name for name in ALL if "leader_lease_millis" in ALL[name].get("config", {})]
     with ThreadPoolExecutor(AT_ONCE) as pool:
-        yield {(name, kind): pool.submit(play, name, kind) for name in ALL for kind in DRIVERS}
+
+        def submit(names: list[str]) -> Verdicts:
+            return {each: pool.submit(play, *each) for each in product(names, DRIVERS)}
+
+        # The floods and long messages of the other stories would delay the renewals of a lease.
+        first = submit(leased)
+        wait(first.values())
+        yield first | submit([name for name in ALL if name not in leased])
 
 
 @pytest.mark.parametrize("kind", KINDS)
