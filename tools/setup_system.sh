@@ -23,8 +23,10 @@ if [[ ${#absent[@]} -gt 0 ]]; then
   echo "setup: needed are Rust (https://rustup.rs), a C compiler, Python, Node with npm, and git" >&2
   exit 1
 fi
-if ! "${PYTHON:-python3}" -c 'import sys; sys.exit(sys.version_info < (3, 10))'; then
-  echo "setup: found $("${PYTHON:-python3}" --version), but 3.10 or later is needed" >&2
+# The developers' tools need a newer Python than the package and the demo.
+[[ ${1:-} == --needed-only ]] && minor=10 || minor=11
+if ! "${PYTHON:-python3}" -c "import sys; sys.exit(sys.version_info < (3, $minor))"; then
+  echo "setup: found $("${PYTHON:-python3}" --version), but 3.$minor or later is needed" >&2
   exit 1
 fi
 "${PYTHON:-python3}" "$(dirname "${BASH_SOURCE[0]}")/rust_version.py"
