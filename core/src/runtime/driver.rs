@@ -418,7 +418,6 @@ impl Driver {
             return;
         };
         let shared = Arc::clone(&self.shared);
-        let task = async move { multicast.announce(&shared, &bytes).await };
-        super::spawn(&self.shared, task);
+        super::spawn(&self.shared, async move { multicast.announce(&shared, &bytes).await });
     }
 }

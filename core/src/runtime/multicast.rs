@@ -1,9 +1,9 @@
 //! Discovery through multicast: sends announcements to a group and receives those of others.
 //!
 //! If the system rejects or drops them, the nodes of one machine must still meet, or each would get the
-//! same lock. A node whose announcement does not come back from the group therefore takes one of a few
-//! UDP ports on loopback, and sends its announcements to all of them. It does not search the ports on
-//! which nodes listen: it would join nodes that have turned multicast off, and disturb other clusters.
+//! same lock. Each node therefore also receives announcements on one of a few UDP ports on loopback. It
+//! does not search the ports on which nodes listen: it would join nodes that have turned multicast off,
+//! and disturb other clusters.
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
@@ -32,7 +32,7 @@ use crate::{Settings, limits};
 const RETRY_AFTER: Duration = Duration::from_secs(30);
 /// Time in which a node receives its own announcement from a group that works.
 const ECHO_WAIT: Duration = Duration::from_millis(50);
-/// Number of ports on loopback that replace the group. Further nodes can only send to them.
+/// Number of ports on loopback that replace the group. Further nodes wait for a free one.
 const LOCAL_PORTS: u16 = 32;
 
 /// The number of an interface and one of its addresses.
@@ -46,9 +46,10 @@ pub(super) struct Multicast {
     /// memberships on interfaces that are gone, and they count towards its limit.
     memberships: Mutex<Arc<Memberships>>,
     replaced: Notify,
-    /// Whether any datagram has arrived.
+    /// Whether the group has delivered a datagram since the last announcement.
     has_received: AtomicBool,
-    /// The socket on loopback, once the group has failed.
+    local_ports: Vec<u16>,
+    /// The socket on one of those ports.
     local: OnceLock<CloseOnFork<UdpSocket>>,
     /// The group as text. It precedes each announcement on loopback, where two groups can share a port.
     label: String,
@@ -107,25 +108,41 @@ impl Multicast {
     /// [`follow_host`](Self::follow_host) joins on interfaces that appear later.
     pub(super) fn join(settings: &Settings, advertised: IpAddr) -> Self {
         let group = SocketAddr::new(settings.multicast_group(), settings.multicast_port);
+        let label = group.to_string();
         let multicast = Self {
             group,
             listen: settings.listen_ip,
             memberships: Mutex::default(),
             replaced: Notify::new(),
             has_received: AtomicBool::new(false),
+            local_ports: local_ports(&label, &settings.cluster_name),
             local: OnceLock::new(),
-            label: group.to_string(),
+            label,
             warned: AtomicBool::new(false),
         };
+        // Before the first announcement, so that of two nodes that start together, one hears the other.
+        multicast.take_local_port();
         if !multicast.update(advertised) {
             multicast.warn_once(&ErrorKind::AddrNotAvailable.into());
         }
         multicast
     }
 
-    /// Joins the group on new interfaces, and returns whether there are any.
+    /// Takes a port on loopback that has become free, or joins the group on new interfaces. Returns
+    /// whether the node can now hear others that it may have missed.
     pub(super) fn follow_host(&self, advertised: IpAddr) -> bool {
-        !self.listen.is_loopback() && self.update(advertised)
+        self.take_local_port().is_some() || (!self.listen.is_loopback() && self.update(advertised))
+    }
+
+    /// Returns `None` if the node has a port already, or if none is free.
+    fn take_local_port(&self) -> Option<()> {
+        if self.local.get().is_some() {
+            return None;
+        }
+        let socket = self.local_ports.iter().copied().find_map(bind_locally)?;
+        self.local.set(socket).ok()?;
+        self.replaced.notify_one();
+        Some(())
     }
 
     fn current(&self) -> Arc<Memberships> {
@@ -145,7 +162,7 @@ impl Multicast {
             Some((ip, error, _)) if old.refusal.is_none() => {
                 logged!(Warn, "no multicast on the interface with {ip}: {error}");
             }
-            Some(_) | None => {}
+            _ => {}
         }
         let is_new = new.joined.iter().any(|interface| !old.joined.contains(interface));
         *self.memberships.lock() = Arc::new(new);
@@ -164,10 +181,11 @@ impl Multicast {
         }
     }
 
-    /// Sends an announcement on every interface, and on loopback if the group does not work. If all
-    /// interfaces fail, one warning is logged.
+    /// Sends an announcement on every interface, and to the ports on loopback. If all interfaces fail,
+    /// one warning is logged.
     pub(super) async fn announce(&self, shared: &Shared, bytes: &[u8]) {
         let memberships = self.current();
+        self.has_received.store(false, Ordering::Relaxed);
         let (mut sent, mut refused) = (false, None);
         for interface in &memberships.joined {
             let Some(socket) = memberships.sockets.first() else { break };
@@ -182,27 +200,17 @@ impl Multicast {
         } else if let Some(error) = refused {
             self.warn_once(&error);
         }
-        if !sent || !self.has_received.load(Ordering::Relaxed) || self.local.get().is_some() {
-            self.announce_locally(shared, bytes).await;
+        // A node on loopback always sends, because the system may block the group only for the receiver.
+        // Other nodes do so if the group fails: those on different networks of a host must stay apart.
+        if (self.listen.is_loopback() || !sent || !self.has_received.load(Ordering::Relaxed))
+            && let Some(socket) = bind_locally(0)
+        {
+            let datagram = [self.label.as_bytes(), bytes].concat();
+            for &port in &self.local_ports {
+                // Most of these ports are closed.
+                let _ = socket.send_to(&datagram, (Ipv4Addr::LOCALHOST, port)).await;
+            }
         }
-    }
-
-    /// Sends an announcement to the ports on loopback. It takes one of them first, so that of two nodes
-    /// that start together, at least one receives the announcement of the other.
-    async fn announce_locally(&self, shared: &Shared, bytes: &[u8]) -> Option<()> {
-        let ports = local_ports(&self.label, &shared.settings.read().cluster_name);
-        if self.local.get().is_none() {
-            let bind = |port| bind_udp((Ipv4Addr::LOCALHOST, port).into()).ok();
-            let socket = ports.clone().chain([0]).find_map(bind)?;
-            self.local.set(CloseOnFork::new(UdpSocket::from_std(socket.into()).ok()?)).ok()?;
-            self.replaced.notify_one();
-        }
-        let datagram = [self.label.as_bytes(), bytes].concat();
-        for port in ports {
-            // Most of these ports are closed.
-            let _ = self.local.get()?.send_to(&datagram, (Ipv4Addr::LOCALHOST, port)).await;
-        }
-        Some(())
     }
 
     async fn send_on(
@@ -224,9 +232,7 @@ impl Multicast {
     /// Passes received announcements to the engine while the cluster runs.
     pub(super) async fn listen(self: Arc<Self>, shared: Arc<Shared>) {
         let mut buffer = vec![0; limits::DATAGRAM_BYTES];
-        let mut turn = 0_usize;
-        loop {
-            turn = turn.wrapping_add(1);
+        for turn in (0..usize::MAX).cycle() {
             let mut bytes = ReadBuf::new(&mut buffer);
             let Some(from) = self.receive(&mut bytes, turn).await else {
                 tokio::task::yield_now().await;
@@ -236,9 +242,11 @@ impl Multicast {
                 shared.counters.multicast_ignored.one();
                 continue;
             }
-            self.has_received.store(true, Ordering::Relaxed);
             let bytes = bytes.filled();
-            let bytes = bytes.strip_prefix(self.label.as_bytes()).unwrap_or(bytes);
+            let bytes = bytes.strip_prefix(self.label.as_bytes()).unwrap_or_else(|| {
+                self.has_received.store(true, Ordering::Relaxed);
+                bytes
+            });
             shared.feed(|engine, now| engine.handle_announcement(now, plain(from), bytes));
         }
     }
@@ -268,9 +276,14 @@ impl Multicast {
 ///
 /// They are in 61440-65535, where IANA assigns none (RFC 6335, section 6) and Linux by default chooses
 /// none. They lie apart, because Windows reserves blocks of ports.
-fn local_ports(label: &str, cluster: &str) -> impl Iterator<Item = u16> + Clone + use<> {
+fn local_ports(label: &str, cluster: &str) -> Vec<u16> {
     let first = hash::score(label.as_bytes(), cluster) as u16;
-    (0..LOCAL_PORTS).map(move |turn| first.wrapping_add(turn * 127) | 0xF000)
+    (0..LOCAL_PORTS).map(move |turn| first.wrapping_add(turn * 127) | 0xF000).collect()
+}
+
+fn bind_locally(port: u16) -> Option<CloseOnFork<UdpSocket>> {
+    let socket = bind_udp((Ipv4Addr::LOCALHOST, port).into()).ok()?;
+    UdpSocket::from_std(socket.into()).ok().map(CloseOnFork::new)
 }
 
 fn join_on(socket: &Socket, group: IpAddr, (number, ip): Interface) -> io::Result<()> {
@@ -288,9 +301,26 @@ mod tests {
 
     #[test]
     fn the_ports_on_loopback_are_the_same_in_all_versions() {
-        let ports = Vec::from_iter(local_ports("224.0.0.0:9998", "seafoam"));
+        let ports = local_ports("224.0.0.0:9998", "seafoam");
         assert_eq!(ports[..2], [64_125, 64_252]);
         assert_eq!(std::collections::BTreeSet::from_iter(ports).len(), 32);
+    }
+
+    #[test]
+    fn a_node_takes_a_port_on_loopback_that_becomes_free() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build();
+        let runtime = runtime.expect("a runtime");
+        let _entered = runtime.enter();
+        let ip = IpAddr::from(Ipv4Addr::LOCALHOST);
+        let settings = crate::Config::new().without_env().listen_ip(ip).resolve().expect("valid");
+        let mut multicast = Multicast::join(&settings, ip);
+        let occupant = bind_locally(0).expect("a socket");
+        multicast.local.take().expect("a port from the start");
+        multicast.local_ports = vec![occupant.local_addr().expect("its address").port()];
+        assert!(!multicast.follow_host(ip));
+        drop(occupant);
+        assert!(multicast.follow_host(ip), "it must announce itself again");
+        assert!(!multicast.follow_host(ip));
     }
 
     /// A second membership on one interface fails on a socket, as one beyond its limit does.

@@ -240,6 +240,47 @@ fn nodes_of_one_machine_meet_if_its_firewall_drops_multicast() {
     meet_without_multicast(&net, "0.0.0.0", |role| role);
 }
 
+fn with_multicast_on(listen_ip: &str) -> Role {
+    Role::node(&[MULTICAST, ("listen_ip", listen_ip), ("listen_port", "0")])
+}
+
+/// Starts two nodes, which send no more announcements once they have met.
+fn start_pair(net: &Network, role: &Role) -> [Program; 2] {
+    let pair = [(); 2].map(|()| net.start("host", role));
+    for node in &pair {
+        node.meets(2);
+    }
+    pair
+}
+
+#[test]
+fn a_newcomer_meets_nodes_that_started_before_the_firewall() {
+    let Some(net) = Network::new() else { return };
+    net.card("host", Some("10.0.0.1/24"));
+    let roles = ["127.0.0.1", "0.0.0.0"].map(with_multicast_on);
+    let _running = roles.each_ref().map(|role| start_pair(&net, role));
+    if !net.filter_input("host", "ip daddr 224.0.0.0/4 drop") {
+        return crate::net_support::skip("needs nft");
+    }
+    for role in &roles {
+        net.start("host", role).meets(3);
+    }
+}
+
+#[test]
+fn nodes_meet_if_only_the_newcomer_cannot_join_the_group() {
+    let Some(net) = Network::new() else { return };
+    let _running = start_pair(&net, &with_multicast_on("127.0.0.1"));
+    net.start("host", &with_multicast_on("127.0.0.1").without_joining()).meets(3);
+}
+
+#[test]
+fn nodes_meet_if_only_the_newcomer_can_join_the_group() {
+    let Some(net) = Network::new() else { return };
+    let _running = start_pair(&net, &with_multicast_on("127.0.0.1").without_joining());
+    net.start("host", &with_multicast_on("127.0.0.1")).meets(3);
+}
+
 #[test]
 fn a_start_without_netlink_finds_the_address_by_its_route() {
     let Some(net) = Network::new() else { return };
