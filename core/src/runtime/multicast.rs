@@ -1,9 +1,9 @@
 //! Discovery through multicast: sends announcements to a group and receives those of others.
 //!
 //! If the system rejects or drops them, the nodes of one machine must still meet, or each would get the
-//! same lock. Each node therefore also receives announcements on one of a few UDP ports on loopback. It
-//! does not search the ports on which nodes listen: it would join nodes that have turned multicast off,
-//! and disturb other clusters.
+//! same lock. Each node therefore also listens on one of a few UDP ports on loopback, and announces
+//! itself to all of them. It does not search the ports on which nodes talk to members: it would join nodes
+//! that have turned multicast off, and disturb other clusters.
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
@@ -30,8 +30,8 @@ use crate::{Settings, limits};
 
 /// Time after which the group is joined again on interfaces that have refused it.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
-/// Time in which a node receives its own announcement from a group that works.
-const ECHO_WAIT: Duration = Duration::from_millis(50);
+/// Head start of the group. If it works, members then know the node, and do not respond twice.
+const LOCAL_DELAY: Duration = Duration::from_millis(50);
 /// Number of ports on loopback that replace the group. Further nodes wait for a free one.
 const LOCAL_PORTS: u16 = 32;
 
@@ -46,12 +46,10 @@ pub(super) struct Multicast {
     /// memberships on interfaces that are gone, and they count towards its limit.
     memberships: Mutex<Arc<Memberships>>,
     replaced: Notify,
-    /// Whether the group has delivered a datagram since the last announcement.
-    has_received: AtomicBool,
     local_ports: Vec<u16>,
     /// The socket on one of those ports.
     local: OnceLock<CloseOnFork<UdpSocket>>,
-    /// The group as text. It precedes each announcement on loopback, where two groups can share a port.
+    /// Names the group. It precedes each announcement on loopback, where two groups can share a port.
     label: String,
     warned: AtomicBool,
 }
@@ -108,13 +106,15 @@ impl Multicast {
     /// [`follow_host`](Self::follow_host) joins on interfaces that appear later.
     pub(super) fn join(settings: &Settings, advertised: IpAddr) -> Self {
         let group = SocketAddr::new(settings.multicast_group(), settings.multicast_port);
-        let label = group.to_string();
+        let listen = settings.listen_ip;
+        // Nodes on different networks of one host stay apart, as they do with multicast.
+        let is_on_one_network = !listen.is_loopback() && !listen.is_unspecified();
+        let label = if is_on_one_network { format!("{listen} {group}") } else { group.to_string() };
         let multicast = Self {
             group,
-            listen: settings.listen_ip,
+            listen,
             memberships: Mutex::default(),
             replaced: Notify::new(),
-            has_received: AtomicBool::new(false),
             local_ports: local_ports(&label, &settings.cluster_name),
             local: OnceLock::new(),
             label,
@@ -174,8 +174,7 @@ impl Multicast {
         if !self.warned.swap(true, Ordering::Relaxed) {
             logged!(
                 Warn,
-                "no multicast on {}: {error}; other machines are found only through initial_hosts \
-                 (set multicast_enabled to false to avoid this line)",
+                "no multicast on {}: {error}; other machines are found only through initial_hosts",
                 self.group
             );
         }
@@ -185,7 +184,6 @@ impl Multicast {
     /// one warning is logged.
     pub(super) async fn announce(&self, shared: &Shared, bytes: &[u8]) {
         let memberships = self.current();
-        self.has_received.store(false, Ordering::Relaxed);
         let (mut sent, mut refused) = (false, None);
         for interface in &memberships.joined {
             let Some(socket) = memberships.sockets.first() else { break };
@@ -196,20 +194,16 @@ impl Multicast {
         }
         if sent {
             shared.counters.multicast_sent.one();
-            tokio::time::sleep(ECHO_WAIT).await;
+            tokio::time::sleep(LOCAL_DELAY).await;
         } else if let Some(error) = refused {
             self.warn_once(&error);
         }
-        // A node on loopback always sends, because the system may block the group only for the receiver.
-        // Other nodes do so if the group fails: those on different networks of a host must stay apart.
-        if (self.listen.is_loopback() || !sent || !self.has_received.load(Ordering::Relaxed))
-            && let Some(socket) = bind_locally(0)
-        {
-            let datagram = [self.label.as_bytes(), bytes].concat();
-            for &port in &self.local_ports {
-                // Most of these ports are closed.
-                let _ = socket.send_to(&datagram, (Ipv4Addr::LOCALHOST, port)).await;
-            }
+        // Also after a success, because the system may block the group only for the receiver.
+        let Some(socket) = bind_locally(0) else { return };
+        let datagram = [self.label.as_bytes(), bytes].concat();
+        for &port in &self.local_ports {
+            // Most of these ports are closed.
+            let _ = socket.send_to(&datagram, (Ipv4Addr::LOCALHOST, port)).await;
         }
     }
 
@@ -243,10 +237,7 @@ impl Multicast {
                 continue;
             }
             let bytes = bytes.filled();
-            let bytes = bytes.strip_prefix(self.label.as_bytes()).unwrap_or_else(|| {
-                self.has_received.store(true, Ordering::Relaxed);
-                bytes
-            });
+            let bytes = bytes.strip_prefix(self.label.as_bytes()).unwrap_or(bytes);
             shared.feed(|engine, now| engine.handle_announcement(now, plain(from), bytes));
         }
     }

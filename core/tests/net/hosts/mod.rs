@@ -268,6 +268,20 @@ fn a_newcomer_meets_nodes_that_started_before_the_firewall() {
 }
 
 #[test]
+fn nodes_on_different_networks_of_a_host_stay_apart_without_multicast() {
+    let Some(net) = Network::new() else { return };
+    net.card_on("front", "host", "eth0", Some("10.1.0.1/24"));
+    net.card_on("back", "host", "eth1", Some("10.2.0.1/24"));
+    let roles = ["10.1.0.1", "10.2.0.1"].map(|ip| with_multicast_on(ip).without_joining());
+    for node in roles.map(|role| start_pair(&net, &role)).as_flattened() {
+        let state = node.state();
+        assert_eq!(state.nodes.len(), 2, "{state:?}");
+        // Turning that off would separate the nodes of this machine too.
+        assert_eq!(state.warnings(&["multicast_enabled"]), 0, "{state:?}");
+    }
+}
+
+#[test]
 fn nodes_meet_if_only_the_newcomer_cannot_join_the_group() {
     let Some(net) = Network::new() else { return };
     let _running = start_pair(&net, &with_multicast_on("127.0.0.1"));
