@@ -103,6 +103,35 @@ def test_a_command_without_a_death_signal_ends_with_member_and_guard(tmp_path: P
         until("its end", lambda: not any(map(is_running, pids)))
 
 
+@pytest.fixture
+def without_subreaper(tmp_path: Path) -> tuple[str, ...]:
+    """Return a command line for `seafoam lead` under the rules of macOS for orphans."""
+    wrapper = tmp_path / "without_subreaper"
+    subprocess.run(["cc", Path(__file__).with_name(f"{wrapper.name}.c"), "-o", wrapper], check=True)
+    return (str(wrapper), str(PROGRAM), *only_voter(lease_millis=5000), "--", "sh", "-c")
+
+
+def test_a_worker_outlives_its_script_without_a_subreaper(without_subreaper) -> None:
+    worker = "trap 'sleep 0.3; touch $0.stopped; exit' TERM; echo runs; while :; do sleep 1; done"
+    script = ('sh -c "$1" "$0"; :', without_subreaper[0], worker)
+    with Process((*without_subreaper, *script), env=environment()) as member:
+        assert member.read_line() == "runs"
+        member.terminate()
+        member.wait(30)
+        assert Path(f"{without_subreaper[0]}.stopped").exists()
+
+
+def test_a_command_ends_with_its_guard_without_a_subreaper(without_subreaper) -> None:
+    with Process(
+        (*without_subreaper, "sleep 90 & echo $PPID $!; wait"), env=environment()
+    ) as member:
+        guard, worker = map(int, member.read_line().split())
+        until("the guard has reported", lambda: ") S " in Path(f"/proc/{guard}/stat").read_text())
+        os.kill(guard, signal.SIGKILL)
+        member.read_line()  # of the next run
+        assert not is_running(worker)
+
+
 def test_lead_fails_after_its_timeout() -> None:
     assert alone("--timeout=0.1", "--", "true")[0] == 124
     assert "set leader_lease_millis to 22500" in errors_of(alone("--grace=9", "--", "true"), code=2)

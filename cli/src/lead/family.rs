@@ -1,6 +1,5 @@
 //! The descendants of this process, and their end.
 
-#[cfg(any(target_os = "linux", target_os = "android"))]
 use std::{ffi::OsString, io};
 
 use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, wait};
@@ -10,6 +9,9 @@ use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, wait};
 /// Between the listing and the signal, a process can start another one, so repeat the call until it
 /// returns true. A descendant whose parent has ended is found if this process is a subreaper.
 pub fn signal_all(signal: Signal) -> bool {
+    if !cfg!(any(target_os = "linux", target_os = "android")) {
+        return true; // other systems lack these files in /proc
+    }
     let (all, is_complete) = processes();
     let family = descendants(getpid(), &all);
     for pid in &family {
@@ -17,6 +19,16 @@ pub fn signal_all(signal: Signal) -> bool {
         let _ = kill_process(*pid, signal);
     }
     is_complete && family.is_empty()
+}
+
+/// Returns whether this process inherits its orphaned descendants. If it does not, as on macOS, only
+/// their process group shows what is left of a command.
+pub fn is_subreaper() -> bool {
+    #[cfg(any(target_os = "linux", target_os = "android"))]
+    if let Ok(Some(_)) = rustix::process::child_subreaper() {
+        return true;
+    }
+    false
 }
 
 /// Releases the children of this process that have ended. The other ones go on.
@@ -28,7 +40,6 @@ pub fn reap() {
 type Entry = (Pid, Pid, bool);
 
 /// Returns the processes, and whether the list is complete.
-#[cfg(any(target_os = "linux", target_os = "android"))]
 fn processes() -> (Vec<Entry>, bool) {
     let Ok(all) = std::fs::read_dir("/proc") else { return (Vec::new(), false) };
     let mut is_complete = true;
@@ -44,21 +55,13 @@ fn processes() -> (Vec<Entry>, bool) {
     (found, is_complete)
 }
 
-#[cfg(any(target_os = "linux", target_os = "android"))]
 fn lacks_resources(error: &io::Error) -> bool {
     let code = error.raw_os_error().unwrap_or(0);
     [libc::EMFILE, libc::ENFILE, libc::ENOMEM].contains(&code)
 }
 
-/// Other systems do not list the descendants of a process whose parent has ended.
-#[cfg(not(any(target_os = "linux", target_os = "android")))]
-fn processes() -> (Vec<Entry>, bool) {
-    (Vec::new(), true)
-}
-
 /// Reads the parent and the state from `/proc/PID/stat`: `PID (NAME) STATE PARENT ...`. The name can
 /// contain spaces and parentheses (proc(5)).
-#[cfg(any(target_os = "linux", target_os = "android"))]
 fn parse(stat: &str) -> Option<(Pid, bool)> {
     let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
     let state = fields.next()?;
@@ -77,7 +80,7 @@ fn descendants(of: Pid, all: &[Entry]) -> Vec<Pid> {
     family.into_iter().skip(1).filter(runs).collect()
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
 mod tests {
     use super::*;
 

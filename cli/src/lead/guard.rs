@@ -17,7 +17,9 @@ use std::time::Duration;
 use clap::Parser;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
-use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, kill_process_group};
+use rustix::process::{
+    Pid, Signal, WaitOptions, WaitStatus, kill_process, kill_process_group, test_kill_process_group,
+};
 
 use super::family;
 use super::link::{BYTES, Order, Report};
@@ -80,11 +82,8 @@ impl Guard {
     pub fn run(self) -> Outcome {
         let restored = system::ignore(&IGNORED);
         #[cfg(any(target_os = "linux", target_os = "android"))]
-        {
-            let _ = rustix::thread::set_name(c"lead-guard"); // only for people who list processes
-            rustix::process::set_child_subreaper(Some(rustix::process::getpid()))
-                .map_err(broken)?;
-        }
+        let _ = rustix::thread::set_name(c"lead-guard"); // only for people who list processes
+        super::adopt_orphans()?;
         let socket = system::adopt(self.link).map_err(broken)?;
         rustix::io::fcntl_setfd(socket.as_fd(), rustix::io::FdFlags::CLOEXEC).map_err(broken)?;
         let mut member = Member { socket: UnixStream::from(socket), read: Vec::new() };
@@ -259,10 +258,6 @@ impl Watch {
             let pause = self.act(now()).min(TICK);
             self.sleep(children, pause);
         }
-        #[cfg(not(any(target_os = "linux", target_os = "android")))]
-        while kill_process_group(self.pid, Signal::KILL).is_ok() {
-            thread::sleep(AGAIN); // without subreapers, only the process group shows what is left
-        }
         // The end of this process would lose the line, but a full pipe must not delay the next leader.
         if let Some(written) = &self.written {
             let _ = written.recv_timeout(Duration::from_millis(100));
@@ -306,7 +301,9 @@ impl Watch {
                 Ok(Some((pid, status))) if pid == self.pid => self.on_change(status),
                 Ok(Some(_)) | Err(Errno::INTR) => {}
                 Ok(None) => return false,
-                Err(_) => return true,
+                Err(_) => {
+                    return family::is_subreaper() || test_kill_process_group(self.pid).is_err();
+                }
             }
         }
     }
@@ -375,7 +372,7 @@ impl Watch {
     /// the group.
     fn signal(&self, signal: Signal) {
         // When the command has ended, its number can become that of another group.
-        if !self.orphaned || cfg!(not(any(target_os = "linux", target_os = "android"))) {
+        if !self.orphaned || !family::is_subreaper() {
             // Fails if the command has left its group, or has just ended.
             let _ = kill_process_group(self.pid, signal)
                 .or_else(|_| if self.orphaned { Ok(()) } else { kill_process(self.pid, signal) });

@@ -9,7 +9,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal};
+use rustix::process::{Pid, Signal, kill_process_group};
 use seafoam::{LogLevel, log};
 use tokio::io::AsyncReadExt;
 use tokio::net::UnixStream;
@@ -59,6 +59,8 @@ pub struct Run<'lead, P> {
     guard: Child,
     orders: StdStream,
     reports: UnboundedReceiver<Report>,
+    /// The process group of the command, once it has started.
+    group: Option<Pid>,
     terminal: Option<Lent>,
     /// The last moment at which the command may run.
     until: Moment,
@@ -90,6 +92,7 @@ impl<'lead, P: Permit> Run<'lead, P> {
             guard,
             orders,
             reports,
+            group: None,
             terminal: None,
             until: Moment::ZERO,
             overdue: Moment::MAX,
@@ -151,7 +154,10 @@ impl<'lead, P: Permit> Run<'lead, P> {
 
     fn note(&mut self, report: Report) {
         match report {
-            Report::Started(pid) => self.terminal = Pid::from_raw(pid).and_then(Lent::to),
+            Report::Started(pid) => {
+                self.group = Pid::from_raw(pid);
+                self.terminal = self.group.and_then(Lent::to);
+            }
             Report::Failed(error) => {
                 let error = io::Error::from_raw_os_error(error);
                 self.ended = Some(Err(Failure::cannot_run(&self.program, &error)));
@@ -178,7 +184,11 @@ impl<'lead, P: Permit> Run<'lead, P> {
             LogLevel::Error,
             &format!("the guard of the command is missing: {why}; ends the command"),
         );
-        while !family::signal_all(Signal::KILL) {
+        let _ = self.guard.kill(); // a stopped guard would keep the command as a zombie
+        let group = self.group.filter(|_| !family::is_subreaper());
+        while !family::signal_all(Signal::KILL)
+            || group.is_some_and(|group| kill_process_group(group, Signal::KILL).is_ok())
+        {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         let ended = self.end(true);
@@ -187,7 +197,7 @@ impl<'lead, P: Permit> Run<'lead, P> {
     }
 }
 
-/// Makes this process the parent of what a guard leaves behind. Call it before the first run.
+/// Makes this process the parent of its orphaned descendants. Call it before the first run.
 pub fn adopt_orphans() -> Outcome<()> {
     #[cfg(any(target_os = "linux", target_os = "android"))]
     rustix::process::set_child_subreaper(Some(rustix::process::getpid()))
