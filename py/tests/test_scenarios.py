@@ -29,7 +29,8 @@ NO_UVLOOP = pytest.mark.skipif(
 )
 KINDS = ["asyncio", "blocking", pytest.param("uvloop", marks=NO_UVLOOP)]
 # Most of a scenario is waiting, but all of them share one thread of a debug engine.
-AT_ONCE = 16
+# Under wine, their system calls also pass one server.
+AT_ONCE = 4 if sys.platform == "win32" else 16
 ALL = {**SCENARIOS, **CONTROLS}
 
 Verdicts = dict[tuple[str, str], "Future[None]"]

@@ -44,10 +44,14 @@ fn find(program: &OsStr) -> io::Result<()> {
     Err(io::Error::from_raw_os_error(failure))
 }
 
-/// Windows has its own rules for directories and extensions, so the check is left to the start.
-#[cfg(not(unix))]
-fn find(_: &OsStr) -> io::Result<()> {
-    Ok(())
+/// Windows has its own rules for directories and extensions, so this creates the process, but does not
+/// let it run.
+#[cfg(windows)]
+fn find(program: &OsStr) -> io::Result<()> {
+    use std::os::windows::process::CommandExt;
+
+    const CREATE_SUSPENDED: u32 = 4;
+    Command::new(program).creation_flags(CREATE_SUSPENDED).spawn()?.kill()
 }
 
 /// Runs a command to its end, and returns its exit code. It is killed if `run` is lost.

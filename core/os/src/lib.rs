@@ -429,13 +429,14 @@ pub fn prepare_listener(socket: &Socket) -> io::Result<()> {
 /// Checks that no TCP socket listens on all addresses with the port of `address`. Call it before a
 /// listener is bound there.
 ///
-/// With `SO_REUSEADDR`, macOS reports a conflict only between equal addresses (xnu, `in_pcbbind`). A
-/// listener on 127.0.0.1 would then take the local connections of another application.
+/// With `SO_REUSEADDR`, macOS reports a conflict only between equal addresses (xnu, `in_pcbbind`), and
+/// so does Windows by default ("Using `SO_REUSEADDR` and `SO_EXCLUSIVEADDRUSE`"). A listener on
+/// 127.0.0.1 would then take the local connections of another application.
 ///
 /// # Errors
 /// The port is in use.
 pub fn check_wildcard(mut address: SocketAddr) -> io::Result<()> {
-    if cfg!(target_vendor = "apple") {
+    if cfg!(any(target_vendor = "apple", windows)) {
         address.set_ip(if address.is_ipv4() { [0; 4].into() } else { [0_u8; 16].into() });
         let probe = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
         let _ = probe.set_only_v6(true); // fails for IPv4

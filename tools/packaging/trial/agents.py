@@ -16,6 +16,7 @@ from pair import turn_loopback_on
 
 # Emulated programs are slow, and more so on a busy machine.
 _PATIENCE_S = 300.0
+_NOT_FOUND = 127
 _PORTS = {"one": 9101, "two": 9102}
 
 
@@ -68,9 +69,20 @@ def _await_members(program: list[str]) -> None:
         time.sleep(0.1)
 
 
+def _check_missing_command(program: list[str]) -> None:
+    """A command that cannot start must not use up its name. Each system has its own check."""
+    with tempfile.TemporaryDirectory() as state:
+        once = [*program, "once", f"--state-dir={state}", "name", "--", "no-such-program"]
+        for attempt in ("first", "second"):
+            code = subprocess.run(once, stdin=subprocess.DEVNULL, check=False).returncode
+            if code != _NOT_FOUND:
+                sys.exit(f"the {attempt} `once` of a missing program exits with {code}")
+
+
 def main(program: list[str]) -> None:
     """Run the trial."""
     turn_loopback_on()
+    _check_missing_command(program)
     with _running(program, *_agent("one")), _running(program, *_agent("two")) as two:
         _await_members(program)
         # The first line is about a present member, so the following events are not missed.
