@@ -204,6 +204,7 @@ def _node(
     # Tests and examples find each other and the package as in the checkout.
     package = (folder / "node_modules" / "seafoam").rename(folder / "node")
     shutil.copytree(TREE / "node" / "test", package / "test")
+    shutil.copy(TREE / "package.json", folder)
     for name in ("include", "testing/scenarios", "examples"):
         shutil.copytree(TREE / name, folder / name, ignore=_WITHOUT)
     runner = _with_slow_tests(_node_that_starts_itself(platform, runner, folder))
