@@ -176,7 +176,8 @@ impl LocalHold {
     fn lose(&mut self, ctx: &mut Context, now: Time, key: &HoldKey, stop_time: Duration) {
         let Some(lease) = self.lease else { return };
         let since = lease.until.min(now);
-        self.stop(since, ctx.work_deadline(since));
+        // The work timeout begins now: while the machine slept, the work had no chance to stop.
+        self.stop(now, ctx.work_deadline(now));
         let Some(stopping) = self.stopping_under(lease.token) else { return };
         if *key == HoldKey::Lead {
             // No decider reserves a lost lead, so a longer wait would protect nothing.

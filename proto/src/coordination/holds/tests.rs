@@ -124,6 +124,13 @@ fn a_lost_job_stays_for_the_stop_time_unless_it_is_released() {
 }
 
 #[test]
+fn a_job_that_expired_while_the_machine_slept_gets_the_whole_work_timeout() {
+    let mut node = Fixture::working(job());
+    assert_eq!([node.orders(3_600_000), node.orders(3_619_999)], [NOTHING; 2]);
+    assert_eq!(node.orders(3_620_000), ["release"]);
+}
+
+#[test]
 fn a_node_asks_for_a_while_after_the_last_use() {
     for (key, millis) in [(HoldKey::Lead, 3000), (job(), 50)] {
         let mut node = Fixture::working(key);
