@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import time
 from unittest.mock import Mock
 
 import pytest
@@ -34,3 +35,11 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 def empty_map() -> None:
     """Begin each test without the counts of earlier ones."""
     Storage().reset()
+
+
+@pytest.fixture(autouse=True)
+def within_one_minute(request: pytest.FixtureRequest) -> None:
+    """Wait for the next minute if it is near. Across it, these tests fail with `memory://` too."""
+    remaining_s = 60 - time.time() % 60
+    if "sliding_window" in request.node.name and remaining_s < 8:
+        time.sleep(remaining_s)

@@ -170,6 +170,7 @@ _LOST_VOTER = {
         _STAYED
     )
 }
+_FULL_MINUTE = {"py/frameworks/adapt_limits.py": "tests of `limits` failed across a full minute"}
 _MUTE = "a datacenter that could not send did not report the loss of the others"
 _ONE_WAY = {
     "sim/tests/world/datacenters.rs::a_one_way_partition_is_reported_by_the_side_that_receives_nothing": _MUTE  # noqa: E501
@@ -604,6 +605,7 @@ RELEASES = (
         "0.3.0",
         "e82fdf1eba7520139625a8eec86bbf8e63a1558c",
         corrected=_OLD_RULES | _PIPELINED,
+        replaced=_FULL_MINUTE,
         adapted={
             **_LATER_DEFAULTS,
             **_HOLD_CHANGES,
@@ -636,6 +638,7 @@ RELEASES = (
         "0.4.0",
         "d1a975f543951192aa55f64034b22b08745692f6",
         corrected=_ONE_WAY | _PIPELINED,
+        replaced=_FULL_MINUTE,
         adapted={
             **_LATER_DEFAULTS,
             **_HOLD_CHANGES,
