@@ -8,8 +8,9 @@ setting up is its first step.
 import sys
 from pathlib import Path
 
-# Before the import below, which fails with the Python 3.9 of macOS.
-if sys.version_info < (3, 11):
+# Before the import below, which fails with the Python 3.9 of macOS. Without `tuple`, mypy would
+# evaluate the condition for the oldest Python of the package.
+if tuple(sys.version_info) < (3, 11):
     sys.exit(f"test: found Python {sys.version.split()[0]}, but 3.11 or later is needed")
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
