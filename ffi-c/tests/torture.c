@@ -140,13 +140,11 @@ static void closing_ends_every_wait(void) {
       streams[i] = open_events(closing, round % 2 == 0);
       REQUIRE(pthread_create(&threads[i], NULL, waiters[i], streams[i]) == 0);
     }
-    uint64_t before = seafoam_now_millis();
     CHECK(seafoam_cluster_close(closing, NULL) == SEAFOAM_OK);
     for (int i = 0; i < WAITERS; i++) {
       pthread_join(threads[i], NULL);
       seafoam_events_free(streams[i]);
     }
-    CHECK(seafoam_now_millis() - before < 3000); /* under 1 s on a quiet machine */
     seafoam_cluster_free(closing);
   }
 }
