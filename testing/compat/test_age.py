@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import signal
 import socket
 import struct
 from collections.abc import Iterable, Iterator
@@ -17,7 +18,7 @@ AGE = 30 * 86_400
 # Before version 0.5.0, a candidate catches up with the voters by at most this much in each round.
 STEP = 65_536
 # Kinds of messages, and offsets in their datagrams. See proto/src/wire.
-PING, PREPARE, PROMISE = 1, 16, 17
+PING, PREPARE, PROMISE, PROPOSE = 1, 16, 17, 18
 KIND_AT, CONFIGURATION_AT, PINGED_AT, COUNTER_AT, OWNER_AT, PRE_VOTE_AT = 7, 13, 17, 21, 25, 49
 PLACE_OF_C, REJECTED = 2, 3
 
@@ -51,15 +52,21 @@ def next_prepare(port: socket.socket) -> tuple[int, bytearray]:
 def let_a_month_pass(fleet: Fleet) -> None:
     """Answer the leader like an old voter, until it has raised its counter to `AGE`."""
     leader = ("127.0.0.1", fleet.ports[fleet.leader().member])
+    voter = fleet.members["b"].process
     with in_place_of_voter(fleet, "c") as port:
         short_id = next_of_kind(port, PING)[PINGED_AT : PINGED_AT + 4]
         for _ in range(10 * AGE // STEP):
+            # The leader ignores the answer if both other voters have responded before it.
+            voter.send_signal(signal.SIGSTOP)
             counter, packet = next_prepare(port)
-            if counter >= AGE:
-                return
             answer = struct.pack("<BBQBI", PLACE_OF_C, 0, 0, REJECTED, AGE)
             fields = short_id + packet[CONFIGURATION_AT:PRE_VOTE_AT] + answer
             port.sendto(packet[:KIND_AT] + bytes([PROMISE, len(fields)]) + fields, leader)
+            voter.send_signal(signal.SIGCONT)
+            if counter >= AGE:
+                return
+            next_of_kind(port, PROPOSE)
+            fleet.members["b"].ask("missing")  # lets it respond to that too
     pytest.fail("the leader does not raise its counter")
 
 
