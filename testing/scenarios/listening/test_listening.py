@@ -162,9 +162,10 @@ class Story:
         expected = dict.fromkeys((*WAYS, "writer"), "none") | {"shard": self.state}
 
         def is_right(view):
-            if view.healthy != expected:
+            # Earlier requests would only add to the load that delays a busy machine.
+            if view.healthy != expected and view.ring == expected:
                 self.writer.broadcast("report")
-                time.sleep(0.1)
+                time.sleep(0.3)
             return view.ring == view.healthy == expected
 
         for view in self.views:
@@ -220,9 +221,9 @@ def play(language):
 
 @pytest.fixture(scope="module")
 def verdicts(request):
-    """Play the selected languages concurrently, because they mostly wait."""
+    """Play two languages at once. They mostly wait, but more nodes starve on a busy machine."""
     selected = [item.callspec.params["language"] for item in request.session.items]
-    with ThreadPoolExecutor(4) as pool:
+    with ThreadPoolExecutor(2) as pool:
         yield {language: pool.submit(play, language) for language in selected}
 
 
