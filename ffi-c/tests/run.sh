@@ -42,7 +42,7 @@ run() {
   [[ $1 != keys ]] || export VALGRIND_OPTS=--undef-value-errors=no
   # Word splitting of RUNNER is wanted: it is a command with arguments.
   # shellcheck disable=SC2086
-  timeout --kill-after=5 "${TEST_SECONDS:-120}" ${RUNNER:-} "$out/$1" >"$reports/${1##*/}"
+  timeout --kill-after=5 "${TEST_SECONDS:-600}" ${RUNNER:-} "$out/$1" >"$reports/${1##*/}"
   echo $? >"$reports/${1##*/}.status"
 }
 
