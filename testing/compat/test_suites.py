@@ -14,6 +14,8 @@ from releases import RELEASES, TARGET, TREE, Release, current_command
 from suites import PRIVATE, overlay, run, run_node, run_pytest
 
 pytestmark = [pytest.mark.whole, pytest.mark.timeout(1800)]
+# No fixed time is right for a compilation. The test runner ends a step that is silent.
+compiles = pytest.mark.timeout(0)
 
 
 @pytest.fixture(scope="module")
@@ -28,6 +30,7 @@ def workspace(release: Release) -> Path:
     return overlay(release, release.folder / "workspace")
 
 
+@compiles
 def test_rust(release: Release, workspace: Path) -> None:
     # Today's command needs today's simulator. `test_engine` uses the released one.
     shutil.rmtree(workspace / "sim")
@@ -47,6 +50,7 @@ def test_rust(release: Release, workspace: Path) -> None:
     run(workspace, TARGET / "debug" / "three_nodes")
 
 
+@compiles
 def test_engine(release: Release, workspace: Path) -> None:
     """The simulator, the fuzzer and the model checker of the release drive today's engine."""
     packages = [word for name in ("sim", "fuzz", "model") for word in ("-p", f"seafoam-{name}")]

@@ -15,15 +15,20 @@ from builder.tree import TREE
 TESTS = ("asyncio", "blocking", "callbacks", "lifecycle", "process", "subscriptions", "threads")
 
 
-@pytest.mark.timeout(400)
-def test_threads_run_at_the_same_time(tmp_path: Path) -> None:
+@pytest.fixture
+def wheel(tmp_path: Path) -> Path:
     try:
         python = free_threaded.interpreter()
     except MissingError as error:
         pytest.skip(str(error))
     build = ["maturin", "build", "--quiet", "--release", "--locked", "-m", "py/Cargo.toml"]
     subprocess.run([*build, "-i", python, "--out", str(tmp_path)], check=True, cwd=TREE)
-    (wheel,) = tmp_path.glob(f"*-{free_threaded.TAG}-*.whl")
+    (built,) = tmp_path.glob(f"*-{free_threaded.TAG}-*.whl")
+    return built
+
+
+@pytest.mark.timeout(400)
+def test_threads_run_at_the_same_time(wheel: Path, tmp_path: Path) -> None:
     tests = [f"tests/test_{name}.py" for name in TESTS]
     outcome = suites.free_threaded_python(own(), [wheel], tmp_path, [], tests)
     assert (outcome.failed, dict(outcome.skipped)) == ([], {})
