@@ -299,19 +299,26 @@ fn a_newcomer_has_the_state_of_the_group_when_it_is_ready() {
         }
     };
     let first = start(config(&name));
-    let newcomer = join(&name, &first);
-    let (one, other) = (first.group_with("cache", options), newcomer.group_with("cache", options));
-    let (one, other) = (one.unwrap(), other.unwrap());
+    let [second, newcomer] = [(); 2].map(|()| join(&name, &first));
+    let founders = [&first, &second].map(|node| node.group_with("cache", options).unwrap());
+    let late = std::sync::OnceLock::new();
     std::thread::scope(|scope| {
-        scope.spawn(|| serve(&one, &mut state.clone()));
+        for founder in &founders {
+            scope.spawn(|| serve(founder, &mut state.clone()));
+        }
+        // Until the group has a state, any member may begin with its own.
+        for founder in &founders {
+            founder.ready(2, LONG).wait().unwrap();
+        }
+        let late = late.get_or_init(|| newcomer.group_with("cache", options).unwrap());
         let merged = scope.spawn(|| {
             let mut merged = Vec::new();
-            serve(&other, &mut merged);
+            serve(late, &mut merged);
             merged
         });
-        other.ready(2, LONG).wait().unwrap();
-        one.leave();
-        other.leave();
+        late.ready(3, LONG).wait().unwrap();
+        late.leave();
+        founders.iter().for_each(Group::leave);
         assert!(merged.join().unwrap() == state);
     });
 }
