@@ -310,7 +310,7 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks:
             "left"
         ]
         if kind == "task":  # it may have stopped early
-            with pytest.raises((seafoam.LeadershipLost, seafoam.SeafoamError)) as caught:
+            with pytest.raises(seafoam.SeafoamError) as caught:
                 await first
             # The node closes when the run has ended, which can be before the call asks for a retry.
             assert caught.type is seafoam.LeadershipLost or caught.value.code == "closed"
