@@ -275,8 +275,9 @@ def test_import_loads_neither_asyncio_nor_logging() -> None:
 
 
 def test_the_calls_for_threads_load_no_slow_modules() -> None:
+    # In Python 3.14, `logging` itself imports `inspect`.
     output = output_of(
-        "import sys; before = set(sys.modules); import seafoam; "
+        "import logging, sys; before = set(sys.modules); import seafoam; "
         "cluster = seafoam.shared(); "
         "cluster.group('a').publish('x'); cluster.keyring().list(); "
         "print(sorted({'asyncio', 'inspect', 'ssl'} & set(sys.modules) - before))"
