@@ -9,8 +9,7 @@ use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
@@ -49,9 +48,9 @@ pub(super) struct Multicast {
     local_ports: Vec<u16>,
     /// The socket on one of those ports.
     local: OnceLock<CloseOnFork<UdpSocket>>,
-    /// Names the group. It precedes each announcement on loopback, where two groups can share a port.
+    /// Names the group. It begins each datagram on loopback, where two groups can share a port.
     label: String,
-    warned: AtomicBool,
+    warning: Once,
 }
 
 /// Sockets that together have joined the group on each interface on which the node listens. One
@@ -106,19 +105,16 @@ impl Multicast {
     /// [`follow_host`](Self::follow_host) joins on interfaces that appear later.
     pub(super) fn join(settings: &Settings, advertised: IpAddr) -> Self {
         let group = SocketAddr::new(settings.multicast_group(), settings.multicast_port);
-        let listen = settings.listen_ip;
-        // Nodes on different networks of one host stay apart, as they do with multicast.
-        let is_on_one_network = !listen.is_loopback() && !listen.is_unspecified();
-        let label = if is_on_one_network { format!("{listen} {group}") } else { group.to_string() };
+        let label = group.to_string();
         let multicast = Self {
             group,
-            listen,
+            listen: settings.listen_ip,
             memberships: Mutex::default(),
             replaced: Notify::new(),
             local_ports: local_ports(&label, &settings.cluster_name),
             local: OnceLock::new(),
             label,
-            warned: AtomicBool::new(false),
+            warning: Once::new(),
         };
         // Before the first announcement, so that of two nodes that start together, one hears the other.
         multicast.take_local_port();
@@ -171,13 +167,13 @@ impl Multicast {
     }
 
     fn warn_once(&self, error: &io::Error) {
-        if !self.warned.swap(true, Ordering::Relaxed) {
+        self.warning.call_once(|| {
             logged!(
                 Warn,
                 "no multicast on {}: {error}; other machines are found only through initial_hosts",
                 self.group
             );
-        }
+        });
     }
 
     /// Sends an announcement on every interface, and to the ports on loopback. If all interfaces fail,
@@ -200,7 +196,7 @@ impl Multicast {
         }
         // Also after a success, because the system may block the group only for the receiver.
         let Some(socket) = bind_locally(0) else { return };
-        let datagram = [self.label.as_bytes(), bytes].concat();
+        let datagram = [format!("{} {} ", self.label, self.listen).as_bytes(), bytes].concat();
         for &port in &self.local_ports {
             // Most of these ports are closed.
             let _ = socket.send_to(&datagram, (Ipv4Addr::LOCALHOST, port)).await;
@@ -237,9 +233,18 @@ impl Multicast {
                 continue;
             }
             let bytes = bytes.filled();
-            let bytes = bytes.strip_prefix(self.label.as_bytes()).unwrap_or(bytes);
+            // The engine ignores and counts a datagram that keeps its header.
+            let bytes = self.strip_header(bytes).unwrap_or(bytes);
             shared.feed(|engine, now| engine.handle_announcement(now, plain(from), bytes));
         }
+    }
+
+    /// Returns the announcement in a datagram from loopback, if multicast would have delivered it too.
+    fn strip_header<'a>(&self, datagram: &'a [u8]) -> Option<&'a [u8]> {
+        let mut fields = datagram.splitn(3, u8::is_ascii_whitespace);
+        let is_same_group = fields.next()? == self.label.as_bytes();
+        let sender = str::from_utf8(fields.next()?).ok()?.parse().ok()?;
+        fields.next().filter(|_| is_same_group && share_interface(self.listen, sender))
     }
 
     /// Waits for a datagram on any socket, and returns its source. Each `turn` prefers another socket.
@@ -261,6 +266,17 @@ impl Multicast {
         })
         .await
     }
+}
+
+/// Returns whether two nodes of this host that listen on these addresses have an interface in common.
+fn share_interface(one: IpAddr, other: IpAddr) -> bool {
+    // The number is unknown if the interface is down, or if the system does not list it.
+    let number = |ip| interfaces_of(ip, ip).first().map_or(0, |interface| interface.0);
+    one == other
+        || one.is_unspecified()
+        || other.is_unspecified()
+        || (one.is_loopback() && other.is_loopback())
+        || (number(one) != 0 && number(one) == number(other))
 }
 
 /// Returns the ports on loopback that replace a group for one cluster. All versions must agree on them.

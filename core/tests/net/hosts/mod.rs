@@ -282,6 +282,37 @@ fn nodes_on_different_networks_of_a_host_stay_apart_without_multicast() {
 }
 
 #[test]
+fn nodes_with_a_common_interface_meet_without_multicast() {
+    let Some(net) = Network::new() else { return };
+    net.card_on("front", "host", "eth0", Some("10.1.0.1/24"));
+    net.card_on("back", "host", "eth1", Some("10.2.0.1/24"));
+    net.ip("host", "address add 10.1.0.2/24 dev eth0");
+    let cases = [
+        ["0.0.0.0", "10.2.0.1"],
+        ["10.2.0.1", "0.0.0.0"],
+        ["10.1.0.1", "10.1.0.2"],
+        ["127.0.0.1", "127.0.0.2"],
+    ];
+    for ips in cases {
+        let [first, newcomer] = ips.map(|ip| with_multicast_on(ip).without_joining());
+        let _running = start_pair(&net, &first);
+        net.start("host", &newcomer).meets(3);
+    }
+}
+
+#[test]
+fn nodes_on_different_networks_of_a_host_stay_apart_without_netlink() {
+    let Some(net) = Network::new() else { return };
+    net.card_on("front", "host", "eth0", Some("10.1.0.1/24"));
+    net.card_on("back", "host", "eth1", Some("10.2.0.1/24"));
+    let roles = ["10.1.0.1", "10.2.0.1"].map(|ip| with_multicast_on(ip).without_netlink());
+    let pairs = roles.each_ref().map(|role| start_pair(&net, role));
+    let _newcomer = net.start("host", &roles[0]);
+    pairs[0][0].meets(3);
+    assert_eq!(pairs[1][0].state().nodes.len(), 2);
+}
+
+#[test]
 fn nodes_meet_if_only_the_newcomer_cannot_join_the_group() {
     let Some(net) = Network::new() else { return };
     let _running = start_pair(&net, &with_multicast_on("127.0.0.1"));
