@@ -14,7 +14,7 @@ use seafoam::{LogLevel, log};
 use tokio::io::AsyncReadExt;
 use tokio::net::UnixStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::time::MissedTickBehavior;
+use tokio::time::{MissedTickBehavior, interval, sleep};
 
 use super::guard::Guard;
 use super::link::{BYTES, Order, Report};
@@ -104,7 +104,7 @@ impl<'lead, P: Permit> Run<'lead, P> {
 
     /// Runs the command while it is permitted. Passes the signals on that arrive meanwhile.
     pub async fn supervise(mut self, lease: Duration, signals: &mut PassedOn) -> Outcome<Ended> {
-        let mut ticks = tokio::time::interval(lease / REPORTS_PER_LEASE);
+        let mut ticks = interval(lease / REPORTS_PER_LEASE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         self.renew(); // before any other order
         let mut lost = std::pin::pin!(self.permit.lost());
@@ -120,9 +120,9 @@ impl<'lead, P: Permit> Run<'lead, P> {
                 report = self.reports.recv() => match report {
                     Some(Report::Over { by_guard }) => break self.end(by_guard),
                     Some(report) => self.note(report),
-                    None => break self.take_over("it has ended").await,
+                    None => break self.take_over("has exited").await,
                 },
-                () = until(self.overdue) => break self.take_over("it does not answer").await,
+                () = until(self.overdue) => break self.take_over("is late").await,
                 number = signals.next() => {
                     if [INT, TERM].contains(&number) {
                         self.stopping = Some(number);
@@ -180,16 +180,13 @@ impl<'lead, P: Permit> Run<'lead, P> {
     /// Kills the guard and everything of the command, because the guard does not do it. As a
     /// subreaper, this process finds what the guard has left behind.
     async fn take_over(&mut self, why: &str) -> Outcome<Ended> {
-        log(
-            LogLevel::Error,
-            &format!("the guard of the command is missing: {why}; ends the command"),
-        );
+        log(LogLevel::Error, &format!("the guard of the command {why}; ends the command"));
         let _ = self.guard.kill(); // a stopped guard would keep the command as a zombie
         let group = self.group.filter(|_| !family::is_subreaper());
         while !family::signal_all(Signal::KILL)
             || group.is_some_and(|group| kill_process_group(group, Signal::KILL).is_ok())
         {
-            tokio::time::sleep(Duration::from_millis(5)).await;
+            sleep(Duration::from_millis(5)).await;
         }
         let ended = self.end(true);
         family::reap();
@@ -207,8 +204,8 @@ pub fn adopt_orphans() -> Outcome<()> {
 
 /// Waits until this moment, and then for what the guard has reported while this process was stopped.
 async fn until(moment: Moment) {
-    tokio::time::sleep(moment.saturating_sub(now())).await;
-    tokio::time::sleep(Duration::from_millis(1)).await;
+    sleep(moment.saturating_sub(now())).await;
+    sleep(Duration::from_millis(1)).await;
 }
 
 async fn read_reports(mut reader: UnixStream, reports: UnboundedSender<Report>) {
