@@ -71,7 +71,7 @@ impl Subscribe {
 }
 
 fn print_message(sender: &str, subject: &str, bytes: &[u8], as_json: bool) -> Outcome<()> {
-    let (text, base64) = (std::str::from_utf8(bytes).ok(), Base64::encode_string(bytes));
+    let (text, base64) = (str::from_utf8(bytes).ok(), Base64::encode_string(bytes));
     if as_json {
         let line = json!({"name": sender, "subject": subject, "bytes": base64, "text": text});
         return print_as_json(&line);

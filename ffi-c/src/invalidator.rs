@@ -87,5 +87,5 @@ pub(crate) fn seafoam_invalidator_free(invalidator: Box<seafoam_invalidator>) {
 }
 
 pub(crate) fn cache_key(bytes: &[u8]) -> Result<&str> {
-    std::str::from_utf8(bytes).map_err(|_| bad_argument("key", "is not UTF-8"))
+    str::from_utf8(bytes).map_err(|_| bad_argument("key", "is not UTF-8"))
 }

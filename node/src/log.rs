@@ -2,6 +2,7 @@
 //! the environment of the cluster.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use napi_derive::napi;
 use parking_lot::Mutex;
@@ -56,7 +57,7 @@ impl NativeLogLines {
         let Some((lines, _)) = holder.as_ref().filter(|(_, source)| self.is(source)) else {
             return Vec::new();
         };
-        let lines = lines.drain(most as usize, std::time::Duration::ZERO);
+        let lines = lines.drain(most as usize, Duration::ZERO);
         lines
             .into_iter()
             .map(|line| NativeLogLine { level: line.level.to_string(), text: line.text })
@@ -123,7 +124,7 @@ impl NativeClusterLogLines {
     /// Up to `most` lines that wait now.
     #[napi]
     pub fn drain(&self, most: u32) -> Vec<NativeLogRecord> {
-        let lines = self.lines.drain_records(most as usize, std::time::Duration::ZERO);
+        let lines = self.lines.drain_records(most as usize, Duration::ZERO);
         let record = |line: seafoam::LogRecord| NativeLogRecord {
             level: line.level.to_string(),
             text: line.text,
@@ -168,5 +169,5 @@ pub fn log_level() -> String {
 /// Waits until the lines so far are written, for a process that is about to end.
 #[napi]
 pub fn flush_log() {
-    seafoam::flush_log(std::time::Duration::from_millis(200));
+    seafoam::flush_log(Duration::from_millis(200));
 }

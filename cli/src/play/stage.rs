@@ -107,6 +107,10 @@ impl Player {
         }
     }
 
+    fn reset_clock(&mut self) {
+        self.clock = (Instant::now(), self.game.cluster.now());
+    }
+
     /// Advances to the time that the speed demands. If the machine is too slow, time passes more
     /// slowly.
     fn advance(&mut self) {
@@ -115,7 +119,7 @@ impl Player {
         while self.game.cluster.now() + TICK <= due {
             self.tick();
             if began.elapsed() > SLICE {
-                self.clock = (Instant::now(), self.game.cluster.now());
+                self.reset_clock();
                 return;
             }
         }
@@ -165,7 +169,7 @@ impl Player {
                     return Err(refused(text));
                 }
                 self.speed = *factor;
-                self.clock = (Instant::now(), self.game.cluster.now());
+                self.reset_clock();
                 Ok(())
             }
             Wish::Control(Control::Skip { millis }) => {
@@ -178,7 +182,7 @@ impl Player {
                 while self.game.cluster.now() + TICK <= end {
                     self.tick();
                 }
-                self.clock = (Instant::now(), self.game.cluster.now());
+                self.reset_clock();
                 Ok(())
             }
         }

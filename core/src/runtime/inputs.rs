@@ -10,6 +10,7 @@ use crate::api::environment::names;
 use crate::api::seed::SeedSource;
 use crate::api::text::closest;
 use crate::api::value::split_host;
+use crate::arbiter::open::clients;
 use crate::log::logged;
 use crate::sync::Mutex;
 use crate::system::fork::ForkLocal;
@@ -54,10 +55,7 @@ pub(crate) fn prepare_settings(config: &Config, settings: &mut AllSettings) -> O
 /// Returns the warnings about settings that `defaults = "0.3"` would reject, or obey more strictly.
 #[must_use]
 pub fn setup_warnings(settings: &AllSettings) -> Vec<String> {
-    objections(settings)
-        .map(str::to_owned)
-        .chain(crate::arbiter::open::clients().warnings(settings))
-        .collect()
+    objections(settings).map(str::to_owned).chain(clients().warnings(settings)).collect()
 }
 
 /// Describes what `defaults = "0.3"` would change for a node, one sentence for each change.
@@ -65,7 +63,7 @@ pub fn setup_warnings(settings: &AllSettings) -> Vec<String> {
 pub fn preview_defaults(settings: &AllSettings) -> Vec<String> {
     let changes =
         pending_changes(settings).map(|change| format!("with defaults = \"0.3\", {change}"));
-    changes.chain(crate::arbiter::open::clients().warnings(settings)).collect()
+    changes.chain(clients().warnings(settings)).collect()
 }
 
 /// Variables that are not settings of a node. They belong to the Go package, builds from source, the starter for

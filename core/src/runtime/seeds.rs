@@ -14,6 +14,7 @@ use tokio::time::timeout;
 use super::hosts::{self, Addresses, Seed};
 use super::ports::{PortSearch, is_own, visit};
 use super::resolve::Target;
+use super::spawn;
 use crate::Settings;
 use crate::api::value::split_host;
 use crate::log::logged;
@@ -70,17 +71,17 @@ pub(super) fn start(search: &PortSearch, seeds: BTreeSet<String>) {
     let shared = &search.shared;
     shared.await_seeds(&seeds);
     let of = Arc::clone(shared);
-    super::spawn(shared, async move {
+    spawn(shared, async move {
         while of.seeds.first_contact.needs_review() {
             of.seeds.evidence_changed.notified().await;
             of.on_seed_evidence();
         }
     });
     for seed in &seeds {
-        super::spawn(shared, follow_seed(search.clone(), seed.clone(), true));
+        spawn(shared, follow_seed(search.clone(), seed.clone(), true));
     }
     if !shared.settings.read().lighthouses.is_empty() {
-        super::spawn(shared, follow_voters(search.clone(), seeds));
+        spawn(shared, follow_voters(search.clone(), seeds));
     }
 }
 
@@ -98,7 +99,7 @@ async fn follow_voters(search: PortSearch, mut followed: BTreeSet<String>) {
         shared.seeds.voters_changed.notified().await;
         let seeds = seeds_of(&shared.settings.read(), &shared.name);
         for seed in seeds.difference(&followed) {
-            super::spawn(shared, follow_seed(search.clone(), seed.clone(), false));
+            spawn(shared, follow_seed(search.clone(), seed.clone(), false));
         }
         followed = seeds;
     }

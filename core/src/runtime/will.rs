@@ -5,6 +5,7 @@
 //! keeps the rest of its lease to stop. A cluster that closes because its process exits keeps the will.
 
 use std::io;
+use std::mem::forget;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
@@ -137,7 +138,7 @@ impl OwnWill {
         let Some(link) = self.link.take().filter(|link| link.has_will) else { return Ok(()) };
         match link.sender.send_from_reserve(REVOKE) {
             Err(error) if !custodian_has_closed.contains(&error.kind()) => {
-                std::mem::forget((link, self.children.take()));
+                forget((link, self.children.take()));
                 Err(error)
             }
             Ok(()) | Err(_) => Ok(()),
@@ -149,7 +150,7 @@ impl Drop for OwnWill {
     fn drop(&mut self) {
         if self.shared.leaving.is_exiting.load(Ordering::Acquire) {
             // The kernel closes the connection when the process has exited.
-            std::mem::forget((self.link.take(), self.children.take()));
+            forget((self.link.take(), self.children.take()));
         }
         let _ = self.close(); // the cluster has closed, so it grants nothing that the will lacks
     }

@@ -12,6 +12,7 @@ use std::time::Duration;
 use seafoam_os::descriptor_limit;
 use seafoam_proto::unstable::CompactSort;
 use tokio::sync::Notify;
+use tokio::time::sleep;
 
 use super::buffers::Buffers;
 use super::room::Room;
@@ -170,10 +171,10 @@ impl GroupConnections {
     ) {
         if self.close_unused(engine, now) || self.release_unused(engine, now) {
             self.advise();
-            return tokio::time::sleep(SOON).await;
+            return sleep(SOON).await;
         }
         self.exhausted.warn(format_args!("a TCP connection has to wait: {error}"));
-        tokio::time::sleep(LATER).await;
+        sleep(LATER).await;
     }
 
     /// Logs once that the process needs more file descriptors.

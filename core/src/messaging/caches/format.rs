@@ -81,7 +81,7 @@ impl Format {
         if message == self.nothing() {
             return None;
         }
-        let text = |bytes: &'a [u8]| std::str::from_utf8(bytes).ok();
+        let text = |bytes: &'a [u8]| str::from_utf8(bytes).ok();
         let key = |bytes: &'a [u8]| bytes.strip_prefix(&[KEY]).and_then(text);
         Some(match (self, message.iter().position(|byte| *byte == 0)) {
             (Self::Common, Some(end)) => {

@@ -239,7 +239,7 @@ impl Tunnel<'_> {
             rest = after;
             match self.peer {
                 None => {
-                    let stated = std::str::from_utf8(body).ok().and_then(|text| text.parse().ok());
+                    let stated = str::from_utf8(body).ok().and_then(|text| text.parse().ok());
                     self.peer = Some(
                         stated.ok_or_else(|| violation("a tunnel must begin with an address"))?,
                     );

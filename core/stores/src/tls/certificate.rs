@@ -30,7 +30,7 @@ pub(super) struct Certificate<'a> {
 
 impl<'a> Certificate<'a> {
     pub(super) fn parse(bytes: &'a [u8]) -> Option<Self> {
-        let content = Sequence::from_der(bytes).ok()?.first()?.decode_as::<Sequence<'_>>().ok()?;
+        let content = signed_part(bytes)?;
         let is_version_1 = content.first()?.tag() != VERSION;
         let fields = if is_version_1 { &content } else { &content[1..] };
         let [_serial, algorithm, issuer, validity, subject, public_key, optional @ ..] = fields
@@ -95,8 +95,11 @@ impl<'a> Certificate<'a> {
 
 /// Returns when a revocation list was issued, which is its first time (RFC 5280, section 5.1).
 pub(super) fn date_of_list(bytes: &[u8]) -> Option<Duration> {
-    let content = Sequence::from_der(bytes).ok()?.first()?.decode_as::<Sequence<'_>>().ok()?;
-    content.into_iter().find_map(since_epoch)
+    signed_part(bytes)?.into_iter().find_map(since_epoch)
+}
+
+fn signed_part(bytes: &[u8]) -> Option<Sequence<'_>> {
+    Sequence::from_der(bytes).ok()?.first()?.decode_as().ok()
 }
 
 /// An attribute and an extension both begin with their identifier, and end with their value.
