@@ -18,7 +18,7 @@ AGE = 30 * 86_400
 # Before version 0.5.0, a candidate catches up with the voters by at most this much in each round.
 STEP = 65_536
 # Kinds of messages, and offsets in their datagrams. See proto/src/wire.
-PING, PREPARE, PROMISE, PROPOSE = 1, 16, 17, 18
+PING, PREPARE, PROMISE, PROPOSE, RELEASE = 1, 16, 17, 18, 20
 KIND_AT, CONFIGURATION_AT, PINGED_AT, COUNTER_AT, OWNER_AT, PRE_VOTE_AT = 7, 13, 17, 21, 25, 49
 PLACE_OF_C, REJECTED = 2, 3
 
@@ -33,12 +33,12 @@ def in_place_of_voter(fleet: Fleet, name: str) -> Iterator[socket.socket]:
         yield port
 
 
-def next_of_kind(port: socket.socket, kind: int) -> bytearray:
-    """Return the next datagram with this kind of message."""
+def next_of_kind(port: socket.socket, *kinds: int) -> bytearray:
+    """Return the next datagram with one of these kinds of message."""
     return next(
         packet
         for packet in iter(lambda: bytearray(port.recv(2048)), None)
-        if packet[KIND_AT] == kind
+        if packet[KIND_AT] in kinds
     )
 
 
@@ -51,22 +51,27 @@ def next_prepare(port: socket.socket) -> tuple[int, bytearray]:
 
 def let_a_month_pass(fleet: Fleet) -> None:
     """Answer the leader like an old voter, until it has raised its counter to `AGE`."""
-    leader = ("127.0.0.1", fleet.ports[fleet.leader().member])
+    leader = fleet.leader().member
+    # If the leader loses its lease on a slow machine, the other candidate must not take over.
+    fleet.members["e" if leader == "d" else "d"].leave()
     voter = fleet.members["b"].process
     with in_place_of_voter(fleet, "c") as port:
         short_id = next_of_kind(port, PING)[PINGED_AT : PINGED_AT + 4]
         for _ in range(10 * AGE // STEP):
             # The leader ignores the answer if both other voters have responded before it.
             voter.send_signal(signal.SIGSTOP)
-            counter, packet = next_prepare(port)
-            answer = struct.pack("<BBQBI", PLACE_OF_C, 0, 0, REJECTED, AGE)
-            fields = short_id + packet[CONFIGURATION_AT:PRE_VOTE_AT] + answer
-            port.sendto(packet[:KIND_AT] + bytes([PROMISE, len(fields)]) + fields, leader)
+            # The leader repeats each of these until the stopped voter responds.
+            packet = next_of_kind(port, PREPARE, PROPOSE, RELEASE)
+            is_vote = packet[KIND_AT] == PREPARE and not packet[PRE_VOTE_AT]
+            if is_vote:
+                answer = struct.pack("<BBQBI", PLACE_OF_C, 0, 0, REJECTED, AGE)
+                fields = short_id + packet[CONFIGURATION_AT:PRE_VOTE_AT] + answer
+                promise = packet[:KIND_AT] + bytes([PROMISE, len(fields)]) + fields
+                port.sendto(promise, ("127.0.0.1", fleet.ports[leader]))
             voter.send_signal(signal.SIGCONT)
-            if counter >= AGE:
+            if is_vote and struct.unpack_from("<I", packet, COUNTER_AT)[0] >= AGE:
                 return
-            next_of_kind(port, PROPOSE)
-            fleet.members["b"].ask("missing")  # lets it respond to that too
+            fleet.watch(0.05)  # time for the voter; if it is too short, the leader asks again
     pytest.fail("the leader does not raise its counter")
 
 
