@@ -314,6 +314,13 @@ _WITHOUT_NOTES = (
 )
 _NOTES: dict[str, tuple[str, ...]] = {"cli/tests/command/groups.rs": _WITHOUT_NOTES}
 
+# Today's tests of the caches need this helper.
+_OUTPUT_OF = """def output_of(*arguments):
+    done = python(*arguments)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+"""
+
 RELEASES = (
     Release(
         "0.1.0",
@@ -585,6 +592,7 @@ RELEASES = (
             **_NAMED_CLUSTER,
             **_UNSTABLE,
             "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"', *_TUTORIAL_SHELL),
+            "py/tests/support.py": ("def python(", f"{_OUTPUT_OF}\n\ndef python("),
             # The test removes the optional dependencies from its class path. There is a new one.
             "java/spring/src/test/java/seafoam/spring/BareTest.java": (
                 "(spring-boot-actuator|",
