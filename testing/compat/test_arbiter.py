@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from members import KEYS, Fleet, tenures, wrong_deaths, wrong_leaders
+from releases import WITH_ROWS, Release
 from stores import ENCODED_PASSWORD, PASSWORD, Postgres, convert_store
 
 pytestmark = pytest.mark.with_arbiter
@@ -168,7 +169,13 @@ def test_the_conversion_to_rows_is_rejected_while_a_released_node_runs(
 
 @pytest.mark.parametrize("place", PLACES)
 def test_both_versions_use_one_table_whichever_creates_it(
-    program: Path, released: Path, current: Path, postgres: Postgres, place: str
+    *,
+    release: Release,
+    program: Path,
+    released: Path,
+    current: Path,
+    postgres: Postgres,
+    place: str,
 ) -> None:
     prepared, template, schema = PLACES[place]
     postgres.ask(prepared)
@@ -181,7 +188,10 @@ def test_both_versions_use_one_table_whichever_creates_it(
                     "abc", versions[first:] + versions[:first], strict=True
                 )
             ]
-        assert (results, postgres.ask(SCHEMAS)) == (["1", "0", "0"], schema), versions[first]
+        # With these defaults a new cluster has rows, which 0.2.0 must find and refuse to use.
+        is_too_old = "defaults" in versions[first][1] and release not in WITH_ROWS
+        expected = ["1", "?" if is_too_old else "0", "0"]
+        assert (results, postgres.ask(SCHEMAS)) == (expected, schema), versions[first]
         postgres.ask(f'DROP TABLE "{schema}".seafoam_records')
 
 
