@@ -730,7 +730,7 @@ _RULES = (
     *(f"proto/src/coordination/work/{name}.rs" for name in ("assignment", "key_set", "slots")),
 )
 # A commit with which all models have passed.
-_MODELS_PASSED = "66dbd1a0"
+_MODELS_PASSED = "29f15eca"
 _MODELS = (
     *_part(
         "models",
