@@ -5,6 +5,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString, c_char, c_void};
 use std::mem::MaybeUninit;
+use std::mem::forget;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::ptr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -68,7 +69,7 @@ pub(crate) fn guard<T: Answer>(body: impl FnOnce() -> Option<T>) -> T {
     match catch_unwind(AssertUnwindSafe(body)) {
         Ok(answer) => answer.unwrap_or(T::FAILED),
         Err(payload) => {
-            std::mem::forget(payload); // its destructor could panic
+            forget(payload); // its destructor could panic
             T::FAILED
         }
     }
@@ -119,7 +120,7 @@ fn panicked(payload: Box<dyn Any + Send>) -> Error {
         .map(|text| (*text).to_owned())
         .or_else(|| payload.downcast_ref::<String>().cloned())
         .unwrap_or_else(|| "no further details".to_owned());
-    std::mem::forget(payload); // its destructor could panic
+    forget(payload); // its destructor could panic
     Error::internal(format!("a defect in seafoam stopped the call: {what}"))
 }
 

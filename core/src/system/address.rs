@@ -247,8 +247,9 @@ pub(crate) fn local_ip() -> Result<Option<IpAddr>> {
     }
     let host = Host { locals, routes, default: None };
     let by_route = host.routes.iter().filter_map(|ip| Some((*ip, host.reach(*ip)?)));
-    let by_route = by_route.filter(|(_, reach)| reach.is_good());
-    let by_route = by_route.min_by_key(|(ip, reach)| (*reach, ip.is_ipv4()));
+    let by_route = by_route
+        .filter(|(_, reach)| reach.is_good())
+        .min_by_key(|(ip, reach)| (*reach, ip.is_ipv4()));
     let found = by_route.or_else(|| host.best().map(|one| (one.ip, one.reach)));
     Ok(found.filter(|(_, reach)| *reach != Reach::Loopback).map(|(ip, _)| ip))
 }

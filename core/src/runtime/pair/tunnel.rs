@@ -5,6 +5,7 @@
 
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
+use std::mem::take;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -212,7 +213,7 @@ impl Tunnel<'_> {
         let can_write = self.socket.poll_flush(context).is_ready();
         let frames = self.with_entry(|entry| {
             entry.waker.clone_from(context.waker());
-            if can_write { std::mem::take(&mut entry.queue) } else { Vec::new() }
+            if can_write { take(&mut entry.queue) } else { Vec::new() }
         })?;
         if !frames.is_empty() {
             self.access.feed(|_, _| ())?; // fails if the key was removed
@@ -272,7 +273,7 @@ impl Tunnel<'_> {
         if self.own != self.access.shared.advertised() {
             return Err(io::Error::other("an address has changed"));
         }
-        if std::mem::take(&mut self.owes_frame) && self.socket.poll_flush(context).is_ready() {
+        if take(&mut self.owes_frame) && self.socket.poll_flush(context).is_ready() {
             self.socket.write(context, &mut [IoSlice::new(&[0; 2])])?; // an empty frame
         }
         Ok(())
