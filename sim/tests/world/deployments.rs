@@ -123,6 +123,13 @@ fn tasks_run_once_through_a_few_deployments() {
     assert_tasks_are_safe(0..8);
 }
 
+/// The store loses a leader's only write, and a newcomer with a slow clock takes the same term. One of
+/// its renewals then has the sequence with which the first leader has announced its end.
+#[test]
+fn a_term_that_two_holders_have_used_does_not_shorten_a_lease() {
+    run_seeds(499..500, |options| options.has_tasks = true);
+}
+
 #[test]
 fn runs_do_not_overlap_after_the_only_voter_has_lost_its_memory() {
     let mut options = Options::default();

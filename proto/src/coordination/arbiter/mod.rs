@@ -352,10 +352,11 @@ impl Arbiter {
             if record.short_id != ctx.short_id() {
                 self.listed.clone_from(&record.addresses);
             }
-            let is_known = record.entry.owner.is_some() && ctx.is_healthy(record.short_id);
+            let is_held = record.entry.owner.is_some();
+            let is_known = is_held && ctx.is_healthy(record.short_id);
             let is_alone =
                 !self.contender.is_holding() && ctx.members.healthy_others().next().is_none();
-            if !self.policy.lacks_peers && !is_known && (record.entry.owner.is_some() || is_alone) {
+            if !self.policy.lacks_peers && !is_known && (is_held || is_alone) {
                 // A stale record may be a copy, with the addresses of another cluster.
                 let addresses = if may_be_stale { &mut self.queries } else { &mut self.contacts };
                 addresses.extend(&record.addresses);
@@ -378,7 +379,12 @@ impl Arbiter {
             self.store_announcement(ctx, now, announcement, self.identity.id());
             self.lane.clear_write_failure(); // some write has succeeded
         }
-        if let Some((latest, at)) = self.announcements.latest() {
+        // After the store has lost a write, two holders can have one term, and each counts its own
+        // sequence. Only an announcement that names the writer dates this entry. A release does not.
+        if let Some((latest, at)) = self.announcements.latest()
+            && latest == announcement
+            && latest.scope != SUCCEEDS
+        {
             self.contender.note_written(latest.term, latest.sequence, at);
         }
         for will in self.wills.iter() {
