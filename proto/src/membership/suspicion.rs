@@ -226,9 +226,7 @@ impl Membership {
     /// probe at once, the next five after twice the ping timeout if confirmations are missing, and
     /// so on.
     pub(super) fn plan_confirmation(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        let Some(rank) = self.confirmer_rank(id) else {
-            return;
-        };
+        let Some(rank) = self.confirmer_rank(id) else { return };
         let round = (rank / CONFIRMERS) as u32;
         match round {
             0 => self.probe(layers, now, id, ProbeKind::Confirm),
@@ -267,9 +265,7 @@ impl Membership {
         witnesses: WitnessSet,
         source: u32,
     ) {
-        let Some(member) = self.ctx.members.existing(id) else {
-            return;
-        };
+        let Some(member) = self.ctx.members.existing(id) else { return };
         let before = public_status(member.status);
         let incarnation = member.incarnation;
         let mut held = match (member.status, member.suspicion()) {
@@ -369,9 +365,7 @@ impl Membership {
         id: MemberId,
         record: &MemberRecord,
     ) {
-        let Some(member) = self.ctx.members.existing(id) else {
-            return;
-        };
+        let Some(member) = self.ctx.members.existing(id) else { return };
         let before = public_status(member.status);
         let held = match member.status {
             Status::Dead => {
@@ -407,9 +401,7 @@ impl Membership {
     /// Checks a suspicion whose timeout may have ended, and declares the member dead if the
     /// evidence suffices.
     pub(super) fn suspicion_timer(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        let Some(held) = self.open_suspicion(id) else {
-            return;
-        };
+        let Some(held) = self.open_suspicion(id) else { return };
         let timeout = self.suspicion_timeout_of(id, &held, self.awareness.factor());
         let due = held.since + timeout + self.ctx.paused_since(now, held.since);
         if now < due {
@@ -499,9 +491,7 @@ impl Membership {
     }
 
     pub(super) fn declare_dead(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        let Some(member) = self.ctx.members.existing(id) else {
-            return;
-        };
+        let Some(member) = self.ctx.members.existing(id) else { return };
         let (before, incarnation) = (public_status(member.status), member.incarnation);
         self.ctx.stats.deaths_declared += 1;
         let me = self.ctx.short_id();

@@ -114,4 +114,4 @@ def _group(row: _Group) -> GroupWork:
 
 def _key(row: _Key) -> KeyWork:
     _, holders, idle = row
-    return KeyWork([Holder(*holder) for holder in holders], None if idle is None else Idle(*idle))
+    return KeyWork([Holder(*holder) for holder in holders], Idle(*idle) if idle else None)

@@ -196,8 +196,7 @@ class Group:
 
         Reading does not remove events. The last 65536 are kept.
         """
-        since = to_seconds("since", since)
-        return self._native.events(since)
+        return self._native.events(to_seconds("since", since))
 
     def owner(self, key: Payload) -> Node | None:
         """Return the owner of `key` among the members that read, as this node sees them."""
