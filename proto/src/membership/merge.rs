@@ -89,9 +89,7 @@ impl Membership {
         let Some(id) = self.ctx.members.by_name(&record.identity.name) else {
             return self.add_new_member(layers, now, record, *source);
         };
-        let Some(member) = self.ctx.members.existing(id) else {
-            return;
-        };
+        let Some(member) = self.ctx.members.existing(id) else { return };
         match instance_rank(&record.identity).cmp(&instance_rank(&member.identity)) {
             Ordering::Less => {
                 // A process whose clock was set back must learn which generation it has to exceed.
@@ -220,9 +218,7 @@ impl Membership {
         record: &MemberRecord,
         mut source: UpdateSource,
     ) {
-        let Some(old) = self.ctx.members.existing(id) else {
-            return;
-        };
+        let Some(old) = self.ctx.members.existing(id) else { return };
         debug_assert_ne!(id, SELF, "no record replaces the local node");
         let (was, old_address) = (public_status(old.status), old.address());
         let before = (old.healthy_since, old.head_start);
@@ -232,11 +228,12 @@ impl Membership {
         if !old.has_exited() {
             self.absence.replaced = self.absence.replaced.max(self.separated_since(id));
         }
-        if was.is_healthy() && !goes_on {
-            self.set_status(layers, now, id, Status::Dead, old.incarnation, 0);
-            self.emit_status(layers, now, id, was);
-        }
-        if !goes_on {
+        // A leave has its own, earlier time. With this one, the successor would get a needless `lagged`.
+        if !goes_on && was != NodeStatus::Left {
+            if was.is_healthy() {
+                self.set_status(layers, now, id, Status::Dead, old.incarnation, 0);
+                self.emit_status(layers, now, id, was);
+            }
             self.ctx.last_departure = now;
         }
         if let Some(channel) = &mut self.channel {
@@ -279,9 +276,7 @@ impl Membership {
         record: &MemberRecord,
         source: &mut UpdateSource,
     ) {
-        let Some(member) = self.ctx.members.existing(id) else {
-            return;
-        };
+        let Some(member) = self.ctx.members.existing(id) else { return };
         let (status, incarnation) = (member.status, member.incarnation);
         if record.incarnation < incarnation {
             return self.correct(layers, now, id, record, source);
@@ -324,9 +319,7 @@ impl Membership {
         record: &MemberRecord,
         source: UpdateSource,
     ) {
-        let Some(member) = self.ctx.members.existing(id) else {
-            return;
-        };
+        let Some(member) = self.ctx.members.existing(id) else { return };
         debug_assert_ne!(member.status, Status::Left, "an instance that has left never returns");
         let (before, datacenter) = (public_status(member.status), member.datacenter);
         let separated = self.separated_since(id);

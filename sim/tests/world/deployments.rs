@@ -235,6 +235,12 @@ fn a_process_that_has_lost_its_name_sends_no_message() {
     run_seeds(530..531, |options| options.has_messages = true);
 }
 
+/// A member learns of the restart only after the new process is ready, and then states its last departure.
+#[test]
+fn a_restart_after_a_leave_is_not_a_second_departure() {
+    run_seeds(634..635, |options| options.has_messages = true);
+}
+
 #[test]
 #[ignore = "long"]
 fn messages_arrive_or_are_reported_in_five_thousand_deployments() {
