@@ -46,9 +46,9 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 (
   export PATH=$clone/.tools/packaging/bin:$PATH CARGO_TARGET_DIR=$CARGO_TARGET_DIR/packages
-  # With the flags of tools/packaging/builder/engine.py, cargo finds the dependencies compiled.
-  flag="\"--remap-path-prefix=${CARGO_HOME:-$HOME/.cargo}/registry/src=/cargo\""
-  export MATURIN_PEP517_ARGS="--zig --compatibility manylinux2014 --profile dist --config 'build.rustflags=[$flag]'"
+  # With the flags of that build, cargo finds the dependencies compiled.
+  flags=$(grep -ho 'build.rustflags=.*]' "$clone"/build/packages/*/lib/made-from.json | sed 's/\\"/"/g')
+  export MATURIN_PEP517_ARGS="--zig --compatibility manylinux2014 --profile dist --config '$flags'"
   pip --quiet --disable-pip-version-check install --no-deps --no-build-isolation --target "$scratch" \
     "$clone"/dist/*.tar.gz && cd "$scratch" && PYTHONPATH=$scratch python -m seafoam
 )

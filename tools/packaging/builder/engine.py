@@ -39,8 +39,6 @@ class Recipe:
     wanted: Mapping[str, str]
     """Their names, by purpose."""
     crates: Sequence[str] = CRATES
-    flags: Sequence[str] = ()
-    """More options of the compiler."""
     environment: Mapping[str, str] = field(default_factory=dict)
     target: Path = field(default_factory=target_folder)
     """Cargo's folder."""
@@ -80,8 +78,7 @@ def follow(platform: Platform, recipe: Recipe) -> Path:
     """Compile the files of a recipe, unless they are current. Return their folder."""
     title, folder, wanted = recipe.title, recipe.folder, recipe.wanted
     rust = toolchain.prepare(platform)
-    # If several prefixes match a path, the compiler applies the last.
-    flags = [*rust.flags, f"--remap-path-prefix={registries()}=/cargo", *recipe.flags]
+    flags = [*rust.flags, *_reproducible(platform, rust)]
     more = dict(recipe.environment)
     if platform.musl:
         # Python and Node load shared libraries, which Rust does not make for musl by default.
@@ -142,6 +139,22 @@ def compiler_of(folder: Path) -> str:
 def registries() -> Path:
     """Return where cargo keeps the sources of dependencies. Panic messages would contain it."""
     return Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo")) / "registry" / "src"
+
+
+def _reproducible(platform: Platform, rust: Toolchain) -> list[str]:
+    """Return the options that keep the paths and the time of this machine out of the files."""
+    # The folder of a registry is named after its host, which differs behind a mirror.
+    words = [rust.cargo, "metadata", "--locked", "--format-version=1"]
+    about = json.loads(command.output([*words, f"--filter-platform={platform.triple}"], cwd=TREE))
+    folders = {Path(it["manifest_path"]).parents[1] for it in about["packages"] if it["source"]}
+    # If several prefixes match a path, the compiler applies the last.
+    flags = [f"--remap-path-prefix={folder}=/cargo" for folder in (registries(), *sorted(folders))]
+    # If the sources of the standard library are installed, the compiler names those.
+    sysroot = command.output([rust.rustc, "--print", "sysroot"]).strip()
+    flags.append(f"--remap-path-prefix={sysroot}/lib/rustlib/src/rust=/rustc/{rust.commit}")
+    if platform.system == "windows":
+        flags.append("-Clink-arg=-Wl,--no-insert-timestamp")
+    return flags
 
 
 def _target(platform: Platform) -> str:

@@ -23,6 +23,7 @@ from builder import (
     command,
     crates,
     engine,
+    go_engine,
     launcher,
     names,
     npm,
@@ -391,6 +392,16 @@ def test_only_libraries_use_the_unwinder_of_the_system(
     else:
         assert (len(found), for_go) == (3, [])
         assert all("a thread that ends inside of it would crash" in each for each in found)
+
+
+@pytest.mark.parametrize("platform", PLATFORMS, ids=lambda each: each.name)
+def test_go_has_a_build_of_its_own_only_for_glibc(
+    platform: Platform, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(engine, "follow", lambda _, recipe: recipe.folder)
+    monkeypatch.setattr(go_engine, "_link_object", lambda *_: None)
+    is_own = go_engine.build(platform) != engine.build(platform)
+    assert is_own == (platform.name in ("linux-x64", "linux-arm64"))
 
 
 def runs(pid: str) -> bool:
