@@ -3,7 +3,7 @@
 TOP := $(abspath ../..)
 SIMULATOR ?= $(or $(CARGO_TARGET_DIR),$(TOP)/target)/debug/seafoam-sim
 SEEDS ?= 0..10
-OUT := $(TOP)/build/histories
+OUT := $(TOP)/build/histories/$(SEEDS)
 export GOTOOLCHAIN := local
 export GOWORK := off
 

@@ -287,6 +287,7 @@ _IN_VIRTUAL_TIME = (
     _rust("doc examples", "unit", "--doc", (*_RUST, *_PAGES)),
     _rust("simulator", "unit", "--test world", _SIMULATOR),
     _histories("histories of a map", "0..10"),
+    _histories("history of a map with two primaries", "674..675"),
 )
 
 _ON_SOCKETS = (

@@ -30,7 +30,11 @@ pub(super) struct Observations {
     restarts: u64,
     /// The copies that a proposal may have removed before any process has learned that.
     outgoing: BTreeSet<usize>,
-    generations: BTreeSet<u64>,
+    /// The side of each generation: the number of splits when it began.
+    sides: BTreeMap<u64, usize>,
+    /// How often the map has started empty beside running copies, because the voters had lost the record and
+    /// knew none of them. Both primaries then serve until they meet, which the guarantee allows.
+    pub(super) splits: usize,
     /// Whether this deployment has stopped all ready processes with a copy.
     was_vacant: bool,
     pub(super) longest_call: Duration,
@@ -84,14 +88,18 @@ impl Platform {
             if self.world.is_held_up(node) || !self.pods.keys().all(is_linked) {
                 user.absence += now.since(self.maps.seen.at);
             }
-            records
-                .extend(self.world.engine(node).and_then(|engine| engine.listed_copies(user.map)));
+            let record = self.world.engine(node).and_then(|engine| engine.listed_copies(user.map));
+            if let Some(record) = record.as_ref().filter(|record| record.generation != 0) {
+                user.generation = record.generation;
+            }
+            records.extend(record);
         }
         records.sort_by_key(|record| record.serial);
         for ListedCopies { serial, generation, addresses, outgoing } in records {
-            let is_reset = generation != 0 && self.maps.seen.generations.insert(generation);
+            let is_reset = generation != 0 && !self.maps.seen.sides.contains_key(&generation);
             if is_reset {
                 self.judge_reset(addresses.first().copied().and_then(World::node_at));
+                self.maps.seen.sides.insert(generation, self.maps.seen.splits);
             }
             let seen = &mut self.maps.seen;
             let is_handover = serial == seen.serial && addresses.len() < seen.listed.len();
@@ -107,6 +115,17 @@ impl Platform {
             }
         }
         self.maps.seen.at = now;
+    }
+
+    /// Returns the side of the generation that has just answered a call of this process.
+    pub(super) fn side_of(&mut self, node: usize) -> usize {
+        let user = &self.maps.users[&node];
+        let record = self.world.engine(node).and_then(|engine| engine.listed_copies(user.map));
+        if record.is_some_and(|record| record.generation != user.generation) {
+            self.observe_map();
+        }
+        let seen = &self.maps.seen;
+        seen.sides.get(&self.maps.users[&node].generation).copied().unwrap_or(seen.splits)
     }
 
     fn judge_reset(&mut self, primary: Option<usize>) {
@@ -126,7 +145,8 @@ impl Platform {
                     .iter()
                     .any(|copy| *copy != primary && self.knows_all(primary, &[*copy]))
             });
-        let verdict = match survivors.min_by_key(absence) {
+        let survivor = survivors.min_by_key(absence);
+        let verdict = match survivor {
             Some(_) if is_first_start => {
                 Verdict::Excused("the voters had lost their memory, and had found no copy")
             }
@@ -143,7 +163,11 @@ impl Platform {
         };
         let may_lack_record = matches!(self.drawn.mode, Mode::Machine | Mode::Memory)
             || self.report.deployment == Kind::StoreFailover;
-        self.maps.history.push(history::loss(seen.at, now, may_lack_record));
+        if is_first_start && survivor.is_some() {
+            self.maps.seen.splits += 1;
+        } else {
+            self.maps.history.push(history::loss(seen.at, now, may_lack_record));
+        }
         self.note("the map starts empty");
         self.report.judge(now, Check::NoNeedlessReset, verdict);
     }

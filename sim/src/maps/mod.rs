@@ -34,6 +34,8 @@ struct User {
     watched: BTreeMap<String, u64>,
     /// For how long it was paused or cut off in this deployment.
     absence: Duration,
+    /// The last generation of the map that it has known, or 0.
+    generation: u64,
 }
 
 #[derive(Default)]
@@ -71,10 +73,9 @@ impl Platform {
         let Some(Ok(map)) = opened else {
             return self.judge_progress(Some(format!("node {node} has no map: {opened:?}")));
         };
-        let (open, watched, absence) = Default::default();
-        self.maps
-            .users
-            .insert(node, User { map, started, has_copy, is_ready: false, open, watched, absence });
+        let (is_ready, open, watched, absence, generation) = Default::default();
+        let user = User { map, started, has_copy, is_ready, open, watched, absence, generation };
+        self.maps.users.insert(node, user);
         self.start_map_call(node, READY, MapCall::Ready { timeout: Duration::from_secs(86_400) });
         self.start_map_call(node, WATCH, MapCall::Changes { prefix: "", cursor: &[] });
     }
@@ -84,7 +85,14 @@ impl Platform {
         self.observe_map();
         let open =
             self.maps.users.remove(&node).into_iter().flat_map(|user| user.open.into_values());
-        self.maps.history.extend(open.map(|call| call.line(node, self.world.now, None)));
+        open.for_each(|call| self.record_call(node, &call, None));
+    }
+
+    /// Adds a call to the history. Without a reply, it may have taken effect on any side of a split.
+    fn record_call(&mut self, node: usize, call: &Call, reply: Option<&MapReply>) {
+        let known = reply.map(|_| self.side_of(node));
+        let sides = known.map_or(0..=self.maps.seen.splits, |side| side..=side);
+        self.maps.history.extend(sides.map(|side| call.line(node, side, self.world.now, reply)));
     }
 
     fn start_map_call(&mut self, node: usize, ticket: u64, call: MapCall<'_>) {
@@ -132,7 +140,7 @@ impl Platform {
             // Porcupine finds the effect of a call that the history omits.
             if !result.as_ref().is_err_and(|error| error.message().ends_with("nothing was changed"))
             {
-                self.maps.history.push(call.line(node, self.world.now, result.as_ref().ok()));
+                self.record_call(node, &call, result.as_ref().ok());
             }
             self.judge_map_call(node, &call, &result);
             self.call_map(node, 250);
