@@ -24,6 +24,10 @@ esac
 # Writes down for which target it was called, and makes empty libraries. It hangs for musl while the
 # file `hang` exists.
 CARGO = """#!/bin/sh
+if [ "$1" = metadata ]; then
+    exec echo '{"packages":[{"source":"registry","manifest_path":"/mirror/a-1.0/Cargo.toml"}]}'
+fi
+echo "$*" >>"$FOLDER/arguments"
 while [ "$1" != --target ]; do shift; done
 echo "$2" >>"$FOLDER/calls"
 case $2 in *musl) while [ -e "$FOLDER/hang" ]; do sleep 0.05; done ;; esac
@@ -87,3 +91,9 @@ def test_an_interrupted_build_continues(folder: Path) -> None:
     # Other settings of the build mean other libraries.
     start(folder, CARGO_PROFILE_RELEASE_OPT_LEVEL="0").communicate(timeout=30)
     assert len(calls(folder)) == 9
+
+
+def test_each_library_hides_the_folder_of_the_registry(folder: Path) -> None:
+    start(folder).communicate(timeout=30)
+    lines = (folder / "arguments").read_text().splitlines()
+    assert ["--remap-path-prefix=/mirror=/cargo" in line for line in lines] == [True] * 4
