@@ -20,6 +20,11 @@ func TestOnlyLinearizableHistoriesPass(t *testing.T) {
 		taken     = call{Kind: "delete", Value: 7, Version: 1}
 		loss      = call{Kind: "loss"}
 	)
+	// The simulator gives each side of a split keys of its own.
+	other := func(c call) call {
+		c.Key = "1/" + c.Key
+		return c
+	}
 	linearizable := map[string][]call{
 		"each kind of call":             {missing, set, found, taken, create, rejected},
 		"expiry after an add":           {expiring, add, missing},
@@ -27,6 +32,7 @@ func TestOnlyLinearizableHistoriesPass(t *testing.T) {
 		"a failed write with effect":    {failed, found, add},
 		"a failed write without effect": {failed, missing},
 		"the loss of all copies":        {set, loss, missing},
+		"two sides of a split":          {set, other(missing), found},
 	}
 	controls := map[string][]call{
 		"a lost write":                {set, missing, loss},
@@ -44,6 +50,9 @@ func TestOnlyLinearizableHistoriesPass(t *testing.T) {
 		"a version falls":             {overwrite, loss, set},
 		"early expiry":                {expiring, missing},
 		"late expiry":                 {expiring, found, found},
+		"the old side loses a write":  {set, other(missing), missing},
+		"the new side loses a write":  {missing, other(set), other(missing)},
+		"a value from the other side": {set, other(found)},
 	}
 	for passes, cases := range map[bool]map[string][]call{true: linearizable, false: controls} {
 		for name, history := range cases {
