@@ -10,9 +10,9 @@ from harness import Process, StuckError, free_port, is_running, until
 PARENT = ["sh", "-c", "sleep 600 & echo $!; wait"]
 
 
-def python(source: str) -> Process:
+def python(source: str, *, own_group: bool = False) -> Process:
     command = [sys.executable, "-uc", f"import harness; {source}"]
-    return Process(command, cwd=Path(__file__).parents[1])
+    return Process(command, cwd=Path(__file__).parents[1], own_group=own_group)
 
 
 def test_another_process_skips_a_reserved_port() -> None:
@@ -20,6 +20,37 @@ def test_another_process_skips_a_reserved_port() -> None:
     order = f"harness.ports._untried = iter([{port}, *harness.ports.PORTS])"
     with python(f"{order}; print(harness.free_port())") as other:
         assert int(other.read_line()) != port
+
+
+@pytest.mark.parametrize("kind", ["SOCK_STREAM", "SOCK_DGRAM"])
+def test_a_bound_port_is_skipped(kind: str) -> None:
+    source = f"""import socket
+taken = socket.socket(type=socket.{kind})
+port = harness.free_port()
+taken.bind(("127.0.0.1", port))
+harness.ports._untried = iter([port, *harness.ports.PORTS])
+print(harness.free_port() == port)
+"""
+    with python(source) as test:
+        assert test.read_line() == "False"
+
+
+def test_a_concurrent_fork_does_not_keep_the_port() -> None:
+    source = """import os, signal, socket
+bind = socket.socket.bind
+
+def bind_and_fork(self, address):
+    socket.socket.bind = bind
+    bind(self, address)
+    if os.fork() == 0:
+        signal.pause()
+
+socket.socket.bind = bind_and_fork
+socket.socket().bind(("127.0.0.1", harness.free_port()))
+print("bound")
+"""
+    with python(source, own_group=True) as test:
+        assert test.read_line() == "bound"
 
 
 def test_a_group_is_killed_after_its_block() -> None:
