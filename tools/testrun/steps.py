@@ -142,7 +142,9 @@ def _ciphers(name: str, triple: str, emulator: str) -> Step:
 
 
 def _rig(name: str, options: str, after: tuple[str, ...] = _BINDINGS) -> Step:
-    command = f"python3 testing/lab/production.py {options}"
+    # In one directory, a later step would replace the logs of a failure.
+    output = f"build/rig/{name.replace(' ', '-')}"
+    command = f"python3 testing/lab/production.py {options} --output {output}"
     covers = (*_RUNTIME, "py/*", "testing/lab/*")
     return Step(name, "network", command, plain, covers, after, needs=(ROOT,))
 
