@@ -64,20 +64,21 @@ impl Engine {
 
     /// Returns the tables that the application fills.
     pub(crate) fn fills(&self) -> Vec<Fill> {
-        let counted = [
+        self.iter_fills().collect()
+    }
+
+    fn iter_fills(&self) -> impl Iterator<Item = Fill> {
+        [
             (FilledTable::Claims, self.stored_claims(), limits::CLAIMS),
             (
                 FilledTable::Registers,
                 self.coordination.claims.registers_in_use(),
                 limits::REGISTERS,
             ),
-        ];
-        let counted = counted.map(|(table, used, limit)| Fill {
-            table,
-            used: used as u64,
-            limit: limit as u64,
-        });
-        counted.into_iter().chain(self.maps.iter().flat_map(|maps| maps.fills())).collect()
+        ]
+        .into_iter()
+        .map(|(table, used, limit)| Fill { table, used: used as u64, limit: limit as u64 })
+        .chain(self.maps.iter().flat_map(|maps| maps.fills()))
     }
 
     pub(super) fn warn_of_full_tables(&mut self, now: Time) {
@@ -85,10 +86,12 @@ impl Engine {
             return;
         }
         self.next_fill_check = now + FILL_CHECK_INTERVAL;
-        for fill in self.fills().into_iter().filter(Fill::is_nearly_full) {
+        // Filters first, so that an idle engine allocates nothing.
+        for fill in Vec::from_iter(self.iter_fills().filter(Fill::is_nearly_full)) {
             let (_, detail, fix) = fill.explain();
-            let text = format!("the {fill} is {} % full. {detail}: {fix}", fill.percent());
-            self.membership.ctx.warn(text);
+            self.membership
+                .ctx
+                .warn(format!("the {fill} is {} % full. {detail}: {fix}", fill.percent()));
             self.next_fill_check = now + FILL_WARNING_INTERVAL;
         }
     }
@@ -96,39 +99,40 @@ impl Engine {
     /// Returns every table and queue whose size depends on received packets.
     #[must_use]
     pub fn sizes(&self) -> Vec<Size> {
-        let members = self.membership.ctx.settings.max_members as usize;
-        let probes = self.membership.most_probes();
+        let Self { membership, messaging, coordination, .. } = self;
+        let members = membership.ctx.settings.max_members as usize;
+        let probes = membership.most_probes();
         let messages = limits::MESSAGES_WAITING;
         let groups = limits::GROUPS;
-        let of_groups = self.messaging.groups.sizes();
+        let of_groups = messaging.groups.sizes();
         let requests = limits::GROUP_REQUESTS.saturating_mul(of_groups.groups * members);
         let rows = [
-            ("broadcasts", self.messaging.broadcasts.queue.len(), 2 * limits::BROADCAST_QUEUE),
-            ("postponed leaves", self.messaging.pending_leaves.len(), members),
-            ("broadcasts kept", self.messaging.broadcasts.recent(), limits::BROADCASTS_KEPT),
-            ("origins", self.messaging.broadcasts.origins(), limits::BROADCAST_ORIGINS + members),
-            ("messages", self.messaging.unicast.waiting(), messages),
-            ("streams of messages", self.messaging.unicast.open_streams(), 2 * messages),
-            ("senders", self.messaging.unicast.senders(), limits::BROADCAST_ORIGINS + members),
+            ("broadcasts", messaging.broadcasts.queue.len(), 2 * limits::BROADCAST_QUEUE),
+            ("postponed leaves", messaging.pending_leaves.len(), members),
+            ("broadcasts kept", messaging.broadcasts.recent(), limits::BROADCASTS_KEPT),
+            ("origins", messaging.broadcasts.origins(), limits::BROADCAST_ORIGINS + members),
+            ("messages", messaging.unicast.waiting(), messages),
+            ("streams of messages", messaging.unicast.open_streams(), 2 * messages),
+            ("senders", messaging.unicast.senders(), limits::BROADCAST_ORIGINS + members),
             ("groups", of_groups.groups, groups),
             ("connections of groups", of_groups.connections, 3 * groups * members),
             ("absent members of groups", of_groups.absent, limits::GROUP_FORMER_MEMBERS),
             ("requests to groups", of_groups.requests, requests),
             ("requests without a reply", of_groups.questions, requests),
             ("answers kept", of_groups.kept_answers, 2 * limits::GROUP_ANSWERS_KEPT),
-            ("rows of claims", self.coordination.claims.table().len(), limits::CLAIM_ROWS),
-            ("votes on claims", self.coordination.claims.pending_votes(), limits::CLAIM_ANSWERS),
-            ("registers", self.coordination.claims.registers(), limits::REGISTER_ROWS),
-            ("calls for tasks and locks", self.coordination.tasks.len(), limits::ALL_RUN_CALLS),
+            ("rows of claims", coordination.claims.table().len(), limits::CLAIM_ROWS),
+            ("votes on claims", coordination.claims.pending_votes(), limits::CLAIM_ANSWERS),
+            ("registers", coordination.claims.registers(), limits::REGISTER_ROWS),
+            ("calls for tasks and locks", coordination.tasks.len(), limits::ALL_RUN_CALLS),
             (
                 "records of jobs",
-                self.coordination.election.as_ref().map_or(0, |election| election.job_records()),
+                coordination.election.as_ref().map_or(0, |election| election.job_records()),
                 limits::JOB_RECORDS,
             ),
-            ("lighthouses", self.coordination.quorum.len(), limits::LIGHTHOUSES),
+            ("lighthouses", coordination.quorum.len(), limits::LIGHTHOUSES),
             (
                 "timers",
-                self.membership.ctx.timers.len(),
+                membership.ctx.timers.len(),
                 (3 + 2 * groups) * members
                     + 2 * probes
                     + 2 * limits::CLAIM_CALLS
@@ -138,7 +142,7 @@ impl Engine {
                     + OTHERS,
             ),
         ];
-        self.membership
+        membership
             .sizes()
             .into_iter()
             .chain(rows)
