@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Engine;
 use crate::api::fill::{Fill, FilledTable};
 use crate::api::stats::AllStats;
+use crate::coordination::Coordination;
 use crate::coordination::arbiter::Arbiter;
 use crate::limits;
 use crate::membership::links::LinkFault;
@@ -32,6 +33,13 @@ pub struct Size {
     pub most: usize,
 }
 
+fn stored_claims(coordination: &Coordination) -> usize {
+    match &coordination.arbiter {
+        Some(arbiter) => arbiter.claims.stored_claims(),
+        None => coordination.claims.table().len(),
+    }
+}
+
 impl Engine {
     /// Returns [`stats`](Self::stats) and the later gauges.
     #[must_use]
@@ -44,22 +52,13 @@ impl Engine {
             base: self.stats(),
             links_broken: (faults.len() - without_udp) as u64,
             links_without_udp: without_udp as u64,
-            claims: self.stored_claims() as u64,
+            claims: stored_claims(&self.coordination) as u64,
             map_evictions: self.maps.as_ref().map_or(0, |maps| maps.out.evictions),
             claims_limit: limits::CLAIMS as u64,
             arbiter_requests,
             arbiter_failures,
             arbiter_failing: arbiter.is_some_and(Arbiter::is_failing).into(),
         }
-    }
-
-    fn stored_claims(&self) -> usize {
-        self.coordination
-            .arbiter
-            .as_ref()
-            .map_or(self.coordination.claims.table().len(), |arbiter| {
-                arbiter.claims.stored_claims()
-            })
     }
 
     /// Returns the tables that the application fills.
@@ -69,7 +68,7 @@ impl Engine {
 
     fn iter_fills(&self) -> impl Iterator<Item = Fill> {
         [
-            (FilledTable::Claims, self.stored_claims(), limits::CLAIMS),
+            (FilledTable::Claims, stored_claims(&self.coordination), limits::CLAIMS),
             (
                 FilledTable::Registers,
                 self.coordination.claims.registers_in_use(),
