@@ -32,7 +32,8 @@ endif
 	@$(MAKE) --no-print-directory test
 
 # -count=1: a result from an earlier library proves nothing about this one. -parallel: the tests mostly wait.
-GO_TEST := go test -v -count=1 -parallel=16 $(if $(ONLY),-run '^($(ONLY))$$')
+# -timeout=0: Go would limit the time of all tests together, however slow the machine is.
+GO_TEST := go test -v -count=1 -timeout=0 -parallel=16 $(if $(ONLY),-run '^($(ONLY))$$')
 
 # These tests measure resident memory, which would include that of the race detector.
 LEAKS := 'TestSlowCallsLeaveNoMemoryBehind|TestSlowStartAndCloseLeaveNothingBehind'

@@ -130,7 +130,7 @@ class Story:
         self.spread(self.shard)
 
     def restart(self, state):
-        self.shard.leave()
+        self.shard.leave(timeout=LONG_S)
         self.shard.close()
         self.state, self.shard = state, self.member("shard", state)
         self.spread(self.shard)

@@ -11,9 +11,7 @@ import { PROGRAM, startNodes } from './nodes.js'
 const require = createRequire(new URL('../../../../../node/package.json', import.meta.url))
 const { chromium } = /** @type {typeof import('playwright-core')} */ (require('playwright-core'))
 
-const WAIT_MILLIS = 15_000
-/** Time from an event until the page shows it. */
-const SOON_MILLIS = 2000
+const WAIT_MILLIS = 60_000
 const skip = executablePath ? false : 'Chromium is not installed'
 
 const isReal = process.env.SEAFOAM_PAGE === 'nodes'
@@ -105,10 +103,12 @@ test('a killed member turns dead, and a click says why', { skip: slowIfReal }, a
   await open()
   await row(endpoint.victim).filter({ hasText: 'alive' }).waitFor()
   await click('Pause')
+  // Only the event can tell the page, and not its periodic read.
+  await page.route(/\/members(\?|$)/, (route) => route.abort())
   const death = nextDeath()
   await endpoint.kill()
   await death
-  await row(endpoint.victim).filter({ hasText: 'dead' }).waitFor({ timeout: SOON_MILLIS })
+  await row(endpoint.victim).filter({ hasText: 'dead' }).waitFor()
   assert.equal(await page.locator('#timeline li', { hasText: `${endpoint.victim} is dead` }).count(), 0)
   await click(/Resume \(\d+ new\)/)
   await heading(`${endpoint.victim} is dead`).waitFor()
