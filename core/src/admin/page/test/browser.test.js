@@ -109,6 +109,7 @@ test('a killed member turns dead, and a click says why', { skip: slowIfReal }, a
   await endpoint.kill()
   await death
   await row(endpoint.victim).filter({ hasText: 'dead' }).waitFor()
+  await page.unrouteAll()
   assert.equal(await page.locator('#timeline li', { hasText: `${endpoint.victim} is dead` }).count(), 0)
   await click(/Resume \(\d+ new\)/)
   await heading(`${endpoint.victim} is dead`).waitFor()
