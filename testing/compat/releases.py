@@ -70,6 +70,11 @@ class Release:
         """Everything that is made from the commit."""
         return BUILD / self.commit[:7]
 
+    def stored(self, name: str) -> Path:
+        """Return a path in $SHARED/released/COMMIT, where COMMIT has seven or more digits."""
+        released = Path(os.environ.get("SHARED", "/nowhere"), "released")
+        return next(released.glob(f"{self.commit[:7]}*"), released / self.commit) / name
+
     def skipped(self, folder: str) -> list[str]:
         """Return the names of the tests in a directory that do not run."""
         found = [key for key in sorted(self.left_out) if key.startswith(folder) and "::" in key]

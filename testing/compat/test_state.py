@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 from pathlib import Path
@@ -88,7 +87,7 @@ def test_stored_state_is_read(
     release: Release, program: Path, current: Path, tmp_path: Path
 ) -> None:
     """Read the folders of five members that a release stored earlier."""
-    stored = Path(os.environ.get("SHARED", "/nowhere"), "released", release.commit[:7], "state")
+    stored = release.stored("state")
     if not stored.is_dir():
         pytest.skip("SHARED names no folder with the state that this release stored")
     hosts = {name: f"127.0.5.{number}" for number, name in enumerate("abcde", start=1)}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import json
-import os
 import sys
 import time
 from itertools import permutations
@@ -187,9 +186,7 @@ def test_stored_records_are_read(
     release: Release, postgres: Postgres, defaults: dict[str, str]
 ) -> None:
     """Restore a dump of the cluster `shop`. Each record is checked until it expires."""
-    dump = Path(
-        os.environ.get("SHARED", "/nowhere"), "released", release.commit[:7], "postgres.sql"
-    )
+    dump = release.stored("postgres.sql")
     if not dump.is_file():
         pytest.skip("SHARED names no directory with the records that this release stored")
     stored = json.loads(dump.with_suffix(".json").read_text())
