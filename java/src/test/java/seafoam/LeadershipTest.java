@@ -74,8 +74,9 @@ class LeadershipTest extends Support {
     eventually(() -> !job.isLeader());
   }
 
-  /** Installs work whose cleanup takes 1.5 s, and waits until it runs. */
-  private static Registration slowWork(Leadership role, LinkedBlockingQueue<String> seen)
+  /** Installs work whose cleanup takes 1.5 s and then awaits the latch. Waits until it runs. */
+  private static Registration slowWork(
+      Leadership role, LinkedBlockingQueue<String> seen, CountDownLatch mayStop)
       throws InterruptedException {
     var registration =
         role.onLeadership(
@@ -85,6 +86,7 @@ class LeadershipTest extends Support {
                 new CountDownLatch(1).await();
               } finally {
                 Thread.sleep(1500);
+                mayStop.await();
                 seen.add("stopped");
               }
             });
@@ -97,7 +99,7 @@ class LeadershipTest extends Support {
     var a = startLeader();
     var b = start(config("b").lighthouses("a=127.0.0.1:1").leaderLeaseMillis(1000));
     var seen = new LinkedBlockingQueue<String>();
-    slowWork(b.job("mailer"), seen);
+    slowWork(b.job("mailer"), seen, new CountDownLatch(0));
     var successor = a.job("mailer").leadershipAsync().thenRun(() -> seen.add("successor"));
     b.close();
     assertEquals("stopped", seen.poll());
@@ -115,10 +117,12 @@ class LeadershipTest extends Support {
           }
         });
     var seen = new LinkedBlockingQueue<String>();
-    slowWork(a, seen).close();
+    var mayStop = new CountDownLatch(1);
+    slowWork(a, seen, mayStop).close();
     assertTrue(next(warnings).contains("registration"));
     a.leave(PATIENCE);
     assertTrue(next(warnings).contains("has not stopped"));
+    mayStop.countDown();
     assertEquals("stopped", next(seen));
   }
 
