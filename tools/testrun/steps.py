@@ -749,7 +749,12 @@ _MODELS = (
 _FOR_RELEASES = (
     *(replace(step, if_changed_since=_MODELS_PASSED) for step in _MODELS),
     *_part("long-simulator", _ignored("thousands of deployments", "deployments::")),
-    *_part("long-rig", _rig("750 faults with postgresql", "--lease 1 --rigs 5 --faults 750")),
+    # Five seeds have all distances. Side by side, their rigs starve the databases on two cores.
+    *_part("long-rig", _rig("450 faults with postgresql", "--lease 1 --rigs 3 --faults 450")),
+    *_part(
+        "long-rig-2",
+        _rig("300 more faults", "--lease 1 --seed 4 --deciders pgbouncer postgres --faults 300"),
+    ),
     *_part(
         "long-arbiter",
         _rig("500 with kubernetes", f"{_ON_KUBERNETES} --rigs 3 --faults 500", _WITH_KUBERNETES),
