@@ -9,7 +9,7 @@ import weakref
 from types import BuiltinFunctionType
 from typing import Protocol
 
-from seafoam import _log, _native
+from seafoam import _log, _native, _uwsgi
 from seafoam._forked import call_in_child
 
 
@@ -31,6 +31,7 @@ def prepare() -> None:
     """
     global _registered
     _check_greenlets()
+    _uwsgi.prepare()
     _log.start()
     if not _registered:
         _registered = True
