@@ -4,7 +4,7 @@ const args = require('./args.js')
 const { decodeNode, decodeNodes } = require('./decode.js')
 const { SeafoamError, refused, run } = require('./errors.js')
 const { EventStream } = require('./events.js')
-const { complete, onAbort } = require('./loop.js')
+const { complete, keeping, onAbort } = require('./loop.js')
 const { Outbox } = require('./outbox.js')
 const { Server, entryOf } = require('./serve.js')
 
@@ -43,7 +43,7 @@ class Group {
   constructor(name, native) {
     this.#native = native
     this.#outbox = new Outbox(native)
-    this.#events = new EventStream(native.events())
+    this.#events = new EventStream(keeping(this, native.events()))
     Object.defineProperty(this, 'name', { value: name, enumerable: true })
   }
 
@@ -57,7 +57,7 @@ class Group {
     const { timeout, signal } = args.wait(given, READY_MILLIS)
     const call = () =>
       least === undefined ? this.#native.settled(timeout) : this.#native.ready(least, timeout)
-    await complete(this.ready, call, signal)
+    await this.#complete(this.ready, call, signal)
   }
 
   owner(key) {
@@ -94,7 +94,7 @@ class Group {
     const bytes = args.bytes('payload', payload)
     const { timeout, signal } = waitOptions(options)
     this.#outbox.pass()
-    await complete(this.send, () => this.#native.send(name, bytes, timeout), signal)
+    await this.#complete(this.send, () => this.#native.send(name, bytes, timeout), signal)
   }
 
   async request(node, payload, options) {
@@ -103,7 +103,7 @@ class Group {
     const { timeout, signal } = args.wait(options, ANSWER_MILLIS)
     const call = () => this.#native.request(name, bytes, timeout)
     this.#outbox.pass()
-    return complete(this.request, call, signal)
+    return this.#complete(this.request, call, signal)
   }
 
   ask(payload, options) {
@@ -111,7 +111,8 @@ class Group {
     const { timeoutMillis } = args.options(options, ['timeoutMillis'])
     const timeout = args.number('timeoutMillis', timeoutMillis ?? ANSWER_MILLIS)
     this.#outbox.pass()
-    return answers(new EventStream(run(this.ask, () => this.#native.ask(bytes, timeout))))
+    const events = run(this.ask, () => this.#native.ask(bytes, timeout))
+    return answers(new EventStream(keeping(this, events)))
   }
 
   async requestSubject(subject, payload, options) {
@@ -119,26 +120,26 @@ class Group {
     const { timeout = ANSWER_MILLIS, signal } = waitOptions(options)
     const call = () => this.#native.requestSubject(args.text('subject', subject), bytes, timeout)
     this.#outbox.pass()
-    return complete(this.requestSubject, call, signal)
+    return this.#complete(this.requestSubject, call, signal)
   }
 
   async subscribe(subject, options) {
     const call = () => this.#native.subscribe(args.text('subject', subject))
-    await complete(this.subscribe, call, args.onlySignal(options))
+    await this.#complete(this.subscribe, call, args.onlySignal(options))
   }
 
   async announce(subject, key, value = '', options = undefined) {
     const bytes = args.bytes('value', value)
     const call = () => this.#native.announce(args.text('subject', subject), args.text('key', key), bytes)
     this.#outbox.pass()
-    await complete(this.announce, call, args.onlySignal(options))
+    await this.#complete(this.announce, call, args.onlySignal(options))
   }
 
   async presence(subject, options) {
     const signal = args.onlySignal(options)
     const events = run(this.presence, () => this.#native.presence(args.text('subject', subject)))
     const entries = []
-    for await (const event of new EventStream(events, signal)) {
+    for await (const event of new EventStream(keeping(this, events), signal)) {
       if (event.type === 'presence') entries.push(entryOf(event))
       else if (event.error != null) throw new SeafoamError('closed', event.error)
     }
@@ -242,6 +243,11 @@ class Group {
     this.#served = server.run(this.#events, stops).finally(forgetAbort)
     await this.#served
     given?.throwIfAborted()
+  }
+
+  /** Starts a call and awaits it. The node would leave if the group were garbage collected meanwhile. */
+  #complete(from, start, signal) {
+    return complete(from, () => keeping(this, start()), signal)
   }
 
   /** For the integrations, which can belong to another copy of this package. */

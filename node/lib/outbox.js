@@ -5,7 +5,7 @@
 
 const { decodeNodes } = require('./decode.js')
 const { run } = require('./errors.js')
-const { callSite, at, settle } = require('./loop.js')
+const { callSite, at, keeping, settle } = require('./loop.js')
 
 /** Least and greatest size of the memory for collected messages, each of which follows its length. */
 const MEMORY_BYTES = 1 << 14
@@ -87,7 +87,7 @@ class Outbox {
   async #send(call, site, signal) {
     let pending
     try {
-      pending = run(null, call)
+      pending = keeping(this, run(null, call))
     } catch (error) {
       throw at(site, error)
     }
