@@ -47,12 +47,11 @@ impl Engine {
                 }
             }
         }
-        let (awaits_holds, is_over) =
-            (phase == Phase::StoppingWork, is_urgent && phase == Phase::Left);
+        let awaits_holds = phase == Phase::StoppingWork;
         for group in ids_of(&self.messaging.groups, Group::is_leaving) {
             let is_done = self
                 .with_group(now, group, |it, io| it.continue_leaving(io, is_urgent, awaits_holds));
-            if is_done != Some(false) || is_over {
+            if is_done != Some(false) || phase == Phase::GivingUp {
                 self.leave_group_now(now, group);
             } else if !self.coordination.work.is_stopping(group) {
                 self.coordination.work.give_back(&mut self.membership.ctx, now, group);

@@ -1,4 +1,5 @@
-//! The shutdown of a node, as one state machine. It asks each layer what is pending, and `rules` names the phase.
+//! The shutdown of a node, as one state machine. This file advances the layers and collects what is pending in
+//! them, and [`Phase::step`] gives the next phase.
 
 mod groups;
 mod reports;
@@ -14,8 +15,8 @@ use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::Timer;
 use reports::{Progress, warn_of_undelivered};
-use rules::Deadlines;
 pub(super) use rules::Phase;
+use rules::{Deadlines, Pending, TimeLeft};
 
 /// Interval at which the node checks what is pending.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
@@ -59,7 +60,8 @@ impl Engine {
         if self.shutdown.phase != Phase::StoppingWork {
             return;
         }
-        if has_stopped {
+        let pending = Pending { stopping_work: !has_stopped, draining: true, ..Pending::default() };
+        if self.shutdown.phase.step(pending, TimeLeft::Enough) != Phase::StoppingWork {
             self.leave_within(now, self.shutdown.timeout);
         } else if self.coordination.holds.has_only_later_work()
             && !self.coordination.work.is_any_stopping(now)
@@ -117,76 +119,108 @@ impl Engine {
             &coordination.holds,
             &messaging.groups,
         );
-        let leaves_cluster = self.shutdown.phase.has_deadline();
-        let is_waiting = match leaves_cluster {
+        let is_waiting = match self.shutdown.phase.has_deadline() {
             true => self.advance_leave(now),
             false => self.advance_leaving_groups(now, self.shutdown.phase),
         };
         if is_waiting {
             self.membership.ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::LeaveGroups);
-        } else if leaves_cluster {
-            self.announce_leave(now);
         }
     }
 
-    /// Advances each layer whose turn has come. Returns whether the leave waits for any of them.
+    /// Advances the leave of the cluster. Returns whether it still waits.
     fn advance_leave(&mut self, now: Time) -> bool {
-        let is_patient = self.shutdown.deadlines.budget.is_some();
-        let keeps_holds = is_patient && self.coordination.holds.has_overdue_work();
-        let was_keeping = self.shutdown.phase == Phase::Keeping;
-        if keeps_holds {
-            self.shutdown.deadlines.recording_end = self.membership.ctx.work_deadline(now);
+        let before = self.shutdown.phase;
+        let pending = self.pending_work(now);
+        if pending.stopping_keys || before == Phase::Keeping {
+            self.shutdown.deadlines.restart(now); // the timeout begins when the work has ended
         }
-        // Without its recorded end, work that has completed would be retried.
-        let records_end = now < self.shutdown.deadlines.recording_end
-            && self.coordination.tasks.has_open_releases();
-        if was_keeping && (keeps_holds || records_end) {
+        let time = self.shutdown.deadlines.time_left(now);
+        let first = before.step(pending, time);
+        if first == Phase::Keeping {
             return true;
         }
-        // Work can begin to stop in any phase, so each check starts from the first one.
-        let stops_keys = is_patient && self.coordination.work.is_any_stopping(now);
-        if stops_keys || was_keeping {
-            self.shutdown.deadlines.restart(now);
+        let phase = self.advance_layers(now, first, pending, time);
+        if phase == Phase::Left {
+            self.announce_leave(now);
+            return false;
         }
-        let deadlines = self.shutdown.deadlines;
-        let mut phase =
-            deadlines.phase(now, if stops_keys { Phase::StoppingKeys } else { Phase::Draining });
-        let mut is_waiting = self.advance_leaving_groups(now, phase) || stops_keys;
-        // Without a quorum there is no leader that could confirm.
-        is_waiting |= phase != Phase::Left
-            && self.coordination.work.is_giving_back(now)
-            && self.coordination.has_work_quorum(&self.membership.ctx);
-        // Leases that the node keeps must be shortened before the process can exit.
-        is_waiting |= phase.is_winding_up()
-            && match keeps_holds {
-                true => self.coordination.tasks.awaits_response(now),
-                false => self.with_tasks(now, Tasks::leave),
-            };
-        let silent =
-            self.messaging.deliver_before_leave(&mut self.membership.ctx, now, !is_waiting);
-        if let Some(silent) = &silent {
-            self.with_layers(|membership, layers| membership.introduce_to(layers, now, silent));
-        }
-        if !is_waiting {
-            phase = phase.max(Phase::HandingOverMaps);
-        }
-        is_waiting |=
-            phase.is_winding_up() && self.hands_over_maps(now, deadlines.map_stage(now, phase));
-        if !is_waiting {
-            phase = phase.max(Phase::HandingOverClaims);
-        }
-        // Renewals can need the registers that this node stores.
-        is_waiting |= phase == Phase::HandingOverClaims
-            && !keeps_holds
-            && self.with_claims(now, |claims, ctx| claims.hand_over(ctx, now));
-        is_waiting = phase != Phase::Left && (is_waiting || silent.is_some());
-        if keeps_holds && !is_waiting {
-            // The timeout of `leave` is a promise, and the function may wait for that call to return.
+        if phase == Phase::Keeping {
+            // The timeout of `leave` is a promise, and the work may wait for that call to return.
             self.membership.ctx.notices.push_back(Notice::Left);
-            phase = Phase::Keeping;
         }
         self.shutdown.phase = phase;
-        is_waiting || keeps_holds
+        true
+    }
+
+    /// Returns what is pending in the application's work. A layer counts as pending until it has been advanced.
+    fn pending_work(&mut self, now: Time) -> Pending {
+        let (coordination, deadlines) = (&self.coordination, &mut self.shutdown.deadlines);
+        let is_patient = deadlines.budget.is_some();
+        let kept_work = is_patient && coordination.holds.has_overdue_work();
+        if kept_work {
+            deadlines.recording_end = self.membership.ctx.work_deadline(now);
+        }
+        Pending {
+            stopping_work: false,
+            stopping_keys: is_patient && coordination.work.is_any_stopping(now),
+            kept_work,
+            kept_outcome: now < deadlines.recording_end && coordination.tasks.has_open_releases(),
+            draining: true,
+            maps: true,
+            claims: true,
+        }
+    }
+
+    /// Advances each layer once, in the phase that the layers before it allow. Returns the resulting phase.
+    fn advance_layers(
+        &mut self,
+        now: Time,
+        mut phase: Phase,
+        mut pending: Pending,
+        time: TimeLeft,
+    ) -> Phase {
+        pending.draining = self.drain(now, phase, pending.kept_work);
+        let awaits_receivers = self.deliver_last_messages(now, !pending.draining);
+        phase = phase.step(pending, time);
+
+        let stage = self.shutdown.deadlines.map_stage(now, phase);
+        pending.maps = phase.is_winding_up() && self.hands_over_maps(now, stage);
+        phase = phase.step(pending, time);
+
+        // The renewals of kept work can need the registers that this node stores.
+        let hands_over_claims = phase == Phase::HandingOverClaims
+            && !pending.kept_work
+            && self.with_claims(now, |claims, ctx| claims.hand_over(ctx, now));
+        pending.claims = hands_over_claims || awaits_receivers;
+        phase.step(pending, time)
+    }
+
+    /// Leaves the groups, and gives back permits and runs. Returns whether any of that is incomplete.
+    fn drain(&mut self, now: Time, phase: Phase, keeps_work: bool) -> bool {
+        let awaits_groups = self.advance_leaving_groups(now, phase);
+        if !phase.is_winding_up() {
+            return phase == Phase::StoppingKeys;
+        }
+        // Without a quorum there is no leader that could confirm.
+        let awaits_leader = self.coordination.work.is_giving_back(now)
+            && self.coordination.has_work_quorum(&self.membership.ctx);
+        // Leases that the node keeps must be shortened before the process can exit.
+        let awaits_registers = match keeps_work {
+            true => self.coordination.tasks.awaits_response(now),
+            false => self.with_tasks(now, Tasks::leave),
+        };
+        awaits_groups || awaits_leader || awaits_registers
+    }
+
+    /// Delivers broadcasts and messages. Returns whether a member has yet to acknowledge one.
+    fn deliver_last_messages(&mut self, now: Time, has_drained: bool) -> bool {
+        let ctx = &mut self.membership.ctx;
+        let Some(silent) = self.messaging.deliver_before_leave(ctx, now, has_drained) else {
+            return false;
+        };
+        self.with_layers(|membership, layers| membership.introduce_to(layers, now, &silent));
+        true
     }
 
     /// Returns whether this node is leaving and too few members know it yet.

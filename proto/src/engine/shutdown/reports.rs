@@ -45,6 +45,7 @@ impl Progress {
             let awaited = match (holds.first_stopping(), group) {
                 (Some(key), _) => format!("the work of {key}"),
                 (_, Some(group)) => format!("the group {:?}", group.name),
+                _ if phase == Phase::HandingOverMaps => "its maps".to_owned(),
                 _ => "responses of other members or the arbiter".to_owned(),
             };
             ctx.info(format!("this node has been leaving for {} s: in the phase {phase:?}, it waits for {awaited}", age.as_secs()));

@@ -1,4 +1,4 @@
-//! The phases of a shutdown, its deadlines, and the rules that lead from one phase to the next. All are pure.
+//! The phases of a shutdown, its deadlines, and the step from one phase to the next. All are pure.
 
 use std::time::Duration;
 
@@ -28,14 +28,65 @@ pub(in crate::engine) enum Phase {
     HandingOverMaps,
     /// Other members take over the claims and registers, and acknowledge the last broadcasts.
     HandingOverClaims,
-    /// The calls of `leave` have completed, but a blocking function still uses a hold. The node renews it, which only a
-    /// member can do, records its end, and then continues with [`Draining`](Self::Draining).
+    /// The timeout is over. The node drops the groups that still wait.
+    GivingUp,
+    /// The calls of `leave` have completed, but work still uses a hold. The node renews the hold, which only a member
+    /// can do, records its end, and then continues with [`Draining`](Self::Draining).
     Keeping,
     /// The node announces that it has left. A voter can then linger for the work of other members.
     Left,
 }
 
+/// What a shutdown waits for.
+#[derive(Clone, Copy, Default, Debug)]
+pub(super) struct Pending {
+    /// The application's work has neither stopped nor used up `work_timeout_millis`.
+    pub(super) stopping_work: bool,
+    /// The same for the work on exclusive keys.
+    pub(super) stopping_keys: bool,
+    /// Work has used up that time, and the node keeps its hold.
+    pub(super) kept_work: bool,
+    /// The end of kept work is not recorded yet. Without that record, work that has completed would be retried.
+    pub(super) kept_outcome: bool,
+    /// Groups have messages to deliver, or permits and runs have not been given back.
+    pub(super) draining: bool,
+    /// Maps have open calls, or have not moved.
+    pub(super) maps: bool,
+    /// Claims have not moved, or members have not acknowledged broadcasts or messages.
+    pub(super) claims: bool,
+}
+
+/// How much is left of the timeout of a leave.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum TimeLeft {
+    Enough,
+    /// Only [`CLAIMS_RESERVE`].
+    ForClaims,
+    Nothing,
+}
+
 impl Phase {
+    /// Returns the next phase. A call of `leave` ends [`Running`](Self::Running).
+    ///
+    /// Work can begin to stop at any moment, so a shutdown can return to an earlier phase until it has left.
+    pub(super) fn step(self, pending: Pending, time: TimeLeft) -> Self {
+        let end = if pending.kept_work { Self::Keeping } else { Self::Left };
+        match (self, time) {
+            (Self::Running | Self::Left, _) => self,
+            (Self::StoppingWork, _) if pending.stopping_work => self,
+            (Self::Keeping, _) if pending.kept_work || pending.kept_outcome => self,
+            _ if pending.stopping_keys => Self::StoppingKeys,
+            (_, TimeLeft::Nothing) if pending.draining => Self::GivingUp,
+            (_, TimeLeft::Nothing) => end,
+            (_, TimeLeft::Enough) if pending.draining => Self::Draining,
+            (_, TimeLeft::Enough) if pending.maps => Self::HandingOverMaps,
+            // Claims that stay behind can be won twice, which is worse than a call that fails. So their handover
+            // begins in time, and the earlier steps continue beside it.
+            _ if pending.draining || pending.maps || pending.claims => Self::HandingOverClaims,
+            _ => end,
+        }
+    }
+
     /// Returns whether the leave has begun, and is not announced yet.
     pub(in crate::engine) fn has_deadline(self) -> bool {
         Self::StoppingWork < self && self < Self::Left
@@ -69,17 +120,13 @@ impl Deadlines {
         self.end = now + self.budget.unwrap_or_default();
     }
 
-    /// Returns the phase of a leave whose pending steps need the phase `needed`.
-    pub(super) fn phase(self, now: Time, needed: Phase) -> Phase {
-        if !needed.is_winding_up() {
-            needed
-        } else if self.end <= now {
-            Phase::Left
+    pub(super) fn time_left(self, now: Time) -> TimeLeft {
+        if self.end <= now {
+            TimeLeft::Nothing
         } else if self.end <= now + CLAIMS_RESERVE {
-            // Claims that stay behind can be won twice, which is worse than a call that fails.
-            Phase::HandingOverClaims
+            TimeLeft::ForClaims
         } else {
-            needed
+            TimeLeft::Enough
         }
     }
 
@@ -99,6 +146,7 @@ impl Deadlines {
 #[cfg(test)]
 mod tests {
     use super::Phase::*;
+    use super::TimeLeft::*;
     use super::*;
 
     fn deadlines(timeout_millis: Option<u64>) -> Deadlines {
@@ -108,28 +156,78 @@ mod tests {
         deadlines
     }
 
+    fn pending(names: &str) -> Pending {
+        let mut pending = Pending::default();
+        for name in names.split_whitespace() {
+            *match name {
+                "stopping_work" => &mut pending.stopping_work,
+                "stopping_keys" => &mut pending.stopping_keys,
+                "kept_work" => &mut pending.kept_work,
+                "kept_outcome" => &mut pending.kept_outcome,
+                "draining" => &mut pending.draining,
+                "maps" => &mut pending.maps,
+                "claims" => &mut pending.claims,
+                other => panic!("{other} is no field"),
+            } = true;
+        }
+        pending
+    }
+
     #[test]
-    fn a_phase_lasts_until_a_later_one_needs_its_reserve() {
-        for (timeout, millis, needed, expected) in [
-            (Some(5000), 3999, Draining, Draining),
-            (Some(5000), 3999, HandingOverMaps, HandingOverMaps),
-            (Some(5000), 4000, Draining, HandingOverClaims),
-            (Some(5000), 4000, HandingOverMaps, HandingOverClaims),
-            (Some(5000), 4499, HandingOverClaims, HandingOverClaims),
-            (Some(5000), 4500, Draining, Left),
-            (Some(5000), 4500, HandingOverClaims, Left),
-            // The timeout does not apply to the application's work, or to single groups.
-            (Some(5000), 60_000, StoppingWork, StoppingWork),
-            (Some(5000), 60_000, StoppingKeys, StoppingKeys),
-            (Some(5000), 60_000, Running, Running),
-            // The announcement takes half of a short timeout.
-            (Some(400), 199, Draining, HandingOverClaims),
-            (Some(400), 200, Draining, Left),
-            (Some(0), 0, Draining, Left),
-            (None, 0, Draining, Left),
+    fn the_next_phase_follows_from_what_is_pending() {
+        for (phase, names, time, expected) in [
+            (Running, "draining", Nothing, Running),
+            (Left, "stopping_keys kept_work", Enough, Left),
+            // The timeout does not apply to the application's work.
+            (StoppingWork, "stopping_work draining", Nothing, StoppingWork),
+            (StoppingWork, "stopping_keys draining", Enough, StoppingKeys),
+            (StoppingKeys, "stopping_keys draining", Nothing, StoppingKeys),
+            // The steps follow each other, and one with nothing to do takes no time.
+            (StoppingWork, "draining maps claims", Enough, Draining),
+            (StoppingKeys, "draining maps claims", Enough, Draining),
+            (Draining, "maps claims", Enough, HandingOverMaps),
+            (Draining, "claims", Enough, HandingOverClaims),
+            (HandingOverMaps, "claims", Enough, HandingOverClaims),
+            (HandingOverClaims, "", Enough, Left),
+            (StoppingWork, "", Enough, Left),
+            // An earlier step can become pending again.
+            (HandingOverMaps, "draining maps", Enough, Draining),
+            (HandingOverClaims, "stopping_keys claims", ForClaims, StoppingKeys),
+            // The end of the timeout belongs to the claims.
+            (Draining, "draining", ForClaims, HandingOverClaims),
+            (HandingOverMaps, "maps", ForClaims, HandingOverClaims),
+            (HandingOverClaims, "", ForClaims, Left),
+            (HandingOverClaims, "draining maps claims", Nothing, GivingUp),
+            (GivingUp, "maps claims", Nothing, Left),
+            // Kept work delays only the announcement.
+            (Draining, "kept_work draining", Enough, Draining),
+            (HandingOverClaims, "kept_work", Enough, Keeping),
+            (GivingUp, "kept_work maps claims", Nothing, Keeping),
+            (Keeping, "kept_work stopping_keys draining", Nothing, Keeping),
+            (Keeping, "kept_outcome draining", Enough, Keeping),
+            (Keeping, "draining", Enough, Draining),
+            (Keeping, "", Enough, Left),
         ] {
-            let phase = deadlines(timeout).phase(Time(millis * 1000), needed);
-            assert_eq!(phase, expected, "{needed:?} after {millis} of {timeout:?} ms");
+            let next = phase.step(pending(names), time);
+            assert_eq!(next, expected, "{phase:?} with {names:?} and {time:?}");
+        }
+    }
+
+    #[test]
+    fn the_end_of_the_timeout_is_reserved_for_claims_and_the_announcement() {
+        for (timeout, millis, expected) in [
+            (Some(5000), 3999, Enough),
+            (Some(5000), 4000, ForClaims),
+            (Some(5000), 4499, ForClaims),
+            (Some(5000), 4500, Nothing),
+            // The announcement takes half of a short timeout.
+            (Some(400), 199, ForClaims),
+            (Some(400), 200, Nothing),
+            (Some(0), 0, Nothing),
+            (None, 0, Nothing),
+        ] {
+            let left = deadlines(timeout).time_left(Time(millis * 1000));
+            assert_eq!(left, expected, "after {millis} of {timeout:?} ms");
         }
     }
 
