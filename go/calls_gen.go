@@ -99,10 +99,11 @@ func (c *Cluster) TouchNode(node string) error {
 // immediately.
 //
 // Another node takes over when the application has stopped the work that it did as the leader. With
-// the recommended defaults, that work has up to work_timeout_millis to stop. Without those
+// the recommended defaults, the call waits up to work_timeout_millis for that. Without those
 // defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
 //
-// Errors: ErrNotLeader, ErrClosed, the context's error.
+// Errors: ErrNotLeader; ErrTimeout if the work has not stopped in time, so that the lead moves only
+// later; ErrClosed, the context's error.
 func (c *Cluster) Resign(ctx context.Context) error {
 	start := func(call uintptr) error {
 		return c.callWith(seafoamClusterResignAsync, pass().word(call))

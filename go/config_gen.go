@@ -235,7 +235,7 @@ var configKeys = []ConfigKey{
 	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, true, false, "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own."},
 	{"keys", "SEAFOAM_KEYS", "", "comma-separated 32-byte keys in base64 or hexadecimal", false, true, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, true, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
-	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time in which the application must stop its work, in milliseconds. An exclusive key or job then moves regardless, and after `leave` so does the lead. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit."},
+	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit."},
 	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, true, false, "Allow listening on non-loopback addresses without a key."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, true, false, "Key and value pairs that all members see."},
 	{"meta", "SEAFOAM_META", "", "a text of 0 to 512 bytes", false, true, false, "Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later."},
@@ -251,7 +251,7 @@ var configKeys = []ConfigKey{
 	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, true, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
 	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, true, false, "Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`."},
 	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path", false, true, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
-	{"defaults", "SEAFOAM_DEFAULTS", "0.2", "one of 0.2, 0.3, 0.4, 0.5", false, true, false, "The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one."},
+	{"defaults", "SEAFOAM_DEFAULTS", "0.2", "one of 0.2, 0.3, 0.4, 0.5, 0.6", false, true, false, "The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one."},
 }
 
 // WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters.
@@ -499,7 +499,7 @@ func WithKeysFile(value string) Option {
 	return With("keys_file", value)
 }
 
-// WithWorkTimeoutMillis sets work_timeout_millis. Time in which the application must stop its work, in milliseconds. An exclusive key or job then moves regardless, and after leave so does the lead. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.
+// WithWorkTimeoutMillis sets work_timeout_millis. Time in which the application must stop its work, in milliseconds. leave then continues, and exclusive keys move regardless. With the recommended defaults, the lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit.
 //
 // Takes a whole number from 0 to 86400000; 20000 by default.
 func WithWorkTimeoutMillis(value int) Option {
@@ -611,9 +611,9 @@ func WithArbiterPasswordFile(value string) Option {
 	return With("arbiter_password_file", value)
 }
 
-// WithDefaults sets defaults. The version whose defaults apply. Set it to the version that you run, 0.5. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one.
+// WithDefaults sets defaults. The version whose defaults apply. Set it to the version that you run, 0.6. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one.
 //
-// Takes one of 0.2, 0.3, 0.4, 0.5; 0.2 by default.
+// Takes one of 0.2, 0.3, 0.4, 0.5, 0.6; 0.2 by default.
 func WithDefaults(value string) Option {
 	return With("defaults", value)
 }

@@ -84,7 +84,7 @@ func (j *Job) deposed(term uint64, call uintptr) error {
 	return j.cluster.callWithText(seafoamClusterJobLeadershipLostAsync, "job", j.name, uintptr(term), call)
 }
 
-// stepDown does not wait, so it needs no context.
+// stepDown waits only for the departure of a node that has outlasted Close, so it needs no context.
 func (j *Job) stepDown(_ context.Context, term uint64) error {
 	err := j.cluster.callWithText(seafoamClusterJobLeadershipResign, "job", j.name, uintptr(term))
 	if errors.Is(err, ErrClosed) {

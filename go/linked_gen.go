@@ -144,6 +144,8 @@ void seafoam_flat_log_open(void);
 void seafoam_flat_read_node(void);
 void seafoam_flat_read_nodes(void);
 void seafoam_flat_readable_async(void);
+void seafoam_flat_run_note_stop(void);
+void seafoam_flat_run_watch_async(void);
 void seafoam_flat_serve_begin(void);
 void seafoam_flat_serve_cancel(void);
 void seafoam_flat_serve_end(void);
@@ -254,9 +256,9 @@ void seafoam_run_extend_async(void);
 void seafoam_run_free(void);
 void seafoam_run_holder(void);
 void seafoam_run_is_held(void);
-void seafoam_run_lost_async(void);
 void seafoam_run_next_async(void);
 void seafoam_run_progress(void);
+void seafoam_run_retries_after_panic(void);
 void seafoam_run_token(void);
 void seafoam_run_unlock_async(void);
 void seafoam_set_language(void);
@@ -449,6 +451,8 @@ static const struct {
   {"seafoam_flat_read_node", seafoam_flat_read_node},
   {"seafoam_flat_read_nodes", seafoam_flat_read_nodes},
   {"seafoam_flat_readable_async", seafoam_flat_readable_async},
+  {"seafoam_flat_run_note_stop", seafoam_flat_run_note_stop},
+  {"seafoam_flat_run_watch_async", seafoam_flat_run_watch_async},
   {"seafoam_flat_serve_begin", seafoam_flat_serve_begin},
   {"seafoam_flat_serve_cancel", seafoam_flat_serve_cancel},
   {"seafoam_flat_serve_end", seafoam_flat_serve_end},
@@ -559,9 +563,9 @@ static const struct {
   {"seafoam_run_free", seafoam_run_free},
   {"seafoam_run_holder", seafoam_run_holder},
   {"seafoam_run_is_held", seafoam_run_is_held},
-  {"seafoam_run_lost_async", seafoam_run_lost_async},
   {"seafoam_run_next_async", seafoam_run_next_async},
   {"seafoam_run_progress", seafoam_run_progress},
+  {"seafoam_run_retries_after_panic", seafoam_run_retries_after_panic},
   {"seafoam_run_token", seafoam_run_token},
   {"seafoam_run_unlock_async", seafoam_run_unlock_async},
   {"seafoam_set_language", seafoam_set_language},

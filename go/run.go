@@ -2,7 +2,9 @@ package seafoam
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"runtime/debug"
 	"sync"
 	"unsafe"
 )
@@ -79,7 +81,7 @@ func (r *Run) Progress() {
 func (r *Run) watch(ctx context.Context, cause error) (context.Context, <-chan struct{}) {
 	return watchHold(ctx, fmt.Sprintf("the run with the token %d has ended", r.Token), cause, func() {
 		r.with(func(raw uintptr) {
-			_ = wait(context.Background(), "run", func(call uintptr) error { return seafoamRunLostAsync.try(raw, call) })
+			_ = wait(context.Background(), "run", func(call uintptr) error { return seafoamFlatRunWatchAsync.try(raw, call) })
 		})
 	})
 }
@@ -88,16 +90,19 @@ func (r *Run) watch(ctx context.Context, cause error) (context.Context, <-chan s
 // error of the last one, and that of the library.
 func (r *runner) drive(ctx context.Context, function func(context.Context, *Run) error) (ran bool, last, err error) {
 	defer r.free()
-	defer context.AfterFunc(ctx, func() { r.with(func(raw uintptr) { seafoamRunCancel.call(raw) }) })()
-	next := func(call uintptr) error { return seafoamRunNextAsync.try(r.raw, call) }
+	defer context.AfterFunc(ctx, r.cancel)()
 	for ctx.Err() == nil {
-		var started bool
-		if started, err = await(context.Background(), "run", next, finishBool); err != nil || !started {
-			break
+		if started, err := r.next(); err != nil || !started {
+			return ran, last, withStopCause(ctx, err)
 		}
 		run := r.last()
 		inside, over := run.watch(ctx, ErrLeadershipLost)
-		ran, last = true, function(inside, run)
+		observed := &observedContext{Context: inside}
+		ran, last = true, r.call(observed, run, function)
+		// The function can watch the caller's context directly, but the loss of its run only through its own.
+		if ctx.Err() != nil || (observed.isUsed.Load() && inside.Err() != nil) {
+			run.with(func(raw uintptr) { seafoamFlatRunNoteStop.call(raw) })
+		}
 		if last == nil {
 			r.end("")
 		} else {
@@ -105,5 +110,50 @@ func (r *runner) drive(ctx context.Context, function func(context.Context, *Run)
 		}
 		<-over
 	}
-	return ran, last, err
+	if ran {
+		// No run follows, but the library reports here whether the last one was stopped early.
+		r.cancel()
+		if _, err := r.next(); errors.Is(err, ErrNotLeader) {
+			return ran, last, withStopCause(ctx, err)
+		}
+	}
+	return ran, last, nil
+}
+
+// next waits until a run starts, and reports false if none follows.
+func (r *runner) next() (bool, error) {
+	start := func(call uintptr) error { return seafoamRunNextAsync.try(r.raw, call) }
+	return await(context.Background(), "run", start, finishBool)
+}
+
+func (r *runner) cancel() {
+	r.with(func(raw uintptr) { seafoamRunCancel.call(raw) })
+}
+
+// withStopCause adds the error of a context to that of a run which it has stopped.
+func withStopCause(ctx context.Context, err error) error {
+	var failure *Error
+	if errors.As(err, &failure) && failure.Code == ErrNotLeader {
+		failure.cause = ctx.Err()
+	}
+	return err
+}
+
+// call calls the function. If the library retries after a panic, it returns that as an error.
+func (r *runner) call(ctx context.Context, run *Run, function func(context.Context, *Run) error) error {
+	if !isTrue(seafoamRunRetriesAfterPanic.call(r.raw)) {
+		return function(ctx, run)
+	}
+	result := make(chan error, 1)
+	go func() { // runtime.Goexit cannot be recovered, so it must end another goroutine
+		err := errors.New("the function has called runtime.Goexit")
+		defer func() {
+			if value := recover(); value != nil {
+				err = fmt.Errorf("panic: %v\n%s", value, debug.Stack())
+			}
+			result <- err
+		}()
+		err = function(ctx, run)
+	}()
+	return <-result
 }

@@ -122,6 +122,10 @@ func (t *Tenure) hold(ctx context.Context, yield func(*Tenure, error) bool) bool
 	t.ctx, _ = watchHold(body, fmt.Sprintf("the lead of term %d was lost", t.Term), ErrLeadershipLost, func() {
 		_ = wait(watching, "leadership", func(call uintptr) error { return t.role.deposed(t.Term, call) })
 	})
+	// The node can outlast Close for this body, and its end must then still reach the library.
+	if t.cluster.acquire() {
+		defer t.cluster.release()
+	}
 	t.cluster.work.begin(t)
 	defer func() {
 		endBody()
@@ -158,9 +162,13 @@ func (c *Cluster) deposed(term uint64, call uintptr) error {
 
 func (c *Cluster) stepDown(ctx context.Context, term uint64) error {
 	if c.IsClosed() {
-		return nil
+		ctx = context.Background() // a tenure of a closed cluster ends without an error
 	}
-	return wait(ctx, "resign", func(call uintptr) error {
+	err := wait(ctx, "resign", func(call uintptr) error {
 		return c.call(seafoamClusterLeadershipResignAsync, uintptr(term), call)
 	})
+	if c.IsClosed() {
+		return nil
+	}
+	return err
 }

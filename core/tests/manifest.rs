@@ -268,6 +268,7 @@ fn the_tables_list_every_public_method() {
         "generate_key",
         "prepare",
         "elected",
+        "elected_or_late",
         "deposed",
         "step_down",
         "on_leadership",
@@ -281,7 +282,11 @@ fn the_tables_list_every_public_method() {
     let sources =
         [to_start, cluster, to_join, of_cluster, of_leadership, to_find, of_claims, of_tasks];
     compare(CLUSTER_CALLS, &[&sources[..], &[of_locks, to_open]].concat(), &beside);
-    compare(JOB_CALLS, &[of_job], &["name", "elected", "deposed", "step_down", "on_leadership"]);
+    compare(
+        JOB_CALLS,
+        &[of_job],
+        &["name", "elected", "elected_or_late", "deposed", "step_down", "on_leadership"],
+    );
     compare(KEYRING_CALLS, &[of_keyring], &[]);
 }
 

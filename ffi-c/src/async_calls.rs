@@ -108,6 +108,17 @@ pub(crate) fn seafoam_flat_leave_async(
     Ok(())
 }
 
+/// Starts `seafoam_flat_run_watch`, whose result `seafoam_call_finish` gets.
+pub(crate) fn seafoam_flat_run_watch_async(
+    run: &seafoam_run,
+    call: Out<*mut seafoam_call>,
+) -> Result<()> {
+    let out = call;
+    let call = WithoutValue::new(run.watch());
+    out.give(seafoam_call::new(call));
+    Ok(())
+}
+
 /// Starts `seafoam_group_ready`, whose result `seafoam_call_finish` gets.
 ///
 /// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.

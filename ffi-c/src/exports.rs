@@ -588,10 +588,14 @@ pub unsafe extern "C" fn seafoam_cluster_settled(
 /// The node first tells the application to stop its work: it ends its tenures (its periods as the
 /// leader of the cluster or of a job), and takes away the keys of work that groups have assigned to
 /// it. Its leadership, jobs and exclusive keys move to other nodes when the application has stopped
-/// that work. If the work has not stopped after `work_timeout_millis`, the node logs a warning, and
-/// they move anyway. The timeout of the call begins only after this wait for the work. The
-/// exception is a timeout of 0: the call then does not wait for the work, and the node continues to
-/// leave in the background.
+/// that work. The call waits for the work, and for running tasks and locks, for up to
+/// `work_timeout_millis`. Its own timeout begins only after this wait. The exception is a timeout
+/// of 0: the call then does not wait for the work, and the node continues to leave in the
+/// background.
+///
+/// If work has not stopped by then, the node logs a warning. With the recommended `defaults`, it
+/// keeps the lead, job, task or lock of that work, and stays a member, until the work has ended or
+/// the process exits. Exclusive keys move anyway, and with older defaults so does everything else.
 ///
 /// Groups and locks remain usable while the node waits for the work. There is one exception: if the
 /// work runs a group's `serve` and has never checked whether its tenure has ended, the node leaves
@@ -627,8 +631,12 @@ pub unsafe extern "C" fn seafoam_cluster_leave(
 /// Without an earlier `seafoam_cluster_leave`, the other members report the node as
 /// `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to 500 ms more to
 /// announce it to the members. Broadcasts that were sent after the leave are delivered within the
-/// same 500 ms. The call does not wait for the application's work to stop, so that work has only
-/// until its lease expires.
+/// same 500 ms.
+///
+/// The call does not wait for the application's work to stop. With the recommended `defaults`, a
+/// node whose lead, job, task or lock is still in use keeps renewing it in the background, and
+/// leaves when that work has ended. Until then it keeps its port and `state_dir`, but never keeps
+/// the process from exiting. With older defaults, the work has only until its lease expires.
 ///
 /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
 /// Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end
@@ -913,12 +921,13 @@ pub unsafe extern "C" fn seafoam_cluster_lease(
 /// immediately.
 ///
 /// Another node takes over when the application has stopped the work that it did as the leader.
-/// With the recommended `defaults`, that work has up to `work_timeout_millis` to stop. Without
+/// With the recommended `defaults`, the call waits up to `work_timeout_millis` for that. Without
 /// those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_NOT_LEADER`; `SEAFOAM_TIMEOUT` if the work has not stopped in time, so that the
+/// lead moves only later; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_resign(
     cluster: *const seafoam_cluster,
@@ -5225,6 +5234,46 @@ pub unsafe extern "C" fn seafoam_flat_leave_unconfirmed(
     }) }
 }
 
+/// Returns whether the node runs. It can outlast `seafoam_cluster_close`, but not the last handle.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_is_node_running(
+    cluster: *const seafoam_cluster,
+) -> bool {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::flat_work::seafoam_flat_is_node_running(cluster.as_ref()?.running().ok()?)?)
+    }) }
+}
+
+/// Waits as `seafoam_run_lost` does, but for the package. The result does not count as seen by the function.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_run_watch(
+    run: *const seafoam_run,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        crate::flat_work::seafoam_flat_run_watch(abi::borrow(run, "run")?)
+    }) }
+}
+
+/// Declares that the function of the run in progress could see that it must stop.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_run_note_stop(
+    run: *const seafoam_run,
+) {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::flat_work::seafoam_flat_run_note_stop(run.as_ref()?))
+    }) }
+}
+
 /// Calls a function at each change of a node's status.
 ///
 /// The function gets the node and its new status. In all other respects, this call works like
@@ -5829,9 +5878,9 @@ pub unsafe extern "C" fn seafoam_run_holder(
 /// process if one is waiting. With retries, the call therefore keeps waiting until no further retry
 /// can be needed. The call fails if the last attempt that ran in this process has failed.
 ///
-/// A run holds a lease, and must stop if it loses that lease. A function that stops early must
-/// fail, because a normal return counts as a success. `seafoam_cluster_leave` waits for runs in
-/// progress.
+/// A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`, a
+/// function that returns after it could see that it must stop has failed. If it stops early for a
+/// reason of its own, it must report a failure. `seafoam_cluster_leave` waits for runs in progress.
 ///
 /// Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
 /// that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A
@@ -5840,11 +5889,12 @@ pub unsafe extern "C" fn seafoam_run_holder(
 /// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide within the grace period which process
-/// runs the task; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if
-/// there are too many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if the members that
-/// store the task run too old a version of seafoam, or if the node runs in a container and needs
-/// the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_NOT_LEADER` if the function was stopped in this process; `SEAFOAM_TIMEOUT` if
+/// the cluster could not decide within the grace period which process runs the task;
+/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
+/// many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if the members that store the
+/// task run too old a version of seafoam, or if the node runs in a container and needs the setting
+/// `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_run_task(
     cluster: *const seafoam_cluster,
@@ -5899,6 +5949,11 @@ pub unsafe extern "C" fn seafoam_cluster_run_task_with_lease(
 /// If you set a progress timeout, the function must report progress at least that often. If it does
 /// not, it is told to stop, and the node gives up the lead even if the function hangs. With the
 /// default leases, the node gives up the lead 1 to 3.3 s after the progress timeout has expired.
+/// The node also gives up the lead if the function has not started within the progress timeout, or
+/// within `work_timeout_millis`.
+///
+/// With the recommended `defaults`, a second call for the same job in one process waits like
+/// another process.
 ///
 /// Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
 /// the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.
@@ -5940,7 +5995,8 @@ pub unsafe extern "C" fn seafoam_run_next(
     }) }
 }
 
-/// Ends the run in progress, or releases the lock. Returns when that is recorded, or after 2 s.
+/// Ends the run in progress, or releases the lock. Returns when that is recorded, or after 2 s. If the node has outlasted
+/// `seafoam_cluster_close` for this work alone, the function returns when the node has left.
 ///
 /// `failure` is NULL or empty if the work has succeeded, and otherwise describes the error for the log.
 ///
@@ -6037,6 +6093,22 @@ pub unsafe extern "C" fn seafoam_run_progress(
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::guard(|| {
         Some(crate::run::seafoam_run_progress(run.as_ref()?))
+    }) }
+}
+
+/// Returns whether a wrapper for another language should treat a panic of the work like any failure, and continue
+/// with `seafoam_run_next`. Otherwise it ends the run as failed, and passes the panic to its caller.
+///
+/// The result is true for `seafoam_cluster_run_as_leader` with the recommended `defaults`.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_retries_after_panic(
+    run: *const seafoam_run,
+) -> bool {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::run::seafoam_run_retries_after_panic(run.as_ref()?)?)
     }) }
 }
 
@@ -7670,6 +7742,22 @@ pub unsafe extern "C" fn seafoam_flat_leave_async(
     unsafe { abi::run_fallible(error, || {
         let call = Out::new(call).required("call")?;
         crate::async_calls::seafoam_flat_leave_async(abi::borrow(cluster, "cluster")?.running()?, abi::timeout(timeout_millis), call)
+    }) }
+}
+
+/// Starts `seafoam_flat_run_watch`, whose result `seafoam_call_finish` gets.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_run_watch_async(
+    run: *const seafoam_run,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let call = Out::new(call).required("call")?;
+        crate::async_calls::seafoam_flat_run_watch_async(abi::borrow(run, "run")?, call)
     }) }
 }
 

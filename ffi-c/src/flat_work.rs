@@ -1,9 +1,12 @@
-//! Leaving, for the Go and Java packages. Their tasks move between threads, so the package itself reports
-//! which work cannot be waited for. Not in the header and not part of the ABI.
+//! Reports about the application's work, for the Go and Java packages. Their tasks move between threads, so the
+//! package itself reports which work cannot be waited for. Not in the header and not part of the ABI.
 
 use std::time::Duration;
 
-use seafoam_core::{Cluster, Group, Result};
+use seafoam_core::{Cluster, Group, Result, Run};
+
+use crate::call::{WithoutValue, seafoam_call};
+use crate::run::seafoam_run;
 
 /// Leaves as `seafoam_cluster_leave` does, but also waits for work that began on the calling thread.
 pub(crate) fn seafoam_flat_leave(cluster: &Cluster, timeout: Duration) -> Result<()> {
@@ -26,4 +29,20 @@ pub(crate) fn seafoam_flat_work_returned(
 /// and otherwise when the permit expires. Does nothing for NULL.
 pub(crate) fn seafoam_flat_leave_unconfirmed(group: &Group, has_stopped: bool) {
     group.leave_unconfirmed(has_stopped);
+}
+
+/// Returns whether the node runs. It can outlast `seafoam_cluster_close`, but not the last handle.
+pub(crate) fn seafoam_flat_is_node_running(cluster: &Cluster) -> Option<bool> {
+    Some(cluster.is_node_running())
+}
+
+/// Waits as `seafoam_run_lost` does, but for the package. The result does not count as seen by the function.
+pub(crate) fn seafoam_flat_run_watch(run: &seafoam_run) -> Result<()> {
+    let call = WithoutValue::new(run.watch());
+    seafoam_call::new(call).finish()
+}
+
+/// Declares that the function of the run in progress could see that it must stop.
+pub(crate) fn seafoam_flat_run_note_stop(run: &seafoam_run) {
+    run.last().iter().for_each(Run::note_stop);
 }

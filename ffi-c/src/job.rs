@@ -67,7 +67,7 @@ pub(crate) fn seafoam_cluster_job_leadership_resign(
     job: &str,
     term: u64,
 ) -> Result<()> {
-    unless_closed(cluster, job)?.map_or(Ok(()), |job| job.step_down(term).wait())
+    cluster.step_down_from_job(job, term)?.wait()
 }
 
 /// Calls `elected` when this node gets a job, and `lost` with the term when that tenure ends.

@@ -103,12 +103,13 @@ pub(crate) fn seafoam_cluster_lease(
 /// immediately.
 ///
 /// Another node takes over when the application has stopped the work that it did as the leader.
-/// With the recommended `defaults`, that work has up to `work_timeout_millis` to stop. Without
+/// With the recommended `defaults`, the call waits up to `work_timeout_millis` for that. Without
 /// those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_NOT_LEADER`; `SEAFOAM_TIMEOUT` if the work has not stopped in time, so that the
+/// lead moves only later; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_resign(cluster: &Cluster) -> Result<()> {
     let call = cluster.resign();
     call.wait()

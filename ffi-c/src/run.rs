@@ -34,7 +34,11 @@ impl seafoam_run {
         self.last().map_or_else(|| Pending::ready(Ok(true)), |run| run.lost())
     }
 
-    fn last(&self) -> Option<Run> {
+    pub(crate) fn watch(&self) -> Pending<bool> {
+        self.last().map_or_else(|| Pending::ready(Ok(true)), |run| run.watch())
+    }
+
+    pub(crate) fn last(&self) -> Option<Run> {
         lock(&self.run).clone()
     }
 }
@@ -95,9 +99,9 @@ impl<T: Send + 'static> Operation for Next<T> {
 /// process if one is waiting. With retries, the call therefore keeps waiting until no further retry
 /// can be needed. The call fails if the last attempt that ran in this process has failed.
 ///
-/// A run holds a lease, and must stop if it loses that lease. A function that stops early must
-/// fail, because a normal return counts as a success. `seafoam_cluster_leave` waits for runs in
-/// progress.
+/// A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`, a
+/// function that returns after it could see that it must stop has failed. If it stops early for a
+/// reason of its own, it must report a failure. `seafoam_cluster_leave` waits for runs in progress.
 ///
 /// Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
 /// that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A
@@ -106,11 +110,12 @@ impl<T: Send + 'static> Operation for Next<T> {
 /// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide within the grace period which process
-/// runs the task; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if
-/// there are too many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if the members that
-/// store the task run too old a version of seafoam, or if the node runs in a container and needs
-/// the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_NOT_LEADER` if the function was stopped in this process; `SEAFOAM_TIMEOUT` if
+/// the cluster could not decide within the grace period which process runs the task;
+/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
+/// many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if the members that store the
+/// task run too old a version of seafoam, or if the node runs in a container and needs the setting
+/// `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_run_task(
     cluster: &seafoam_cluster,
     name: &str,
@@ -171,6 +176,11 @@ pub(crate) fn seafoam_cluster_run_task_with_lease(
 /// If you set a progress timeout, the function must report progress at least that often. If it does
 /// not, it is told to stop, and the node gives up the lead even if the function hangs. With the
 /// default leases, the node gives up the lead 1 to 3.3 s after the progress timeout has expired.
+/// The node also gives up the lead if the function has not started within the progress timeout, or
+/// within `work_timeout_millis`.
+///
+/// With the recommended `defaults`, a second call for the same job in one process waits like
+/// another process.
 ///
 /// Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
 /// the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.
@@ -200,7 +210,8 @@ pub(crate) fn seafoam_run_next(run: &seafoam_run, started: Out<bool>) -> Result<
     Ok(())
 }
 
-/// Ends the run in progress, or releases the lock. Returns when that is recorded, or after 2 s.
+/// Ends the run in progress, or releases the lock. Returns when that is recorded, or after 2 s. If the node has outlasted
+/// `seafoam_cluster_close` for this work alone, the function returns when the node has left.
 ///
 /// `failure` is NULL or empty if the work has succeeded, and otherwise describes the error for the log.
 ///
@@ -254,6 +265,16 @@ pub(crate) fn seafoam_run_lost(run: &seafoam_run, timeout: Duration) -> Result<(
 /// Threads: any.
 pub(crate) fn seafoam_run_progress(run: &seafoam_run) {
     run.last().iter().for_each(Run::progress);
+}
+
+/// Returns whether a wrapper for another language should treat a panic of the work like any failure, and continue
+/// with `seafoam_run_next`. Otherwise it ends the run as failed, and passes the panic to its caller.
+///
+/// The result is true for `seafoam_cluster_run_as_leader` with the recommended `defaults`.
+///
+/// Threads: any.
+pub(crate) fn seafoam_run_retries_after_panic(run: &seafoam_run) -> Option<bool> {
+    Some(run.runner.retries_after_panic())
 }
 
 /// Frees the handle. A lock is released, and a run in progress counts as failed. `run` can be NULL.

@@ -124,10 +124,15 @@ public:
   /// The node first tells the application to stop its work: it ends its tenures (its periods as the
   /// leader of the cluster or of a job), and takes away the keys of work that groups have assigned
   /// to it. Its leadership, jobs and exclusive keys move to other nodes when the application has
-  /// stopped that work. If the work has not stopped after `work_timeout_millis`, the node logs a
-  /// warning, and they move anyway. The timeout of the call begins only after this wait for the
-  /// work. The exception is a timeout of 0: the call then does not wait for the work, and the node
-  /// continues to leave in the background.
+  /// stopped that work. The call waits for the work, and for running tasks and locks, for up to
+  /// `work_timeout_millis`. Its own timeout begins only after this wait. The exception is a timeout
+  /// of 0: the call then does not wait for the work, and the node continues to leave in the
+  /// background.
+  ///
+  /// If work has not stopped by then, the node logs a warning. With the recommended `defaults`, it
+  /// keeps the lead, job, task or lock of that work, and stays a member, until the work has ended
+  /// or the process exits. Exclusive keys move anyway, and with older defaults so does everything
+  /// else.
   ///
   /// Groups and locks remain usable while the node waits for the work. There is one exception: if
   /// the work runs a group's `serve` and has never checked whether its tenure has ended, the node
@@ -153,8 +158,12 @@ public:
   ///
   /// Without an earlier `leave`, the other members report the node as `dead`. If a leave is still
   /// in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
-  /// were sent after the leave are delivered within the same 500 ms. The call does not wait for the
-  /// application's work to stop, so that work has only until its lease expires.
+  /// were sent after the leave are delivered within the same 500 ms.
+  ///
+  /// The call does not wait for the application's work to stop. With the recommended `defaults`, a
+  /// node whose lead, job, task or lock is still in use keeps renewing it in the background, and
+  /// leaves when that work has ended. Until then it keeps its port and `state_dir`, but never keeps
+  /// the process from exiting. With older defaults, the work has only until its lease expires.
   ///
   /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
   /// respond. Calls that are still waiting, and all later calls, fail with `closed`. Subscriptions
@@ -261,10 +270,11 @@ public:
   /// immediately.
   ///
   /// Another node takes over when the application has stopped the work that it did as the leader.
-  /// With the recommended `defaults`, that work has up to `work_timeout_millis` to stop. Without
+  /// With the recommended `defaults`, the call waits up to `work_timeout_millis` for that. Without
   /// those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
   ///
-  /// Throws `not_leader`.
+  /// Throws `not_leader`; `timeout` if the work has not stopped in time, so that the lead moves
+  /// only later.
   void resign() const {
     detail::must(seafoam_cluster_resign, raw());
   }
@@ -735,17 +745,18 @@ public:
   /// process if one is waiting. With retries, the call therefore keeps waiting until no further
   /// retry can be needed. The call fails if the last attempt that ran in this process has failed.
   ///
-  /// A run holds a lease, and must stop if it loses that lease. A function that stops early must
-  /// fail, because a normal return counts as a success. `leave` waits for runs in progress.
+  /// A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`, a
+  /// function that returns after it could see that it must stop has failed. If it stops early for a
+  /// reason of its own, it must report a failure. `leave` waits for runs in progress.
   ///
   /// Note: `scheduled` is `nullopt` for an extra run. `function` runs on the
   /// calling thread, and fails by throwing a `std::exception`.
   ///
-  /// Throws `timeout` if the cluster could not decide within the grace period which process runs
-  /// the task; `invalid_config` for an argument that is not accepted; `busy` if there are too many
-  /// tasks, or too many calls in progress; `not_valid` if the members that store the task run too
-  /// old a version of seafoam, or if the node runs in a container and needs the setting `arbiter`
-  /// there.
+  /// Throws `not_leader` if the function was stopped in this process; `timeout` if the cluster
+  /// could not decide within the grace period which process runs the task; `invalid_config` for an
+  /// argument that is not accepted; `busy` if there are too many tasks, or too many calls in
+  /// progress; `not_valid` if the members that store the task run too old a version of seafoam, or
+  /// if the node runs in a container and needs the setting `arbiter` there.
   bool run_task(std::string_view name,
                 std::optional<std::chrono::system_clock::time_point> scheduled,
                 const RunFunction& function, const TaskOptions& options = {}) const {
@@ -831,7 +842,11 @@ public:
   /// If you set a progress timeout, the function must report progress at least that often. If it
   /// does not, it is told to stop, and the node gives up the lead even if the function hangs. With
   /// the default leases, the node gives up the lead 1 to 3.3 s after the progress timeout has
-  /// expired.
+  /// expired. The node also gives up the lead if the function has not started within the progress
+  /// timeout, or within `work_timeout_millis`.
+  ///
+  /// With the recommended `defaults`, a second call for the same job in one process waits like
+  /// another process.
   ///
   /// Note: It blocks until the cluster closes. `function`
   /// fails by throwing a `std::exception`. An empty `job` stands for the lead of the cluster.

@@ -94,6 +94,14 @@ inline bool drive(const Run& run, const RunFunction& function, std::exception_pt
     } catch (const std::exception& error) {
       thrown = std::current_exception();
       failure = std::string("exception: ") + error.what();
+    } catch (...) {
+      failure = "an exception that is no std::exception, or the exit of its thread";
+      // The unwinding of `pthread_exit` has no exception object, and must continue.
+      if (!std::current_exception() || !seafoam_run_retries_after_panic(run.raw())) {
+        seafoam_run_cancel(run.raw());
+        seafoam_run_end(run.raw(), failure.c_str(), nullptr);
+        throw;
+      }
     }
     // The library accepts only UTF-8.
     Error rejected;

@@ -253,9 +253,11 @@ public:
     return self().set("keys_file", value);
   }
 
-  /// Time in which the application must stop its work, in milliseconds. An exclusive key or job
-  /// then moves regardless, and after `leave` so does the lead. An application that reads no events
-  /// for this long also loses its shared and exclusive keys. 0 means no limit.
+  /// Time in which the application must stop its work, in milliseconds. `leave` then continues, and
+  /// exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks and
+  /// locks stay held until their work has ended. An application that reads no events for this long
+  /// loses its shared and exclusive keys, and one that does not start a job for this long loses
+  /// that job. 0 means no limit.
   /// Takes a whole number from 0 to 86400000; default `20000`; fixed at start.
   Self& work_timeout_millis(std::int64_t value) {
     return self().set("work_timeout_millis", std::to_string(value));
@@ -367,11 +369,11 @@ public:
     return self().set("arbiter_password_file", value);
   }
 
-  /// The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the
+  /// The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the
   /// recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps
   /// the defaults of older applications. Explicit settings take precedence, and nodes can switch
   /// one by one.
-  /// Takes one of 0.2, 0.3, 0.4, 0.5; default `0.2`; fixed at start.
+  /// Takes one of 0.2, 0.3, 0.4, 0.5, 0.6; default `0.2`; fixed at start.
   Self& defaults(std::string_view value) {
     return self().set("defaults", value);
   }

@@ -107,12 +107,15 @@ async function* tenures(loop, kept, { job, signal, resigns }) {
 
 /** Waits for the next tenure and returns its lease, or null if the cluster was closed. */
 async function next(native, after, signal) {
-  if (signal?.aborted) throw signal.reason
-  try {
-    return await complete(next, () => native.elected(after), signal)
-  } catch (error) {
-    if (error?.code === 'closed') return null
-    throw error
+  for (;;) {
+    if (signal?.aborted) throw signal.reason
+    try {
+      return await complete(next, () => native.elected(after), signal)
+    } catch (error) {
+      if (error?.code === 'closed') return null
+      // After `timeout`, the node has given up a tenure that a blocked event loop did not take.
+      if (error?.code !== 'timeout') throw error
+    }
   }
 }
 

@@ -35,18 +35,27 @@ async function next(runner, from) {
   return null
 }
 
-/** Returns what the application sees of a run, and a function that stops watching it. */
+/** Returns what the application sees of a run, its signal, and a function to call when the work has returned. */
 function expose(native, outer) {
   const token = native.token()
-  const hold = new Hold(native.lost(), `the run with the token ${token} has ended`, outer)
+  const hold = new Hold(native.watch(), `the run with the token ${token} has ended`, outer)
+  let isWatched = false
   const run = {
     token,
     attempt: native.attempt(),
-    signal: hold.signal,
+    get signal() {
+      isWatched = true
+      return hold.signal
+    },
     isHeld: () => native.isHeld(),
     progress: () => native.progress(),
   }
-  return [run, () => hold.detach()]
+  const end = () => {
+    hold.detach()
+    // The function can watch the caller's signal directly, but the loss of its run only through `run`.
+    if (outer?.aborted || (isWatched && hold.signal.aborted)) native.noteStop()
+  }
+  return { run, stopSignal: hold.signal, end }
 }
 
 /**
@@ -66,9 +75,9 @@ async function drive(runner, work, signal, from) {
   let last = null
   try {
     for (let native = await next(runner, from); native !== null; native = await next(runner, from)) {
-      const [run, end] = expose(native, signal)
+      const { run, stopSignal, end } = expose(native, signal)
       try {
-        await callAlive(work, run, new Promise((end) => onAbort(run.signal, end)))
+        await callAlive(work, run, new Promise((end) => onAbort(stopSignal, end)))
         last = {}
       } catch (error) {
         last = { error }
@@ -76,6 +85,9 @@ async function drive(runner, work, signal, from) {
       end()
       await settle(runner.end('error' in last ? inspect(last.error) : undefined), from)
     }
+  } catch (error) {
+    // The caller expects its own reason for a run that its signal has stopped.
+    throw signal?.aborted && error?.code === 'not_leader' ? signal.reason : error
   } finally {
     forget?.()
     runner.close()
@@ -130,7 +142,7 @@ async function lock(cluster, name, work, options) {
     runner.close()
     throw signal.reason
   }
-  const [run, end] = expose(native, signal)
+  const { run, end } = expose(native, signal)
   let failure
   try {
     return await callAlive(work, heldLock(runner, run))
@@ -165,7 +177,7 @@ async function tryLock(cluster, name, options) {
     runner.close()
   }
   if (native !== null) {
-    const [run] = expose(native)
+    const { run } = expose(native)
     return { acquired: true, holder: null, ...heldLock(runner, run), release, [asyncDispose]: release }
   }
   const holder = runner.holder()

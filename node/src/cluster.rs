@@ -294,7 +294,9 @@ impl NativeCluster {
     /// The lease of the next tenure in a term above `after_term`.
     #[napi]
     pub fn elected(&self, after_term: f64) -> Result<NativePending> {
-        guard(|| Ok(NativePending::lease(self.cluster.elected(after_term as u64), &self.bell)))
+        guard(|| {
+            Ok(NativePending::lease(self.cluster.elected_or_late(after_term as u64), &self.bell))
+        })
     }
 
     #[napi]

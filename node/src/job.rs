@@ -43,7 +43,7 @@ impl NativeJob {
 
     #[napi]
     pub fn elected(&self, after_term: f64) -> Result<NativePending> {
-        guard(|| Ok(NativePending::lease(self.job.elected(after_term as u64), &self.bell)))
+        guard(|| Ok(NativePending::lease(self.job.elected_or_late(after_term as u64), &self.bell)))
     }
 
     #[napi]

@@ -155,8 +155,13 @@ impl NativeRun {
     }
 
     #[napi]
-    pub fn lost(&self) -> NativePending {
-        NativePending::flag(self.run.lost(), &self.bell)
+    pub fn watch(&self) -> NativePending {
+        NativePending::flag(self.run.watch(), &self.bell)
+    }
+
+    #[napi]
+    pub fn note_stop(&self) {
+        self.run.note_stop();
     }
 
     #[napi]

@@ -75,7 +75,7 @@ export interface Settings {
   keys: string[]
   /** File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may. Environment: `SEAFOAM_KEYS_FILE`. Takes a path. */
   keysFile: string
-  /** Time in which the application must stop its work, in milliseconds. An exclusive key or job then moves regardless, and after `leave` so does the lead. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
+  /** Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
   workTimeoutMillis: number
   /** Allow listening on non-loopback addresses without a key. Environment: `SEAFOAM_INSECURE`. Default: `false`. Takes true or false. */
   insecure: boolean
@@ -107,7 +107,7 @@ export interface Settings {
   adminRequiresKey: boolean
   /** File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart. Environment: `SEAFOAM_ARBITER_PASSWORD_FILE`. Takes a path. */
   arbiterPasswordFile: string
-  /** The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one. Environment: `SEAFOAM_DEFAULTS`. Default: `0.2`. Takes one of 0.2, 0.3, 0.4, 0.5. */
+  /** The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one. Environment: `SEAFOAM_DEFAULTS`. Default: `0.2`. Takes one of 0.2, 0.3, 0.4, 0.5, 0.6. */
   defaults: string
   // End of keys.
 }

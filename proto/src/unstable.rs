@@ -125,6 +125,8 @@ engine_ext! {
         fn shares_voter_port(name: &str) -> Option<bool>;
         fn key_mismatch(now: Time, name: &str) -> Option<String>;
         fn awaits_work(now: Time) -> bool;
+        fn has_kept_work() -> bool;
+        fn has_announced_leave() -> bool;
         fn hold_lease(now: Time, key: &HoldKey) -> Option<Lease>;
         fn follows_work(key: &HoldKey, token: u64) -> bool;
         fn lead_work_may_last(now: Time) -> Duration;
@@ -182,6 +184,7 @@ engine_ext! {
         fn resign_after_work(now: Time, successor: Option<&str>, ticket: u64, is_patient: bool) -> Result<()>;
         fn shut_down(now: Time, timeout: Duration);
         fn finish_leave(now: Time) -> bool;
+        fn stay_after_close(now: Time) -> bool;
         fn use_arbiter(now: Time);
         fn poll_store() -> Option<StoreRequest>;
         fn set_store_up(now: Time, is_up: bool);

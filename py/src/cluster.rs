@@ -209,13 +209,14 @@ impl ClusterBase {
             self.unwanted.store(true, Ordering::Release);
         }
         let cluster = self.running.get()?;
-        drop(process::unregister(self.number));
-        Some(Pending::nothing(py.detach(|| cluster.close())))
+        let closing = py.detach(|| cluster.close());
+        process::forget_stopped();
+        Some(Pending::nothing(closing))
     }
 
-    /// Returns whether the cluster closes by itself, after a function of `to_thread`.
-    fn _defer_close(&self) -> bool {
-        self.running.get().is_some_and(|cluster| cluster.defer_close())
+    /// Lets the node outlast the next `close` while a function of `to_thread` runs.
+    fn _keep_blocking_work(&self) {
+        self.running.get().into_iter().for_each(Cluster::keep_blocking_work);
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
@@ -224,9 +225,10 @@ impl ClusterBase {
         Ok(Pending::new(self.cluster()?.join(&addresses, timeout), Joined))
     }
 
-    /// Waits until this node leads in a term higher than `after_term`, and returns the lease.
+    /// Waits until this node leads in a term higher than `after_term`, and returns the lease. Raises `timeout` if
+    /// the caller was too late for that tenure.
     fn _elected(&self, after_term: u64) -> PyResult<Pending> {
-        Ok(Pending::new(self.cluster()?.elected(after_term), Lease))
+        Ok(Pending::new(self.cluster()?.elected_or_late(after_term), Lease))
     }
 
     fn _deposed(&self, term: u64) -> PyResult<Pending> {

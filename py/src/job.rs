@@ -23,7 +23,7 @@ impl NativeJob {
 #[pymethods]
 impl NativeJob {
     fn _elected(&self, after_term: u64) -> Pending {
-        Pending::new(self.job.elected(after_term), Lease)
+        Pending::new(self.job.elected_or_late(after_term), Lease)
     }
 
     fn _deposed(&self, term: u64) -> Pending {

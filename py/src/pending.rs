@@ -18,6 +18,7 @@ pub(crate) const SLICE: Duration = Duration::from_millis(100);
 trait Outcome: Send + Sync {
     fn take(&self, py: Python<'_>) -> Option<PyResult<Py<PyAny>>>;
     fn wait_slice(&self, py: Python<'_>, slice: Duration) -> Option<PyResult<Py<PyAny>>>;
+    fn arrives_within(&self, py: Python<'_>, slice: Duration) -> bool;
     fn set_wake(&self, wake: WakeOnce);
 }
 
@@ -38,6 +39,10 @@ where
     fn wait_slice(&self, py: Python<'_>, slice: Duration) -> Option<PyResult<Py<PyAny>>> {
         let result = py.detach(|| self.pending.wait_for(slice));
         result.map(|result| (self.finish)(py, result))
+    }
+
+    fn arrives_within(&self, py: Python<'_>, slice: Duration) -> bool {
+        py.detach(|| self.pending.arrives_within(slice))
     }
 
     fn set_wake(&self, wake: WakeOnce) {
@@ -86,9 +91,19 @@ impl Pending {
         Self::of_result(pending, |py, result| result.map(|()| py.None()).map_err(raise))
     }
 
-    /// Ends the wait if the program received Ctrl-C.
-    fn answer_signals(&self, py: Python<'_>) -> PyResult<()> {
-        py.check_signals().inspect_err(|_| self.give_up())
+    /// Returns the result if it arrives within `slice`. Ends the wait if the application has received Ctrl-C.
+    fn wait_interruptibly(&self, py: Python<'_>, slice: Duration) -> PyResult<Option<Py<PyAny>>> {
+        let outcome = self.outcome()?;
+        let has_arrived = outcome.arrives_within(py, slice);
+        // Before the result is taken: a tenure that the exception then discarded would stay held.
+        py.check_signals().inspect_err(|_| self.give_up())?;
+        match has_arrived {
+            true => outcome.take(py),
+            // This also delivers a result that is due at the same time as the timeout.
+            false if slice.is_zero() => outcome.wait_slice(py, slice),
+            false => None,
+        }
+        .transpose()
     }
 
     /// Under gevent and eventlet, lets other greenlets run until the result arrives or `timeout`
@@ -120,10 +135,9 @@ impl Pending {
     fn wait(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         self.wait_green(py, None)?;
         loop {
-            if let Some(result) = self.outcome()?.wait_slice(py, SLICE) {
-                return result;
+            if let Some(value) = self.wait_interruptibly(py, SLICE)? {
+                return Ok(value);
             }
-            self.answer_signals(py)?;
         }
     }
 
@@ -147,8 +161,8 @@ impl Pending {
         self.wait_green(py, timeout.and(Some(limit)))?;
         loop {
             let rest = deadline.saturating_duration_since(Instant::now());
-            if let Some(result) = self.outcome()?.wait_slice(py, rest.min(SLICE)) {
-                return Ok(Some((result?,)));
+            if let Some(value) = self.wait_interruptibly(py, rest.min(SLICE))? {
+                return Ok(Some((value,)));
             }
             if rest <= SLICE {
                 if gives_up {
@@ -156,7 +170,6 @@ impl Pending {
                 }
                 return Ok(None);
             }
-            self.answer_signals(py)?;
         }
     }
 

@@ -47,11 +47,15 @@ static RUNNING: Mutex<Vec<(u64, Cluster)>> = Mutex::new(Vec::new());
 const CLOSE_ALL: Duration = Duration::from_secs(1);
 
 pub(crate) fn register(number: u64, cluster: Cluster) {
+    lock(&RUNNING).push((number, cluster));
+    forget_stopped();
+}
+
+/// Removes the clusters whose nodes have stopped, and those of the parent in a forked child. A closed cluster that
+/// stays for work remains, because the exit must wait until the end of that work is recorded.
+pub(crate) fn forget_stopped() {
     let mut running = lock(&RUNNING);
-    running.push((number, cluster));
-    // Also remove clusters that closed themselves, and those of the parent in a forked child.
-    let (ended, rest): (Vec<_>, _) = running.drain(..).partition(|(_, one)| one.is_closed());
-    *running = rest;
+    let ended: Vec<_> = running.extract_if(.., |(_, one)| !one.is_node_running()).collect();
     drop(running);
     drop(ended); // without the lock
 }
@@ -88,8 +92,9 @@ pub(crate) fn leave_at_exit(number: u64) {
 #[pyfunction]
 pub(crate) fn close_all(py: Python<'_>) {
     let running = std::mem::take(&mut *lock(&RUNNING));
-    // A node that has stayed for a blocking function first records its end, unless Ctrl-C is pressed.
-    while running.iter().any(|it| it.1.defer_close()) && py.check_signals().is_ok() {
+    // A node that has stayed for work first records its end, unless Ctrl-C is pressed. Work that is still running, on
+    // a daemon thread, does not delay the exit.
+    while running.iter().any(|it| it.1.is_finishing()) && py.check_signals().is_ok() {
         py.detach(|| std::thread::sleep(CLOSE_ALL / 50));
     }
     py.detach(|| {

@@ -145,8 +145,36 @@ impl NativeRun {
         Pending::of(self.0.lost())
     }
 
-    fn set_blocking(&self, is_blocking: bool) {
-        self.0.set_blocking(is_blocking);
+    /// Waits as `lost` does, but for the package. The function does not see the result.
+    fn watch(&self) -> Pending {
+        Pending::of(self.0.watch())
+    }
+
+    fn note_stop(&self) {
+        self.0.note_stop();
+    }
+
+    fn fails_if_stopped(&self) -> bool {
+        self.0.fails_if_stopped()
+    }
+
+    fn retries_after_panic(&self) -> bool {
+        self.0.runner().retries_after_panic()
+    }
+
+    /// Makes the node keep the run for a function that nothing can interrupt. Returns false if it is not held.
+    fn begin_blocking(&self) -> bool {
+        // In this order, so that the node cannot give up the run after the check.
+        self.0.set_blocking(true);
+        let is_held = self.0.is_held();
+        if !is_held {
+            self.0.set_blocking(false);
+        }
+        is_held
+    }
+
+    fn end_blocking(&self) {
+        self.0.set_blocking(false);
     }
 
     fn progress(&self) {

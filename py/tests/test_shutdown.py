@@ -300,15 +300,13 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks:
         try:
             await in_time(node.__aexit__(None, None, None))
             assert "ends" not in seen
+            assert node.is_closed()
             await until_true(told_to_stop.is_set)
             await asyncio.wait([second], timeout=STOP_SECONDS)
         finally:
             may_end.set()
-        await until_true(lambda: "successor" in seen and node.is_closed())
+        await until_true(lambda: "successor" in seen and voter.node("n1").status == "left")
         assert seen[:3] == ["begins", "ends", "successor"]
-        assert [it.status for it in voter.all_nodes() if it.name != voter.local_node().name] == [
-            "left"
-        ]
         if kind == "task":  # it may have stopped early
             with pytest.raises(seafoam.SeafoamError) as caught:
                 await first
@@ -317,3 +315,62 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks:
         else:
             assert await first is None
         second.cancel()
+
+
+@in_loop
+async def test_a_blocking_function_that_reads_events_ends_with_the_cluster() -> None:
+    began = threading.Event()
+
+    def follow(cluster: blocking.Cluster) -> None:
+        for _ in cluster.events(initial=True):
+            began.set()
+
+    async with joined(1, **LONG_LEASE, work_timeout_millis=100) as (node,):
+        worker = node.run_as_leader(lambda run: run.to_thread(follow, node.blocking), job="j")
+        await until_true(began.is_set)
+    await in_time(worker.wait())
+
+
+@pytest.mark.parametrize("leaves", [True, False])
+@pytest.mark.parametrize("kind", ["lead", "job", "lock", "lock of the caller"])
+def test_a_hold_outlasts_close_until_its_work_ends(kind: str, leaves: bool) -> None:
+    job = "mailer" if kind == "job" else None
+    began, may_end = threading.Event(), threading.Event()
+
+    def hold(cluster, timeout):
+        if kind.startswith("lock"):
+            return cluster.lock("migrate", timeout=timeout)
+        return cluster.leadership(job=job, timeout=timeout)
+
+    def end_cluster() -> None:
+        if leaves:
+            node.leave()
+        node.close()
+
+    def work() -> None:
+        with suppress(seafoam.LockLost), hold(node, SECONDS):
+            if kind == "lock of the caller":
+                end_cluster()
+            began.set()
+            may_end.wait(SECONDS)
+
+    config = {"defaults": "0.6", "arbiter": "in-process", "work_timeout_millis": 100}
+    with (
+        lease_is_renewed(LEASE_MILLIS),
+        joined_blocking(2, leader_lease_millis=LEASE_MILLIS, **config) as (other, node),
+    ):
+        worker = threading.Thread(target=work)
+        worker.start()
+        try:
+            assert began.wait(SECONDS)
+            if kind != "lock of the caller":
+                end_cluster()
+            with fails(seafoam.ErrorCode.CLOSED):
+                node.broadcast(b"late")
+            with fails(seafoam.ErrorCode.TIMEOUT), hold(other, STOP_SECONDS):
+                pass
+        finally:
+            may_end.set()
+            worker.join()
+        with hold(other, SECONDS):
+            assert until(lambda: other.node("n1").status == "left")

@@ -9,7 +9,7 @@ use seafoam::{Cluster, Overlap, Runner, TaskOptions, limits};
 #[cfg(unix)]
 use super::guarded::run as run_command;
 use super::span;
-use crate::outcome::{Outcome, by_signal};
+use crate::outcome::{FAILED, Failure, Outcome, by_signal};
 use crate::secrets::Secrets;
 use crate::signals::PassedOn;
 
@@ -103,12 +103,21 @@ pub async fn run(attempts: &Attempts<'_>, signals: &mut PassedOn) -> Outcome {
         }
         let Some(run) = runner.start()? else { continue };
         outcome = run_command(attempts, &run, signals).await;
+        if signals.has_ended() {
+            run.note_stop(); // the command has received the signal, and may have exited early with 0
+        }
+        let is_stopped = signals.has_ended() && run.fails_if_stopped();
         let failure = match &outcome {
             Ok(0) => None,
             Ok(code) => Some(format!("exit code {code}")),
             Err(failure) => Some(failure.to_string()),
         };
         runner.end(failure.as_deref()).await?;
+        if is_stopped && failure.is_none() {
+            let text =
+                "the command exited with 0 after a signal to stop, so its run counts as failed";
+            return Err(Failure::new(FAILED, text));
+        }
     }
     outcome
 }

@@ -44,7 +44,7 @@ impl Handle {
         }
         let (promise, pending) = pending();
         self.waiters.add_close(promise, inside).deliver();
-        self.shut(None);
+        self.close_for_application();
         pending
     }
 }
@@ -61,7 +61,7 @@ impl Drop for Handle {
     fn drop(&mut self) {
         if self.check_home().is_ok() {
             self.leaving.is_exiting.fetch_or(std::thread::panicking(), Ordering::Release);
-            self.shut(None);
+            self.abandon();
         }
     }
 }

@@ -94,10 +94,15 @@ impl Cluster {
     /// The node first tells the application to stop its work: it ends its tenures (its periods as
     /// the leader of the cluster or of a job), and takes away the keys of work that groups have
     /// assigned to it. Its leadership, jobs and exclusive keys move to other nodes when the
-    /// application has stopped that work. If the work has not stopped after `work_timeout_millis`,
-    /// the node logs a warning, and they move anyway. The timeout of the call begins only after
-    /// this wait for the work. The exception is a timeout of 0: the call then does not wait for the
-    /// work, and the node continues to leave in the background.
+    /// application has stopped that work. The call waits for the work, and for running tasks and
+    /// locks, for up to `work_timeout_millis`. Its own timeout begins only after this wait. The
+    /// exception is a timeout of 0: the call then does not wait for the work, and the node
+    /// continues to leave in the background.
+    ///
+    /// If work has not stopped by then, the node logs a warning. With the recommended `defaults`,
+    /// it keeps the lead, job, task or lock of that work, and stays a member, until the work has
+    /// ended or the process exits. Exclusive keys move anyway, and with older defaults so does
+    /// everything else.
     ///
     /// Groups and locks remain usable while the node waits for the work. There is one exception: if
     /// the work runs a group's `serve` and has never checked whether its tenure has ended, the node
@@ -121,8 +126,13 @@ impl Cluster {
     /// Without an earlier [`leave`](Self::leave), the other members report the node as
     /// [`Dead`](crate::NodeStatus::Dead). If a leave is still in progress, the node takes up to
     /// 500 ms more to announce it to the members. Broadcasts that were sent after the leave are
-    /// delivered within the same 500 ms. The call does not wait for the application's work to stop,
-    /// so that work has only until its lease expires.
+    /// delivered within the same 500 ms.
+    ///
+    /// The call does not wait for the application's work to stop. With the recommended `defaults`,
+    /// a node whose lead, job, task or lock is still in use keeps renewing it in the background,
+    /// and leaves when that work has ended. Until then it keeps its port and `state_dir`, but never
+    /// keeps the process from exiting. With older defaults, the work has only until its lease
+    /// expires.
     ///
     /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
     /// respond. Calls that are still waiting, and all later calls, fail with `closed`.

@@ -121,19 +121,30 @@ async fn bring_up(
         Ok(endpoint) => (endpoint, Ok(Cluster { shared: handle })),
         Err(error) => (None, Err(error)), // the last handle is dropped, which closes the cluster
     };
-    // Releases everything when the cluster closes, and then completes the calls of `close`.
+    // Releases everything when the cluster closes, and then completes the calls of `close`. These do not wait for an
+    // engine that stays for work.
     engine_thread.spawn(outlets.log.mark_task(async move {
-        shared.stop.notified().await;
-        running.end().await;
+        let mut engine = Some((running, thread));
+        let stays = shared.closing.closed().await;
+        let mut stopped_thread = None;
+        if let Some((running, thread)) = engine.take_if(|_| !stays) {
+            running.end().await;
+            stopped_thread = Some(thread);
+        }
         if let Some(endpoint) = endpoint {
             endpoint.end().await;
         }
         shared.waiters.freed().deliver();
         shared.callbacks.join().await;
         leadership_callbacks.join().await;
-        drop(thread);
+        drop(stopped_thread);
         shared.log.end();
         shared.waiters.released().deliver();
+        if let Some((running, _thread)) = engine {
+            shared.closing.stopped().await;
+            running.end().await;
+        }
+        shared.closing.finish();
     }));
     outcome
 }

@@ -58,12 +58,10 @@ pub fn setup_warnings(settings: &AllSettings) -> Vec<String> {
     objections(settings).map(str::to_owned).chain(clients().warnings(settings)).collect()
 }
 
-/// Describes what `defaults = "0.3"` would change for a node, one sentence for each change.
+/// Describes what later values of `defaults` would change for a node, one sentence for each change.
 #[must_use]
 pub fn preview_defaults(settings: &AllSettings) -> Vec<String> {
-    let changes =
-        pending_changes(settings).map(|change| format!("with defaults = \"0.3\", {change}"));
-    changes.chain(clients().warnings(settings)).collect()
+    pending_changes(settings).chain(clients().warnings(settings)).collect()
 }
 
 /// Variables that are not settings of a node. They belong to the Go package, builds from source, the starter for

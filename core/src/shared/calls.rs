@@ -352,8 +352,9 @@ pub(super) fn left_group() -> Error {
 }
 
 fn no_successor() -> Error {
-    let text = "the other node did not become the leader in time; this node has given up the lead, \
-                and a new election follows";
+    let text = "the other node did not become the leader in time, or the leader's work has not stopped \
+                within work_timeout_millis; this node has given up the lead, and a new election follows \
+                when that work has ended";
     Error::timeout(text)
 }
 

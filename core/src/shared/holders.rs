@@ -1,18 +1,29 @@
 //! Infers from the application's calls and threads whether its work under one token is still running.
 
+use crate::api::error::Error;
 use crate::api::validity::Lease;
 use crate::limits;
 use crate::shared::pending::Delivery;
 use crate::system::thread_mark::{ThreadMark, ThreadOrTask};
-use seafoam_proto::SortedMap;
 use seafoam_proto::unstable::WorkState;
+use seafoam_proto::{SortedMap, Time};
+
+/// A result with a term that the application has neither taken nor dropped.
+struct Offer {
+    delivery: Delivery<Lease>,
+    /// When the node takes it back, because the application is stuck.
+    expiry: Time,
+}
 
 /// The parts of the application that have received one token.
 #[derive(Default)]
 pub(crate) struct Holders {
-    /// Results with this term that the application has neither taken nor dropped.
-    offers: Vec<Delivery<Lease>>,
+    offers: Vec<Offer>,
     is_taken: bool,
+    /// Whether the application has ended the tenure.
+    has_stepped_down: bool,
+    /// Whether the log has reported a second call for this tenure of a job.
+    pub(super) has_reported_second_call: bool,
     /// The threads that took the tenure or have watched it since. Empty if no work is running.
     threads: Vec<ThreadMark>,
     /// The running functions of `run_as_leader` by their ids. Each reports its own return.
@@ -30,17 +41,17 @@ impl Holders {
         Self { is_taken: true, threads: vec![ThreadMark::current()], ..Self::default() }
     }
 
-    pub(super) fn offer(&mut self, delivery: Delivery<Lease>) {
+    pub(super) fn offer(&mut self, delivery: Delivery<Lease>, expiry: Time) {
         self.collect();
-        self.offers.push(delivery);
+        self.offers.push(Offer { delivery, expiry });
     }
 
     fn collect(&mut self) {
         for offer in std::mem::take(&mut self.offers) {
-            match offer.was_taken() {
+            match offer.delivery.was_taken() {
                 Some(true) => {
                     self.is_taken = true;
-                    offer.taker().into_iter().for_each(|thread| self.add(thread));
+                    offer.delivery.taker().into_iter().for_each(|thread| self.add(thread));
                 }
                 Some(false) => {}
                 None => self.offers.push(offer),
@@ -50,7 +61,30 @@ impl Holders {
 
     /// Takes back the results that the application has not taken, so that no work begins.
     pub(super) fn retract_offers(&mut self) {
-        self.offers.retain(|offer| !offer.retract());
+        self.offers.retain(|offer| !offer.delivery.retract(Error::closed()));
+    }
+
+    /// Takes back the results that the application has not taken in time. Returns whether there was one, and the
+    /// tenure is now unused.
+    pub(super) fn expire_offers(&mut self, now: Time) -> bool {
+        self.collect();
+        let count = self.offers.len();
+        let late = || Error::timeout("the application did not take the tenure in time");
+        self.offers.retain(|offer| now < offer.expiry || !offer.delivery.retract(late()));
+        self.offers.len() < count && !self.is_used()
+    }
+
+    pub(super) fn next_offer_expiry(&self) -> Time {
+        self.offers.iter().map(|offer| offer.expiry).min().unwrap_or(Time::NEVER)
+    }
+
+    /// Returns whether work under this token is running or about to begin.
+    pub(super) fn is_occupied(&mut self) -> bool {
+        self.work(&[]).is_running()
+    }
+
+    pub(super) const fn has_stepped_down(&self) -> bool {
+        self.has_stepped_down
     }
 
     fn add(&mut self, thread: ThreadMark) {
@@ -110,6 +144,7 @@ impl Holders {
                 _ = self.blocking.extract_if(.., |other| *other == id).next();
             }
             Sign::SteppedDown => {
+                self.has_stepped_down = true;
                 self.threads.clear();
                 self.offers.clear();
             }

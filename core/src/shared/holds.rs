@@ -3,21 +3,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
+use std::time::Duration;
 
 use super::holders::{Holders, Sign};
 use crate::api::error::{Error, Result};
 use crate::api::validity::Lease;
 use crate::limits;
+use crate::log::logged;
 use crate::shared::pending::{Delivery, Promise, Sleepers};
 use crate::system::thread_mark::{ThreadMark, ThreadOrTask};
 use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{Engine, Time};
+
+/// The failure of a run whose function may have left its work incomplete.
+pub(crate) const STOPPED_EARLY: &str =
+    "the function returned after it was told to stop, so its work may be incomplete";
 
 /// What the caller of a task or lock waits for.
 #[derive(Clone, Copy)]
 pub(crate) enum Until {
     /// A run is offered, which gives true, or the call is over.
     Decided,
+    /// The same after a run that was stopped early. If no retry follows in this process, the call fails.
+    Retried,
     /// The present run is no longer held.
     Lost,
     /// The end of the run is recorded.
@@ -29,9 +37,10 @@ pub(crate) enum Until {
 impl Until {
     fn result(self, status: &RunStatus) -> Option<Result<bool>> {
         match (self, status) {
-            (Self::Decided, RunStatus::Offered) => Some(Ok(true)),
+            (Self::Decided | Self::Retried, RunStatus::Offered) => Some(Ok(true)),
             (Self::Decided, RunStatus::Over(result)) => Some(result.clone().map(|_| false)),
-            (Self::Decided, _) => None,
+            (Self::Retried, RunStatus::Over(_)) => Some(Err(Error::not_leader(STOPPED_EARLY))),
+            (Self::Decided | Self::Retried, _) => None,
             (Self::Lost, _) if status.is_held() => None,
             (Self::Ended, RunStatus::Ending) | (Self::Extended, RunStatus::Extending) => None,
             (Self::Extended, _) => Some(Ok(status.is_held())),
@@ -40,11 +49,42 @@ impl Until {
     }
 }
 
+/// The tenure that a call waits for.
+#[derive(Clone, Copy)]
+pub(crate) struct Candidate {
+    /// Its term is higher than this one.
+    pub(crate) after: u64,
+    /// Time in which the application must take the result. Otherwise the result becomes `timeout`, and the tenure ends.
+    pub(crate) start_timeout: Option<Duration>,
+    /// Whether the call waits while another call of this process works on its job.
+    pub(crate) waits_for_others: bool,
+}
+
+impl Candidate {
+    /// Returns whether this call gets the tenure that `holders` describes.
+    fn admits(self, key: &HoldKey, holders: &mut Holders) -> bool {
+        // A leader can have several functions, but a job is one piece of work.
+        if *key == HoldKey::Lead {
+            return true;
+        }
+        let is_second = holders.is_occupied();
+        if is_second && !mem::replace(&mut holders.has_reported_second_call, true) {
+            let effect = match self.waits_for_others {
+                true => "the second call waits until the first one has given it up",
+                false => "both run concurrently. With defaults = \"0.6\", the second call waits",
+            };
+            logged!(Warn, "this process has two calls for {key}: {effect}");
+        }
+        // The engine learns of a step-down a moment later, and then releases the job without waiting for new work.
+        !self.waits_for_others || !(is_second || holders.has_stepped_down())
+    }
+}
+
 /// A call that waits.
 pub(crate) enum Waiter {
-    /// For a tenure whose term is above `after`.
+    /// For a tenure.
     Elected {
-        after: u64,
+        candidate: Candidate,
         promise: Promise<Lease>,
     },
     /// For the end of a tenure.
@@ -61,6 +101,10 @@ pub(crate) enum Waiter {
 impl Waiter {
     const fn is_candidate(&self) -> bool {
         matches!(self, Self::Elected { .. })
+    }
+
+    const fn awaits_record(&self) -> bool {
+        matches!(self, Self::Run { until: Until::Ended, .. })
     }
 
     fn is_abandoned(&self) -> bool {
@@ -118,6 +162,27 @@ struct Users {
 }
 
 impl Users {
+    /// Ends a tenure that the application has not taken in time. The node is no candidate until it asks again.
+    fn expire_offers(&mut self, engine: &mut Engine, now: Time, key: &HoldKey) {
+        for (term, holders) in &mut self.holders {
+            if holders.expire_offers(now)
+                && engine.hold_lease(now, key).is_some_and(|it| it.term == *term)
+            {
+                logged!(
+                    Error,
+                    "the work of {key} has not started in term {term}, because the application's event loop or \
+                     thread does not run: this node gives it up, and takes part again when the application responds"
+                );
+                engine.report_work(key, *term, WorkState::NotStarted);
+                engine.release_hold(now, key, *term, None);
+            }
+        }
+    }
+
+    fn next_offer_expiry(&self) -> Time {
+        self.holders.values().map(Holders::next_offer_expiry).min().unwrap_or(Time::NEVER)
+    }
+
     /// Moves the waiters that have a result to `due`.
     fn wake(&mut self, engine: &mut Engine, now: Time, key: &HoldKey, due: &mut Due) {
         let lease = engine.hold_lease(now, key);
@@ -126,8 +191,12 @@ impl Users {
         for waiter in mem::take(&mut self.waiters) {
             match (waiter, lease) {
                 (waiter, _) if waiter.is_abandoned() => {}
-                (Waiter::Elected { after, promise }, Some(lease)) if after < lease.term => {
-                    self.holders.entry(lease.term).or_default().offer(promise.delivery());
+                (Waiter::Elected { candidate, promise }, Some(lease))
+                    if candidate.after < lease.term
+                        && candidate.admits(key, self.holders.entry(lease.term).or_default()) =>
+                {
+                    let expiry = candidate.start_timeout.map_or(Time::NEVER, |limit| now + limit);
+                    self.holders.entry(lease.term).or_default().offer(promise.delivery(), expiry);
                     due.elected.push((promise, Ok(lease)));
                 }
                 (Waiter::Deposed { term, promise }, _)
@@ -153,6 +222,8 @@ pub(crate) struct HoldCalls {
     users: BTreeMap<HoldKey, Users>,
     /// The holds whose users have done something that the engine does not know yet.
     stale: BTreeSet<HoldKey>,
+    /// For each hold with an open offer, when the first one expires.
+    offer_expiries: BTreeMap<HoldKey, Time>,
     /// The threads that block in `leave`, once the node leaves.
     leave_callers: Option<Vec<ThreadMark>>,
     /// The call of `resign` that waits for the leader's work.
@@ -160,6 +231,8 @@ pub(crate) struct HoldCalls {
     due: Due,
     /// Reason why the cluster is closed, once it is.
     closed: Option<Error>,
+    /// Whether the engine stays although the cluster is closed, and so still records the end of runs.
+    is_kept: bool,
 }
 
 impl HoldCalls {
@@ -174,6 +247,7 @@ impl HoldCalls {
 
     fn update(&mut self, engine: &mut Engine, now: Time, key: &HoldKey) {
         let Some(users) = self.users.get_mut(key) else { return };
+        users.expire_offers(engine, now, key);
         users.wake(engine, now, key, &mut self.due);
         if !users.waiters.iter().any(Waiter::is_candidate) {
             let _infallible = engine.want_hold(now, key, false);
@@ -183,19 +257,25 @@ impl HoldCalls {
             callers.extend(self.resignation.as_ref().and_then(Delivery::taker));
         }
         users.holders.retain(|token, holders| {
-            if self.leave_callers.is_some() {
+            if self.leave_callers.is_some() || self.closed.is_some() {
                 holders.retract_offers();
             }
             engine.report_work(key, *token, holders.work(&callers));
             engine.follows_work(key, *token)
         });
+        match users.next_offer_expiry() {
+            Time::NEVER => self.offer_expiries.remove(key),
+            expiry => self.offer_expiries.insert(key.clone(), expiry),
+        };
         if users.waiters.is_empty() && users.holders.is_empty() {
             self.users.remove(key);
         }
     }
 
     pub(super) fn add(&mut self, engine: &mut Engine, now: Time, key: &HoldKey, waiter: Waiter) {
-        if let Some(reason) = &self.closed {
+        if let Some(reason) =
+            self.closed.as_ref().filter(|_| !(self.is_kept && waiter.awaits_record()))
+        {
             return self.due.close(waiter, reason);
         }
         self.mark_stale(key);
@@ -207,7 +287,7 @@ impl HoldCalls {
             let text = format!("{most} calls wait for {key} to begin or end, which is the limit");
             return self.due.fail(waiter, Error::busy(text));
         }
-        if let Waiter::Elected { after, .. } = waiter {
+        if let Waiter::Elected { candidate: Candidate { after, .. }, .. } = waiter {
             if let Err(error) = engine.want_hold(now, key, true) {
                 return self.due.fail(waiter, error);
             }
@@ -220,11 +300,17 @@ impl HoldCalls {
     }
 
     /// Returns whether [`settle`](Self::settle) has something to pass to the engine.
-    pub(super) fn needs_settling(&mut self) -> bool {
+    pub(super) fn needs_settling(&mut self, now: Time) -> bool {
+        let expired = self.offer_expiries.iter().filter(|(_, expiry)| **expiry <= now);
+        self.stale.extend(expired.map(|(key, _)| key.clone()));
         if self.has_resignation() {
             self.mark_stale(&HoldKey::Lead);
         }
         !self.stale.is_empty()
+    }
+
+    pub(super) fn next_offer_expiry(&self) -> Time {
+        self.offer_expiries.values().copied().min().unwrap_or(Time::NEVER)
     }
 
     pub(crate) fn mark_stale(&mut self, key: &HoldKey) {
@@ -290,9 +376,30 @@ impl HoldCalls {
         }
     }
 
-    /// Ends all waiting calls, because the cluster has closed.
+    /// Lets no further work begin, because the cluster closes.
+    pub(super) fn retract_offers(&mut self) {
+        if self.closed.is_none() {
+            (self.closed, self.is_kept) = (Some(Error::closed()), true);
+        }
+        self.fail_candidates(&Error::closed());
+        self.stale.extend(self.users.keys().cloned());
+    }
+
+    /// Ends the waiting calls of a closed cluster whose engine stays, and so tells all work to stop. The reports about
+    /// that work continue.
+    pub(super) fn close_for_application(&mut self) -> Due {
+        for users in self.users.values_mut() {
+            for waiter in users.waiters.extract_if(.., |waiter| !waiter.awaits_record()) {
+                self.due.close(waiter, &Error::closed());
+            }
+        }
+        mem::take(&mut self.due)
+    }
+
+    /// Ends all waiting calls, because the engine stops.
     pub(super) fn close(&mut self, reason: &Error) -> Due {
-        self.closed = Some(reason.clone());
+        (self.closed, self.is_kept) = (Some(reason.clone()), false);
+        self.offer_expiries.clear();
         for waiter in mem::take(&mut self.users).into_values().flat_map(|users| users.waiters) {
             self.due.close(waiter, reason);
         }

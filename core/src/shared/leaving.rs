@@ -24,8 +24,6 @@ pub(crate) struct Leaving {
     awaits_work: AtomicBool,
     /// Whether the cluster has closed because the process exits. Its last will then remains in force.
     pub(crate) is_exiting: AtomicBool,
-    /// Whether the cluster closes when a node that has stayed for a blocking function has left.
-    pub(crate) is_close_deferred: AtomicBool,
     /// The reader of each group.
     readers: Mutex<SortedMap<u64, Reader>>,
 }
@@ -45,6 +43,10 @@ impl Leaving {
 
     pub(crate) fn remove_group(&self, group: u64) {
         self.readers.lock().remove(&group);
+    }
+
+    pub(super) fn groups(&self) -> Vec<u64> {
+        self.readers.lock().keys().copied().collect()
     }
 
     pub(crate) fn note_reader(&self, group: u64) {
@@ -107,9 +109,11 @@ impl Shared {
 
     /// Returns when the driver must next call [`check_waiters`](Self::check_waiters).
     pub(crate) fn next_check(&self) -> Time {
-        let resigns = self.holds.lock().has_resignation();
+        let holds = self.holds.lock();
+        let (resigns, offer_expiry) = (holds.has_resignation(), holds.next_offer_expiry());
+        drop(holds);
         let poll = if resigns { self.now() + CHECK_INTERVAL } else { Time::NEVER };
-        self.waiters.next_deadline().min(poll)
+        self.waiters.next_deadline().min(poll).min(offer_expiry)
     }
 
     /// Passes the engine which work cannot stop, and postpones the timeouts of `leave` while other work runs.
@@ -145,7 +149,7 @@ impl Shared {
     /// Declares that none of the application's work is running or will continue.
     pub(crate) fn end_all_work(&self) {
         self.holds.lock().note_all_returned();
-        let groups: Vec<_> = self.leaving.readers.lock().keys().copied().collect();
+        let groups = self.leaving.groups();
         self.feed(|engine, now| {
             groups.into_iter().for_each(|group| engine.end_work_wait(now, group, true));
         });

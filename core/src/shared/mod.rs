@@ -6,6 +6,7 @@ mod batching;
 pub(crate) mod buffers;
 pub(crate) mod calls;
 pub(crate) mod cancellation;
+mod closing;
 pub(crate) mod connections;
 mod counters;
 pub(crate) mod holders;
@@ -27,7 +28,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use seafoam_proto::secure::KeyList;
@@ -37,9 +38,9 @@ use tokio::sync::{Notify, Semaphore};
 
 use crate::api::lighthouses::ValidityRule;
 use crate::events::callbacks::Callbacks;
-use crate::events::hub::{Hub, closed};
+use crate::events::hub::Hub;
 use crate::events::{EventOptions, Events};
-use crate::log::{ClusterLog, is_logged, logged};
+use crate::log::{ClusterLog, is_logged};
 use crate::membership::view::View;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::{Mutex, RwLock};
@@ -49,6 +50,7 @@ use crate::system::fork::Home;
 use crate::{AllSettings, Error, EventKinds, Node, Receipt, Result, Stats, limits};
 use batching::Batching;
 use calls::{Call, Calls, Reply};
+use closing::Closing;
 use connections::GroupConnections;
 use counters::Counters;
 use holds::{HoldCalls, Waiter};
@@ -105,12 +107,9 @@ pub(crate) struct Shared {
     /// Time until which the driver sleeps unless it is woken, in microseconds; 0 while it runs.
     /// Written under the engine's lock.
     pub(crate) sleeps_until: AtomicU64,
-    /// Notified when the cluster must stop.
-    pub(crate) stop: Notify,
     /// Time until which this side of a partition is valid, in microseconds. Read without a lock.
     valid_until: AtomicU64,
-    closed: AtomicBool,
-    reason: Mutex<Option<Error>>,
+    pub(crate) closing: Closing,
     /// Limits the number of host names that are looked up for calls of the program.
     pub(crate) lookups: Arc<Semaphore>,
     /// Addresses of peers, from this process and from earlier ones.
@@ -165,10 +164,8 @@ impl Shared {
             tasks,
             wake: Notify::new(),
             sleeps_until: AtomicU64::new(0),
-            stop: Notify::new(),
             valid_until: AtomicU64::new(0),
-            closed: AtomicBool::new(false),
-            reason: Mutex::default(),
+            closing: Closing::default(),
             lookups: Arc::new(Semaphore::new(limits::LOOKUPS)),
             peers: PeerAddresses::default(),
             seeds: Seeds::default(),
@@ -185,21 +182,6 @@ impl Shared {
         shared.hub.begin(capacity, &initial);
         shared.callbacks.begin(&|feed, kinds| shared.insert_initial(feed, kinds));
         shared
-    }
-
-    /// Fails with `forked` in a forked child process, and with `closed` after the cluster has
-    /// closed.
-    pub(crate) fn check(&self) -> Result<()> {
-        self.home.check()?;
-        if !self.closed.load(Ordering::Acquire) {
-            return Ok(());
-        }
-        Err(closed(self.reason.lock().as_ref()))
-    }
-
-    /// Returns the reason if the cluster closed itself.
-    pub(crate) fn reason(&self) -> Option<Error> {
-        self.reason.lock().clone()
     }
 
     /// Fails with `forked` in a forked child process.
@@ -244,6 +226,15 @@ impl Shared {
     ) -> Result<T> {
         self.check()?;
         self.feed(command).unwrap_or_else(|| Err(defect()))
+    }
+
+    /// Runs a command that reports the end of work. It also works while a closed cluster stays for that work.
+    pub(crate) fn with_kept_engine<T>(
+        &self,
+        command: impl FnOnce(&mut Engine, Time) -> T,
+    ) -> Result<T> {
+        self.check_engine()?;
+        self.feed(command).ok_or_else(defect)
     }
 
     /// Reads the engine, which then has no outputs to poll. Fails if the cluster is closed.
@@ -408,7 +399,7 @@ impl Shared {
 
     /// Passes the engine what the application has done without calling it. Must run without locks.
     pub(crate) fn check_holds(&self) {
-        let is_stale = self.holds.lock().needs_settling();
+        let is_stale = self.holds.lock().needs_settling(self.now());
         if is_stale {
             self.feed(|_, _| ());
         }
@@ -418,33 +409,6 @@ impl Shared {
     /// result expires.
     pub(crate) fn is_valid(&self) -> bool {
         self.check().is_ok() && self.now().0 < self.valid_until.load(Ordering::Acquire)
-    }
-
-    /// Closes the cluster: calls fail, and waiting calls and subscriptions wake up. The driver
-    /// releases sockets and tasks later. If this is called again, the first reason applies.
-    pub(crate) fn shut(&self, error: Option<Error>) {
-        {
-            let mut reason = self.reason.lock();
-            if self.closed.load(Ordering::Acquire) {
-                return;
-            }
-            reason.clone_from(&error);
-            self.closed.store(true, Ordering::Release);
-        }
-        if let Some(error) = &error {
-            self.log.mark(|| {
-                logged!(Error, "{}: the cluster closes itself: {error}", self.name);
-            });
-        }
-        self.stop.notify_one();
-        let reason = error.clone().unwrap_or_else(Error::closed);
-        let ended = self.holds.lock().close(&reason);
-        ended.deliver();
-        self.calls.close(error.as_ref());
-        self.outbox.close(&reason);
-        self.waiters.fail(&reason).deliver();
-        self.inboxes.end(error.as_ref());
-        self.hub.close(error);
     }
 
     pub(crate) fn broadcast(&self, bytes: &[u8]) -> Result<String> {

@@ -36,7 +36,9 @@ pub(super) struct EngineOutput {
     receipts: Vec<(u64, Receipt)>,
     group_actions: Vec<GroupAction>,
     holds: Due,
+    /// Whether the calls of `leave` complete.
     left: bool,
+    has_announced_leave: bool,
     /// Describes the messages that the leave has not delivered.
     undelivered: Option<String>,
     /// Whether the application has sent a message to a group or to all members.
@@ -60,6 +62,7 @@ impl Shared {
         let mut output = EngineOutput { now, holds, ..self.publish(engine) };
         output.replies.extend(reply);
         output.undelivered = engine.undelivered().filter(|_| output.left).map(str::to_owned);
+        output.has_announced_leave = engine.has_announced_leave();
         output.has_sent = engine.take_has_sent();
         self.search.set_exchanging(engine.awaits_seed());
         while let Some((ticket, result)) = engine.poll_claim() {
@@ -250,10 +253,10 @@ impl Shared {
         if output.has_sent || !output.group_actions.is_empty() {
             self.act_on_connections(output.group_actions, output.now);
         }
+        if output.has_announced_leave {
+            self.on_leave_announced();
+        }
         if output.left {
-            if self.leaving.is_close_deferred.load(Ordering::Acquire) {
-                self.shut(None);
-            }
             self.report_lost_messages();
             self.waiters.left(&self.leave_result(output.undelivered)).deliver();
         }

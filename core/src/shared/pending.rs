@@ -204,10 +204,10 @@ impl<T> Sleepers<T> {
 }
 
 impl<T> Delivery<T> {
-    /// Replaces a result that has arrived, and has not been taken, by `closed`. Returns whether it did.
-    pub(crate) fn retract(&self) -> bool {
+    /// Replaces a result that has arrived, and has not been taken, by an error. Returns whether it did.
+    pub(crate) fn retract(&self, error: Error) -> bool {
         let mut state = self.shared.state.lock();
-        state.result.as_mut().map(|result| *result = Stored::Made(Err(Error::closed()))).is_some()
+        state.result.as_mut().map(|result| *result = Stored::Made(Err(error))).is_some()
     }
 
     /// Returns the thread that took the result.
@@ -238,6 +238,11 @@ impl<T> Pending<T> {
         let (promise, pending) = pending();
         promise.deliver(result);
         pending
+    }
+
+    /// Returns a handle that shows whether the result is taken.
+    pub(crate) fn delivery(&self) -> Delivery<T> {
+        Delivery { shared: Arc::clone(&self.shared) }
     }
 
     /// Sets a function that `wait_for` calls before it reports a timeout. After a stopped process

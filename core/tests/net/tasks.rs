@@ -3,6 +3,8 @@
 // Safety tests: never retried.
 
 use std::cell::RefCell;
+use std::net::UdpSocket;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, SystemTime};
 
 use crate::net_support::{LONG, cluster_name, config, crash, free_ports, ready, start};
@@ -30,6 +32,40 @@ fn try_lock(cluster: &Cluster, options: LockOptions) -> Option<Lock> {
         TryLock::Acquired(lock) => Some(lock),
         _ => None,
     }
+}
+
+#[test]
+fn a_job_is_retried_after_a_panic_with_the_defaults_of_0_6() {
+    for (defaults, attempts) in [("0.5", 1), ("0.6", 2)] {
+        let cluster = start(config(&cluster_name()).arbiter("in-process").defaults(defaults));
+        let mut seen = 0;
+        let job = cluster.run_as_leader(Some("mailer"), None, |run| {
+            seen = run.attempt();
+            assert!(seen > 1, "intended");
+            drop(cluster.close());
+            std::future::ready(Ok::<_, Error>(()))
+        });
+        let ended = catch_unwind(AssertUnwindSafe(|| block_on(job)));
+        assert_eq!((seen, ended.is_ok()), (attempts, attempts == 2));
+    }
+}
+
+#[test]
+fn a_closed_node_keeps_its_lock_and_its_port_until_the_release() {
+    let name = cluster_name();
+    let config = || config(&name).arbiter("in-process").defaults("0.6");
+    let first = start(config());
+    let me = first.local_node().unwrap();
+    let second = start(config().initial_hosts(vec![me.address.to_string()]));
+    ready(&[&first, &second], 2);
+    let lock = try_lock(&first, LockOptions::default().timeout(LONG)).unwrap();
+    first.close().wait().unwrap();
+    assert!(first.is_closed() && !lock.is_held());
+    assert!(try_lock(&second, LockOptions::default().timeout(LONG)).is_none());
+    assert!(UdpSocket::bind(me.address.to_string()).is_err());
+    lock.release().wait().unwrap();
+    assert!(!first.is_node_running());
+    assert!(try_lock(&second, LockOptions::default().timeout(LONG)).is_some());
 }
 
 #[test]

@@ -572,6 +572,10 @@ super::define_methods! {
             &raw mut error);
     c"flatLeaveUnconfirmed" c"(JJ[J)J" (group: Long, has_stopped: Long) []
         => crate::exports::seafoam_flat_leave_unconfirmed(group.get(), has_stopped.get());
+    c"flatIsNodeRunning" c"(J[J)J" (cluster: Long) []
+        => crate::exports::seafoam_flat_is_node_running(cluster.get());
+    c"flatRunNoteStop" c"(J[J)J" (run: Long) []
+        => crate::exports::seafoam_flat_run_note_stop(run.get());
     c"clusterJobLeadershipLost" c"(J[BJJ[J)J" (cluster: Long, job: Bytes, term: Long, timeout_millis: Long) [error]
         => crate::exports::seafoam_cluster_job_leadership_lost(
             cluster.get(),

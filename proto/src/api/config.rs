@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use std::ops::{Deref, DerefMut, RangeInclusive};
 
 use super::defaults;
+use super::defaults::Generation;
 use super::environment::{self, Environment, Variable};
 use super::error::{Cause, Error, Result, invalid};
 use super::level::LogLevel;
@@ -325,7 +326,7 @@ config_table! {
     keys_file: Option<String> = "", "SEAFOAM_KEYS_FILE", Accepts::Path, start, stands,
         "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may.";
     work_timeout_millis: u32 = "20000", "SEAFOAM_WORK_TIMEOUT_MILLIS", Accepts::Range(0, 86_400_000), start, stands,
-        "Time in which the application must stop its work, in milliseconds. An exclusive key or job then moves regardless, and after `leave` so does the lead. An application that reads no events for this long also loses its shared and exclusive keys. 0 means no limit.";
+        "Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit.";
     insecure: bool = "false", "SEAFOAM_INSECURE", Accepts::Bool, start, stands,
         "Allow listening on non-loopback addresses without a key.";
     tags: BTreeMap<String, String> = "", "SEAFOAM_TAGS", Accepts::Tags(limits::TAGS_BYTES), live, stands,
@@ -356,8 +357,8 @@ config_table! {
         "Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`.";
     #[later] arbiter_password_file: Option<String> = "", "SEAFOAM_ARBITER_PASSWORD_FILE", Accepts::Path, start, stands,
         "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart.";
-    #[later] defaults: String = FIRST_DEFAULTS, "SEAFOAM_DEFAULTS", Accepts::OneOf(&["0.2", "0.3", "0.4", "0.5"]), start, stands,
-        "The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one.";
+    #[later] defaults: String = FIRST_DEFAULTS, "SEAFOAM_DEFAULTS", Accepts::OneOf(&["0.2", "0.3", "0.4", "0.5", "0.6"]), start, stands,
+        "The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one.";
 }
 
 /// Configuration of a cluster that is about to start.
@@ -505,7 +506,8 @@ impl Config {
     #[doc(hidden)]
     #[must_use]
     pub fn policy(&self) -> defaults::Policy {
-        defaults::Policy::new(self.has_defaults_0_3())
+        let generation = self.value("defaults").map(|version| Generation::of(&version));
+        defaults::Policy::new(generation.unwrap_or(Generation::V0_2))
     }
 
     /// Returns whether `defaults` is 0.3 or later. The other keys need not be valid.
@@ -640,7 +642,7 @@ impl AllSettings {
     #[doc(hidden)]
     #[must_use]
     pub fn policy(&self) -> defaults::Policy {
-        defaults::Policy::new(self.has_defaults_0_3())
+        defaults::Policy::new(Generation::of(self.defaults.as_bytes()))
     }
 
     /// Returns whether `defaults` is 0.3 or later.

@@ -1,4 +1,4 @@
-//! What `defaults = "0.3"` changes. A row must be safe in a cluster whose nodes switch one by one.
+//! What `defaults = "0.3"` and `defaults = "0.6"` change. A row must be safe in a cluster whose nodes switch one by one.
 //! `docs/reference/upgrading.md` describes the rows, and the options that do not qualify.
 
 use super::arbiter::ArbiterKind;
@@ -46,10 +46,39 @@ pub struct Policy {
     pub private_tables: bool,
     /// A new cluster in PostgreSQL has one row per name.
     pub start_with_rows: bool,
+    /// A hold lasts until its work has ended, even beyond `work_timeout_millis`, `leave` and `close`.
+    pub keep_holds_for_work: bool,
+    /// A run fails if its function returns after it could see that it must stop.
+    pub fail_stopped_runs: bool,
+    /// A second call for a job waits for the first one of its process.
+    pub run_jobs_once: bool,
+    /// A leader's function is retried after a panic, instead of passing the panic to its caller.
+    pub retry_after_panic: bool,
+}
+
+/// The values of `defaults` that differ from the one before.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Generation {
+    V0_2,
+    V0_3,
+    V0_6,
+}
+
+impl Generation {
+    /// Returns the generation of a value of `defaults`. The key's own check rejects an unknown value.
+    pub(super) fn of(version: &[u8]) -> Self {
+        match version {
+            b"0.2" => Self::V0_2,
+            b"0.6" => Self::V0_6,
+            _ => Self::V0_3,
+        }
+    }
 }
 
 impl Policy {
-    pub(super) const fn new(since_0_3: bool) -> Self {
+    pub(super) fn new(generation: Generation) -> Self {
+        let since_0_3 = generation >= Generation::V0_3;
+        let since_0_6 = generation >= Generation::V0_6;
         Self {
             prefer_environment_copy: since_0_3,
             reject_unsafe_setups: since_0_3,
@@ -69,6 +98,10 @@ impl Policy {
             follow_driver_url: since_0_3,
             private_tables: since_0_3,
             start_with_rows: since_0_3,
+            keep_holds_for_work: since_0_6,
+            fail_stopped_runs: since_0_6,
+            run_jobs_once: since_0_6,
+            retry_after_panic: since_0_6,
         }
     }
 }
@@ -217,6 +250,14 @@ const CHANGES: &[DefaultsChange] = &[
     ),
 ];
 
+/// The differences of 0.6 from 0.3. They concern each node whose application has a job, task or lock.
+const CHANGES_OF_0_6: &[&str] = &[
+    "a job, task or lock stays held until its work has ended, even after `leave` and `close`",
+    "a task fails if its function returns after it could see that it must stop",
+    "a second call for a job waits for the first one of its process",
+    "a job is retried after a panic in Rust or Go, or any exception in C++",
+];
+
 const fn has_arbiter(settings: &AllSettings) -> bool {
     settings.arbiter.is_some()
 }
@@ -270,13 +311,17 @@ pub fn objections(settings: &AllSettings) -> impl Iterator<Item = &'static str> 
         .map(|change| change.text)
 }
 
-/// Describes what the new defaults would change for a node that does not have them.
+/// Describes what later defaults would change for a node, one sentence for each change.
 pub fn pending_changes(settings: &AllSettings) -> impl Iterator<Item = String> {
-    let pending = applicable(settings).filter(|_| !settings.has_defaults_0_3());
-    pending.filter_map(|DefaultsChange { effect, text, .. }| match effect {
+    let generation = Generation::of(settings.defaults.as_bytes());
+    let pending = applicable(settings).filter(move |_| generation < Generation::V0_3);
+    let of_0_3 = pending.filter_map(|DefaultsChange { effect, text, .. }| match effect {
         DefaultsEffect::Default { key, .. } if settings.is_given(key) => None,
         DefaultsEffect::Default { key, value } => Some(format!("{key} = {value}: {text}")),
         DefaultsEffect::Rejection => Some(format!("the node does not start: {text}")),
         DefaultsEffect::Behaviour => Some((*text).to_owned()),
-    })
+    });
+    let of_0_6 = CHANGES_OF_0_6.iter().filter(move |_| generation < Generation::V0_6);
+    let of_0_3 = of_0_3.map(|change| format!("with defaults = \"0.3\", {change}"));
+    of_0_3.chain(of_0_6.map(|change| format!("with defaults = \"0.6\", {change}")))
 }

@@ -58,9 +58,9 @@ fn warnings_become_errors_whose_fix_keeps_the_node_in_its_cluster() {
 
 #[test]
 fn later_versions_select_the_defaults_of_0_3() {
-    for version in ["0.3", "0.4", "0.5"] {
+    for version in ["0.3", "0.4", "0.5", "0.6"] {
         assert!(resolve(version, "name=a").unwrap().wait_for_name, "{version}");
         assert!(resolve(version, "arbiter=").is_err(), "{version}");
     }
-    assert!(resolve("0.6", "").is_err());
+    assert!(resolve("0.7", "").is_err());
 }

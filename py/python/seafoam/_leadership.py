@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from types import TracebackType
 from typing import TYPE_CHECKING
 
-from seafoam._errors import LeadershipLost
+from seafoam._cancellation import shielded
+from seafoam._errors import LeadershipLost, SeafoamTimeoutError
 from seafoam._forked import left_to_parent
 from seafoam._loop import result
 from seafoam._loss_watch import LossWatch
@@ -49,7 +51,12 @@ class Leadership:
         if self._inside is not None:
             raise RuntimeError("this block is entered already: call leadership() for another")
         role = role_of(self._cluster, self._job)
-        tenure = Tenure(role, await result(role._elected(0)), self._job)
+        lease = None
+        while lease is None:
+            # A timeout means that the loop was stuck, and the node has given up the tenure.
+            with suppress(SeafoamTimeoutError):
+                lease = await result(role._elected(0))
+        tenure = Tenure(role, lease, self._job)
         self._inside = _Inside(tenure, role._deposed(tenure.term))
         return tenure
 
@@ -67,7 +74,7 @@ class Leadership:
         # A job that was lost moves sooner if the node reports that its work has stopped.
         resigns = self._job is not None if was_lost else self._resign
         if resigns:
-            with left_to_parent():
+            with left_to_parent(), shielded():
                 await inside.tenure.resign()
         else:
             inside.tenure._role._work_returned(inside.tenure.term)

@@ -7,15 +7,16 @@ from collections.abc import Callable
 from contextlib import closing
 from functools import cached_property, partial
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
+from seafoam._cancellation import shielded
 from seafoam._duration import Duration, to_seconds
 from seafoam._errors import LockLost
 from seafoam._forked import left_to_parent
 from seafoam._locks import BaseLock, is_interruption, reporting_loss, take_block
 from seafoam._loop import result
 from seafoam._loss_watch import LossWatch
-from seafoam._threads_asyncio import join, start_thread
+from seafoam._threads_asyncio import Threads
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -34,9 +35,8 @@ class Lock(BaseLock):
     """
 
     @cached_property
-    def _threads(self) -> set[asyncio.Future[Any]]:
-        """The running functions of `to_thread`."""
-        return set()
+    def _threads(self) -> Threads:
+        return Threads(self._run)
 
     async def to_thread(
         self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
@@ -45,14 +45,13 @@ class Lock(BaseLock):
 
         A thread cannot be interrupted, so a cancellation, the end of the block and `release` wait
         for the function, and the lock outlasts `leave`. The lease can still expire: a long function
-        should check `held()`.
+        should check `held()`. With the recommended `defaults`, a cancelled call returns the
+        function's result, and the cancellation arrives at the next `await`.
 
         Raises LockLost, without calling the function, if the lock is not held.
         """
         lost = LockLost("the function was not called, because the lock is not held")
-        thread = start_thread(partial(function, *args, **kwargs), self._run, lost, self._threads)
-        await join([thread])
-        return thread.result()
+        return await self._threads.call(partial(function, *args, **kwargs), lost)
 
     async def wait_lost(self) -> None:
         """Wait until the caller no longer has the lock, for any reason."""
@@ -72,7 +71,7 @@ class Lock(BaseLock):
     async def release(self) -> None:
         """Release the lock if it was acquired. Wait until that is recorded, for 2 s at most."""
         try:
-            await join(self._threads)
+            await self._threads.join()
         finally:
             ended = self._runner.end(None)
         await result(ended)
@@ -83,7 +82,7 @@ class Lock(BaseLock):
 
     async def __aexit__(self, *_: object) -> None:
         """Release the lock."""
-        with left_to_parent():
+        with left_to_parent(), shielded():
             await self.release()
 
 
@@ -92,7 +91,9 @@ async def acquire(runner: NativeRunner) -> Lock:
     try:
         while await result(runner.ready()):
             if (run := runner.start()) is not None:
-                return Lock(runner, run)
+                lock = Lock(runner, run)
+                lock._threads.owner = asyncio.current_task()
+                return lock
     except BaseException:
         runner.close()
         raise
@@ -131,8 +132,9 @@ class Locking:
         is_cancelled_by_loss = watch.leave(error)
         is_interrupted = is_interruption(error) and not is_cancelled_by_loss
         with closing(lock._runner), reporting_loss(error, is_interrupted=is_interrupted):
-            await join(lock._threads)
-            await result(lock._runner.unlock())
+            await lock._threads.join()
+            with shielded():
+                await result(lock._runner.unlock())
 
 
 Lock.__module__ = Locking.__module__ = "seafoam"

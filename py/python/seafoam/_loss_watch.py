@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from seafoam._cancellation import count_cancellations, withdraw
 from seafoam._log import records
 from seafoam._loop import LoopHub, current_task, running_hub
 
@@ -24,7 +25,7 @@ class LossWatch:
         self._task = task
         self._pending = pending
         self._cancelled = False
-        self._before = task.cancelling() if hasattr(task, "cancelling") else 0
+        self._before = count_cancellations(task)
         self._hub: LoopHub = running_hub()
         self._token = self._hub.add(self._rung)
         pending.wake(self._hub.native, self._token)
@@ -56,4 +57,5 @@ class LossWatch:
             return self._task.uncancel() <= self._before and own
         # Python 3.10 does not count cancellations, and it drops their message when a task is
         # awaited.
+        withdraw(self._task)
         return own

@@ -64,12 +64,14 @@ class ClusterBase:
         r"""Returns None if the cluster is not running. If a start is in progress, the cluster closes
         when the start completes.
         """
-    def _defer_close(self) -> bool:
-        r"""Returns whether the cluster closes by itself, after a function of `to_thread`."""
+    def _keep_blocking_work(self) -> None:
+        r"""Lets the node outlast the next `close` while a function of `to_thread` runs."""
     def _join(self, addresses: Sequence[str], timeout: float | None) -> Pending:
         ...
     def _elected(self, after_term: int) -> Pending:
-        r"""Waits until this node leads in a term higher than `after_term`, and returns the lease."""
+        r"""Waits until this node leads in a term higher than `after_term`, and returns the lease. Raises `timeout` if
+        the caller was too late for that tenure.
+        """
     def _deposed(self, term: int) -> Pending:
         ...
     def _step_down(self, term: int) -> Pending:
@@ -1358,7 +1360,17 @@ class NativeRun:
         ...
     def lost(self) -> Pending:
         ...
-    def set_blocking(self, is_blocking: bool) -> None:
+    def watch(self) -> Pending:
+        r"""Waits as `lost` does, but for the package. The function does not see the result."""
+    def note_stop(self) -> None:
+        ...
+    def fails_if_stopped(self) -> bool:
+        ...
+    def retries_after_panic(self) -> bool:
+        ...
+    def begin_blocking(self) -> bool:
+        r"""Makes the node keep the run for a function that nothing can interrupt. Returns false if it is not held."""
+    def end_blocking(self) -> None:
         ...
     def progress(self) -> None:
         ...

@@ -227,9 +227,11 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_KEYS_FILE.
     """
     work_timeout_millis: int | timedelta | str | None
-    """Time in which the application must stop its work, in milliseconds. An exclusive key or job
-    then moves regardless, and after `leave` so does the lead. An application that reads no
-    events for this long also loses its shared and exclusive keys. 0 means no limit.
+    """Time in which the application must stop its work, in milliseconds. `leave` then continues,
+    and exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks
+    and locks stay held until their work has ended. An application that reads no events for this
+    long loses its shared and exclusive keys, and one that does not start a job for this long
+    loses that job. 0 means no limit.
 
     Environment: SEAFOAM_WORK_TIMEOUT_MILLIS. Default: 20000.
     """
@@ -322,7 +324,7 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_ARBITER_PASSWORD_FILE.
     """
     defaults: str | None
-    """The version whose defaults apply. Set it to the version that you run, `0.5`. That selects the
+    """The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the
     recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps
     the defaults of older applications. Explicit settings take precedence, and nodes can switch
     one by one.

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import datetime
 from types import CoroutineType
 from typing import TYPE_CHECKING, Literal
 
-from seafoam._errors import failure
+from seafoam._errors import SeafoamError, failure
+from seafoam._log import records
 from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
@@ -45,6 +48,17 @@ def describe(error: BaseException | None) -> str | None:
         return None
     text = "".join(traceback.format_exception(error)).rstrip()
     return text.encode(errors="replace").decode()
+
+
+@contextmanager
+def reporting_end() -> Iterator[None]:
+    """Log an error that ends a worker for good, because no caller would see it."""
+    try:
+        yield
+    except SeafoamError:
+        pass  # the library has logged it
+    except Exception:  # noqa: BLE001 - it is logged
+        records.exception("the function of run_as_leader will not run again in this process")
 
 
 class BaseRun:

@@ -5,14 +5,14 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
+from seafoam._cancellation import is_postponed, shielded, wait_despite_cancellation
 from seafoam._errors import LeadershipLost
 from seafoam._loop import result
-from seafoam._runs import BaseRun, describe, reject_coroutine
-from seafoam._threads_asyncio import join, start_thread
+from seafoam._runs import BaseRun, describe, reject_coroutine, reporting_end
+from seafoam._threads_asyncio import Threads
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -29,7 +29,9 @@ class Run(BaseRun):
     def __init__(self, native: NativeRun) -> None:
         """Create a run. Applications get runs from `run_task` and `run_as_leader`."""
         super().__init__(native)
-        self._threads = set[asyncio.Future[Any]]()
+        self._threads = Threads(native)
+        self._has_completed = False
+        """Whether the function has returned without having seen a cancellation."""
 
     async def to_thread(
         self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
@@ -38,14 +40,13 @@ class Run(BaseRun):
 
         A thread cannot be interrupted, so a cancellation and the end of the run wait for the
         function, and the run outlasts `leave`. The lease can still expire: a long function should
-        check `held()`.
+        check `held()`. With the recommended `defaults`, a cancelled call returns the function's
+        result, and the cancellation arrives at the next `await`.
 
         Raises LeadershipLost, without calling the function, if the run is not held.
         """
         call, lost = partial(function, *args, **kwargs), LeadershipLost(self.token)
-        thread = start_thread(call, self._native, lost, self._threads)
-        await join([thread])
-        return thread.result()
+        return await self._threads.call(call, lost)
 
     async def wait_lost(self) -> None:
         """Wait until this run is no longer held, for any reason."""
@@ -60,18 +61,29 @@ async def call_while_held(function: Function, run: Run) -> None:
     awaitable: object = function(run)
     if not inspect.isawaitable(awaitable):
         return
-    work, lost = asyncio.ensure_future(awaitable), asyncio.create_task(run.wait_lost())
+    work, lost = asyncio.ensure_future(awaitable), asyncio.create_task(result(run._native.watch()))
+    run._threads.owner = work
+    cancellation = None
     try:
         await asyncio.wait([work, lost], return_when=asyncio.FIRST_COMPLETED)
-    finally:
-        is_lost = not work.done()
-        work.cancel()
-        lost.cancel()
-        try:
-            await asyncio.wait([work, lost])  # the run must not end before its work has stopped
-        finally:
-            await join(run._threads)
-    if is_lost and work.cancelled():
+    except asyncio.CancelledError as error:
+        cancellation = error
+    is_told_to_stop = work.cancel()
+    lost.cancel()
+    # The run must not end before its work has stopped. A caller that insists interrupts the
+    # function's cleanup, as it would if it awaited the function itself.
+    cancellation = await wait_despite_cancellation([work, lost], cancellation, work.cancel)
+    cancellation = await wait_despite_cancellation(run._threads.running, cancellation)
+    if not work.cancelled() and work.exception() is None:
+        if is_told_to_stop and not is_postponed(work):
+            run._native.note_stop()
+        elif not inspect.iscoroutine(work.result()):
+            run._has_completed = True
+    if cancellation is not None:
+        if not work.cancelled() and (failure := work.exception()) is not None:
+            raise cancellation from failure
+        raise cancellation
+    if is_told_to_stop and work.cancelled():
         raise LeadershipLost(run.token)
     try:
         reject_coroutine(work.result())
@@ -79,21 +91,40 @@ async def call_while_held(function: Function, run: Run) -> None:
         raise RuntimeError("the function was cancelled, but not by seafoam") from error
 
 
-async def drive(runner: NativeRunner, function: Function) -> bool:
-    """Await the function for each run. Return whether there was one, or raise its last error."""
+_ENDS_THE_TASK = (asyncio.CancelledError, GeneratorExit, KeyboardInterrupt, SystemExit)
+"""These concern the caller's task or the process. A signal handler can raise one in any code."""
+
+
+async def _run_all(
+    runner: NativeRunner, function: Function, failures: type[BaseException]
+) -> tuple[bool, BaseException | None]:
+    """Await the function for each run. Return whether there was one, and the error of the last.
+
+    An exception outside of `failures` fails its run too, but no further run follows.
+    """
     has_run, failure = False, None
     try:
         while await result(runner.ready()):
-            if (run := runner.start()) is None:
+            if (native := runner.start()) is None:
                 continue
-            has_run, failure = True, None
+            run, has_run, failure = Run(native), True, None
             try:
-                await function(Run(run))
-            except Exception as error:  # noqa: BLE001 - it is raised below unless a retry succeeds
+                await function(run)
+            except _ENDS_THE_TASK:
+                if run._has_completed:
+                    runner.end(None)
+                raise
+            except failures as error:
                 failure = error
             await result(runner.end(describe(failure)))
     finally:
         runner.close()
+    return has_run, failure
+
+
+async def drive(runner: NativeRunner, function: Function) -> bool:
+    """Await the function for each run. Return whether there was one, or raise its last error."""
+    has_run, failure = await _run_all(runner, function, Exception)
     if failure is not None:
         raise failure
     return has_run
@@ -121,8 +152,8 @@ class Worker:
                 if run.held():
                     raise
 
-        with suppress(Exception):  # the library has logged it
-            await drive(self._runner, call)
+        with reporting_end():
+            await _run_all(self._runner, call, BaseException)
 
     async def stop(self) -> None:
         """Cancel the function, wait until it has stopped, and give up the lead."""
@@ -139,7 +170,8 @@ class Worker:
 
     async def __aexit__(self, *_: object) -> None:
         """Stop the worker."""
-        await self.stop()
+        with shielded():
+            await self.stop()
 
 
 Run.__module__ = Worker.__module__ = "seafoam"

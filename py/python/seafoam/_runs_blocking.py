@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+import sys
 import threading
 from collections.abc import Callable
-from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from seafoam._duration import Duration, to_seconds
-from seafoam._runs import BaseRun, describe, reject_coroutine
+from seafoam._runs import BaseRun, describe, reject_coroutine, reporting_end
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -20,7 +20,7 @@ class Run(BaseRun):
     """One call of the function of a task or a leader.
 
     A thread cannot be interrupted. Check `held()`, and call `wait_lost` instead of sleeping.
-    A task that stops early must raise an exception, because a return counts as a success.
+    With the recommended `defaults`, a task fails if it returns after either has shown its loss.
     """
 
     def wait_lost(self, timeout: Duration | None = None) -> bool:
@@ -41,8 +41,13 @@ def plain(function: Function) -> Function:
     return function
 
 
-def drive(runner: NativeRunner, function: Function) -> bool:
-    """Call the function for each run. Return whether there was one, or raise its last error."""
+def _run_all(
+    runner: NativeRunner, function: Function, is_failure: Callable[[BaseException], bool]
+) -> tuple[bool, BaseException | None]:
+    """Call the function for each run. Return whether there was one, and the error of the last.
+
+    An exception that `is_failure` rejects fails its run too, but no further run follows.
+    """
     has_run, failure = False, None
     try:
         while runner.ready().wait():
@@ -51,14 +56,31 @@ def drive(runner: NativeRunner, function: Function) -> bool:
             has_run, failure = True, None
             try:
                 reject_coroutine(function(Run(run)))
-            except Exception as error:  # noqa: BLE001 - it is raised below unless a retry succeeds
+            except BaseException as error:
+                if not is_failure(error):
+                    raise
                 failure = error
             runner.end(describe(failure)).wait()
     finally:
         runner.close()
+    return has_run, failure
+
+
+def drive(runner: NativeRunner, function: Function) -> bool:
+    """Call the function for each run. Return whether there was one, or raise its last error."""
+    has_run, failure = _run_all(runner, function, lambda error: isinstance(error, Exception))
     if failure is not None:
         raise failure
     return has_run
+
+
+def _is_failure_of_job(error: BaseException) -> bool:
+    """Return whether a worker continues after an exception.
+
+    Python would end the thread silently at SystemExit. GreenletExit is how gevent cancels it.
+    """
+    greenlet = sys.modules.get("greenlet")
+    return greenlet is None or not isinstance(error, greenlet.GreenletExit)
 
 
 class Worker:
@@ -73,8 +95,8 @@ class Worker:
         self._thread.start()
 
     def _work(self, function: Function) -> None:
-        with suppress(Exception):  # the library has logged it
-            drive(self._runner, function)
+        with reporting_end():
+            _run_all(self._runner, function, _is_failure_of_job)
 
     def stop(self) -> None:
         """End the run for the function, wait until that has returned, and give up the lead."""

@@ -102,8 +102,8 @@ def leave() -> None:
             if error.code is not ErrorCode.CLOSED:
                 records.warning("the node closes before its leave is complete: %s", error)
         finally:
-            if not running.cluster._defer_close():
-                running.cluster.close()
+            running.cluster._keep_blocking_work()
+            running.cluster.close()
 
 
 def _leave_at_exit() -> None:

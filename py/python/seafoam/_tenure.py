@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import time
+from contextlib import suppress
 from typing import TYPE_CHECKING
+
+from seafoam._errors import SeafoamTimeoutError
 
 if TYPE_CHECKING:
     from seafoam._native import ClusterBase, Lease, NativeJob
@@ -12,6 +16,18 @@ if TYPE_CHECKING:
 def role_of(cluster: ClusterBase, job: str | None) -> ClusterBase | NativeJob:
     """Return what a tenure is about: the lead of the cluster, or a job."""
     return cluster if job is None else cluster._job(job)
+
+
+def wait_for_lease(role: ClusterBase | NativeJob, timeout: float | None) -> Lease | None:
+    """Block until this node leads. Return None after `timeout` seconds."""
+    began, remaining = time.monotonic(), timeout
+    while True:
+        # A timeout means that greenlets did not yield, and the node has given up the tenure.
+        with suppress(SeafoamTimeoutError):
+            done = role._elected(0).wait_for(remaining)
+            return None if done is None else done[0]
+        if timeout is not None:
+            remaining = max(0.0, timeout - (time.monotonic() - began))
 
 
 class Standing:

@@ -352,7 +352,7 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
         cluster = self._cluster().asyncio
         events: list[object] = []
 
-        async def execute() -> None:
+        async def execute(task: _runs_asyncio.Run | None) -> None:
             for name in run.claims:
                 if not await cluster.claim(name, remember=run.remember, timeout=run.timeout()):
                     self._on_claim_lost(job, name)
@@ -361,10 +361,13 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
             arguments = self._arguments(_Won(job), time)
             if iscoroutinefunction_partial(job.func):
                 events.extend(await base.run_coroutine_job(*arguments))
+            elif task is not None:
+                # The scheduler's shutdown cancels this call, but cannot stop the thread.
+                events.extend(await task.to_thread(base.run_job, *arguments))
             else:
                 events.extend(await self._eventloop.run_in_executor(None, base.run_job, *arguments))
 
-        async def as_task(_: object) -> None:
+        async def as_task(task: _runs_asyncio.Run) -> None:
             async with AsyncExitStack() as stack:
                 locks = self._instance_locks(job, run)
                 for name in locks:
@@ -375,16 +378,23 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
                     if locks:
                         self._warn_of_instances(job)
                         raise _JobFailedError
-                await execute()
+                await execute(task)
             _check(events)
+
+        async def while_held(task: _runs_asyncio.Run) -> None:
+            # With older defaults, a coroutine job continues after the loss of its lease.
+            if task._native.fails_if_stopped():
+                await _runs_asyncio.call_while_held(as_task, task)
+            else:
+                await as_task(task)
 
         if run.is_task:
             try:
                 with suppress(_JobFailedError):
-                    await _runs_asyncio.drive(self._runner(job, run), as_task)
+                    await _runs_asyncio.drive(self._runner(job, run), while_held)
             except SeafoamError as error:
                 self._fall_back(job, error)
             else:
                 return events
-        await execute()
+        await execute(None)
         return events

@@ -41,7 +41,7 @@ from seafoam._native import (
 from seafoam._options import LiveSetters
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_blocking import Run, Worker
-from seafoam._tenure import Standing, role_of
+from seafoam._tenure import Standing, role_of, wait_for_lease
 from seafoam._words import NodeStatus
 
 if TYPE_CHECKING:
@@ -171,8 +171,13 @@ class Cluster(OwnLogger, LiveSetters):
 
         Without an earlier `leave`, the other members report the node as DEAD. If a leave is still
         in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
-        were sent after the leave are delivered within the same 500 ms. The call does not wait for
-        the application's work to stop, so that work has only until its lease expires.
+        were sent after the leave are delivered within the same 500 ms.
+
+        The call does not wait for the application's work to stop. With the recommended `defaults`,
+        a node whose lead, job, task or lock is still in use keeps renewing it in the background,
+        and leaves when that work has ended. Until then it keeps its port and `state_dir`, but never
+        keeps the process from exiting. With older defaults, the work has only until its lease
+        expires.
 
         Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
         respond. Calls that are still waiting, and all later calls, fail with `closed`.
@@ -270,18 +275,19 @@ class Cluster(OwnLogger, LiveSetters):
         waiting until no further retry can be needed. The call fails if the last attempt that ran in
         this process has failed.
 
-        A run holds a lease, and must stop if it loses that lease. A function that stops early must
-        fail, because a normal return counts as a success. `leave` waits for runs in progress.
+        A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`,
+        a function that returns after it could see that it must stop has failed. If it stops early
+        for a reason of its own, it must report a failure. `leave` waits for runs in progress.
 
         Note: `scheduled` is an aware datetime, a timestamp, or None for an extra run. `grace` and
         `lease` are in seconds. `overlap` can also be "skip" or "allow".
         `function(run)` runs on the calling thread, and cannot be interrupted.
 
-        Raises `timeout` if the cluster could not decide within the grace period which process runs
-        the task; `invalid_config` for an argument that is not accepted; `busy` if there are too
-        many tasks, or too many calls in progress; `not_valid` if the members that store the task
-        run too old a version of seafoam, or if the node runs in a container and needs the setting
-        `arbiter` there.
+        Raises `not_leader` if the function was stopped in this process; `timeout` if the cluster
+        could not decide within the grace period which process runs the task; `invalid_config` for
+        an argument that is not accepted; `busy` if there are too many tasks, or too many calls in
+        progress; `not_valid` if the members that store the task run too old a version of seafoam,
+        or if the node runs in a container and needs the setting `arbiter` there.
         """
         options = (to_seconds("grace", grace), retries, overlap, to_seconds("lease", lease))
         _runs_blocking.plain(function)
@@ -342,7 +348,11 @@ class Cluster(OwnLogger, LiveSetters):
         If you set a progress timeout, the function must report progress at least that often. If it
         does not, it is told to stop, and the node gives up the lead even if the function hangs.
         With the default leases, the node gives up the lead 1 to 3.3 s after the progress timeout
-        has expired.
+        has expired. The node also gives up the lead if the function has not started within the
+        progress timeout, or within `work_timeout_millis`.
+
+        With the recommended `defaults`, a second call for the same job in one process waits like
+        another process.
 
         Note: The call returns immediately, and `function(run)` runs on a thread, which learns
         from `run` that the tenure ends. `progress_timeout` is in seconds.
@@ -443,8 +453,8 @@ class Cluster(OwnLogger, LiveSetters):
             except SeafoamError as error:
                 records.debug("leaving before close: %s", error)
             finally:
-                if not self._defer_close():
-                    self.close()
+                self._keep_blocking_work()
+                self.close()
 
     def ready(
         self,
@@ -479,10 +489,15 @@ class Cluster(OwnLogger, LiveSetters):
         The node first tells the application to stop its work: it ends its tenures (its periods as
         the leader of the cluster or of a job), and takes away the keys of work that groups have
         assigned to it. Its leadership, jobs and exclusive keys move to other nodes when the
-        application has stopped that work. If the work has not stopped after `work_timeout_millis`,
-        the node logs a warning, and they move anyway. The timeout of the call begins only after
-        this wait for the work. The exception is a timeout of 0: the call then does not wait for the
-        work, and the node continues to leave in the background.
+        application has stopped that work. The call waits for the work, and for running tasks and
+        locks, for up to `work_timeout_millis`. Its own timeout begins only after this wait. The
+        exception is a timeout of 0: the call then does not wait for the work, and the node
+        continues to leave in the background.
+
+        If work has not stopped by then, the node logs a warning. With the recommended `defaults`,
+        it keeps the lead, job, task or lock of that work, and stays a member, until the work has
+        ended or the process exits. Exclusive keys move anyway, and with older defaults so does
+        everything else.
 
         Groups and locks remain usable while the node waits for the work. There is one exception: if
         the work runs a group's `serve` and has never checked whether its tenure has ended, the node
@@ -548,10 +563,12 @@ class Cluster(OwnLogger, LiveSetters):
         immediately.
 
         Another node takes over when the application has stopped the work that it did as the leader.
-        With the recommended `defaults`, that work has up to `work_timeout_millis` to stop. Without
-        those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
+        With the recommended `defaults`, the call waits up to `work_timeout_millis` for that.
+        Without those defaults, and with the default lease, the work has 1 s to stop, or 2 s on
+        Kubernetes.
 
-        Raises `not_leader`.
+        Raises `not_leader`; `timeout` if the work has not stopped in time, so that the lead moves
+        only later.
         """
         self._resign().wait()
 
@@ -797,11 +814,11 @@ class Leadership:
         if self._tenure is not None:
             raise RuntimeError("this block is entered already: call leadership() for another")
         role = role_of(self._cluster, self._job)
-        done = role._elected(0).wait_for(self._timeout)
-        if done is None:
+        lease = wait_for_lease(role, self._timeout)
+        if lease is None:
             what = "come to lead" if self._job is None else f"get the job {self._job}"
             raise SeafoamTimeoutError(f"this node did not {what} within {self._timeout} s")
-        self._tenure, self._thread = Tenure(role, done[0], self._job), threading.get_ident()
+        self._tenure, self._thread = Tenure(role, lease, self._job), threading.get_ident()
         return self._tenure
 
     def __exit__(

@@ -8,6 +8,7 @@ use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{NodeStatus, Notice};
 use seafoam_sim::{Happening, World};
 
+use crate::map_calls::Shared;
 use crate::steps::Steps;
 use crate::support::{cluster, deaths, millis, plain, seconds, status_events};
 use crate::task_calls::{Call, leased, postgres, voters};
@@ -184,6 +185,59 @@ fn a_node_stays_for_a_blocking_function_although_its_leave_completes() {
         waiter.held(&mut world);
         assert!(world.now < ended + seconds(1));
         world.wait_until(seconds(2), |world| world.status(3, 0) == Some(NodeStatus::Left));
+    }
+}
+
+#[test]
+fn a_slow_leave_names_the_maps_that_it_waits_for() {
+    let mut map = Shared::with_store(3);
+    for backup in [1, 2] {
+        map.world.pause(backup, seconds(30));
+    }
+    map.world.watch();
+    map.world.shut_down(0);
+    map.world.run(seconds(3));
+    let names_maps = |what: &Happening| matches!(what, Happening::Told(Notice::Log(_, line)) if line.ends_with("it waits for its maps"));
+    assert!(map.world.take_happened().iter().any(|happened| names_maps(&happened.what)));
+}
+
+#[test]
+fn all_work_keeps_its_lock_with_the_defaults_of_0_6() {
+    // `Returned` stands for a lock whose own thread has called `leave`.
+    for (defaults, work, leave_seconds, is_kept) in [
+        ("0.5", WorkState::Running, 21, false),
+        ("0.5", WorkState::Returned, 1, false),
+        ("0.6", WorkState::Running, 21, true),
+        ("0.6", WorkState::Returned, 1, true),
+    ] {
+        for config in [postgres(), voters()] {
+            let (mut world, lock) = leaving_with_lock(config.defaults(defaults), work);
+            let waiter = Call::waiter(&mut world, 0, "migrate", None);
+            world.run(seconds(leave_seconds));
+            assert!(world.has_left(3), "the call has returned");
+            world.run(seconds(40));
+            let is_waiting = waiter.status(&mut world) == RunStatus::Waiting;
+            assert_eq!(is_waiting && world.status(3, 0) == Some(NodeStatus::Alive), is_kept);
+            if is_kept {
+                lock.end(&mut world, None);
+                let ended = world.now;
+                waiter.held(&mut world);
+                assert!(world.now < ended + seconds(1));
+                world.wait_until(seconds(2), |world| world.status(3, 0) == Some(NodeStatus::Left));
+            }
+        }
+    }
+}
+
+#[test]
+fn close_ends_the_wait_for_work_but_keeps_its_lock() {
+    for (defaults, stays) in [("0.5", false), ("0.6", true)] {
+        let (mut world, lock) =
+            leaving_with_lock(postgres().defaults(defaults), WorkState::Running);
+        assert_eq!(world.command(3, |engine, now| engine.stay_after_close(now)), Some(stays));
+        world.run(seconds(1));
+        assert_eq!(lock.status(&mut world) == RunStatus::Lost, stays, "the work is told to stop");
+        assert_eq!(world.command(3, |engine, _| engine.has_kept_work()), Some(stays));
     }
 }
 

@@ -130,6 +130,12 @@ impl Job {
         self.cluster.shared.elected(&self.key(), after_term)
     }
 
+    /// Does for the job what [`Cluster::elected_or_late`] does for the lead.
+    #[doc(hidden)]
+    pub fn elected_or_late(&self, after_term: u64) -> Pending<Lease> {
+        self.cluster.shared.elected_or_late(&self.key(), after_term, None)
+    }
+
     /// Waits until this node no longer leads the job in `term`. Completes at once if it does not
     /// lead in that term now. A tenure that was reported as ended never continues.
     ///

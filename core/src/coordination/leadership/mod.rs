@@ -20,7 +20,7 @@ use crate::shared::Shared;
 use crate::shared::holders::Sign;
 use crate::shared::pending::Pending;
 use crate::system::thread_mark::ThreadOrTask;
-use crate::{Error, Lease, Node, Result};
+use crate::{Error, ErrorCode, Lease, Node, Result};
 
 pub(crate) use callbacks::LeadershipCallbacks;
 pub use callbacks::LeadershipHandle;
@@ -128,11 +128,13 @@ impl Cluster {
     /// immediately.
     ///
     /// Another node takes over when the application has stopped the work that it did as the leader.
-    /// With the recommended `defaults`, that work has up to `work_timeout_millis` to stop. Without
-    /// those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
+    /// With the recommended `defaults`, the call waits up to `work_timeout_millis` for that.
+    /// Without those defaults, and with the default lease, the work has 1 s to stop, or 2 s on
+    /// Kubernetes.
     ///
     /// # Errors
-    /// `not_leader`, `closed`, `forked`.
+    /// `not_leader`; `timeout` if the work has not stopped in time, so that the lead moves only
+    /// later; `closed`, `forked`.
     pub fn resign(&self) -> Pending<()> {
         self.shared.resign(None, Resigner::Application)
     }
@@ -163,6 +165,16 @@ impl Cluster {
     /// `fallback` is set; `busy` if 1024 calls are waiting; `closed`, `forked`.
     pub fn elected(&self, after_term: u64) -> Pending<Lease> {
         self.shared.elected(&HoldKey::Lead, after_term)
+    }
+
+    /// Does what [`elected`](Self::elected) does, for a binding whose event loop can be stuck.
+    ///
+    /// # Errors
+    /// Also `timeout` if the result was not taken within `work_timeout_millis`. The node has then given up that
+    /// tenure, and the binding should call this again.
+    #[doc(hidden)]
+    pub fn elected_or_late(&self, after_term: u64) -> Pending<Lease> {
+        self.shared.elected_or_late(&HoldKey::Lead, after_term, None)
     }
 
     /// Waits until this node no longer leads in `term`. Completes at once if it does not lead in
@@ -225,7 +237,12 @@ impl Leadership {
     /// # Errors
     /// Those of [`Cluster::elected`] or [`Job::elected`].
     pub async fn next(&mut self) -> Result<Tenure> {
-        let lease = self.elected().await?;
+        let lease = loop {
+            match self.cluster.shared.elected_or_late(&self.key, self.after, None).await {
+                Err(late) if late.code() == ErrorCode::Timeout => {}
+                result => break result?,
+            }
+        };
         let task = poll_fn(|context| Poll::Ready(ThreadOrTask::task(context.waker()))).await;
         self.cluster.shared.set_task(&self.key, lease.term, task);
         Ok(self.begin(lease))
@@ -236,12 +253,9 @@ impl Leadership {
     /// # Errors
     /// Those of [`Cluster::elected`] or [`Job::elected`].
     pub fn next_timeout(&mut self, timeout: Duration) -> Result<Option<Tenure>> {
-        let lease = self.elected().wait_for(timeout).transpose()?;
+        let lease =
+            self.cluster.shared.elected(&self.key, self.after).wait_for(timeout).transpose()?;
         Ok(lease.map(|lease| self.begin(lease)))
-    }
-
-    fn elected(&self) -> Pending<Lease> {
-        self.cluster.shared.elected(&self.key, self.after)
     }
 
     fn begin(&mut self, lease: Lease) -> Tenure {

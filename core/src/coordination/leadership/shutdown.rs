@@ -32,18 +32,39 @@ impl Cluster {
         self.shared.note_work(&key_of(job), term, Sign::Returned);
     }
 
-    /// Returns whether `leave` has completed, but the node stays for a blocking function. The cluster then closes by
-    /// itself after that function.
+    /// Does what [`Job::step_down`](crate::Job::step_down) does. Unlike [`job`](Self::job), it also works after
+    /// [`close`](Self::close), when the node may have stayed for this job.
+    ///
+    /// # Errors
+    /// `invalid_config` for a name that is not accepted.
+    #[doc(hidden)]
+    pub fn step_down_from_job(&self, job: &str, term: u64) -> crate::Result<Pending<()>> {
+        if self.shared.check_engine().is_ok() {
+            seafoam_proto::check_job_name(job)?;
+        }
+        Ok(self.shared.step_down(&key_of(Some(job)), term))
+    }
+
+    /// Lets the node stay after the next [`close`](Self::close) while a blocking function uses a hold, even without
+    /// the defaults of 0.6.
+    #[doc(hidden)]
+    pub fn keep_blocking_work(&self) {
+        self.shared.closing.keeps_blocking_work.store(true, Ordering::Release);
+    }
+
+    /// Returns whether the node runs. It can outlast [`close`](Self::close), for work that still uses a hold.
     #[doc(hidden)]
     #[must_use]
-    pub fn defer_close(&self) -> bool {
-        let shared = &self.shared;
-        let deferred = shared.with_engine(|engine, _| {
-            let stays = shared.waiters.has_left() && engine.is_leaving();
-            shared.leaving.is_close_deferred.store(stays, Ordering::Release);
-            Ok(stays)
-        });
-        deferred.unwrap_or(false)
+    pub fn is_node_running(&self) -> bool {
+        self.shared.check_engine().is_ok()
+    }
+
+    /// Returns whether the work for which the node has outlasted [`close`](Self::close) has ended, and the node has yet
+    /// to record that and to leave.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_finishing(&self) -> bool {
+        self.shared.is_finishing()
     }
 
     /// Leaves as [`leave`](Self::leave) does, for a language whose tasks move between threads. The
@@ -63,11 +84,15 @@ impl Cluster {
         pending
     }
 
-    /// Closes as [`close`](Self::close) does, when the process is about to exit. The last will remains in
+    /// Stops the node, even if work is running, because the process is about to exit. The last will remains in
     /// force, so leadership and work move as soon as the process has exited.
     #[doc(hidden)]
     pub fn close_at_exit(&self) -> Pending<()> {
-        self.shared.leaving.is_exiting.store(true, Ordering::Release);
-        self.close()
+        if self.shared.check_home().is_ok() {
+            self.shared.leaving.is_exiting.store(true, Ordering::Release);
+            self.shared.stop_at_exit()
+        } else {
+            self.close()
+        }
     }
 }

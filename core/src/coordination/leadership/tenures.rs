@@ -1,6 +1,7 @@
 //! The calls behind all views of a tenure, of the lead or of a job.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use seafoam_proto::unstable::{EngineExt, HoldKey};
 
@@ -8,7 +9,7 @@ use crate::Lease;
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::holders::{Holders, Sign};
-use crate::shared::holds::Waiter;
+use crate::shared::holds::{Candidate, Waiter};
 use crate::shared::pending::{Pending, pending};
 use crate::system::thread_mark::ThreadOrTask;
 
@@ -45,13 +46,46 @@ impl Shared {
         Some(lease)
     }
 
+    /// Returns `work_timeout_millis`, or `None` if the application's work has no limit.
+    pub(crate) fn work_timeout(&self) -> Option<Duration> {
+        let millis = self.settings.read().work_timeout_millis;
+        Some(Duration::from_millis(millis.into())).filter(|timeout| !timeout.is_zero())
+    }
+
     pub(crate) fn elected(self: &Arc<Self>, key: &HoldKey, after: u64) -> Pending<Lease> {
+        self.await_tenure(key, after, None)
+    }
+
+    /// Does what [`elected`](Self::elected) does, for a caller that runs on an event loop, which can be stuck.
+    ///
+    /// If the result is not taken within `limit`, or within `work_timeout_millis`, the node gives up the tenure, and the
+    /// result becomes `timeout`. The caller should then ask again.
+    pub(crate) fn elected_or_late(
+        self: &Arc<Self>,
+        key: &HoldKey,
+        after: u64,
+        limit: Option<Duration>,
+    ) -> Pending<Lease> {
+        if let Err(forked) = self.check_home() {
+            return Pending::ready(Err(forked));
+        }
+        self.await_tenure(key, after, limit.into_iter().chain(self.work_timeout()).min())
+    }
+
+    fn await_tenure(
+        self: &Arc<Self>,
+        key: &HoldKey,
+        after: u64,
+        start_timeout: Option<Duration>,
+    ) -> Pending<Lease> {
         // The engine explains why it cannot get a job.
         let checked = if *key == HoldKey::Lead { self.can_lead() } else { self.check() };
         if let Err(error) = checked.and_then(|()| self.check_container()) {
             return Pending::ready(Err(error));
         }
-        let pending = self.await_hold(key, |promise| Waiter::Elected { after, promise });
+        let waits_for_others = self.settings.read().policy().run_jobs_once;
+        let candidate = Candidate { after, start_timeout, waits_for_others };
+        let pending = self.await_hold(key, |promise| Waiter::Elected { candidate, promise });
         self.fail_candidates(); // a seed may have resolved since the check above
         let shared = Arc::downgrade(self);
         let key = key.clone();
@@ -91,7 +125,7 @@ impl Shared {
 
     /// Notes what a call of the application shows about its work in a tenure, without ending the tenure.
     pub(crate) fn note_work(&self, key: &HoldKey, term: u64, sign: Sign) {
-        if self.check().is_ok() {
+        if self.check_engine().is_ok() {
             self.holds.lock().note(key, term, sign);
             self.check_holds();
         }
@@ -99,14 +133,14 @@ impl Shared {
 
     /// Ends a tenure whose work has returned. The release waits for functions that share the tenure.
     pub(crate) fn step_down(&self, key: &HoldKey, term: u64) -> Pending<()> {
-        if self.check().is_err() {
+        if self.check_engine().is_err() {
             return Pending::ready(self.check_home());
         }
         let work = self.holds.lock().note(key, term, Sign::SteppedDown);
         // If a function still runs, it may be the caller, which must not wait for itself.
-        if work.is_running() || *key != HoldKey::Lead {
+        if work.is_running() || *key != HoldKey::Lead || self.check().is_err() {
             self.feed(|engine, now| engine.release_hold(now, key, term, None));
-            return Pending::ready(Ok(()));
+            return self.after_last_work(Ok(()), Pending::ready(Ok(())));
         }
         self.call(Call::Resign, |engine, now, ticket| {
             engine.release_hold(now, key, term, Some(ticket));

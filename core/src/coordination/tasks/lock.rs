@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seafoam_proto::unstable::EngineExt;
 
-use super::{Closing, Run, Runner, while_held};
+use super::{Closing, Run, Runner, Source, while_held};
 use crate::cluster::Cluster;
 use crate::shared::pending::{Pending, pending};
 use crate::{Error, LockOptions, Result};
@@ -182,7 +182,7 @@ impl Cluster {
         let id = self
             .shared
             .with_engine(|engine, now| engine.begin_waiting_lock(now, name, options, timeout))?;
-        Ok(Runner::of_lock(self, id, name))
+        Ok(Runner::new(self, Source::Lock(id, name.into())))
     }
 
     /// Begins [`try_lock`](Self::try_lock) for a binding.
@@ -190,6 +190,6 @@ impl Cluster {
     pub fn lock_runner(&self, name: &str, options: LockOptions) -> Result<Runner> {
         self.shared.check_container()?;
         let id = self.shared.with_engine(|engine, now| engine.begin_lock(now, name, options))?;
-        Ok(Runner::of_lock(self, id, name))
+        Ok(Runner::new(self, Source::Lock(id, name.into())))
     }
 }

@@ -1,11 +1,17 @@
 //! Scheduled tasks, locks, and functions that run while this node leads.
 
 mod lock;
+mod outcome;
 mod runner;
 mod supervisor;
 
+use std::any::Any;
 use std::fmt::Display;
+use std::future::poll_fn;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::{Duration, SystemTime};
 
 use crate::cluster::Cluster;
@@ -38,9 +44,20 @@ impl Closing {
         let mut last = None;
         while self.0.ready().await? {
             let Some(run) = self.0.start()? else { continue };
-            let result = match while_held(&run, function(run.clone())).await {
-                None if reports_loss => Err(lost(&run).into()),
-                result => result.unwrap_or(Ok(())),
+            let work = async { function(run.clone()).await };
+            let result = match catch_panic(while_held(&run, work)).await {
+                Ok(None) if reports_loss => Err(lost(&run).into()),
+                Ok(result) => result.unwrap_or(Ok(())),
+                Err(panic) if self.0.retries_after_panic() => {
+                    let failure = describe_panic(panic);
+                    self.0.end(Some(&failure)).await?;
+                    continue;
+                }
+                Err(panic) => {
+                    self.0.cancel();
+                    drop(self.0.end(Some("it has panicked")));
+                    resume_unwind(panic);
+                }
             };
             let failure = result.as_ref().err().map(ToString::to_string);
             self.0.end(failure.as_deref()).await?;
@@ -52,7 +69,22 @@ impl Closing {
 
 /// Polls `work` until it completes or the run is lost.
 async fn while_held<T>(run: &Run, work: impl Future<Output = T>) -> Option<T> {
-    run_until_lost(run.lost(), || run.is_held(), work).await.ok().flatten()
+    run_until_lost(run.watch(), || run.is_held(), work).await.ok().flatten()
+}
+
+async fn catch_panic<T>(work: impl Future<Output = T>) -> std::thread::Result<T> {
+    let mut work = pin!(work);
+    poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| work.as_mut().poll(context))) {
+        Ok(poll) => poll.map(Ok),
+        Err(panic) => Poll::Ready(Err(panic)),
+    })
+    .await
+}
+
+#[allow(clippy::needless_pass_by_value)] // the caller must not keep the payload across an `await`
+fn describe_panic(panic: Box<dyn Any + Send>) -> String {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    format!("panic: {}", text.or(panic.downcast_ref::<&str>().copied()).unwrap_or("no message"))
 }
 
 fn lost(run: &Run) -> Error {
@@ -75,8 +107,9 @@ impl Cluster {
     /// waiting until no further retry can be needed. The call fails if the last attempt that ran in
     /// this process has failed.
     ///
-    /// A run holds a lease, and must stop if it loses that lease. A function that stops early must
-    /// fail, because a normal return counts as a success. [`leave`](Self::leave) waits for runs in
+    /// A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`,
+    /// a function that returns after it could see that it must stop has failed. If it stops early
+    /// for a reason of its own, it must report a failure. [`leave`](Self::leave) waits for runs in
     /// progress.
     ///
     /// Note: With `None` as `scheduled`, the call requests an extra run. If the lease is lost, the future of
@@ -120,7 +153,11 @@ impl Cluster {
     /// If you set a progress timeout, the function must report progress at least that often. If it
     /// does not, it is told to stop, and the node gives up the lead even if the function hangs.
     /// With the default leases, the node gives up the lead 1 to 3.3 s after the progress timeout
-    /// has expired.
+    /// has expired. The node also gives up the lead if the function has not started within the
+    /// progress timeout, or within `work_timeout_millis`.
+    ///
+    /// With the recommended `defaults`, a second call for the same job in one process waits like
+    /// another process.
     ///
     /// Note: The future completes when the cluster closes. When a tenure ends, the future
     /// of `function` is dropped at its current `await`.
@@ -155,7 +192,7 @@ impl Cluster {
         let id = self
             .shared
             .with_engine(|it, now| it.begin_task(now, name, scheduled_millis, options))?;
-        Ok(Runner::new(self, Source::Engine(id)))
+        Ok(Runner::new(self, Source::Task(id, name.into())))
     }
 
     /// Begins [`run_as_leader`](Self::run_as_leader) for a binding.

@@ -2,20 +2,22 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use seafoam_proto::unstable::{EngineExt, HoldKey, RunId, RunStatus};
 
 use super::lock::lost_lock;
+use super::outcome::{Outcome, StopSignal};
 use super::supervisor::Supervisor;
 use crate::cluster::Cluster;
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::shared::holders::Sign;
-use crate::shared::holds::{Until, Waiter};
+use crate::shared::holds::{STOPPED_EARLY, Until, Waiter};
 use crate::shared::pending::Pending;
-use crate::{ErrorCode, Result};
+use crate::sync::Mutex;
+use crate::{Error, ErrorCode, Result};
 
 /// Hands out the runs that this process gets. A binding repeats `ready`, `start`, the application's function
 /// and `end` until `ready` gives false, and then calls `close`.
@@ -27,48 +29,50 @@ struct Inner {
     source: Source,
     /// The token of the run in progress, or 0.
     token: AtomicU64,
-    /// Whether a run has returned without a failure while it was held.
-    has_succeeded: AtomicBool,
-    /// The name of a lock, for its errors. Otherwise it is empty.
-    lock_name: Box<str>,
+    /// Whether the function of the run in progress could see that it must stop.
+    stop_signal: Mutex<StopSignal>,
+    /// How the last run of a task has ended.
+    outcome: Mutex<Option<Outcome>>,
 }
 
 pub(super) enum Source {
-    /// A task or a lock.
-    Engine(RunId),
+    Task(RunId, Box<str>),
+    Lock(RunId, Box<str>),
     Leadership(Arc<Supervisor>),
 }
 
 impl Runner {
     pub(super) fn new(cluster: &Cluster, source: Source) -> Self {
-        Self::named(cluster, source, "")
-    }
-
-    pub(super) fn of_lock(cluster: &Cluster, id: RunId, name: &str) -> Self {
-        Self::named(cluster, Source::Engine(id), name)
-    }
-
-    fn named(cluster: &Cluster, source: Source, lock_name: &str) -> Self {
         Self(Arc::new(Inner {
             cluster: cluster.clone(),
             source,
             token: AtomicU64::new(0),
-            has_succeeded: AtomicBool::new(false),
-            lock_name: lock_name.into(),
+            stop_signal: Mutex::default(),
+            outcome: Mutex::default(),
         }))
     }
 
     /// Waits until [`start`](Self::start) is worth calling. The result is false if no further run follows.
+    ///
+    /// # Errors
+    /// Those of the call that has returned this runner; `not_leader` if the last run of a task was stopped early.
     pub fn ready(&self) -> Pending<bool> {
-        match &self.0.source {
-            Source::Engine(id) => {
-                let decided = self.0.cluster.shared.await_run(*id, Until::Decided);
-                // A leave that has waited for the run can close the cluster before this call.
-                let is_done =
-                    self.0.has_succeeded.load(Ordering::Acquire) && self.0.cluster.is_closed();
-                if is_done { Pending::ready(Ok(false)) } else { decided }
-            }
-            Source::Leadership(supervisor) => supervisor.ready(),
+        let (shared, id) = match &self.0.source {
+            Source::Task(id, _) | Source::Lock(id, _) => (&self.0.cluster.shared, *id),
+            Source::Leadership(supervisor) => return supervisor.ready(),
+        };
+        if let Err(forked) = shared.check_home() {
+            return Pending::ready(Err(forked));
+        }
+        let outcome = *self.0.outcome.lock();
+        let until =
+            if outcome == Some(Outcome::StoppedEarly) { Until::Retried } else { Until::Decided };
+        let decided = shared.await_run(id, until);
+        // A leave that has waited for the run can close the cluster before this call. No retry follows here then.
+        match outcome.filter(|_| shared.check().is_err()) {
+            Some(Outcome::Done | Outcome::Failed) => Pending::ready(Ok(false)),
+            Some(Outcome::StoppedEarly) => Pending::ready(Err(Error::not_leader(STOPPED_EARLY))),
+            None => decided,
         }
     }
 
@@ -79,7 +83,9 @@ impl Runner {
     pub fn start(&self) -> Result<Option<Run>> {
         let shared = &self.0.cluster.shared;
         let numbers = match &self.0.source {
-            Source::Engine(id) => shared.with_engine(|engine, now| {
+            Source::Task(id, _) | Source::Lock(id, _) => shared.with_engine(|engine, now| {
+                // Under the engine's lock, so that `close` either sees this run or prevents it.
+                shared.check()?;
                 let grant = engine.start_run(now, *id);
                 if let Some(grant) = grant {
                     shared.holds.lock().note_start(HoldKey::Run(*id), grant.token);
@@ -89,29 +95,27 @@ impl Runner {
             Source::Leadership(supervisor) => supervisor.start()?,
         };
         let Some((token, attempt)) = numbers else { return Ok(None) };
+        *self.0.stop_signal.lock() = StopSignal::default();
+        *self.0.outcome.lock() = None;
         self.0.token.store(token, Ordering::Release);
         Ok(Some(Run { runner: self.clone(), token, attempt }))
     }
 
-    /// Ends the run in progress, or releases the lock. Completes when that is recorded, or after 2 s.
+    /// Ends the run in progress, or releases the lock. Completes when that is recorded, or after 2 s. For the last
+    /// work of a closed cluster, it completes when the node has left.
     pub fn end(&self, failure: Option<&str>) -> Pending<bool> {
         let shared = &self.0.cluster.shared;
         let was_running = self.0.token.swap(0, Ordering::AcqRel) != 0;
-        match &self.0.source {
-            Source::Engine(id) => {
-                let ended = shared.with_engine(|engine, now| {
-                    let has_succeeded = failure.is_none() && engine.run_status(now, *id).is_held();
-                    self.0.has_succeeded.store(has_succeeded, Ordering::Release);
-                    engine.end_run(now, *id, failure);
-                    Ok(())
-                });
-                let is_closed = ended.is_err_and(|error| error.code() == ErrorCode::Closed);
-                if is_closed && was_running && !self.0.lock_name.is_empty() {
+        let ended = match &self.0.source {
+            Source::Task(id, name) => self.end_task(*id, name, failure, was_running),
+            Source::Lock(id, name) => {
+                let ended =
+                    shared.with_kept_engine(|engine, now| engine.end_run(now, *id, failure));
+                if was_running && ended.is_err_and(|error| error.code() == ErrorCode::Closed) {
                     logged!(
                         Warn,
-                        "the lock {:?} cannot be released, because the cluster is closed: it is held \
-                         until it expires, or until `seafoam locks --release` frees it",
-                        self.0.lock_name
+                        "the lock {name:?} cannot be released, because the cluster is closed: it is held \
+                         until it expires, or until `seafoam locks --release` frees it"
                     );
                 }
                 shared.await_run(*id, Until::Ended)
@@ -120,7 +124,28 @@ impl Runner {
                 supervisor.end(failure);
                 Pending::ready(Ok(true))
             }
+        };
+        shared.after_last_work(Ok(true), ended)
+    }
+
+    fn end_task(
+        &self,
+        id: RunId,
+        name: &str,
+        failure: Option<&str>,
+        was_running: bool,
+    ) -> Pending<bool> {
+        let shared = &self.0.cluster.shared;
+        if was_running && shared.check_engine().is_ok() {
+            let (policy, has_seen_stop) =
+                (shared.settings.read().policy(), self.0.stop_signal.lock().was_seen());
+            let outcome =
+                shared.log.mark(|| Outcome::of(name, failure.is_some(), has_seen_stop, policy));
+            let failure = failure.or((outcome == Outcome::StoppedEarly).then_some(STOPPED_EARLY));
+            let ended = shared.with_kept_engine(|engine, now| engine.end_run(now, id, failure));
+            *self.0.outcome.lock() = ended.ok().map(|()| outcome);
         }
+        shared.await_run(id, Until::Ended)
     }
 
     /// Releases a lock whose block has ended, as [`end`](Self::end) does.
@@ -129,17 +154,23 @@ impl Runner {
     /// `not_leader` if the lock is no longer held. A lost lock is never held again, so this one check
     /// covers the whole block. `forked`.
     pub fn unlock(&self) -> Pending<bool> {
-        if let Err(forked) = self.0.cluster.shared.check_home() {
+        let shared = &self.0.cluster.shared;
+        if let Err(forked) = shared.check_home() {
             return Pending::ready(Err(forked));
         }
         let was_held = self.status().is_some_and(|status| status.is_held());
         let released = self.end(None);
-        if was_held { released } else { Pending::ready(Err(lost_lock(&self.0.lock_name))) }
+        match &self.0.source {
+            Source::Lock(_, name) | Source::Task(_, name) if !was_held => {
+                shared.after_last_work(Err(lost_lock(name)), Pending::ready(Err(lost_lock(name))))
+            }
+            Source::Lock(..) | Source::Task(..) | Source::Leadership(_) => released,
+        }
     }
 
     /// Does what [`Lock::extend`](crate::Lock::extend) describes.
     pub fn extend(&self, at_least: Duration, at_most: Duration) -> Pending<bool> {
-        let Source::Engine(id) = self.0.source else { return Pending::ready(Ok(false)) };
+        let Some(id) = self.0.id() else { return Pending::ready(Ok(false)) };
         let shared = &self.0.cluster.shared;
         match shared.with_engine(|engine, now| engine.extend_lock(now, id, at_least, at_most)) {
             Ok(()) => shared.await_run(id, Until::Extended),
@@ -157,9 +188,9 @@ impl Runner {
     /// function of a leader, which has [`Cluster::lease`].
     #[must_use]
     pub fn remaining(&self) -> Duration {
-        let Source::Engine(id) = &self.0.source else { return Duration::ZERO };
+        let Some(id) = self.0.id() else { return Duration::ZERO };
         let shared = &self.0.cluster.shared;
-        shared.with_engine(|engine, now| Ok(engine.run_remaining(now, *id))).unwrap_or_default()
+        shared.with_engine(|engine, now| Ok(engine.run_remaining(now, id))).unwrap_or_default()
     }
 
     /// Ends all waits, from any thread. A run in progress counts as failed.
@@ -171,11 +202,9 @@ impl Runner {
     /// Ends all waits, from any thread, but lets a run in progress continue until [`end`](Self::end).
     pub fn cancel(&self) {
         match &self.0.source {
-            Source::Engine(id) => {
-                let _closed = self.0.cluster.shared.with_engine(|engine, now| {
-                    engine.cancel_run(now, *id);
-                    Ok(())
-                });
+            Source::Task(id, _) | Source::Lock(id, _) => {
+                let shared = &self.0.cluster.shared;
+                let _closed = shared.with_kept_engine(|engine, now| engine.cancel_run(now, *id));
             }
             Source::Leadership(supervisor) => supervisor.cancel(),
         }
@@ -189,23 +218,40 @@ impl Runner {
         }
     }
 
+    /// Returns whether the binding treats a panic of the function, or whatever else is no ordinary error, like a
+    /// failure. Otherwise it ends the run as failed, and passes the panic to its caller.
+    #[must_use]
+    pub fn retries_after_panic(&self) -> bool {
+        let shared = &self.0.cluster.shared;
+        matches!(self.0.source, Source::Leadership(_))
+            && shared.check_home().is_ok()
+            && shared.settings.read().policy().retry_after_panic
+    }
+
     fn status(&self) -> Option<RunStatus> {
-        let Source::Engine(id) = &self.0.source else { return None };
-        self.0.cluster.shared.with_engine(|engine, now| Ok(engine.run_status(now, *id))).ok()
+        let id = self.0.id()?;
+        self.0.cluster.shared.with_engine(|engine, now| Ok(engine.run_status(now, id))).ok()
     }
 }
 
 impl Inner {
+    /// Returns the id of a task's or lock's call in the engine.
+    const fn id(&self) -> Option<RunId> {
+        match self.source {
+            Source::Task(id, _) | Source::Lock(id, _) => Some(id),
+            Source::Leadership(_) => None,
+        }
+    }
+
     fn close(&self, ends_run: bool) {
         match &self.source {
-            Source::Engine(id) => {
-                let _closed = self.cluster.shared.with_engine(|engine, now| {
+            Source::Task(id, _) | Source::Lock(id, _) => {
+                let _closed = self.cluster.shared.with_kept_engine(|engine, now| {
                     if ends_run {
                         engine.remove_run(now, *id);
                     } else {
                         engine.detach_run(now, *id);
                     }
-                    Ok(())
                 });
             }
             Source::Leadership(supervisor) => {
@@ -258,11 +304,19 @@ impl Run {
     /// Returns whether this run still excludes all others. Each call reads the clock.
     #[must_use]
     pub fn is_held(&self) -> bool {
-        self.is_current()
-            && match &self.runner.0.source {
-                Source::Engine(_) => self.runner.status().is_some_and(|it| it.is_held()),
-                Source::Leadership(supervisor) => supervisor.is_held(),
+        if !self.is_current() {
+            return false;
+        }
+        let is_held = match &self.runner.0.source {
+            Source::Task(..) | Source::Lock(..) => {
+                self.runner.status().is_some_and(|it| it.is_held())
             }
+            Source::Leadership(supervisor) => supervisor.is_held(),
+        };
+        if !is_held {
+            self.note_stop();
+        }
+        is_held
     }
 
     /// Waits until this run is no longer held, for any reason. The result is always true.
@@ -270,11 +324,48 @@ impl Run {
     /// # Errors
     /// `busy` if 1024 calls are waiting; `forked`.
     pub fn lost(&self) -> Pending<bool> {
+        let lost = self.watch();
+        if self.is_current() && self.runner.0.cluster.shared.check_home().is_ok() {
+            self.runner.0.stop_signal.lock().follow(lost.delivery());
+        }
+        lost
+    }
+
+    /// Does what [`lost`](Self::lost) does, for a binding. The function does not see the result, unless the binding
+    /// passes it on and calls [`note_stop`](Self::note_stop).
+    #[doc(hidden)]
+    pub fn watch(&self) -> Pending<bool> {
         match &self.runner.0.source {
             _ if !self.is_current() => Pending::ready(Ok(true)),
-            Source::Engine(id) => self.runner.0.cluster.shared.await_run(*id, Until::Lost),
+            Source::Task(id, _) | Source::Lock(id, _) => {
+                self.runner.0.cluster.shared.await_run(*id, Until::Lost)
+            }
             Source::Leadership(supervisor) => supervisor.lost(),
         }
+    }
+
+    /// For a binding: it has told the function to stop, in a way that the function could see. A return is then no
+    /// evidence of success.
+    #[doc(hidden)]
+    pub fn note_stop(&self) {
+        if self.is_current() && self.runner.0.cluster.shared.check_home().is_ok() {
+            self.runner.0.stop_signal.lock().note_seen();
+        }
+    }
+
+    /// For a binding: returns whether a task fails if its function returns after it could see its stop.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn fails_if_stopped(&self) -> bool {
+        let shared = &self.runner.0.cluster.shared;
+        shared.check_home().is_ok() && shared.settings.read().policy().fail_stopped_runs
+    }
+
+    /// Returns the runner that has started this run.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn runner(&self) -> &Runner {
+        &self.runner
     }
 
     /// For a binding: the work begins or ends a call that nothing can interrupt. Meanwhile the node keeps the run, even
@@ -282,7 +373,7 @@ impl Run {
     #[doc(hidden)]
     pub fn set_blocking(&self, is_blocking: bool) {
         let (key, function) = match &self.runner.0.source {
-            Source::Engine(id) => (HoldKey::Run(*id), 0),
+            Source::Task(id, _) | Source::Lock(id, _) => (HoldKey::Run(*id), 0),
             Source::Leadership(supervisor) => (supervisor.key.clone(), supervisor.id),
         };
         self.runner.0.cluster.shared.note_work(

@@ -96,14 +96,16 @@ impl Supervisor {
         drop(state);
         let wake = Wake(Arc::clone(self));
         if !pause.is_zero() && self.shared.check().is_ok() {
+            let shared = Arc::clone(&self.shared);
             self.shared.tasks.spawn(Box::pin(async move {
-                sleep(pause).await;
+                let _elapsed = timeout(pause, shared.closing.closed()).await;
                 drop(wake);
             }));
             return pending;
         }
         // `start` takes the result, so that `leave` knows the thread of the work.
-        let elected = Arc::new(self.shared.elected(&self.key, after));
+        let elected =
+            Arc::new(self.shared.elected_or_late(&self.key, after, self.progress_timeout));
         let mut state = self.state.lock();
         let _replaced = state.elected.take();
         state.elected = (!state.is_cancelled).then(|| Arc::clone(&elected));
@@ -146,6 +148,9 @@ impl Supervisor {
     }
 
     fn on_error(&self, error: Error, now: Time) -> Result<()> {
+        if error.code() == ErrorCode::Timeout {
+            return Ok(()); // the application was too late for a tenure, and now responds again
+        }
         if error.code() == ErrorCode::Busy {
             logged!(Warn, "{} waits: {error}", self.title());
             self.state.lock().not_before = now + LONGEST_PAUSE / 10;
@@ -249,15 +254,37 @@ impl Watch {
     async fn run(self, mut deposed: Pending<()>) {
         let (supervisor, term) = (&self.0, self.1);
         let Some(limit) = supervisor.progress_timeout else { return drop(deposed.await) };
-        loop {
-            let silence =
-                supervisor.with_run(Some(term), |it| supervisor.shared.now().since(it.progress));
-            match silence.map(|silence| limit.checked_sub(silence)) {
-                Some(Some(left)) if timeout(left, &mut deposed).await.is_err() => {}
-                Some(None) => break,
-                Some(Some(_)) | None => return,
+        while let Some(left) = self.time_to_stall(limit) {
+            if left.is_zero() {
+                return self.give_up(limit).await;
+            }
+            if timeout(left, &mut deposed).await.is_ok() {
+                break;
             }
         }
+        supervisor.lose(term);
+        // A function that is stopping need not report progress within `work_timeout_millis`. After that time, only this
+        // watch can free a job that the node keeps for a function that hangs.
+        let keeps_holds = supervisor.shared.settings.read().policy().keep_holds_for_work;
+        let Some(mut pause) = supervisor.shared.work_timeout().filter(|_| keeps_holds) else {
+            return;
+        };
+        while !pause.is_zero() {
+            sleep(pause).await;
+            let Some(left) = self.time_to_stall(limit) else { return };
+            pause = left;
+        }
+        self.give_up(limit).await;
+    }
+
+    /// Returns how long the function has left to report progress, or `None` if it has returned.
+    fn time_to_stall(&self, limit: Duration) -> Option<Duration> {
+        let now = self.0.shared.now();
+        self.0.with_run(Some(self.1), |run| limit.saturating_sub(now.since(run.progress)))
+    }
+
+    async fn give_up(&self, limit: Duration) {
+        let (supervisor, term) = (&self.0, self.1);
         logged!(
             Error,
             "{} has reported no progress for {limit:?}, and is stopped",

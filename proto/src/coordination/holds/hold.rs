@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::api::defaults::Policy;
 use crate::context::Context;
 use crate::coordination::lead::GrantedLease;
 use crate::coordination::tasks::RunId;
@@ -39,9 +40,10 @@ pub enum WorkState {
     NotStarted,
     /// The work may be running.
     Running,
-    /// The work is in a function that nothing can interrupt. The node keeps the hold for it without a time limit.
+    /// The work is in a function that nothing can interrupt.
     Blocking,
-    /// The work has stopped. The node keeps the hold until it is released.
+    /// The work has stopped, or its thread cannot continue while the node waits for it. The node keeps the hold until
+    /// it is released.
     Returned,
 }
 
@@ -50,6 +52,30 @@ impl WorkState {
     #[must_use]
     pub const fn is_running(self) -> bool {
         matches!(self, Self::Running | Self::Blocking)
+    }
+}
+
+/// What the node does for work that outlasts its time to stop.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) enum Patience {
+    /// It releases the hold.
+    #[default]
+    Limited,
+    /// It keeps the hold until the work has ended.
+    Unlimited,
+}
+
+impl Patience {
+    pub(super) fn of(policy: Policy, key: &HoldKey, work: WorkState) -> Self {
+        let is_unlimited = match work {
+            WorkState::NotStarted => false,
+            WorkState::Blocking => true,
+            WorkState::Running => policy.keep_holds_for_work,
+            // The application ends a run or lock with a call. Until then, the driver has only inferred this state from
+            // a thread, which can continue after its `leave`, or can have passed the lock to another one.
+            WorkState::Returned => policy.keep_holds_for_work && matches!(key, HoldKey::Run(_)),
+        };
+        if is_unlimited { Self::Unlimited } else { Self::Limited }
     }
 }
 
@@ -64,7 +90,7 @@ struct Stopping {
     latest: Time,
     /// Whether other nodes wait for this work, so that its delay deserves a warning.
     is_awaited: bool,
-    /// Whether a blocking function has outlasted the time to stop.
+    /// Whether the work has outlasted the time to stop, and the node keeps the hold for it.
     is_overdue: bool,
 }
 
@@ -115,6 +141,20 @@ impl LocalHold {
 
     pub(super) const fn is_working(&self) -> bool {
         self.work.is_running() || self.is_stopping()
+    }
+
+    /// Returns whether work is running for which the node keeps the hold without a time limit.
+    pub(super) fn has_kept_work(&self, policy: Policy, key: &HoldKey) -> bool {
+        let stopping = self.stopping.as_ref().filter(|stopping| stopping.is_awaited);
+        let mut all = stopping.map(|stopping| stopping.work).into_iter().chain([self.work]);
+        all.any(|work| Patience::of(policy, key, work) == Patience::Unlimited)
+    }
+
+    /// Ends the time that the work has to stop.
+    pub(super) fn end_wait(&mut self, now: Time) {
+        if let Some(stopping) = self.stopping.as_mut().filter(|stopping| !stopping.is_overdue) {
+            stopping.latest = stopping.latest.min(now);
+        }
     }
 
     /// Applies a grant, a renewal or a loss that the decider reports.
@@ -257,17 +297,25 @@ impl Stopping {
         key: &HoldKey,
         stop_time: Duration,
     ) -> bool {
-        if self.work == WorkState::Blocking && self.is_awaited && self.latest <= now {
-            (self.is_overdue, self.latest) = (true, Time::NEVER);
-            ctx.warn(format!(
-                "the work of {key} has not stopped in time: this node keeps it, and stays a member, until \
-                 its blocking function has returned"
-            ));
-        } else if self.work != WorkState::Blocking && self.is_overdue {
-            // The caller of the function needs a moment to record the outcome.
+        let is_running = self.work.is_running();
+        if self.is_awaited && Patience::of(ctx.policy, key, self.work) == Patience::Unlimited {
+            // A wait for work that cannot continue meanwhile would be in vain.
+            if !self.is_overdue && (self.latest <= now || !is_running) {
+                self.is_overdue = true;
+                ctx.warn(format!(
+                    "the work of {key} has not stopped in time: this node keeps it, and stays a member, until \
+                     that work has ended or the process exits"
+                ));
+            }
+            if self.is_overdue {
+                self.latest = Time::NEVER;
+            }
+            return false;
+        }
+        if self.is_overdue {
+            // The caller of a blocking function needs a moment to record the outcome.
             self.latest = self.latest.min(now + stop_time);
         }
-        let is_running = self.work.is_running();
         if now < self.earliest || (is_running && now < self.latest) {
             return false;
         }
@@ -285,7 +333,8 @@ impl Stopping {
             };
             ctx.warn(format!(
                 "the work of {key} {delay}: another node can begin. End a tenure, task or lock as soon as \
-                 its work has stopped, and before the work itself calls `leave` or `resign`"
+                 its work has stopped, and before the work itself calls `leave` or `resign`. With defaults = \"0.6\", \
+                 the node keeps it until then"
             ));
         }
         true

@@ -21,6 +21,7 @@ use crate::context::Context;
 use crate::coordination::lead::GrantedLease;
 use crate::coordination::times::{PermitTimes, stopping_part_of};
 use crate::limits;
+use crate::output::Notice;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
@@ -106,9 +107,23 @@ impl Holds {
             && self.holds.values().all(|hold| !hold.is_stopping() || hold.is_overdue())
     }
 
-    /// Returns whether a blocking function still uses a hold after its time to stop.
+    /// Returns whether work still uses a hold after its time to stop.
     pub(crate) fn has_overdue_work(&self) -> bool {
         self.holds.values().any(LocalHold::is_overdue)
+    }
+
+    /// Returns the holds with running work for which the node keeps them without a time limit.
+    pub(crate) fn kept(&self, ctx: &Context) -> impl Iterator<Item = &HoldKey> {
+        let policy = ctx.policy;
+        self.holds
+            .iter()
+            .filter(move |(key, hold)| hold.has_kept_work(policy, key))
+            .map(|(key, _)| key)
+    }
+
+    /// Returns whether this node leads although no work of the leader is running.
+    pub(crate) fn has_unused_lead(&self, now: Time) -> bool {
+        self.lead.is_some_and(|lease| now < lease.until) && self.lead_work_until().is_none()
     }
 
     pub(crate) fn first_stopping(&self) -> Option<&HoldKey> {
@@ -209,6 +224,13 @@ impl Holds {
         }
     }
 
+    /// Ends the time for which a shutdown waits for work.
+    pub(crate) fn end_wait(&mut self, now: Time) {
+        self.shutdown_deadline = self.shutdown_deadline.map(|deadline| deadline.min(now));
+        self.holds.values_mut().for_each(|hold| hold.end_wait(now));
+        self.mark_all_due();
+    }
+
     /// Lets a shutdown wait for open releases as it does for work.
     pub(crate) fn on_releases(&mut self, ctx: &mut Context, now: Time, are_open: bool) {
         let Some(deadline) = self.shutdown_deadline else { return };
@@ -263,6 +285,11 @@ impl Holds {
                 let unasked =
                     (!is_leaving && self.lead.is_some_and(is_useless)).then(Resignation::default);
                 orders.extend(self.resignation.take().or(unasked).map(HoldAction::Resign));
+            }
+            HoldKey::Lead if hold.is_overdue() && ctx.policy.keep_holds_for_work => {
+                // The work may be the caller of `resign`, and then ends only after that call.
+                let ticket = self.resignation.as_mut().and_then(|it| it.ticket.take());
+                ctx.notices.extend(ticket.map(|ticket| Notice::Resigned { ticket, done: false }));
             }
             HoldKey::Lead | HoldKey::Run(_) => {}
         }

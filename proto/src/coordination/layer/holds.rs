@@ -8,6 +8,7 @@ use crate::context::Context;
 use crate::coordination::holds::{HoldKey, Resignation};
 use crate::coordination::lead::not_leader;
 use crate::membership::Membership;
+use crate::membership::members::Member;
 use crate::output::Notice;
 use crate::time::Time;
 use crate::wire::Candidacy;
@@ -99,6 +100,17 @@ impl Coordination {
             resignation.retires = true;
             ctx.settings.leader_eligible = true;
         }
+    }
+
+    /// Resigns if this node only stays for other work, and another node may wait for the lead. Returns whether it did.
+    pub(crate) fn yield_unused_lead(&mut self, membership: &mut Membership, now: Time) -> bool {
+        let is_sought = |member: &Member| member.candidacy.eligible && member.candidacy.seeks;
+        // An election could interrupt the renewals of a job, so none begins without a reason. A node without peers
+        // cannot see the others.
+        let yields = self.holds.has_unused_lead(now)
+            && (self.store_policy.lacks_peers
+                || membership.ctx.members.healthy_others().any(|(_, member)| is_sought(member)));
+        yields && self.resign(membership, now, None, NO_TICKET).is_ok()
     }
 
     pub(crate) fn complete_resignation(

@@ -622,6 +622,7 @@ impl RunCall {
     pub(super) fn interrupt(&mut self, io: &mut TaskIo<'_>) {
         let is_renewed = self.status.is_held() && self.has_lease() && !self.is_job();
         let Some(start) = self.start.clone().filter(|_| is_renewed) else { return };
+        io.ctx.warn(format!("{} must stop, because this node leaves", self.title()));
         let time_to_stop = self.time_to_stop(io);
         let (CallTarget::Lock(LockRequest { lease, .. })
         | CallTarget::Task(TaskRequest { lease, .. })) = &mut self.subject;

@@ -2,6 +2,7 @@
 //! them, and [`Phase::step`] gives the next phase.
 
 mod groups;
+mod keeping;
 mod reports;
 mod rules;
 
@@ -34,6 +35,8 @@ pub(super) struct Shutdown {
     timeout: Duration,
     deadlines: Deadlines,
     progress: Progress,
+    /// Whether the node has resigned in [`Phase::Keeping`]. If it is elected again, no other node can lead.
+    has_yielded_lead: bool,
     /// End of the delivery of broadcasts that followed the leave.
     late_handover_until: Option<Time>,
     /// The first warning about messages that the leave could not deliver.
@@ -138,6 +141,7 @@ impl Engine {
         let time = self.shutdown.deadlines.time_left(now);
         let first = before.step(pending, time);
         if first == Phase::Keeping {
+            self.continue_keeping(now);
             return true;
         }
         let phase = self.advance_layers(now, first, pending, time);
@@ -232,6 +236,9 @@ impl Engine {
     /// Hurries a leave that is in progress, and delivers the broadcasts that have followed a leave. Returns whether
     /// `close` should wait, and call this again.
     pub(crate) fn finish_leave(&mut self, now: Time) -> bool {
+        if self.must_stop_silently() {
+            return false;
+        }
         if self.is_leaving() {
             self.leave(now);
         }

@@ -88,6 +88,8 @@ pub(crate) struct Unicast {
     /// The received sequence numbers and the time of the last message, by the instance id of the
     /// sender. The instance id stays the same when a process takes a higher generation.
     received: PagedMap<u64, (Window, Time)>,
+    /// Whether the application has closed the cluster, and so reads no further message.
+    is_closed: bool,
 }
 
 impl Unicast {
@@ -96,6 +98,11 @@ impl Unicast {
     pub(crate) fn new(instance_id: u64) -> Self {
         let last = u32::try_from(instance_id >> 32).unwrap_or(0);
         Self { queues: SendQueues::starting_after(last), ..Self::default() }
+    }
+
+    /// Stops acknowledging messages, so that their senders do not regard them as delivered.
+    pub(crate) const fn close(&mut self) {
+        self.is_closed = true;
     }
 
     /// The number of messages that are not acknowledged.
@@ -322,7 +329,7 @@ impl Unicast {
             return Reaction::SendOwnRecord;
         }
         let member = sender.and_then(|id| Some((id, ctx.members.get(id)?.identity.instance)));
-        let Some((id, instance_id)) = member else {
+        let Some((id, instance_id)) = member.filter(|_| !self.is_closed) else {
             return Reaction::Ignore;
         };
         match self.record(now, instance_id, header.sequence, ctx.members.len()) {

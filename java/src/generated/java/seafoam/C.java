@@ -1407,6 +1407,25 @@ final class C {
     }
   }
 
+  static boolean flatIsNodeRunning(Handle cluster) {
+    var raw = cluster.acquire();
+    try {
+      var result = Jni.flatIsNodeRunning(raw, null);
+      return result != 0;
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static void flatRunNoteStop(Handle run) {
+    var raw = run.acquire();
+    try {
+      Jni.flatRunNoteStop(raw, null);
+    } finally {
+      run.release();
+    }
+  }
+
   static void clusterJobLeadershipLost(Handle cluster, String job, long term, long timeoutMillis) {
     var raw = cluster.acquire();
     try {

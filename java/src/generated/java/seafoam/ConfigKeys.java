@@ -358,11 +358,12 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Time in which the application must stop its work, in milliseconds. An exclusive key or job then
-   * moves regardless, and after <code>leave</code> so does the lead. An application that reads no
-   * events for this long also loses its shared and exclusive keys. 0 means no limit. Takes a whole
-   * number from 0 to 86400000. Default: <code>20000</code>. Variable:
-   * <code>SEAFOAM_WORK_TIMEOUT_MILLIS</code>.
+   * Time in which the application must stop its work, in milliseconds. <code>leave</code> then
+   * continues, and exclusive keys move regardless. With the recommended <code>defaults</code>, the
+   * lead, jobs, tasks and locks stay held until their work has ended. An application that reads no
+   * events for this long loses its shared and exclusive keys, and one that does not start a job for
+   * this long loses that job. 0 means no limit. Takes a whole number from 0 to 86400000. Default:
+   * <code>20000</code>. Variable: <code>SEAFOAM_WORK_TIMEOUT_MILLIS</code>.
    */
   public Config workTimeoutMillis(int value) {
     return set("work_timeout_millis", Integer.toString(value));
@@ -506,10 +507,10 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * The version whose defaults apply. Set it to the version that you run, <code>0.5</code>. That
+   * The version whose defaults apply. Set it to the version that you run, <code>0.6</code>. That
    * selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a
    * node keeps the defaults of older applications. Explicit settings take precedence, and nodes can
-   * switch one by one. Takes one of 0.2, 0.3, 0.4, 0.5. Default: <code>0.2</code>. Variable:
+   * switch one by one. Takes one of 0.2, 0.3, 0.4, 0.5, 0.6. Default: <code>0.2</code>. Variable:
    * <code>SEAFOAM_DEFAULTS</code>.
    */
   public Config defaults(String value) {

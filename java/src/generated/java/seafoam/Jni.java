@@ -383,6 +383,10 @@ final class Jni {
 
   static native long flatLeaveUnconfirmed(long group, long hasStopped, long[] stored);
 
+  static native long flatIsNodeRunning(long cluster, long[] stored);
+
+  static native long flatRunNoteStop(long run, long[] stored);
+
   static native long clusterJobLeadershipLost(
       long cluster,
       byte[] job,

@@ -149,10 +149,15 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>The node first tells the application to stop its work: it ends its tenures (its periods as
    * the leader of the cluster or of a job), and takes away the keys of work that groups have
    * assigned to it. Its leadership, jobs and exclusive keys move to other nodes when the
-   * application has stopped that work. If the work has not stopped after {@code
-   * work_timeout_millis}, the node logs a warning, and they move anyway. The timeout of the call
-   * begins only after this wait for the work. The exception is a timeout of 0: the call then does
-   * not wait for the work, and the node continues to leave in the background.
+   * application has stopped that work. The call waits for the work, and for running tasks and
+   * locks, for up to {@code work_timeout_millis}. Its own timeout begins only after this wait. The
+   * exception is a timeout of 0: the call then does not wait for the work, and the node continues
+   * to leave in the background.
+   *
+   * <p>If work has not stopped by then, the node logs a warning. With the recommended {@code
+   * defaults}, it keeps the lead, job, task or lock of that work, and stays a member, until the
+   * work has ended or the process exits. Exclusive keys move anyway, and with older defaults so
+   * does everything else.
    *
    * <p>Groups and locks remain usable while the node waits for the work. There is one exception: if
    * the work runs a group's {@code serve} and has never checked whether its tenure has ended, the
@@ -185,9 +190,10 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * once.
    *
    * <p>Tenures end, which interrupts the work of {@link #onLeadership}, and groups lose their keys.
-   * Other nodes begin when that work has returned, or after {@code work_timeout_millis} with a
-   * warning. Leaving then takes 5 s at most. The work itself can make this call, and then counts as
-   * stopped.
+   * The call waits up to {@code work_timeout_millis} until that work has returned. Leaving then
+   * takes 5 s at most. The work of a tenure can make this call itself, and then counts as stopped.
+   * With the recommended {@code defaults}, work that is still running keeps its lead, job, task or
+   * lock until it ends.
    */
   @Override
   public void close() {
@@ -208,13 +214,14 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Stops the node without leaving, so that the other members regard it as crashed. Waiting calls
    * fail with {@code CLOSED}, and subscriptions end with a {@link ClosedEvent}. Waits up to 1 s for
-   * callbacks, unless one of them makes this call.
+   * callbacks, unless one of them makes this call. With the recommended {@code defaults}, a node
+   * whose lead, job, task or lock is in use keeps it, and leaves when that work has ended.
    */
   public void abort() {
     Runnable stop = () -> Blocking.runUninterruptibly(() -> C.clusterClose(handle));
     SeafoamException.ignoring(stop, ErrorCode.CLOSED);
     work.groups().forEach(Group::closeHandle);
-    handle.close();
+    work.closeHandle();
     callbacks.finish();
     log.finish();
     closeAtExit(false);

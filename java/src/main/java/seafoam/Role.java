@@ -64,12 +64,12 @@ record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWor
   }
 
   void resign(long term) {
-    running.end(job, term);
     Runnable call =
         job == null
             ? Call.of(() -> C.clusterLeadershipResignAsync(cluster, term))::getUninterruptibly
             : () -> C.clusterJobLeadershipResign(cluster, job, term);
     SeafoamException.ignoring(call, ErrorCode.CLOSED);
+    running.end(job, term);
   }
 
   boolean isLeader() {

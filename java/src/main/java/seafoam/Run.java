@@ -32,7 +32,7 @@ public final class Run {
 
   /** Reports progress, which restarts the progress timeout of a leader's function. */
   public void progress() {
-    if (isHeld()) {
+    if (runs.test(it -> C.runToken(it) == token, false)) {
       SeafoamException.ignoring(() -> C.runProgress(runs), ErrorCode.CLOSED);
     }
   }

@@ -50,6 +50,9 @@ final class Runner implements AutoCloseable {
     } catch (Throwable caught) {
       failure = caught;
     }
+    if (Thread.currentThread().isInterrupted()) {
+      C.flatRunNoteStop(runs); // the application's own interrupt stops a function too
+    }
     if (watch.detach() && failure instanceof InterruptedException) {
       var lost = "the run with the token " + run.token() + " has lost its lease";
       failure = isLeader ? null : new SeafoamException(ErrorCode.NOT_LEADER, lost);

@@ -21,6 +21,8 @@ final class RunningWork {
   /** The last tenure of each job, and under the empty name that of the cluster's lead. */
   private final Map<String, Held> tenures = new ConcurrentHashMap<>();
 
+  private volatile boolean isClosed;
+
   RunningWork(Handle cluster) {
     this.cluster = cluster;
   }
@@ -33,6 +35,22 @@ final class RunningWork {
 
   void end(String job, long term) {
     tenures.computeIfPresent(key(job), (name, held) -> held.term == term ? null : held);
+    closeHandleIfUnused();
+  }
+
+  /**
+   * Frees the handle of a closed cluster. If its node has stayed for work, that waits until all
+   * tenures are closed, because their end must still reach the library.
+   */
+  void closeHandle() {
+    isClosed = true;
+    closeHandleIfUnused();
+  }
+
+  private void closeHandleIfUnused() {
+    if (isClosed && (tenures.isEmpty() || !cluster.test(C::flatIsNodeRunning, false))) {
+      cluster.close();
+    }
   }
 
   private static String key(String job) {

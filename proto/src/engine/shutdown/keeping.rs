@@ -1,0 +1,54 @@
+//! A node that stays after `leave` or `close`, because work still uses one of its holds.
+
+use super::rules::Phase;
+use crate::coordination::holds::HoldKey;
+use crate::engine::Engine;
+use crate::limits;
+use crate::time::Time;
+
+impl Engine {
+    /// Returns whether work is running for which this node keeps a hold without a time limit.
+    pub(crate) fn has_kept_work(&self) -> bool {
+        self.shutdown.phase != Phase::Left
+            && self.coordination.holds.kept(&self.membership.ctx).next().is_some()
+    }
+
+    /// Returns whether this node has begun to announce its leave, and so renews no hold.
+    pub(crate) fn has_announced_leave(&self) -> bool {
+        self.shutdown.phase == Phase::Left
+    }
+
+    /// Handles the application's `close`. Returns whether the node must stay for work, or for the record of its end.
+    ///
+    /// If so, the shutdown no longer waits for anything that the application would have to do, and the driver
+    /// continues until [`has_announced_leave`](Self::has_announced_leave). Otherwise nothing changes.
+    pub(crate) fn stay_after_close(&mut self, now: Time) -> bool {
+        let Self { coordination, shutdown, .. } = self;
+        let records_end = shutdown.phase == Phase::Keeping
+            && (coordination.holds.has_overdue_work() || coordination.tasks.awaits_response(now));
+        if !records_end && !self.has_kept_work() {
+            return false;
+        }
+        self.shut_down(now, limits::GROUP_LEAVE);
+        self.coordination.holds.end_wait(now);
+        self.messaging.unicast.close();
+        true
+    }
+
+    /// Keeps the work of this node from blocking that of a leader elsewhere.
+    pub(super) fn continue_keeping(&mut self, now: Time) {
+        if !self.shutdown.has_yielded_lead {
+            self.shutdown.has_yielded_lead =
+                self.coordination.yield_unused_lead(&mut self.membership, now);
+        }
+    }
+
+    /// Returns whether a driver that stops must not announce the leave. The announcement would move the lead and the
+    /// jobs immediately, although their work runs until the process has exited.
+    pub(super) fn must_stop_silently(&self) -> bool {
+        let ctx = &self.membership.ctx;
+        ctx.policy.keep_holds_for_work
+            && self.shutdown.phase.has_deadline()
+            && self.coordination.holds.kept(ctx).any(|key| !matches!(key, HoldKey::Run(_)))
+    }
+}

@@ -1,0 +1,327 @@
+"""What a cancellation does to the function of a task, job or lock, and to its outcome."""
+
+# Safety tests: never retried.
+
+import asyncio
+import gc
+import logging
+import selectors
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+import anyio
+import pytest
+import seafoam
+from seafoam import blocking
+from support import LONG_LEASE, SECONDS, fails, in_loop, joined, own, until, until_true
+
+
+async def outcome_of(cluster):
+    """Wait for the end of the only task's run, and return its outcome."""
+    deadline = time.monotonic() + SECONDS
+    while (outcome := str((await cluster.tasks())[0].last_run.outcome)) == "running":
+        assert time.monotonic() < deadline
+        await asyncio.sleep(0.01)
+    return outcome
+
+
+class Step:
+    """A blocking function that runs until the test lets it end."""
+
+    def __init__(self):
+        self.calls = 0
+        self.may_end = threading.Event()
+
+    def __call__(self):
+        self.calls += 1
+        assert self.may_end.wait(SECONDS)
+        return "result"
+
+    async def cancel_during_call(self, cancel):
+        await until_true(lambda: self.calls)
+        cancel()
+        for _ in range(5):
+            await asyncio.sleep(0)
+        self.may_end.set()
+
+
+@pytest.mark.parametrize(
+    ("defaults", "steps", "outcome"),
+    [("0.6", 1, "done"), ("0.6", 2, "failed"), ("0.5", 1, "failed")],
+)
+@in_loop
+async def test_a_cancelled_task_is_done_if_its_last_step_has_completed(defaults, steps, outcome):
+    step = Step()
+
+    async def work(run):
+        for _ in range(steps):
+            await run.to_thread(step)
+
+    async with joined(1, defaults=defaults, **LONG_LEASE) as (cluster,):
+        call = asyncio.create_task(cluster.run_task("report", None, work))
+        await step.cancel_during_call(call.cancel)
+        await asyncio.wait([call])
+        assert (call.cancelled(), step.calls, await outcome_of(cluster)) == (True, 1, outcome)
+
+
+@in_loop
+async def test_a_function_that_swallows_its_cancellation_has_failed():
+    began = asyncio.Event()
+
+    async def work(_):
+        began.set()
+        with suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
+
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+        call = asyncio.create_task(cluster.run_task("report", None, work))
+        await began.wait()
+        call.cancel()
+        await asyncio.wait([call])
+        assert await outcome_of(cluster) == "failed"
+
+
+@pytest.mark.parametrize("scope", ["cancel", "timeout", "anyio"])
+@in_loop
+async def test_a_cancelled_to_thread_returns_its_result_and_is_cancelled_once(scope):
+    if scope == "timeout" and sys.version_info < (3, 11):
+        pytest.skip("asyncio.timeout needs Python 3.11")
+    step, seen, cancels = Step(), [], []
+
+    async def hold(lock):
+        if scope == "anyio":
+            with anyio.CancelScope() as inner:
+                cancels.append(inner.cancel)
+                seen.append(await lock.to_thread(step))
+        elif scope == "timeout":
+            async with asyncio.timeout(None) as timeout:
+                cancels.append(lambda: timeout.reschedule(0))
+                seen.append(await lock.to_thread(step))
+        else:
+            cancels.append(asyncio.current_task().cancel)
+            seen.append(await lock.to_thread(step))
+        await asyncio.sleep(0.05)
+        seen.append("continues")
+
+    async def migrate(cluster):
+        async with cluster.lock("migrate") as lock:
+            await hold(lock)
+
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+        call = asyncio.create_task(migrate(cluster))
+        await step.cancel_during_call(lambda: cancels[0]())
+        await asyncio.wait([call])
+        assert call.cancelled() == (scope == "cancel")
+        assert seen == (["result"] if scope == "cancel" else ["result", "continues"])
+
+
+@pytest.mark.parametrize("source", ["asyncio", "anyio"])
+@in_loop
+async def test_a_cancelled_call_returns_after_the_cleanup_of_its_function(source):
+    began, seen = asyncio.Event(), []
+
+    async def work(_):
+        began.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            await asyncio.sleep(0.2)
+            seen.append("cleaned")
+
+    async def call(cluster):
+        try:
+            await cluster.run_task("report", None, work)
+        finally:
+            seen.append("returned")
+
+    async with joined(1, **LONG_LEASE) as (cluster,):
+        if source == "anyio":
+            async with anyio.create_task_group() as tasks:
+                tasks.start_soon(call, cluster)
+                await began.wait()
+                tasks.cancel_scope.cancel()
+        else:
+            task = asyncio.create_task(call(cluster))
+            await began.wait()
+            task.cancel()
+            await asyncio.wait([task])
+        assert seen == ["cleaned", "returned"]
+
+
+@in_loop
+async def test_a_second_cancellation_interrupts_the_cleanup_but_still_waits_for_it():
+    began, cleans, seen = asyncio.Event(), asyncio.Event(), []
+
+    async def work(run):
+        began.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            cleans.set()
+            with suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+            seen.append(run.held())
+
+    async with joined(1, **LONG_LEASE) as (cluster,):
+        task = asyncio.create_task(cluster.run_task("report", None, work))
+        for event in began, cleans:
+            await event.wait()
+            task.cancel()
+        await asyncio.wait([task])
+        assert seen == [True]
+
+
+@in_loop
+async def test_a_cancel_scope_does_not_cut_the_leave_short():
+    config = own(**LONG_LEASE)
+    async with seafoam.Cluster(**config) as observer:
+        seeds = [observer.local_node().address]
+        with anyio.CancelScope() as scope:
+            async with seafoam.Cluster(name="other", initial_hosts=seeds, **config) as other:
+                await other.ready(2)
+                worker = other.run_as_leader(lambda run: run.wait_lost(), job="mailer")
+                await until_true(lambda: other.is_leader(job="mailer"))
+                scope.cancel()
+                await anyio.sleep_forever()
+        assert other.is_closed()
+        await worker.wait()
+        await until_true(lambda: observer.node("other").status == "left")
+
+
+def test_a_cancel_scope_does_not_make_the_loop_spin():
+    class Selector(selectors.DefaultSelector):
+        turns = 0
+
+        def select(self, timeout=None):
+            self.turns += 1
+            return super().select(timeout)
+
+    async def main():
+        async with seafoam.Cluster(**own(**LONG_LEASE)) as cluster, cluster.lock("export") as lock:
+            before = selector.turns
+            with anyio.move_on_after(0.05):
+                await lock.to_thread(time.sleep, 0.5)
+            return selector.turns - before
+
+    selector = Selector()
+    loop = asyncio.SelectorEventLoop(selector)
+    try:
+        assert loop.run_until_complete(main()) < 50
+    finally:
+        loop.close()
+
+
+@in_loop
+async def test_a_function_that_waits_for_a_thread_at_its_stop_logs_nothing():
+    errors, step, loop = [], Step(), asyncio.get_running_loop()
+    loop.set_exception_handler(lambda _, context: errors.append(context))
+    loop.set_default_executor(ThreadPoolExecutor(1))
+
+    async def work(run):
+        loop.run_in_executor(None, step)
+        await run.to_thread(pytest.fail, "called after the stop")
+
+    async with joined(1, **LONG_LEASE) as (cluster,):
+        worker = cluster.run_as_leader(work, job="mailer")
+        await until_true(lambda: step.calls)
+        stopping = asyncio.create_task(worker.stop())
+        await asyncio.sleep(0.1)
+        step.may_end.set()
+        await stopping
+    gc.collect()
+    assert errors == []
+
+
+class Unusual(BaseException):
+    pass
+
+
+@pytest.mark.parametrize("error", [SystemExit, Unusual])
+def test_a_job_on_a_thread_is_retried_after_any_exception(error, caplog):
+    attempts = []
+
+    def work(run):
+        attempts.append(run.attempt)
+        if run.attempt == 1:
+            raise error
+        run.wait_lost()
+
+    with blocking.Cluster(**own(**LONG_LEASE)) as cluster, cluster.run_as_leader(work, job="j"):
+        assert until(lambda: attempts == [1, 2] and error.__name__ in caplog.text)
+
+
+@pytest.mark.parametrize("place", ["coroutine", "thread"])
+@in_loop
+async def test_a_job_in_asyncio_is_retried_after_an_unusual_exception(place):
+    attempts = []
+
+    async def work(run):
+        attempts.append(run.attempt)
+        if run.attempt == 1 and place == "thread":
+            await run.to_thread(sys.exit, 1)
+        elif run.attempt == 1:
+            raise Unusual
+        await run.wait_lost()
+
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+        cluster.run_as_leader(work, job="j")
+        await until_true(lambda: attempts == [1, 2])
+
+
+@pytest.mark.parametrize("defaults", ["0.5", "0.6"])
+def test_a_second_call_for_a_job_waits_or_warns(defaults, caplog):
+    caplog.set_level(logging.WARNING)
+    running = []
+
+    def work(run):
+        running.append(run)
+        run.wait_lost()
+        running.remove(run)
+
+    with blocking.Cluster(**own(defaults=defaults, **LONG_LEASE)) as cluster:
+        first = cluster.run_as_leader(work, job="mailer")
+        assert until(lambda: running)
+        term = running[0].token
+        cluster.run_as_leader(work, job="mailer")
+        assert until(lambda: 'two calls for the job "mailer"' in caplog.text)
+        if defaults == "0.5":
+            assert until(lambda: len(running) == 2)
+            return
+        with fails(seafoam.ErrorCode.TIMEOUT), cluster.leadership(job="mailer", timeout=0.2):
+            pass
+        assert len(running) == 1
+        first.stop()
+        assert until(lambda: [run.token > term for run in running] == [True])
+
+
+@pytest.mark.parametrize("call", ["run_as_leader", "leadership"])
+@pytest.mark.parametrize("job", ["mailer", None])
+@in_loop
+async def test_a_tenure_that_a_blocked_loop_does_not_start_moves(call, job):
+    began = asyncio.Event()
+
+    async def work(run):
+        began.set()
+        await run.wait_lost()
+
+    async def lead(cluster):
+        async with cluster.leadership(job=job):
+            began.set()
+
+    async with joined(2, work_timeout_millis=500, **LONG_LEASE) as (healthy, stuck):
+        with healthy.blocking.leadership(job=job, timeout=SECONDS):
+            if call == "leadership":
+                waiting = asyncio.create_task(lead(stuck))
+            else:
+                waiting = asyncio.create_task(stuck.run_as_leader(work, job=job).wait())
+            await asyncio.sleep(0.5)
+        # From here on, the loop is blocked.
+        assert until(lambda: stuck.is_leader(job=job))
+        with healthy.blocking.leadership(job=job, timeout=SECONDS):
+            await asyncio.sleep(0.2)
+            assert not began.is_set(), "the late result must not start the work"
+        await began.wait()
+    await waiting
