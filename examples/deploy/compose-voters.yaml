@@ -3,7 +3,7 @@
 
 # snippet
 x-cluster: &cluster
-  SEAFOAM_DEFAULTS: "0.5"
+  SEAFOAM_DEFAULTS: "0.6"
   SEAFOAM_LISTEN_IP: 0.0.0.0
   SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
   SEAFOAM_LIGHTHOUSES: a=a:9999,b=b:9999,c=c:9999

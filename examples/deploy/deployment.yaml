@@ -43,7 +43,7 @@ spec:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
           env:
-            - { name: SEAFOAM_DEFAULTS, value: "0.5" }
+            - { name: SEAFOAM_DEFAULTS, value: "0.6" }
             - { name: SEAFOAM_ARBITER, value: kubernetes }
             - name: SEAFOAM_KEYS
               valueFrom: { secretKeyRef: { name: shop-keys, key: keys } }

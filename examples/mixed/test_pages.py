@@ -104,7 +104,7 @@ def test_guide_settings_have_the_defaults_of_the_table(monkeypatch: pytest.Monke
     for variable in os.environ.keys() - clean_environment().keys():
         monkeypatch.delenv(variable)
     given: dict[str, Any] = {
-        "defaults": "0.5",
+        "defaults": "0.6",
         "cluster_name": uuid.uuid4().hex,
         "name": "a",
         "keys": "ab" * 32,
