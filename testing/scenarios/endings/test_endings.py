@@ -1,0 +1,181 @@
+"""Each way in which the function of a job, task or lock can end, in each language.
+
+table.py has the cells and the verdicts, and README.md of the parent directory describes them.
+"""
+
+import contextlib
+import functools
+import multiprocessing
+import os
+import shutil
+import subprocess
+import sys
+import threading
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from pathlib import Path
+
+import plain
+import pytest
+import table
+from story import play
+from table import LANGUAGES, Cell
+
+import stores
+
+HERE = Path(__file__).parent
+TARGET = HERE.parents[2] / os.environ.get("CARGO_TARGET_DIR", "target")
+PROFILE = os.environ.get("PROFILE", "debug")
+IS_SLOW = os.environ.get("SLOW_TESTS") == "1"
+# The stories mostly wait. PostgreSQL accepts 100 connections, and a story needs up to four.
+CONCURRENT_STORIES = 24
+ROWS = [row for row in table.rows() if not table.why_no_story(*row[1:])]
+QUICK_ROWS = (
+    ("job", "throw", "ordinary"),
+    ("job", "exit", "ordinary"),
+    ("job", "never", "ordinary"),
+    ("twins", "return", "ordinary"),
+    ("job", "listen", "shutdown"),
+    ("job", "hang", "shutdown"),
+    ("task", "heed", "ordinary"),
+    ("task", "heed", "shutdown"),
+    ("task", "ignore", "shutdown"),
+    ("lock", "ignore", "shutdown"),
+    ("task", "heed", "lost"),
+)
+# For each row: the harm that the released versions have, and the warning about it.
+RELEASED_ROWS = {
+    ("task", "heed", "shutdown"): ("work is lost", "the run counts as done"),
+    ("twins", "return", "ordinary"): ("overlap", "both run concurrently"),
+    ("lock", "ignore", "shutdown"): ("overlap", "the node keeps it until then"),
+}
+
+
+def setups_of(situation):
+    """Nothing cuts a link on one machine."""
+    setups = ("voter", "postgres") if situation == "lost" else ("machine", "voter", "postgres")
+    return setups if IS_SLOW else setups[:1]
+
+
+def cells():
+    for language in LANGUAGES:
+        if IS_SLOW:
+            yield Cell(language, "lock", "ignore", "shutdown", "postgres", has_default_times=True)
+        for row in ROWS if IS_SLOW else QUICK_ROWS:
+            for setup in setups_of(row[2]):
+                cell = Cell(language, *row, setup)
+                if not table.why_not(cell):
+                    yield cell
+
+
+def released_cells():
+    for language in LANGUAGES if IS_SLOW else ("python-threads", "node"):
+        for row in RELEASED_ROWS:
+            yield Cell(language, *row, "machine", "0.5")
+
+
+def compared_cells():
+    """Return the cells that the plain alternative can play, and seafoam in the same language."""
+    for row in ROWS:
+        cell = Cell("python-threads", *row, "postgres")
+        if not table.why_not(cell):
+            yield cell
+
+
+def plain_of(cell):
+    return cell._replace(language="plain", setup="advisory")
+
+
+def command_of(language):
+    """Build the holder, and return its command. Skips the test if a compiler is missing."""
+    scripts = {"python-asyncio": "holder_asyncio.py", "python-threads": "holder.py"}
+    if script := (scripts | {"plain": "plain.py"}).get(language):
+        return [sys.executable, HERE / script]
+    if language == "node":
+        return ["node", HERE / "holder.mjs"]
+    if language == "rust":
+        return [TARGET / PROFILE / "holder-rust"]
+    compiler = {"c": "cc", "cpp": "c++", "go": "go", "java": "javac"}[language]
+    if shutil.which(compiler) is None:
+        pytest.skip(f"{compiler} is not installed")
+    subprocess.run(["make", "-C", HERE, language, f"PROFILE={PROFILE}"], check=True)
+    return ["env", f"LD_LIBRARY_PATH={TARGET / 'endings'}", TARGET / "endings" / language]
+
+
+class Stage:
+    """Plays stories concurrently, and builds or starts what they need when it is first needed."""
+
+    def __init__(self, stack):
+        self.stories, self.preparing = {}, threading.Lock()
+        self.command_of = functools.cache(command_of)
+        self.servers = stack.enter_context(contextlib.ExitStack())
+        # The nodes of a process share one thread, which would starve on a busy machine.
+        context = multiprocessing.get_context("spawn")
+        self.processes = stack.enter_context(ProcessPoolExecutor(CONCURRENT_STORIES, context))
+        self.threads = ThreadPoolExecutor(CONCURRENT_STORIES)
+        stack.callback(self.threads.shutdown, cancel_futures=True)
+
+    @functools.cached_property
+    def database_url(self):
+        if stores.POSTGRES is None:
+            pytest.skip("PostgreSQL is not installed")
+        postgres = stores.Postgres(self.servers.enter_context(stores.servers())).create()
+        postgres.ask(f"SET ROLE shop; {plain.SCHEMA}")
+        return postgres.url()
+
+    def play(self, cell):
+        with self.preparing:
+            command = self.command_of(cell.language)
+            url = self.database_url if cell.setup in ("postgres", "advisory") else None
+        return self.processes.submit(play, cell, command, url).result()
+
+    def begin(self, cell):
+        if cell not in self.stories:
+            self.stories[cell] = self.threads.submit(self.play, cell)
+        return self.stories[cell]
+
+
+def fail_for(faults, seen):
+    if faults:
+        parts = {"journal": seen.journal, "holder": seen.log, "other nodes": seen.other_log}
+        details = "".join(f"--- {title}\n{text[-3000:]}" for title, text in parts.items())
+        pytest.fail(f"{'; '.join(sorted(faults))}\n{details}", pytrace=False)
+
+
+@pytest.fixture(scope="module")
+def stage(request):
+    with contextlib.ExitStack() as stack:
+        stage = Stage(stack)
+        for item in request.session.items:
+            if cell := item.callspec.params["cell"]:
+                stage.begin(cell)
+                if item.function is test_an_advisory_lock_does_no_better:
+                    stage.begin(plain_of(cell))
+        yield stage
+
+
+@pytest.mark.parametrize("cell", list(cells()), ids=str)
+def test_the_ending_keeps_the_guarantees(stage, cell):
+    seen = stage.begin(cell).result()
+    fail_for(table.faults(cell, seen), seen)
+
+
+@pytest.mark.parametrize("cell", list(released_cells()), ids=str)
+def test_older_defaults_keep_the_released_behaviour_and_warn(stage, cell):
+    """This is also the control: the stories must notice an overlap and lost work."""
+    harm, warning = RELEASED_ROWS[cell.kind, cell.ending, cell.situation]
+    seen = stage.begin(cell).result()
+    faults = {f"differs in: {difference}" for difference in table.harms(cell, seen) ^ {harm}}
+    fail_for(faults if warning in seen.log else faults | {f"no warning has {warning!r}"}, seen)
+
+
+@pytest.mark.skipif(not IS_SLOW, reason="needs SLOW_TESTS=1")
+@pytest.mark.parametrize("cell", list(compared_cells()) if IS_SLOW else [None], ids=str)
+def test_an_advisory_lock_does_no_better(stage, cell):
+    """Except in the wait for a lease, which only the holders that hang can cause."""
+    seen, other = (stage.begin(each).result() for each in (cell, plain_of(cell)))
+    assert other.lines[:1] == ["begin"], other.log
+    ours, theirs = table.harms(cell, seen), table.harms(cell, other)
+    print(f"{cell}: seafoam {sorted(ours)} {seen.handover_s:.1f} s, ", end="")
+    print(f"advisory lock {sorted(theirs)} {other.handover_s:.1f} s")
+    # Where the work cannot be stopped, an overlap is the price of not being stuck for good.
+    fail_for(ours - theirs - (table.accepted_harms(cell) if other.stuck else set()), seen)
