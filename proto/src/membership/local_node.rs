@@ -94,6 +94,14 @@ impl Membership {
         self.ctx.members.get(id).is_some_and(|member| said < member.tags.version())
     }
 
+    /// Returns whether `record` has newer tags that differ for the application.
+    pub(super) fn shows_new_tags(&self, id: MemberId, record: &MemberRecord) -> bool {
+        self.ctx.members.get(id).is_some_and(|member| {
+            version_of(record.tags.as_deref()) > member.tags.version()
+                && Tags::of(record.tags.as_ref()).map() != member.tags.map()
+        })
+    }
+
     /// Applies newer tags of this instance, and the fields that have their version, from any
     /// sender: only the member itself raises the version.
     pub(super) fn take_tags(

@@ -112,6 +112,10 @@ impl Membership {
             Ordering::Greater if member.is_healthy() && is_past(record, source.speaker) => {}
             Ordering::Greater => self.replace_instance(layers, now, id, record, *source),
             Ordering::Equal => {
+                // A member sets its last tags before it departs, and only a healthy one has `node` events.
+                if !record.status.is_healthy() && self.shows_new_tags(id, record) {
+                    self.take_tags(layers, now, id, record, source);
+                }
                 self.apply_to_known_member(layers, now, id, record, source);
                 self.take_tags(layers, now, id, record, source);
             }
@@ -468,8 +472,10 @@ impl Membership {
         }
     }
 
+    /// Publishes a change of a member's description, unless the member is dead or has left: the event
+    /// would add it to an application's table again. If it returns, its `alive` event has the change.
     pub(super) fn emit_node(&mut self, id: MemberId) {
-        if let Some(node) = self.ctx.node(id) {
+        if let Some(node) = self.ctx.node(id).filter(|node| node.is_healthy()) {
             self.ctx.emit(Event::Node { node });
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::steps::Steps;
 use crate::support::{encrypted, joined, millis, name_of, plain, seconds};
-use seafoam_proto::{Event, NodeStatus, Notice, Settings};
+use seafoam_proto::{Event, EventKind, NodeStatus, Notice, Settings};
 use seafoam_sim::World;
 
 fn settings(tags: &str) -> Settings {
@@ -20,6 +20,32 @@ fn tags(world: &World, of: usize, by: usize) -> String {
 
 fn all_see(world: &World, of: usize, wanted: &str) -> bool {
     world.running().all(|by| tags(world, of, by) == wanted)
+}
+
+#[test]
+fn the_last_tags_of_a_member_precede_its_departure() {
+    for seed in 0..10 {
+        let mut world = joined(seed, plain(), 8);
+        tag(&mut world, 3, "state=draining");
+        world.leave(3);
+        world.run(millis(seed * 20));
+        tag(&mut world, 3, "state=gone");
+        world.run(seconds(5));
+        for by in 0..8 {
+            let about = world.events_at(by).filter_map(|event| {
+                let (Event::Status { node, .. } | Event::Node { node }) = event else {
+                    return None;
+                };
+                (*node.name == name_of(3)).then_some((event.kind(), node))
+            });
+            let changes = about.skip_while(|(_, node)| node.tags.is_empty());
+            let changes: Vec<_> = changes.map(|(kind, node)| (kind, node.status)).collect();
+            let (last, earlier) = changes.split_last().unwrap();
+            assert_eq!(*last, (EventKind::Status, NodeStatus::Left), "seed {seed}, node {by}");
+            assert!(!earlier.is_empty(), "seed {seed}, node {by}");
+            assert!(earlier.iter().all(|it| *it == (EventKind::Node, NodeStatus::Alive)));
+        }
+    }
 }
 
 #[test]
