@@ -11,6 +11,8 @@ import time
 
 import seafoam
 
+HOUR = 3600
+
 
 async def main(interval: float) -> None:
     """Send a report at each multiple of the interval, unless another process does."""
@@ -20,8 +22,11 @@ async def main(interval: float) -> None:
             print(f"{cluster.local_node().name} sends report {number}", flush=True)
 
         while True:
-            # All processes compute the same time, and the call waits for it.
+            # All processes compute the same time. The call waits for it, but at most for a day.
             number = int(time.time() // interval) + 1
+            if number * interval > time.time() + HOUR:
+                await asyncio.sleep(HOUR / 2)
+                continue
             await cluster.run_task("report", number * interval, report)
 
 
