@@ -259,7 +259,8 @@ func (b *callback) report(event Event, problem any) {
 	}
 	text := fmt.Sprintf("a callback panicked on a %s event; it stays installed: %v\n%s",
 		event.Kind(), problem, debug.Stack())
-	_ = Log(LevelError, strings.ReplaceAll(text, "\x00", "?"))
+	// The loop of run holds a reference to the handle.
+	_ = pass().text("text", strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "?"), "?")).call(seafoamEventsLogError, b.events.raw)
 }
 
 func (b *callback) runsOn(goroutine string) bool {

@@ -3,6 +3,7 @@ package seafoam_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -167,6 +168,24 @@ func TestACallbackThatPanicsIsLoggedAndStays(t *testing.T) {
 		if line.level == seafoam.LevelError && strings.Contains(line.text, "on purpose") {
 			break
 		}
+	}
+}
+
+type lineWriter chan string
+
+func (lines lineWriter) Write(line []byte) (int, error) {
+	lines <- string(line)
+	return len(line), nil
+}
+
+func TestAPanicReachesTheLoggerOfItsCluster(t *testing.T) {
+	capture(t, seafoam.LevelError)
+	lines := make(lineWriter, 100)
+	cluster := start(t, seafoam.WithLogger(slog.New(slog.NewTextHandler(lines, nil))))
+	must(t, seafoam.SetLogLevel(seafoam.LevelError))
+	must1(cluster.OnEvent(func(seafoam.Event) { panic("on purpose") }, seafoam.KindNode))(t)
+	must(t, cluster.SetTag("state", "draining"))
+	for !strings.Contains(receive(t, lines, "the line of the log"), "on purpose") {
 	}
 }
 

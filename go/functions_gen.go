@@ -118,6 +118,7 @@ var (
 	seafoamEventsClose                      = declare("seafoam_events_close")
 	seafoamEventsFeedCallback               = declare("seafoam_events_feed_callback")
 	seafoamEventsFree                       = declare("seafoam_events_free")
+	seafoamEventsLogError                   = declare("seafoam_events_log_error")
 	seafoamFlatBorrowEvents                 = declare("seafoam_flat_borrow_events")
 	seafoamFlatCacheFlushAsync              = declare("seafoam_flat_cache_flush_async")
 	seafoamFlatCacheFree                    = declare("seafoam_flat_cache_free")

@@ -124,6 +124,7 @@ void seafoam_event_free(void);
 void seafoam_events_close(void);
 void seafoam_events_feed_callback(void);
 void seafoam_events_free(void);
+void seafoam_events_log_error(void);
 void seafoam_flat_borrow_events(void);
 void seafoam_flat_cache_flush_async(void);
 void seafoam_flat_cache_free(void);
@@ -431,6 +432,7 @@ static const struct {
   {"seafoam_events_close", seafoam_events_close},
   {"seafoam_events_feed_callback", seafoam_events_feed_callback},
   {"seafoam_events_free", seafoam_events_free},
+  {"seafoam_events_log_error", seafoam_events_log_error},
   {"seafoam_flat_borrow_events", seafoam_flat_borrow_events},
   {"seafoam_flat_cache_flush_async", seafoam_flat_cache_flush_async},
   {"seafoam_flat_cache_free", seafoam_flat_cache_free},

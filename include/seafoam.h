@@ -4109,12 +4109,27 @@ seafoam_code seafoam_events_fd(seafoam_events *events, int *fd, seafoam_error **
  * Declares that a callback with a thread of its own gets the events of this subscription. It is for the
  * bindings of other languages, whose callbacks then keep the order of events and report their losses.
  *
- * One thread must read, and read again as soon as the callback has handled the events. A read can wait
- * 100 ms for each other callback, even with a timeout of 0.
+ * One thread must read, and read again as soon as the callback has handled the events. Even with a timeout
+ * of 0, a read can wait 100 ms for each other callback, and 10 s for a call about the same member.
  *
  * Threads: any.
  */
 void seafoam_events_feed_callback(seafoam_events *events);
+
+/**
+ * Writes the error of a callback to the log of its cluster. It is for the bindings of other languages.
+ *
+ * `events` is the subscription of the callback, or NULL if this library has called the callback on the
+ * current thread.
+ *
+ * Ownership: the string is copied.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the text is not accepted.
+ */
+seafoam_code seafoam_events_log_error(const seafoam_events *events,
+                                      const char *line,
+                                      seafoam_error **error);
 
 /**
  * Ends a subscription. Its readers receive the events that are still waiting, then a closed event,

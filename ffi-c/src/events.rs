@@ -295,12 +295,29 @@ pub(crate) fn seafoam_events_fd(events: &NonConst<seafoam_events>, fd: Out<c_int
 /// Declares that a callback with a thread of its own gets the events of this subscription. It is for the
 /// bindings of other languages, whose callbacks then keep the order of events and report their losses.
 ///
-/// One thread must read, and read again as soon as the callback has handled the events. A read can wait
-/// 100 ms for each other callback, even with a timeout of 0.
+/// One thread must read, and read again as soon as the callback has handled the events. Even with a timeout
+/// of 0, a read can wait 100 ms for each other callback, and 10 s for a call about the same member.
 ///
 /// Threads: any.
 pub(crate) fn seafoam_events_feed_callback(events: &NonConst<seafoam_events>) {
     events.events.of_cluster().into_iter().for_each(|events| events.feed_callbacks(true));
+}
+
+/// Writes the error of a callback to the log of its cluster. It is for the bindings of other languages.
+///
+/// `events` is the subscription of the callback, or NULL if this library has called the callback on the
+/// current thread.
+///
+/// Ownership: the string is copied.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the text is not accepted.
+pub(crate) fn seafoam_events_log_error(events: Option<&seafoam_events>, line: &str) -> Result<()> {
+    match events.and_then(|events| events.events.of_cluster()) {
+        Some(events) => events.error_log()(line),
+        None => seafoam_core::Events::log_callback_error(line),
+    }
+    Ok(())
 }
 
 /// Ends a subscription. Its readers receive the events that are still waiting, then a closed event,

@@ -4545,8 +4545,8 @@ pub unsafe extern "C" fn seafoam_events_fd(
 /// Declares that a callback with a thread of its own gets the events of this subscription. It is for the
 /// bindings of other languages, whose callbacks then keep the order of events and report their losses.
 ///
-/// One thread must read, and read again as soon as the callback has handled the events. A read can wait
-/// 100 ms for each other callback, even with a timeout of 0.
+/// One thread must read, and read again as soon as the callback has handled the events. Even with a timeout
+/// of 0, a read can wait 100 ms for each other callback, and 10 s for a call about the same member.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -4556,6 +4556,27 @@ pub unsafe extern "C" fn seafoam_events_feed_callback(
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::guard(|| {
         Some(crate::events::seafoam_events_feed_callback(events.as_ref()?))
+    }) }
+}
+
+/// Writes the error of a callback to the log of its cluster. It is for the bindings of other languages.
+///
+/// `events` is the subscription of the callback, or NULL if this library has called the callback on the
+/// current thread.
+///
+/// Ownership: the string is copied.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the text is not accepted.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_events_log_error(
+    events: *const seafoam_events,
+    line: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        crate::events::seafoam_events_log_error(events.as_ref(), abi::read_text(line, "line")?)
     }) }
 }
 

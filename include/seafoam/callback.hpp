@@ -102,8 +102,8 @@ template <class Call> void guarded_callback(const char* kind, const Call& call) 
     }
     char line[512];
     std::snprintf(line, sizeof line, "a callback of %s threw, and stays: %s", kind, why);
-    if (seafoam_log(SEAFOAM_LOG_ERROR, line, nullptr) != SEAFOAM_OK) {
-      seafoam_log(SEAFOAM_LOG_ERROR, "a callback threw a text that is not UTF-8", nullptr);
+    if (seafoam_events_log_error(nullptr, line, nullptr) != SEAFOAM_OK) {
+      seafoam_events_log_error(nullptr, "a callback threw a text that is not UTF-8", nullptr);
     }
   });
 }

@@ -76,13 +76,14 @@ class Cluster {
   static async start(config = {}, options) {
     const signal = args.onlySignal(options)
     const native_ = new native.Config()
-    const { on, logger, onCallbackError, ...keys } = config ?? {}
+    const { on, initial, logger, onCallbackError, ...keys } = config ?? {}
     apply(native_, typeof config === 'object' && config !== null ? keys : config)
     native_.setEnvironment(environment())
     if (config?.[FOR_WORKERS]) native_.forWorkers()
+    const withInitial = args.flag('initial', initial ?? false)
     const prepared = run(Cluster.start, () => native_.prepare(loop))
     const listeners = new Listeners(
-      (kinds) => run(Cluster.start, () => prepared.events({ kinds })),
+      (kinds) => run(Cluster.start, () => prepared.events({ kinds, initial: withInitial })),
       onCallbackError == null ? null : args.callback(onCallbackError),
     )
     let log = null

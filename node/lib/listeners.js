@@ -1,6 +1,5 @@
 'use strict'
 
-const native = require('../native.js')
 const { takeBatch } = require('./batches.js')
 const { SLICE_MILLIS, hold, release, listen, forget, soon } = require('./loop.js')
 const { words } = require('./tables.js')
@@ -26,6 +25,8 @@ const CLOSE_WAIT_MILLIS = 1000
 class Listeners {
   #open
   #native = null
+  /** The latest subscription, even after its end. It writes to the log of the cluster. */
+  #log = null
   /**
    * The installed callbacks. This array is replaced and never modified, because a batch keeps the
    * array that was current when the batch was taken.
@@ -100,6 +101,7 @@ class Listeners {
   #setEntries(entries) {
     this.#entries = entries
     const wantsAll = entries.some((entry) => entry.selected === null)
+    this.#log = this.#native ?? this.#log
     this.#native?.feedCallbacks(wantsAll ? undefined : entries.flatMap((entry) => entry.selected))
   }
 
@@ -210,17 +212,21 @@ class Listeners {
     if (entry.once) this.remove(entry)
     try {
       const result = entry.call(event)
-      if (typeof result?.then === 'function') result.then(undefined, (error) => this.#failed(event, error))
+      if (typeof result?.then === 'function')
+        result.then(undefined, (error) => this.#failed(entry, event, error))
     } catch (error) {
-      this.#failed(event, error)
+      this.#failed(entry, event, error)
     }
   }
 
   /** Reports the error of a callback. The callback stays installed. */
-  #failed(event, error) {
+  #failed(entry, event, error) {
+    // `onEvent` passes `closed` on even if it is not selected, and that event lacks the fields of the others.
+    const isUnexpected = event.type === 'closed' && entry.selected?.includes('closed') === false
+    if (isUnexpected && error instanceof TypeError) return
     if (this.#onError === null) {
       const text = String(error?.stack ?? error)
-      native.log('error', `a callback threw on a ${event.type} event: ${text}`)
+      this.#log.logError(`a callback threw on a ${event.type} event: ${text}`)
       return
     }
     // What the function throws is an uncaught exception of the process, and other callbacks go on.

@@ -41,12 +41,16 @@ fn kinds(words: Option<&[String]>) -> seafoam::Result<EventKinds> {
     Ok(EventKinds::of(&parsed?))
 }
 
+type ErrorLog = Box<dyn Fn(&str) + Send>;
+
 /// One subscription. Dropping it ends it.
 #[napi(js_name = "Events")]
 pub struct NativeEvents {
     events: Option<AnyEvents>,
     source: Arc<Source>,
     batch: Vec<AnyEvent>,
+    /// Set for the subscription of callbacks, which can still fail after it has ended.
+    error_log: Option<ErrorLog>,
 }
 
 impl NativeEvents {
@@ -55,7 +59,7 @@ impl NativeEvents {
         let source = bell.source();
         let (bell, marked) = (Arc::clone(bell), Arc::clone(&source));
         events.set_wake(Some(Box::new(move || bell.mark(&marked))));
-        Self { events: Some(events), source, batch: Vec::new() }
+        Self { events: Some(events), source, batch: Vec::new(), error_log: None }
     }
 
     pub fn of_cluster(&self) -> Option<&seafoam::Events> {
@@ -97,13 +101,23 @@ impl NativeEvents {
     /// Makes this the subscription of the callbacks, which select these kinds. It also gets the early
     /// payloads of these kinds.
     #[napi]
-    pub fn feed_callbacks(&self, words: Option<Vec<String>>) -> Result<()> {
+    pub fn feed_callbacks(&mut self, words: Option<Vec<String>>) -> Result<()> {
         guard(|| {
             let kinds = kinds(words.as_deref())?;
             if let Some(events) = self.of_cluster() {
                 events.feed_callbacks(false);
                 events.set_kinds(kinds);
+                self.error_log = Some(Box::new(events.error_log()));
             }
+            Ok(())
+        })
+    }
+
+    /// Writes the error of a callback to the log of the cluster.
+    #[napi]
+    pub fn log_error(&self, text: String) -> Result<()> {
+        guard(|| {
+            self.error_log.iter().for_each(|log| log(&text));
             Ok(())
         })
     }

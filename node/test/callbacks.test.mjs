@@ -412,3 +412,43 @@ test('what onCallbackError throws is an uncaught exception', async () => {
   assert.equal(status, 1)
   assert.match(stderr, /seen by the test/)
 })
+
+const ALONE = { listenPort: 0, multicastEnabled: false, name: 'alone' }
+
+test('the callbacks of start get the local node only with initial', async () => {
+  for (const initial of [true, false]) {
+    const seen = []
+    const one = await Cluster.start({ ...ALONE, initial, on: { alive: ({ node }) => seen.push(node.name) } })
+    await one.close()
+    assert.deepEqual(seen, initial ? ['alone'] : [])
+  }
+  await assert.rejects(Cluster.start({ ...ALONE, initial: 'yes' }), /initial/)
+})
+
+test('the errors of callbacks reach the logger of the cluster', async (t) => {
+  const logged = recorder(2)
+  const logger = ({ level, text, node }) => level === 'error' && logged.callback(text.split('\n')[0], node)
+  const one = await Cluster.start({ ...ALONE, logLevel: 'error', logger })
+  t.after(() => one.close().then(() => setLogLevel('off')))
+  one.once('broadcast', () => Promise.reject(new Error('after its removal')))
+  one.once('broadcast', () => {
+    throw new Error('thrown')
+  })
+  publish(one, 1)
+  await logged.reached()
+  assert.deepEqual(logged.calls, [
+    ['a callback threw on a broadcast event: Error: thrown', 'alone'],
+    ['a callback threw on a broadcast event: Error: after its removal', 'alone'],
+  ])
+})
+
+test('a filtered callback need not expect the closed event', async () => {
+  const errors = []
+  const one = await Cluster.start({ ...ALONE, onCallbackError: (error) => errors.push(error.message) })
+  one.onEvent((event) => event.node.name, { kinds: ['status'] })
+  one.onEvent((event) => event.node.address, { kinds: ['closed'] })
+  await one.close()
+  await turns(1)
+  assert.equal(errors.length, 1)
+  assert.match(errors[0], /address/)
+})

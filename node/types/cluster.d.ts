@@ -55,6 +55,11 @@ export type StartConfig = Config & {
       })
     | null
     | undefined
+  /**
+   * Whether the callbacks of `on` first get events that describe the state at the start, including the
+   * local node, as in `events`. Default: false.
+   */
+  initial?: boolean | undefined
   /** Receives the log lines of this cluster, those of the start included, as `setLogger` does. */
   logger?: ClusterLogger | null | undefined
   /**

@@ -59,9 +59,19 @@ impl Subscription {
     }
 
     /// Makes this the subscription of a callback. `drain` then returns no event while another callback
-    /// comes first.
+    /// comes first. Call it again after a wake-up, or after 20 ms.
     fn feed_callback(&self) {
         self.events.of_cluster().into_iter().for_each(|events| events.feed_callbacks(false));
+    }
+
+    /// Declares that the callback has handled all events that `drain` has returned.
+    fn end_turn(&self) {
+        self.events.of_cluster().into_iter().for_each(seafoam::Events::end_turn);
+    }
+
+    /// Declares whether the callback lets other work run before it handles the rest of these events.
+    fn set_paused(&self, is_paused: bool) {
+        self.events.of_cluster().into_iter().for_each(|events| events.set_paused(is_paused));
     }
 
     /// Returns whether events are waiting.

@@ -370,3 +370,72 @@ def test_the_backlog_of_a_slow_callback_does_not_hold_up_another():
         one.broadcast("last", receipt=True)
         one.send("n1", "urgent")
         assert seen.get(timeout=SECONDS) < 150
+
+
+def test_on_status_works_with_an_override_of_on_event_without_initial():
+    class Traced(blocking.Cluster):
+        def on_event(self, callback, kinds=None):
+            return super().on_event(callback, kinds)
+
+    class TracedInLoop(seafoam.Cluster):
+        def on_event(self, callback, kinds=None):
+            return super().on_event(callback, kinds)
+
+    seen = []
+
+    async def main():
+        async with TracedInLoop(**own()) as cluster:
+            cluster.on_status(lambda _, status: seen.append(status))
+
+    run(main())
+    with Traced(**own()) as cluster:
+        cluster.on_status(lambda _, status: seen.append(status))
+    assert seen == [NodeStatus.LEFT] * 2
+
+
+def test_a_filtered_callback_need_not_expect_the_closed_event():
+    errors = []
+    with blocking.Cluster(**own(on_callback_error=errors.append)) as cluster:
+        cluster.on_event(lambda event: event.node, ["status"])
+        cluster.on_event(lambda event: event.misspelled, ["closed"])
+    assert [error.name for error in errors] == ["misspelled"]
+
+
+def test_exceptions_reach_the_logger_of_the_cluster(caplog):
+    with blocking.Cluster(**own(logger=logging.getLogger("shop"))) as cluster:
+        cluster.on_event(lambda _: 1 / 0, ["closed"])
+    raised = [(record.name, record.exc_info[0]) for record in caplog.records if record.exc_info]
+    assert raised == [("shop", ZeroDivisionError)]
+
+
+@in_loop
+async def test_a_busy_loop_does_not_change_the_order_of_callbacks():
+    async with seafoam.Cluster(**own()) as cluster:
+        seen = []
+        cluster.on_status(lambda _, status: seen.append(status))
+        cluster.on_event(lambda event: seen.append(event.node.tags["step"]), ["node"])
+        for step in "abc":
+            cluster.set_tag("step", step)
+        cluster.blocking.leave()
+        deadline = time.monotonic() + SECONDS
+        while len(seen) < 4 and time.monotonic() < deadline:
+            time.sleep(0.03)  # noqa: ASYNC251 - the other work of the loop
+            await asyncio.sleep(0)
+    assert seen == ["a", "b", "c", NodeStatus.LEFT]
+
+
+@in_loop
+async def test_a_callback_sleeps_while_it_waits_for_another_thread(monkeypatch):
+    turns, turn = [], seafoam.CallbackHandle.turn
+    monkeypatch.setattr(
+        seafoam.CallbackHandle, "turn", lambda self, *rest: turns.append(self) or turn(self, *rest)
+    )
+    async with seafoam.Cluster(**own()) as cluster:
+        seen = asyncio.Event()
+        cluster.blocking.on_event(lambda _: time.sleep(0.08), ["node"])
+        waiting = cluster.on_event(lambda _: seen.set(), ["status"])
+        cluster.set_tag("state", "draining")
+        await cluster.leave()
+        await in_time(seen.wait())
+        # One for each 20 ms, even if a busy machine stretches the wait to seconds.
+        assert 1 <= turns.count(waiting) < 200

@@ -3,6 +3,7 @@
 pub(crate) mod any_event;
 pub(crate) mod callbacks;
 pub(crate) mod early;
+mod halves;
 pub(crate) mod hook;
 pub(crate) mod hub;
 pub(crate) mod queue;
@@ -20,6 +21,7 @@ pub use crate::events::hook::Wake;
 use crate::events::hub::{Hub, is_recyclable};
 use crate::events::queue::{EventType, Inner, Queue};
 use crate::limits;
+use crate::log::logged;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::{Mutex, MutexGuard};
 use crate::system::thread_mark::ThreadMark;
@@ -105,10 +107,10 @@ impl<E: EventType> Events<E> {
         if self.queue.feeds_callbacks.load(Ordering::Relaxed) && most > 0 {
             self.queue.home.check()?;
             if !timeout.is_zero() {
-                self.hub.end_turn(&self.queue); // other callbacks must not wait meanwhile
+                self.hub.end_turn(&self.queue, Instant::now()); // other callbacks must not wait meanwhile
                 drop(self.wait_for_event(timeout)?);
             }
-            return self.hub.drain_in_turn(&self.queue, into, most);
+            return self.hub.drain_in_turn(&self.queue, into, most, Instant::now);
         }
         let mut inner = self.wait_for_event(timeout)?;
         let count = inner.drain(into, most);
@@ -256,15 +258,49 @@ impl Events {
     }
 
     /// Declares that callbacks get these events, so that the cluster keeps their order and reports their
-    /// losses. With `may_block`, a read waits until its turn has come. Otherwise it returns no event until then.
+    /// losses. With `may_block`, a read waits until its turn has come. Otherwise it returns no event until then,
+    /// and the reader must try again when it is woken, or after 20 ms.
     ///
     /// The reader must use [`drain`](Self::drain) or [`drain_timeout`](Self::drain_timeout), and call it
     /// again as soon as it has handled the events.
+    ///
+    /// A subscription that all callbacks share must get its kinds after this call. Otherwise a read may return
+    /// only one of the queued events about members.
     #[doc(hidden)]
     pub fn feed_callbacks(&self, may_block: bool) {
         if self.queue.home.is_here() && !self.queue.feeds_callbacks.swap(true, Ordering::Relaxed) {
             self.hub.add_reader(Arc::clone(&self.queue), may_block);
         }
+    }
+
+    /// Declares that the callback has handled the events that it has read, if it does not read again immediately.
+    #[doc(hidden)]
+    pub fn end_turn(&self) {
+        if self.queue.home.is_here() {
+            self.hub.end_turn(&self.queue, Instant::now());
+        }
+    }
+
+    /// Declares whether the callback lets its event loop do other work before it handles the rest of the events
+    /// that it has read. That time does not make it a slow callback.
+    #[doc(hidden)]
+    pub fn set_paused(&self, is_paused: bool) {
+        if self.queue.home.is_here() {
+            self.hub.set_paused(&self.queue, is_paused, Instant::now());
+        }
+    }
+
+    /// Returns a function that writes the error of a callback to the log of this cluster.
+    #[doc(hidden)]
+    pub fn error_log(&self) -> impl Fn(&str) + Send + use<> {
+        let log = Arc::clone(&self.hub.log);
+        move |text| log.mark(|| Self::log_callback_error(text))
+    }
+
+    /// Writes the error of a callback to the log of the cluster whose thread calls it.
+    #[doc(hidden)]
+    pub fn log_callback_error(text: &str) {
+        logged!(Error, "{text}");
     }
 }
 

@@ -5,62 +5,116 @@
 //! is still read in batches.
 //!
 //! A slow callback must not make the others late, or their queues overflow. So when a callback has waited
-//! for [`PATIENCE`] in all, or its queue is half full, it overtakes the slow one until that has caught up.
+//! for [`PATIENCE`] in all, or its queue is half full, the one that it waits for becomes *late*: no callback
+//! waits for its turns until it has caught up. Only the [order for each member](super::halves) remains.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::events::queue::Queue;
+use crate::events::halves::{Delivered, Half, member_of};
+use crate::events::queue::{Place, Queue};
 use crate::log::logged;
-use crate::{Event, EventKind, EventKinds, Node, limits};
+use crate::{Event, EventKind};
 
 /// Time for which a callback waits for others, counted since its queue was last empty.
-const PATIENCE: Duration = Duration::from_millis(100);
-/// The most that the time between two reads counts. A longer gap is a pause of the process or of its event
-/// loop, for which no other callback is to blame.
+pub(super) const PATIENCE: Duration = Duration::from_millis(100);
+/// Interval at which a waiting callback reads again. A longer gap between two reads counts only as
+/// this long, because the process or its event loop was paused.
 pub(super) const STEP: Duration = Duration::from_millis(20);
+/// Time for which a call about a member delays later events about that member. Without a limit, a call that
+/// never returns would hide the member's death.
+pub(super) const MEMBER_PATIENCE: Duration = Duration::from_secs(10);
 
 /// The subscription of a callback.
 pub(super) struct Reader {
     pub(super) queue: Arc<Queue>,
     /// Whether the callback has a thread of its own, which can block until its turn.
     pub(super) may_block: bool,
-    pub(super) progress: Progress,
-}
-
-#[derive(Default)]
-pub(super) struct Progress {
-    /// The first turn of the events that the callback has taken, until it reads again.
-    pub(super) handling: Option<u64>,
-    /// The time of the last read, if it had to wait.
-    waits_since: Option<Instant>,
+    half: Option<Half>,
+    taken: Option<Taken>,
+    wait: Option<Wait>,
+    /// Time for which this callback has waited for others.
     waited: Duration,
-    is_overtaken: bool,
+    /// The part of the others' waits in which this callback was running.
+    delay: Duration,
+    is_late: bool,
     has_warned: bool,
 }
 
-impl Reader {
-    /// Returns the earliest turn that the callback has not handled.
-    fn open_turn(&self) -> Option<u64> {
-        self.progress.handling.or_else(|| self.queue.inner.lock().first_turn())
-    }
+/// The events that a callback has read and not finished.
+struct Taken {
+    /// The turn of the first one.
+    turn: u64,
+    at: Instant,
+    /// Set if the callback gets half of the events about members, and this is one of them.
+    member: Option<Arc<str>>,
+    /// Whether the callback's event loop does other work before it continues.
+    is_paused: bool,
+    /// Whether [`MEMBER_PATIENCE`] has passed.
+    is_overdue: bool,
+    /// Whether another callback has received a later event about the member.
+    is_outdated: bool,
 }
 
-/// Returns whether a callback gets only one of the two kinds that describe a member.
-pub(super) fn has_half_of_members(kinds: EventKinds) -> bool {
-    kinds.contains(EventKind::Status) != kinds.contains(EventKind::Node)
+/// Why a callback cannot read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Wait {
+    /// Other callbacks have events before this turn.
+    Turn(u64),
+    /// Its events are about members that late callbacks are handling.
+    Members,
+}
+
+/// What a callback can read.
+enum Next {
+    /// Up to this number of events from the front of its queue.
+    Batch(usize),
+    /// One event, with its turn.
+    Single(u64, Place),
+    Wait(Wait),
+}
+
+impl Reader {
+    pub(super) fn new(queue: Arc<Queue>, may_block: bool) -> Self {
+        let half = Half::of(queue.inner.lock().kinds);
+        Self {
+            queue,
+            may_block,
+            half,
+            taken: None,
+            wait: None,
+            waited: Duration::ZERO,
+            delay: Duration::ZERO,
+            is_late: false,
+            has_warned: false,
+        }
+    }
+
+    /// Returns the earliest turn that the callback has not handled.
+    fn open_turn(&self) -> Option<u64> {
+        self.taken.as_ref().map(|taken| taken.turn).or_else(|| self.queue.inner.lock().first_turn())
+    }
+
+    /// Returns whether the callback handles an event about `member` that must precede this turn of `half`.
+    fn precedes(&self, half: Half, member: &str, turn: u64) -> bool {
+        let is_earlier = |it: &Taken| it.turn < turn && it.member.as_deref() == Some(member);
+        self.half == Some(half.other()) && self.taken.as_ref().is_some_and(is_earlier)
+    }
+
+    fn blocks_members(&self) -> bool {
+        self.is_late && self.taken.as_ref().is_some_and(|taken| !taken.is_overdue)
+    }
 }
 
 #[derive(Default)]
 pub(super) struct Turns {
     pub(super) readers: Vec<Reader>,
+    pub(super) delivered: Delivered,
     last: u64,
     /// The kind of the last event, if it was a payload.
     last_payload: Option<EventKind>,
-    /// The latest state of each member that has changed since all callbacks were idle, and whether
-    /// it had a `status` event and a `node` event in that time.
-    changed: BTreeMap<Arc<str>, (Arc<Node>, [bool; 2])>,
+    /// The time up to which waits are counted.
+    counted_until: Option<Instant>,
 }
 
 impl Turns {
@@ -70,43 +124,130 @@ impl Turns {
         if payload.is_none() || payload != self.last_payload {
             (self.last, self.last_payload) = (self.last + 1, payload);
         }
-        if let Event::Status { node, .. } | Event::Node { node } = event {
-            let has_room = self.readers.len() > 1 && self.changed.len() < limits::STATES;
-            let seen = self.changed.get(&node.name).map(|(_, seen)| *seen);
-            if let Some(mut seen) = seen.or(has_room.then_some([false; 2])) {
-                seen[usize::from(event.kind() == EventKind::Node)] = true;
-                self.changed.insert(Arc::clone(&node.name), (Arc::clone(node), seen));
-            }
-        }
         self.last
     }
 
-    /// Returns how many events a callback may read now. With 0, it must try again.
-    pub(super) fn allowance(&mut self, own: usize) -> usize {
+    /// Counts the time since the last call. Must precede each change of a callback's state.
+    pub(super) fn advance(&mut self, now: Instant) {
+        let before = self.counted_until.replace(now).unwrap_or(now);
+        let elapsed = now.saturating_duration_since(before).min(STEP);
+        let mut awaited = 0;
+        for reader in &mut self.readers {
+            if let Some(Wait::Turn(turn)) = reader.wait {
+                reader.waited += elapsed;
+                awaited = awaited.max(turn);
+            }
+        }
+        for reader in &mut self.readers {
+            let Some(taken) = &mut reader.taken else { continue };
+            taken.is_overdue = now.saturating_duration_since(taken.at) >= MEMBER_PATIENCE;
+            if taken.turn < awaited && !taken.is_paused && !reader.is_late {
+                reader.delay += elapsed;
+            }
+        }
+    }
+
+    /// Returns how many events a callback must read now, at most. With 0, it must wait.
+    pub(super) fn allowance(&mut self, own: usize, now: Instant) -> usize {
+        self.readers[own].wait = None;
+        loop {
+            match self.next_of(own) {
+                Next::Batch(count) => {
+                    let turn = self.readers[own].queue.inner.lock().first_turn();
+                    self.begin(own, turn, None, now);
+                    return count;
+                }
+                Next::Single(turn, place) if self.take_single(own, turn, place, now) => return 1,
+                Next::Single(..) => self.note_idle(own),
+                Next::Wait(Wait::Turn(_)) if self.is_out_of_patience(own) => self.overtake(own),
+                Next::Wait(wait) => {
+                    let reader = &mut self.readers[own];
+                    reader.wait = Some(wait);
+                    reader.is_late |= wait == Wait::Members;
+                    return 0;
+                }
+            }
+        }
+    }
+
+    /// Returns the earliest turn for which a callback must wait.
+    fn limit(&self, own: usize) -> Option<u64> {
         let others = self.readers.iter().enumerate();
-        let others = others.filter(|(index, it)| *index != own && !it.progress.is_overtaken);
-        let limit = others.filter_map(|(_, other)| other.open_turn()).min();
-        // A callback that has not begun with its event may only need the processor, or the event loop.
-        let is_in_call = self.readers.iter().any(|it| it.progress.handling == limit);
-        let Reader { queue, progress, .. } = &mut self.readers[own];
+        let others = others.filter(|(index, it)| *index != own && !it.is_late);
+        others.filter_map(|(_, other)| other.open_turn()).min()
+    }
+
+    fn next_of(&self, own: usize) -> Next {
+        let limit = self.limit(own).unwrap_or(u64::MAX);
+        let Reader { queue, half, .. } = &self.readers[own];
         let inner = queue.inner.lock();
-        let (allowed, is_half_full) =
-            (inner.count_until(limit.unwrap_or(u64::MAX)), inner.is_half_full());
+        // The events of a batch can no longer be updated, so a half reads its states one at a time.
+        let Some(half) = half.filter(|_| inner.has_states()) else {
+            return match inner.count_until(limit) {
+                0 => Next::Wait(Wait::Turn(inner.first_turn().unwrap_or(limit))),
+                count => Next::Batch(count),
+            };
+        };
+        if !inner.returned.is_empty() {
+            return Next::Batch(inner.returned.len());
+        }
+        let is_blocked = |turn, event: &Event| {
+            let mut late = self.readers.iter().filter(|it| it.blocks_members());
+            member_of(event).is_some_and(|node| late.any(|it| it.precedes(half, &node.name, turn)))
+        };
+        match inner.first_except(is_blocked) {
+            Some((turn, place)) if turn <= limit => Next::Single(turn, place),
+            Some((turn, _)) => Next::Wait(Wait::Turn(turn)),
+            None => Next::Wait(Wait::Members),
+        }
+    }
+
+    fn begin(&mut self, own: usize, turn: Option<u64>, member: Option<Arc<str>>, at: Instant) {
+        let Some(turn) = turn else { return };
+        let (is_paused, is_overdue, is_outdated) = (false, false, false);
+        let taken = Taken { turn, at, member, is_paused, is_overdue, is_outdated };
+        self.readers[own].taken.get_or_insert(taken);
+    }
+
+    /// Moves one event to the front of a half's queue. Returns false if it was dropped instead.
+    fn take_single(&mut self, own: usize, turn: u64, place: Place, now: Instant) -> bool {
+        let Reader { queue, half: Some(half), .. } = &self.readers[own] else { return false };
+        let (half, mut inner) = (*half, queue.inner.lock());
+        let event = inner.take(place).and_then(|event| {
+            self.delivered.deliver(half, turn, event, |member| inner.has_event_about(member))
+        });
+        let Some(event) = event else { return false };
+        let member = member_of(&event).map(|node| Arc::clone(&node.name));
+        inner.returned.push_back(event);
         drop(inner);
-        if let Some(since) = progress.waits_since.take() {
-            progress.waited += since.elapsed().min(STEP);
+        for other in &mut self.readers {
+            if member.as_ref().is_some_and(|member| other.precedes(half, member, turn)) {
+                other.taken.iter_mut().for_each(|taken| taken.is_outdated = true);
+            }
         }
-        if allowed > 0 {
-            return allowed;
-        }
-        if progress.waited < PATIENCE && !(is_half_full && is_in_call) {
-            progress.waits_since = Some(Instant::now());
-            return 0;
-        }
-        progress.waited = Duration::ZERO; // the next callback may only have waited for the same one
+        self.begin(own, Some(turn), member, now);
+        true
+    }
+
+    fn is_out_of_patience(&self, own: usize) -> bool {
+        let Reader { queue, waited, .. } = &self.readers[own];
+        let is_half_full = queue.inner.lock().is_half_full();
+        // A callback that has not begun with its event may only need the processor, or the event loop.
+        let has_begun = || {
+            let limit = self.limit(own);
+            self.readers.iter().any(|it| it.taken.as_ref().map(|taken| taken.turn) == limit)
+        };
+        *waited >= PATIENCE || (is_half_full && has_begun())
+    }
+
+    /// Stops waiting for the callbacks that have the earliest turn.
+    fn overtake(&mut self, own: usize) {
+        let limit = self.limit(own);
         for late in self.readers.iter_mut().filter(|it| it.open_turn() == limit) {
-            late.progress.is_overtaken = true;
-            if !std::mem::replace(&mut late.progress.has_warned, true) {
+            late.is_late = true;
+            // Otherwise the time has passed in other callbacks, or in other work of the event loop.
+            let is_slow = late.delay >= PATIENCE / 2;
+            if is_slow && !std::mem::replace(&mut late.has_warned, true) {
                 logged!(
                     Warn,
                     "a callback is slow, so the others now get later events before it: \
@@ -114,53 +255,54 @@ impl Turns {
                 );
             }
         }
-        self.allowance(own)
+        self.reset_wait(own); // the next callback may only have waited for the same one
     }
 
-    /// Returns whether one callback gets only the statuses of members, and another only their changes.
-    fn splits_members(&self) -> bool {
-        let kinds = self.readers.iter().map(|it| it.queue.inner.lock().kinds);
-        let mut halves = kinds.filter(|kinds| has_half_of_members(*kinds));
-        halves.next().is_some_and(|first| {
-            halves.any(|it| it.contains(EventKind::Node) != first.contains(EventKind::Node))
-        })
+    fn reset_wait(&mut self, own: usize) {
+        let has_waited = !std::mem::take(&mut self.readers[own].waited).is_zero();
+        if has_waited && self.readers.iter().all(|it| it.waited.is_zero()) {
+            self.readers.iter_mut().for_each(|it| it.delay = Duration::ZERO);
+        }
     }
 
-    /// Notes that a callback has handled the events that it has taken.
-    ///
-    /// If it was overtaken and has caught up, the application may have applied an old state of a member
-    /// after a newer one. The result then repeats the latest state of each such member.
-    pub(super) fn finish(&mut self, own: usize) -> Vec<Arc<Event>> {
-        let Reader { queue, progress, .. } = &mut self.readers[own];
-        progress.handling = None;
-        if queue.inner.lock().first_turn().is_some() {
-            return Vec::new();
-        }
-        progress.waited = Duration::ZERO;
-        let is_late_half = |it: &Reader| {
-            it.progress.is_overtaken && has_half_of_members(it.queue.inner.lock().kinds)
-        };
-        let needs_repetition = is_late_half(&self.readers[own]) && self.splits_members();
-        self.readers[own].progress.is_overtaken = false;
-        // The last one that catches up takes the list, so a repetition causes no further one.
-        if needs_repetition && !self.readers.iter().any(is_late_half) {
-            let mixed = std::mem::take(&mut self.changed).into_values();
-            let mixed = mixed.filter(|(_, seen)| *seen == [true; 2]);
-            return mixed.map(|(node, _)| Arc::new(repetition(node))).collect();
-        }
-        if !self.changed.is_empty() && self.readers.iter().all(|it| it.open_turn().is_none()) {
-            self.changed.clear();
-        }
-        Vec::new()
+    /// Notes that a callback has handled the events that it has taken. Returns whether it may have
+    /// applied an old state of a member after a newer one.
+    pub(super) fn finish(&mut self, own: usize) -> bool {
+        let taken = self.readers[own].taken.take();
+        self.note_idle(own);
+        taken.is_some_and(|taken| taken.is_outdated)
     }
-}
 
-/// Returns an event that restores this state of a member. A `node` event about a member that is gone
-/// could add it to an application's list again.
-fn repetition(node: Arc<Node>) -> Event {
-    if node.is_healthy() {
-        return Event::Node { node };
+    /// Gives a callback its turns again if it has caught up.
+    fn note_idle(&mut self, own: usize) {
+        let reader = &mut self.readers[own];
+        if reader.open_turn().is_none() {
+            (reader.is_late, reader.delay) = (false, Duration::ZERO);
+            self.reset_wait(own);
+        }
     }
-    let (status, source) = (node.status, Arc::clone(&node.status_source));
-    Event::Status { node, status, previous: status, source }
+
+    pub(super) fn set_paused(&mut self, own: usize, is_paused: bool) {
+        self.readers[own].taken.iter_mut().for_each(|taken| taken.is_paused = is_paused);
+    }
+
+    /// Ends each wait whose reason is gone, and wakes those event loops. Returns whether threads must be woken.
+    pub(super) fn end_waits(&mut self) -> bool {
+        let mut has_threads = false;
+        for own in 0..self.readers.len() {
+            let Some(before) = self.readers[own].wait else { continue };
+            if matches!(self.next_of(own), Next::Wait(wait) if wait == before)
+                && (before == Wait::Members || !self.is_out_of_patience(own))
+            {
+                continue;
+            }
+            let reader = &mut self.readers[own];
+            reader.wait = None;
+            has_threads |= reader.may_block;
+            if !reader.may_block {
+                reader.queue.wake_again(&mut reader.queue.inner.lock());
+            }
+        }
+        has_threads
+    }
 }

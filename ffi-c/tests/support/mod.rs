@@ -277,6 +277,7 @@ pub const OWN: &[&str] = &[
     "seafoam_event_free",
     "seafoam_cluster_on_event_with",
     "seafoam_events_feed_callback",
+    "seafoam_events_log_error",
     "seafoam_events_next",
     "seafoam_events_next_batch",
     "seafoam_events_next_flat",

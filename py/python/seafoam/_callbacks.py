@@ -2,24 +2,97 @@
 
 from __future__ import annotations
 
+import logging
+import weakref
 from collections.abc import Callable, Iterator
+from enum import Enum, auto
+from operator import length_hint
 from time import monotonic
 from typing import TYPE_CHECKING, TypeVar
 
-from seafoam._log import records
-from seafoam._native import BroadcastEvent, Node, StatusEvent, Subscription
+from seafoam import _native
+from seafoam._log import OwnLogger, records
+from seafoam._native import BroadcastEvent, ClosedEvent, Node, StatusEvent, Subscription
 from seafoam._words import EventKind, NodeStatus
 
 if TYPE_CHECKING:
     from seafoam import Event
+    from seafoam._log import ClusterLogger
 
 # Time that closing a cluster waits for callbacks that still have events to process.
 JOIN_SECONDS = 1.0
 # Maximum number and duration of consecutive calls before other tasks or callbacks run.
 _TURN = 64
-_TURN_SECONDS = 0.005
+TURN_SECONDS = 0.005
+# Interval at which a callback that waits for another one checks whether it has waited long enough.
+RETRY_SECONDS = 0.02
 
 F = TypeVar("F", bound=Callable[..., object])
+
+
+class Outcome(Enum):
+    """The state of a callback after its turn."""
+
+    IDLE = auto()
+    """It has no events, and is woken by the next one."""
+    BUSY = auto()
+    """It may have more events, and needs another turn without being woken."""
+    WAITING = auto()
+    """Another callback comes first. It needs a turn when it is woken, or after `RETRY_SECONDS`."""
+
+
+def _expected_other_kind(event: Event, error: BaseException) -> bool:
+    """Return whether a callback has read a field of other events from a ClosedEvent.
+
+    A callback gets that event even if its filter selects only other kinds.
+    """
+    if not isinstance(event, ClosedEvent) or not isinstance(error, AttributeError):
+        return False
+    classes = [kind for name, kind in vars(_native).items() if name.endswith("Event")]
+    return error.obj is event and any(hasattr(kind, error.name or "") for kind in classes)
+
+
+class ErrorReport:
+    """Passes the exceptions of a callback to `on_callback_error`, or to the cluster's logger."""
+
+    def __init__(
+        self,
+        on_error: Callable[[BaseException], object] | None,
+        cluster: OwnLogger | None,
+        *,
+        is_filtered: bool,
+    ) -> None:
+        """Refer to the cluster weakly, because its callbacks must not keep it alive."""
+        owner = None if cluster is None else cluster._original or cluster
+        self._on_error = on_error
+        self._is_filtered = is_filtered
+        self._owner = None if owner is None else weakref.ref(owner)
+        self._logger: ClusterLogger | None = None if owner is None else owner._own_logger()
+
+    def report(self, event: Event, error: BaseException, caught: type[BaseException]) -> None:
+        """Report an exception. One of type `caught` that the report raises is logged."""
+        if self._is_filtered and _expected_other_kind(event, error):
+            return
+        if self._on_error is None:
+            self._log("a callback raised on a %s event; it stays installed", event, error)
+            return
+        try:
+            self._on_error(error)
+        except caught as failure:
+            self._log("on_callback_error raised on a %s event", event, failure)
+
+    def _log(self, text: str, event: Event, error: BaseException) -> None:
+        owner = None if self._owner is None else self._owner()
+        logger = self._logger if owner is None else owner._own_logger()
+        if logger is not None:
+            try:
+                origin = {"cluster": "", "node": ""}
+                logger.log(logging.ERROR, text, event.kind, exc_info=error, extra=origin)
+            except Exception:  # noqa: BLE001 - the logger can raise anything
+                records.exception("the logger failed on a line; it stays installed")
+            else:
+                return
+        records.error(text, event.kind, exc_info=error)
 
 
 class CallbackHandle:
@@ -31,9 +104,12 @@ class CallbackHandle:
     __slots__ = (
         "__weakref__",
         "_call",
+        "_calls",
         "_ended",
+        "_errors",
         "_forget",
-        "_on_error",
+        "_is_paused",
+        "_is_running",
         "_ready",
         "_subscription",
     )
@@ -42,14 +118,21 @@ class CallbackHandle:
         self,
         call: Callable[[Event], object],
         on_error: Callable[[BaseException], object] | None = None,
+        *,
+        cluster: OwnLogger | None = None,
+        is_filtered: bool = False,
     ) -> None:
         """Create a handle. Programs get handles from `on_event`, `on_status` and `on_broadcast`."""
         self._call = call
-        self._on_error = on_error
+        self._errors = ErrorReport(on_error, cluster, is_filtered=is_filtered)
         self._subscription: Subscription | None = None
         self._forget: Callable[[CallbackHandle], None] | None = None
         self._ready: Iterator[Event] = iter(())
         self._ended = False
+        self._is_paused = False
+        self._is_running = False
+        self._calls = 0
+        """Number of events that the callback has begun to handle."""
 
     def begin(self, subscription: Subscription, forget: Callable[[CallbackHandle], None]) -> None:
         """Start to deliver the events of a subscription. Call `forget` when the delivery ends."""
@@ -84,44 +167,62 @@ class CallbackHandle:
             self._subscription.close()
         self._let_go()
 
-    def turn(self, caught: type[BaseException] = Exception) -> bool:
-        """Call the callback for waiting events. Return whether more events are waiting.
+    def turn(self, caught: type[BaseException] = Exception, end: float | None = None) -> Outcome:
+        """Call the callback for waiting events, for `TURN_SECONDS` or until the time `end`.
 
         An exception of type `caught` is reported, and the callback stays installed.
         """
-        end = monotonic() + _TURN_SECONDS
-        for _ in range(_TURN):
-            subscription = self._subscription
-            if self._ended or subscription is None:
-                return False
-            event = next(self._ready, None)
-            if event is None:
-                events = subscription.drain(_TURN)
+        subscription = self._subscription
+        if self._ended or subscription is None:
+            return Outcome.IDLE
+        if self._is_paused:
+            self._is_paused = False
+            subscription.set_paused(False)
+        outcome, self._is_running = Outcome.BUSY, True
+        try:
+            outcome = self._call_all(subscription, end or monotonic() + TURN_SECONDS, caught)
+        finally:
+            self._is_running = False
+            # The other callbacks must not blame this one for the time until its next turn.
+            if outcome is Outcome.BUSY and length_hint(self._ready):
+                self._is_paused = True
+                subscription.set_paused(True)
+            elif outcome is Outcome.BUSY:
+                subscription.end_turn()
+        return outcome
+
+    def _call_all(
+        self, subscription: Subscription, end: float, caught: type[BaseException]
+    ) -> Outcome:
+        most = self._calls + _TURN
+        while self._calls < most:
+            if not length_hint(self._ready):
+                events = subscription.drain(most - self._calls)
                 if events is None:
                     self._ended = True
                     self._let_go()
-                    return False
                 if not events:
-                    return subscription.has_events()  # then another callback comes first
+                    is_waiting = not self._ended and subscription.has_events()
+                    return Outcome.WAITING if is_waiting else Outcome.IDLE
                 self._ready = iter(events)
-                continue
-            try:
-                self._call(event)
-            except caught as error:
-                self._report(event, error, caught)
-            if monotonic() > end:
-                break
-        return True
+            for event in self._ready:
+                if self._ended or self._subscription is not subscription:
+                    return Outcome.IDLE
+                self._calls += 1
+                try:
+                    self._call(event)
+                except caught as error:
+                    self._errors.report(event, error, caught)
+                if monotonic() > end:
+                    return Outcome.BUSY
+        return Outcome.BUSY
 
-    def _report(self, event: Event, error: BaseException, caught: type[BaseException]) -> None:
-        if self._on_error is None:
-            text = "a callback raised on a %s event; it stays installed"
-            records.error(text, event.kind, exc_info=error)
-            return
-        try:
-            self._on_error(error)
-        except caught:
-            records.exception("on_callback_error raised on a %s event", event.kind)
+    def _has_work(self) -> bool:
+        """Return whether the callback has events, and is not in a call."""
+        subscription = self._subscription
+        if self._ended or self._is_running or subscription is None:
+            return False
+        return length_hint(self._ready) > 0 or subscription.has_events()
 
     def is_waiting(self) -> bool:
         """Return whether the callback has no subscription yet."""

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeVar, overload
 from seafoam import _callbacks, _exit, _runs_asyncio
 from seafoam._arguments import Kinds, Payload
 from seafoam._callbacks import CallbackHandle, EarlyCallbacks
+from seafoam._callbacks_asyncio import LoopCallback
 from seafoam._cancellation import shielded
 from seafoam._duration import Duration, to_seconds
 from seafoam._errors import SeafoamError
@@ -26,9 +27,9 @@ from seafoam._leadership import Leadership
 from seafoam._locks import HoldTimes
 from seafoam._locks_asyncio import Lock, Locking, acquire
 from seafoam._log import OwnLogger, records
-from seafoam._loop import LoopHub, result, running_hub
+from seafoam._loop import result, running_hub
 from seafoam._map_asyncio import Map
-from seafoam._native import Joined, NativeMap, NativeRunner, Node, Receipt, Subscription, list_tasks
+from seafoam._native import Joined, NativeMap, NativeRunner, Node, Receipt, list_tasks
 from seafoam._options import LiveSetters
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_asyncio import Worker
@@ -691,7 +692,8 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `busy` if too many subscriptions and callbacks are open.
         """
         _callbacks.plain_function(callback)
-        handle = CallbackHandle(callback, self._on_callback_error())
+        on_error = self._on_callback_error()
+        handle = CallbackHandle(callback, on_error, cluster=self, is_filtered=kinds is not None)
         if self._is_started():
             self._install(handle, kinds, initial)
         else:
@@ -701,7 +703,7 @@ class Cluster(OwnLogger, LiveSetters):
 
     def _install(self, handle: CallbackHandle, kinds: Kinds | None, initial: bool) -> None:
         hub = running_hub()
-        _begin(hub, self._subscribe(kinds, None, initial), handle)
+        LoopCallback(hub, handle).begin(self._subscribe(kinds, None, initial))
         if self._installed is None:
             self._installed = weakref.WeakSet()
         self._installed.add(handle)
@@ -716,7 +718,10 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `busy` if too many subscriptions and callbacks are open.
         """
-        return self.on_event(_callbacks.status_call(callback), _callbacks.STATUS, initial=initial)
+        call = _callbacks.status_call(callback)
+        if initial:
+            return self.on_event(call, _callbacks.STATUS, initial=True)
+        return self.on_event(call, _callbacks.STATUS)  # an override from 0.4.0 lacks `initial`
 
     def on_broadcast(self, callback: Callable[[Node, bytes], object]) -> CallbackHandle:
         """Call a function for each broadcast of another member.
@@ -730,23 +735,6 @@ class Cluster(OwnLogger, LiveSetters):
 
 
 Cluster.__module__ = "seafoam"
-
-
-def _begin(hub: LoopHub, subscription: Subscription, handle: CallbackHandle) -> None:
-    loop = asyncio.get_running_loop()
-    handle.begin(subscription, lambda _: hub.discard(token))
-
-    def turn() -> None:
-        try:
-            if handle.turn():
-                loop.call_soon(turn)
-        except asyncio.CancelledError:
-            loop.call_soon(turn)  # nothing wakes a callback that has waiting events
-            raise
-
-    # The hub serves all subscriptions of the loop, so the program's code runs in a separate step.
-    token = hub.add(lambda _: loop.call_soon(turn))
-    subscription.wake(hub.native, token)
 
 
 async def _last_calls(installed: Iterable[CallbackHandle]) -> None:

@@ -1621,8 +1621,12 @@ class Subscription:
         """
     def feed_callback(self) -> None:
         r"""Makes this the subscription of a callback. `drain` then returns no event while another callback
-        comes first.
+        comes first. Call it again after a wake-up, or after 20 ms.
         """
+    def end_turn(self) -> None:
+        r"""Declares that the callback has handled all events that `drain` has returned."""
+    def set_paused(self, is_paused: bool) -> None:
+        r"""Declares whether the callback lets other work run before it handles the rest of these events."""
     def has_events(self) -> bool:
         r"""Returns whether events are waiting."""
     def close(self) -> None:

@@ -6,6 +6,7 @@ every wait of the main thread within 200 ms.
 
 from __future__ import annotations
 
+import selectors
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
@@ -16,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeVar, overload
 
 from seafoam import _callbacks, _exit, _runs_blocking
 from seafoam._arguments import Kinds, Payload
-from seafoam._callbacks import JOIN_SECONDS, CallbackHandle, EarlyCallbacks
+from seafoam._callbacks import JOIN_SECONDS, CallbackHandle, EarlyCallbacks, Outcome
 from seafoam._duration import Duration, to_seconds
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._forked import left_to_parent
@@ -418,7 +419,8 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `busy` if too many subscriptions and callbacks are open.
         """
         _callbacks.plain_function(callback)
-        handle = CallbackHandle(callback, self._on_callback_error())
+        on_error = self._on_callback_error()
+        handle = CallbackHandle(callback, on_error, cluster=self, is_filtered=kinds is not None)
         if self._is_started():
             self._install(handle, kinds, initial)
         else:
@@ -754,7 +756,10 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `busy` if too many subscriptions and callbacks are open.
         """
-        return self.on_event(_callbacks.status_call(callback), _callbacks.STATUS, initial=initial)
+        call = _callbacks.status_call(callback)
+        if initial:
+            return self.on_event(call, _callbacks.STATUS, initial=True)
+        return self.on_event(call, _callbacks.STATUS)  # an override from 0.4.0 lacks `initial`
 
     def on_broadcast(self, callback: Callable[[Node, bytes], object]) -> CallbackHandle:
         """Call a function for each broadcast of another member.
@@ -852,6 +857,8 @@ class _Dispatcher:
         self._next = 0
         self._thread: threading.Thread | None = None
         self._running: CallbackHandle | None = None
+        self._waiting: set[int] = set()
+        """The tokens of the callbacks that wait for another one. Only the thread uses it."""
 
     def install(self, subscription: Subscription, handle: CallbackHandle) -> None:
         """Start to deliver the events of a subscription to a callback."""
@@ -899,12 +906,24 @@ class _Dispatcher:
     def _run(self) -> None:
         try:
             while self._is_needed():
-                for token in self._hub.wait():
+                for token in self._next_tokens():
                     self._turn(token)
         finally:
             with self._changed:
                 if self._thread is threading.current_thread():
                     self._thread = None  # after an error, the next callback starts another
+
+    def _next_tokens(self) -> list[int]:
+        """Wait until callbacks need a turn."""
+        if not self._waiting:
+            return self._hub.wait()
+        tokens = self._hub.take()
+        if not tokens:
+            # `select` rejects high descriptors, and `epoll` would need another one.
+            with getattr(selectors, "PollSelector", selectors.SelectSelector)() as selector:
+                selector.register(self._hub.fileno(), selectors.EVENT_READ)
+                selector.select(_callbacks.RETRY_SECONDS)
+        return sorted(self._waiting.union(tokens or self._hub.take()))
 
     def _is_needed(self) -> bool:
         with self._changed:
@@ -913,14 +932,18 @@ class _Dispatcher:
             return bool(self._handles)
 
     def _turn(self, token: int) -> None:
+        self._waiting.discard(token)
         with self._changed:
             self._running = handle = self._handles.get(token)
         if handle is None:
             return
         try:
             # Catch every exception: sys.exit() in one callback must not end the others.
-            if handle.turn(BaseException):
+            outcome = handle.turn(BaseException)
+            if outcome is Outcome.BUSY:
                 self._hub.ring(token)
+            elif outcome is Outcome.WAITING:
+                self._waiting.add(token)
         finally:
             with self._changed:
                 self._running = None

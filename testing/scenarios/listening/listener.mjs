@@ -34,12 +34,12 @@ function onEvent(event) {
   say(`changed ${event.node.name} ${event.node.tags.state}`)
 }
 
-const on = way === 'early' ? { broadcast: onEvent, node: onEvent, lagged: onEvent } : {}
-const cluster = await Cluster.start({ on })
+const on = { status: onEvent, broadcast: onEvent, node: onEvent, lagged: onEvent }
+const cluster = await Cluster.start(way === 'early' ? { on, initial: true } : {})
 cluster.ref()
 if (way === 'single') cluster.onEvent(onEvent, { initial: true })
 if (['filtered', 'callbacks', 'unheard'].includes(way)) cluster.onBroadcast(onBroadcast)
-if (['callbacks', 'early', 'unheard'].includes(way)) cluster.onStatus(onStatus, { initial: true })
+if (['callbacks', 'unheard'].includes(way)) cluster.onStatus(onStatus, { initial: true })
 if (['callbacks', 'unheard'].includes(way)) cluster.on('node', onEvent)
 if (way === 'callbacks') cluster.on('lagged', onEvent)
 if (['stream', 'filtered'].includes(way)) {

@@ -56,6 +56,7 @@ class View:
         self.way = way
         self.ring = {}
         self.broadcasts = []
+        self.departures = []
         self.losses = 0
         self.blocks = 0
         self.healthy = None
@@ -64,9 +65,10 @@ class View:
         match line.split():
             case ["in", name, state]:
                 self.ring[name] = state
-            case ["out", name, _]:
+            case ["out", name, state]:
                 self.ring.pop(name, None)
-            case ["changed", name, state] if name in self.ring:
+                self.departures.append((name, state))
+            case ["changed", name, state]:
                 self.ring[name] = state
             case ["broadcast", text]:
                 self.broadcasts.append(text)
@@ -129,9 +131,16 @@ class Story:
         self.shard.set_tag("state", state)
         self.spread(self.shard)
 
-    def restart(self, state):
+    def leave(self, last_state=None):
+        if last_state is not None:
+            self.shard.set_tag("state", last_state)
         self.shard.leave(timeout=LONG_S)
         self.shard.close()
+        self.state = None
+
+    def restart(self, state):
+        if self.state is not None:
+            self.leave()
         self.state, self.shard = state, self.member("shard", state)
         self.spread(self.shard)
 
@@ -159,7 +168,8 @@ class Story:
             assert all(view.broadcasts.count(text) <= 1 for text in texts), view.way
 
     def check_rings(self, when):
-        expected = dict.fromkeys((*WAYS, "writer"), "none") | {"shard": self.state}
+        expected = dict.fromkeys((*WAYS, "writer"), "none")
+        expected |= {} if self.state is None else {"shard": self.state}
 
         def is_right(view):
             # Earlier requests would only add to the load that delays a busy machine.
@@ -171,6 +181,12 @@ class Story:
         for view in self.views:
             view.healthy = None
         self.until_all(f"{when}, the ring equals healthy_nodes()", is_right)
+
+    def check_departure(self, last_state):
+        """Check that the shard's departure was reported once, with its last tags."""
+        self.check_rings(f"after the departure in the state {last_state}")
+        for view in self.views:
+            assert view.departures.count(("shard", last_state)) == 1, (view.way, view.departures)
 
     def play(self):
         def block_broadcasts():
@@ -198,6 +214,17 @@ class Story:
             self.restart("fourth")
             time.sleep(0.5)  # another callback overtakes the blocked one
         self.check_rings("after a restart beside a blocked callback")
+
+        # The last tag and the departure travel in one record.
+        self.leave("leaving")
+        self.check_departure("leaving")
+        self.restart("again")
+        with self.blocked(lambda: self.change("block")):
+            self.leave("drained")
+            time.sleep(0.5)
+        self.check_departure("drained")
+        self.restart("back")
+        self.check_rings("after a return")
 
         with self.broadcasts("cut") as flood:
             self.relay.cut(("writer", "shard"), *((way,) for way in WAYS))

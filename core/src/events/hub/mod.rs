@@ -1,5 +1,7 @@
 //! Distributes the events of one cluster to its subscriptions.
 
+#[cfg(test)]
+mod checker;
 mod readers;
 #[cfg(test)]
 mod tests;
@@ -193,7 +195,7 @@ impl Hub {
             queue.push_in_turn(batch.iter().cloned());
         }
         last.push_in_turn(batch.drain(..));
-        self.turn_ended.notify_all(); // the queue of a waiting callback may fill up
+        self.end_waits(&mut queues); // the queue of a waiting callback may fill up
         if has_loss {
             self.log.mark(|| queues.note_missed_broadcasts());
         }
@@ -241,6 +243,8 @@ impl Hub {
         queues.open.retain(|other| !is_same(other, queue));
         queues.prepared.retain(|(other, _)| !is_same(other, queue));
         queues.turns.readers.retain(|other| !is_same(&other.queue, queue));
+        self.end_waits(&mut queues);
+        self.turn_ended.notify_all(); // the removed callback may be waiting
     }
 
     pub(crate) fn count(&self) -> usize {

@@ -1,11 +1,13 @@
 //! The order and the losses of callbacks that each have a subscription.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 
 use super::Hub;
 use crate::events::Events;
 use crate::events::tests::{all, broadcast, node, open};
+use crate::events::turns::MEMBER_PATIENCE;
 use crate::{Error, ErrorCode, Event, EventKind, EventKinds, NodeStatus};
 
 const LOOP: bool = false;
@@ -18,7 +20,11 @@ fn callback(hub: &Arc<Hub>, kinds: &[EventKind], may_block: bool) -> Events {
 }
 
 fn status(status: NodeStatus) -> Event {
-    let (node, source) = (node("a", status), "a".into());
+    status_of("a", status)
+}
+
+fn status_of(name: &str, status: NodeStatus) -> Event {
+    let (node, source) = (node(name, status), name.into());
     Event::Status { node, status, previous: NodeStatus::Unknown, source }
 }
 
@@ -60,63 +66,69 @@ fn a_callback_waits_until_the_earlier_one_has_finished_or_is_removed() {
     assert_eq!(kinds(&second).len(), 1);
 }
 
-#[test]
-fn a_blocked_callback_is_overtaken_once_and_the_latest_state_is_repeated() {
-    for (may_block, last) in [(OWN_THREAD, NodeStatus::Suspected), (LOOP, NodeStatus::Dead)] {
-        let hub = Arc::new(Hub::default());
-        let changes = callback(&hub, &[EventKind::Node], may_block);
-        let statuses = callback(&hub, &[EventKind::Status], may_block);
-        hub.publish([change(), status(NodeStatus::Left)]);
-        assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
-        let logged = warnings(&hub, || {
-            while kinds(&statuses).is_empty() {
-                assert!(!may_block);
-            }
-            hub.publish_one(status(last));
-            assert_eq!(kinds(&statuses), [EventKind::Status]);
-        });
-        assert!(matches!(&*logged, [line] if line.contains("is slow")), "{logged:?}");
-        assert_eq!(kinds(&statuses), []);
-        let (node, source) = (node("a", last), "a".into());
-        let latest = match node.is_healthy() {
-            true => Event::Node { node },
-            false => Event::Status { node, status: last, previous: last, source },
-        };
-        assert_eq!([all(&changes), all(&statuses)].concat(), [Arc::new(latest)]);
-        assert_eq!((kinds(&changes), kinds(&statuses)), (vec![], vec![]));
+/// Reads as a callback does that waits for its turn.
+fn wait_for(events: &Events) -> Vec<Arc<Event>> {
+    loop {
+        let read = all(events);
+        if !read.is_empty() || !events.has_events() {
+            return read;
+        }
+        std::thread::sleep(Duration::from_millis(5));
     }
 }
 
 #[test]
-fn a_status_is_not_repeated_without_a_callback_for_changes() {
-    let hub = Arc::new(Hub::default());
-    let statuses = callback(&hub, &[EventKind::Status], OWN_THREAD);
-    let broadcasts = callback(&hub, &[EventKind::Broadcast], OWN_THREAD);
-    hub.publish([change(), status(NodeStatus::Left), broadcast(1, 1)]);
-    assert_eq!(kinds(&statuses), [EventKind::Status]); // and it blocks
-    assert_eq!(kinds(&broadcasts), [EventKind::Broadcast]);
-    assert_eq!([&statuses, &statuses].map(kinds), [[], []]);
+fn a_blocked_callback_delays_only_the_events_about_its_member() {
+    for may_block in [OWN_THREAD, LOOP] {
+        let hub = Arc::new(Hub::default());
+        let changes = callback(&hub, &[EventKind::Node], may_block);
+        let statuses = callback(&hub, &[EventKind::Status], may_block);
+        let other_change = Event::Node { node: node("b", NodeStatus::Alive) };
+        let (left, other_left) = (status(NodeStatus::Left), status_of("b", NodeStatus::Left));
+        hub.publish([change(), left.clone(), other_change, other_left.clone()]);
+        assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
+        let logged = warnings(&hub, || assert_eq!(wait_for(&statuses), [Arc::new(other_left)]));
+        assert!(matches!(&*logged, [line] if line.contains("is slow")), "{logged:?}");
+        std::thread::scope(|scope| {
+            let waiting = scope.spawn(|| wait_for(&statuses));
+            assert_eq!(wait_for(&changes), [], "the other change would add `b` again");
+            assert_eq!(waiting.join().ok(), Some(vec![Arc::new(left)]));
+        });
+        assert_eq!([&statuses, &changes].map(kinds), [[], []]);
+    }
 }
 
 #[test]
-fn a_repetition_causes_no_further_one() {
+fn a_call_that_outlasts_the_wait_for_its_member_is_reported_as_a_loss() {
     let hub = Arc::new(Hub::default());
-    let statuses = callback(&hub, &[EventKind::Status], OWN_THREAD);
-    let changes = callback(&hub, &[EventKind::Node], OWN_THREAD);
-    let other = |status| node("b", status);
-    let left = Event::Status {
-        node: node("a", NodeStatus::Left),
-        status: NodeStatus::Left,
-        previous: NodeStatus::Alive,
-        source: "a".into(),
-    };
-    let (alive, source) = (NodeStatus::Alive, "b".into());
-    let joined = Event::Status { node: other(alive), status: alive, previous: alive, source };
-    hub.publish([joined, change(), Event::Node { node: other(alive) }, left]);
-    // Each read of `statuses` stands for a slow call, which `changes` overtakes.
-    let round = || kinds(&statuses).len() + kinds(&changes).len() + kinds(&changes).len();
-    let counts = [(); 8].map(|()| round());
-    assert_eq!((counts.iter().sum(), counts[7]), (4 + 2, 0), "{counts:?}");
+    let [changes, statuses, losses] = [EventKind::Node, EventKind::Status, EventKind::Lagged]
+        .map(|kind| callback(&hub, &[kind], LOOP));
+    hub.publish([change(), status(NodeStatus::Dead)]);
+    assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
+    let (start, mut read) = (Instant::now(), Vec::<Arc<Event>>::new());
+    let seconds = (1..100).find(|seconds| {
+        let now = start + Duration::from_secs(*seconds);
+        hub.drain_in_turn(&statuses.queue, &mut read, 1, || now) == Ok(1)
+    });
+    assert!(seconds.is_some_and(|seconds| seconds <= MEMBER_PATIENCE.as_secs()), "{seconds:?}");
+    assert_eq!(kinds(&losses), [], "a reload must follow the call");
+    assert_eq!((kinds(&changes), kinds(&losses)), (vec![], vec![EventKind::Lagged]));
+}
+
+#[test]
+fn a_waiting_event_loop_is_woken_once_when_its_turn_has_come() {
+    let hub = Arc::new(Hub::default());
+    let first = callback(&hub, &[EventKind::Node], LOOP);
+    let second = callback(&hub, &[EventKind::Status], LOOP);
+    hub.publish([change(), change(), status(NodeStatus::Left)]);
+    let wakes = Arc::new(AtomicUsize::new(0));
+    let count = Arc::clone(&wakes);
+    second.set_wake(Some(Box::new(move || {
+        count.fetch_add(1, Ordering::Relaxed);
+    })));
+    assert_eq!(kinds(&second), []);
+    let after_read = || (kinds(&first).len(), wakes.load(Ordering::Relaxed));
+    assert_eq!([(); 4].map(|()| after_read()), [(1, 1), (1, 1), (0, 2), (0, 2)]);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The queue of one subscription: a bounded ring of payloads, and the latest value of each state.
 
+mod by_turn;
 mod encoded;
 mod requests;
 
@@ -17,6 +18,7 @@ use crate::sync::{Condvar, Mutex, MutexGuard};
 use crate::system::fork::Home;
 use crate::system::thread_mark::{ThreadMark, ThreadOrTask};
 use crate::{Error, Event, EventKind, EventKinds, GroupEvent, NodeStatus, Result, limits};
+pub(super) use by_turn::Place;
 pub(crate) use encoded::Batch;
 use encoded::Batches;
 pub(crate) use requests::Scheduler;
@@ -259,27 +261,6 @@ impl<E> Inner<E> {
         true
     }
 
-    /// Returns the turn of the next event. The last event and the report of an overflow have none.
-    pub(super) fn first_turn(&self) -> Option<u64> {
-        let state = self.states.front().map(|(number, ..)| *number);
-        self.ring.front().map(|queued| queued.number).into_iter().chain(state).min()
-    }
-
-    pub(super) fn is_half_full(&self) -> bool {
-        self.ring.len() > self.capacity / 2 || self.ring_bytes > limits::SUBSCRIPTION_BYTES / 2
-    }
-
-    /// Returns how many events can be read before one of a later turn than `limit`.
-    pub(super) fn count_until(&self, limit: u64) -> usize {
-        let payloads = self.ring.partition_point(|queued| queued.number <= limit);
-        let states = self.states.partition_point(|(number, ..)| *number <= limit);
-        if payloads + states == self.ring.len() + self.states.len() {
-            return usize::MAX;
-        }
-        let lagged = usize::from(self.missed > 0 && payloads > 0);
-        self.returned.len() + lagged + payloads + states
-    }
-
     /// Returns the cost of the events in `ring` and `batches`, as the engine counts it.
     pub(crate) fn cost(&self) -> usize {
         let count = self.ring.len() + self.batches.len();
@@ -311,14 +292,7 @@ impl<E: EventType> Inner<E> {
         match (state, ring) {
             (Some(state), Some(ring)) if state < ring => self.pop_state(),
             (Some(_), None) => self.pop_state(),
-            (_, Some(_)) => {
-                if self.missed > 0 {
-                    return self.pop_lagged();
-                }
-                let queued = self.ring.pop_front()?;
-                self.ring_bytes -= queued.bytes;
-                Some(queued.event)
-            }
+            (_, Some(_)) => self.pop_payload(),
             (None, None) if self.batches.len() > 0 => self.batches.pop(E::payload_bytes),
             (None, None) if self.missed > 0 => self.pop_lagged(),
             (None, None) => {
@@ -398,6 +372,15 @@ impl<E: EventType> Inner<E> {
             self.ring_bytes += bytes;
             self.next += 1;
         }
+    }
+
+    fn pop_payload(&mut self) -> Option<Arc<E>> {
+        if self.missed > 0 {
+            return self.pop_lagged();
+        }
+        let queued = self.ring.pop_front()?;
+        self.ring_bytes -= queued.bytes;
+        Some(queued.event)
     }
 
     fn pop_state(&mut self) -> Option<Arc<E>> {

@@ -25,6 +25,9 @@ final class EventQueue {
   private final Condition changed = lock.newCondition();
   private volatile Pulled pulled = new Pulled();
 
+  /** Whether a callback gets the events. Each pull can then wait for other callbacks. */
+  private volatile boolean feedsCallback;
+
   // Guarded by lock.
   private boolean isWatched;
   private boolean isPulling;
@@ -50,6 +53,7 @@ final class EventQueue {
   }
 
   void feedCallback() {
+    feedsCallback = true;
     C.eventsFeedCallback(handle);
   }
 
@@ -107,7 +111,8 @@ final class EventQueue {
   /** Returns false if nothing has changed. A wait in C releases the lock. */
   private boolean pull(long millis, Recovery recovery) {
     var next = new Pulled(); // before any event is taken, which a full heap would lose
-    var events = millis == 0 ? Batch.pull(handle, 0, recovery) : pullUnlocked(millis, recovery);
+    var mayWait = millis > 0 || feedsCallback;
+    var events = mayWait ? pullUnlocked(millis, recovery) : Batch.pull(handle, 0, recovery);
     if (isEnded) {
       return true;
     }
