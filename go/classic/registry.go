@@ -1,6 +1,7 @@
 package seafoam
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 
@@ -32,18 +33,36 @@ func (r *registry) of(state *engine.Node) *Node {
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	node := r.byAddress[state.Address]
-	if node == nil {
-		node = r.byName[state.Name]
+	if named := r.byName[state.Name]; named != nil && named != node {
+		// A member that has moved keeps its Node, unless that belongs to its successor by now.
+		if last := named.entry.last.Load(); last.Name == state.Name {
+			if state.Generation < last.Generation {
+				return named // a late event must not move it back
+			}
+			node = cmp.Or(node, named)
+		}
 	}
 	if node == nil {
 		node = newNode(state)
 	}
-	// A dead member does not hide the one that runs at its address now.
-	if last := node.entry.last.Load(); last.Name == state.Name || state.IsHealthy() || !last.IsHealthy() {
+	if replaces(state, node.entry.last.Load()) {
 		node.entry.last.Store(state)
 	}
 	r.put(state, node)
 	return node
+}
+
+// replaces reports whether a Node that shows the member last must show the member state instead. The
+// member table has a killed process as healthy for a while, even if its successor already has its address.
+func replaces(state, last *engine.Node) bool {
+	switch {
+	case state.Name == last.Name:
+		return true
+	case state.IsHealthy() != last.IsHealthy():
+		return state.IsHealthy()
+	default:
+		return state.Generation >= last.Generation || state.Status == engine.StatusUnknown
+	}
 }
 
 // all returns the Nodes of members, each once.

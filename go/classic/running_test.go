@@ -96,6 +96,47 @@ func TestListenersGetOneNodeForEachAddress(t *testing.T) {
 	}
 }
 
+// reportProcess passes a change of the status to the listeners, and returns the Node at the address.
+func reportProcess(t *testing.T, name string, generation uint64, address string, previous, status engine.NodeStatus) *seafoam.Node {
+	node := &engine.Node{Name: name, Generation: generation, Address: address, Status: status}
+	seafoam.Report(&engine.StatusEvent{Node: node, Previous: previous, Status: status})
+	return must1(seafoam.CreateNodeByAddress(address))(t)
+}
+
+func TestTheDeathOfAPredecessorIsNotReportedForItsSuccessor(t *testing.T) {
+	fresh(t)
+	heard := make(changes, 10)
+	seafoam.AddStatusListener(heard)
+	const address = "127.0.0.1:7001"
+	node := reportProcess(t, "old", 1, address, engine.StatusUnknown, engine.StatusAlive)
+	reportProcess(t, "new", 2, address, engine.StatusUnknown, engine.StatusAlive)
+	reportProcess(t, "old", 1, address, engine.StatusAlive, engine.StatusSuspected)
+	reportProcess(t, "old", 1, address, engine.StatusSuspected, engine.StatusDead)
+	if len(heard) != 2 || node.Status() != seafoam.StatusAlive {
+		t.Errorf("after %d calls of the listener, the node is %v", len(heard), node.Status())
+	}
+}
+
+func TestAMemberThatReturnsElsewhereDoesNotTakeTheNodeOfItsSuccessor(t *testing.T) {
+	fresh(t)
+	const first, second = "127.0.0.1:7001", "127.0.0.1:7002"
+	reportProcess(t, "a", 1, first, engine.StatusAlive, engine.StatusLeft)
+	b := reportProcess(t, "b", 2, first, engine.StatusUnknown, engine.StatusAlive)
+	a := reportProcess(t, "a", 3, second, engine.StatusLeft, engine.StatusAlive)
+	if a == b || a.Address() != second || b.Address() != first {
+		t.Errorf("a is at %v, and b at %v", a.Address(), b.Address())
+	}
+}
+
+func TestALateEventDoesNotMoveAMemberBack(t *testing.T) {
+	fresh(t)
+	node := reportProcess(t, "a", 2, "127.0.0.1:7002", engine.StatusUnknown, engine.StatusAlive)
+	other := reportProcess(t, "a", 1, "127.0.0.1:7001", engine.StatusAlive, engine.StatusDead)
+	if other == node || node.Address() != "127.0.0.1:7002" {
+		t.Errorf("it is at %v", node.Address())
+	}
+}
+
 func TestANodeThatMovesStaysTheSame(t *testing.T) {
 	fresh(t)
 	before := must1(seafoam.CreateNodeByAddress("127.0.0.1:7001"))(t)
