@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"runtime/pprof"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -52,4 +53,23 @@ func TestAWaitingCallKeepsItsGroup(t *testing.T) {
 		}
 	}()
 	failsWith(t, a.Ready(ctx, 2), seafoam.ErrTimeout)
+}
+
+func TestTheLoopOverAskKeepsItsGroup(t *testing.T) {
+	a, b := startTwo(t)
+	serve(soon(t), must1(b.Group("prices"))(t), seafoam.Handlers{
+		Request: func(*seafoam.Node, []byte) ([]byte, error) {
+			for range 3 { // a finalizer runs between two collections
+				runtime.GC()
+				time.Sleep(10 * time.Millisecond)
+			}
+			return []byte("ten"), nil
+		},
+	})
+	group := must1(a.Group("prices"))(t)
+	must(t, group.Ready(soon(t), 2))
+	answers := slices.Collect(must1(group.Ask(soon(t), nil))(t))
+	if len(answers) != 1 || answers[0].Error != nil {
+		t.Errorf("the answers are %+v", answers[0])
+	}
 }

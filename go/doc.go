@@ -59,7 +59,10 @@
 //
 // # Lifetime
 //
-// A [Cluster] stays a member until Close, even if no variable refers to it. The garbage collector
-// closes only a [Subscription]. Without an earlier Leave, the other members regard a closed node as
-// crashed. Call Leave first, with a context that is not done yet (context.WithoutCancel).
+// A [Cluster] stays a member until Close, even if no variable refers to it. Without an earlier
+// Leave, the other members regard a closed node as crashed. Call Leave first, with a context that is
+// not done yet (context.WithoutCancel).
+//
+// The garbage collector closes a [Subscription], and leaves a [Group] without presence entries, but
+// never while one of their calls or loops is in progress.
 package seafoam

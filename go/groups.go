@@ -236,6 +236,7 @@ func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent]
 		return nil, err
 	}
 	return func(yield func(*AnswerEvent) bool) {
+		defer runtime.KeepAlive(g) // a group that is collected leaves
 		defer answers.Close()
 		// The answers end by themselves at the deadline, with an error for each missing one.
 		for event := range answers.All(context.WithoutCancel(ctx)) {

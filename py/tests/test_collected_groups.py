@@ -1,9 +1,9 @@
-"""Presence entries outlive the handle of their group."""
+"""Presence entries outlive the handle of their group, and a call in progress keeps the group."""
 
 import gc
 
 import pytest
-from seafoam import ErrorCode
+from seafoam import ErrorCode, RequestEvent
 from support import SECONDS, fails, joined_blocking, until
 
 
@@ -55,3 +55,29 @@ def test_the_node_leaves_without_entries_or_with_shared_state(withdraws, caplog)
         gc.collect()
         assert until(lambda: len(group.members()) == 1)
         assert withdraws or until(lambda: "was garbage collected" in caplog.text)
+
+
+def test_dropped_groups_cause_one_warning_and_explain_the_limit(caplog):
+    with joined_blocking(1) as (cluster,), cluster.group("kept"):
+        for number in range(1023):
+            cluster.group(f"room-{number}").announce("online", "ann")
+        with fails(ErrorCode.BUSY, r'stays in 1023 of them, such as "room-\d+".*call `leave`'):
+            cluster.group("one-more")
+        assert until(lambda: "stays in the group because it has presence entries" in caplog.text)
+        cluster.group("room-0").leave()
+    assert 1 <= caplog.text.count("was garbage collected") <= 2  # one per minute
+
+
+def test_the_responses_to_ask_keep_their_group():
+    def ask(cluster):
+        group = cluster.group("prices")
+        group.ready(2, timeout=SECONDS)
+        return group.ask("tea", timeout=SECONDS)
+
+    with joined_blocking(2) as (server, client), server.group("prices") as group:
+        answers = ask(client)
+        gc.collect()
+        request = next(it for it in group.events(SECONDS) if isinstance(it, RequestEvent))
+        group.reply(request.id, "ten")
+        assert [(answer.bytes, answer.error) for answer in answers] == [(b"ten", None)]
+        assert until(lambda: len(group.members()) == 1)

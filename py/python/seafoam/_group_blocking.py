@@ -85,8 +85,13 @@ class Group(GroupCalls):
         Raises `payload_too_large`, `busy`.
         """
         timeout = to_seconds("timeout", timeout)
-        answers = self._native.ask_blocking(bytes, timeout)
-        return (event for event in answers if isinstance(event, AnswerEvent))
+        return self._answers(self._native.ask_blocking(bytes, timeout))
+
+    def _answers(self, events: Events) -> Iterator[AnswerEvent]:
+        """Yield the responses. As a method, the generator keeps the group from being collected."""
+        for event in events:
+            if isinstance(event, AnswerEvent):
+                yield event
 
     def serve(
         self,

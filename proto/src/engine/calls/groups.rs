@@ -289,7 +289,9 @@ impl Engine {
         for id in self.messaging.groups.unanswered(GroupId(group)) {
             let _ = self.reply(now, id, Err("its program has left the group")); // this cannot be too large
         }
-        if is_collected && self.with_group(now, GroupId(group), orphan::begin) == Some(true) {
+        if is_collected
+            && self.with_groups(now, |groups, env| groups.make_orphan(env, GroupId(group)))
+        {
             self.publish_groups(now);
             return true;
         }

@@ -43,6 +43,7 @@ use crate::messaging::Undelivered;
 use crate::messaging::subjects::{Slice, Subjects};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
+use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
 use calls::OutgoingRequest;
@@ -66,6 +67,7 @@ pub(crate) struct Groups {
     left_with_subjects: VecDeque<Arc<str>>,
     /// The tables of groups that this node has left, while they are being freed.
     discarded: SortedMap<GroupId, Subjects>,
+    orphan_warning: WarningLimit,
 }
 
 /// The sizes of the tables that depend on other members.
@@ -170,7 +172,8 @@ impl Groups {
         if self.joined.len() >= limits::GROUPS {
             let most = limits::GROUPS;
             let text = format!(
-                "this node is in {most} groups, which is the limit, and cannot join {name:?}"
+                "this node is in {most} groups, which is the limit, and cannot join {name:?}{}",
+                self.orphans_as_cause()
             );
             return Err(Error::busy(text));
         }
