@@ -146,6 +146,7 @@ var (
 	seafoamFlatServeEnd                     = declare("seafoam_flat_serve_end")
 	seafoamFlatServeFail                    = declare("seafoam_flat_serve_fail")
 	seafoamFlatServeLagged                  = declare("seafoam_flat_serve_lagged")
+	seafoamFlatServeLog                     = declare("seafoam_flat_serve_log")
 	seafoamFlatServeReject                  = declare("seafoam_flat_serve_reject")
 	seafoamFlatServeRespond                 = declare("seafoam_flat_serve_respond")
 	seafoamFlatSharedCheck                  = declare("seafoam_flat_shared_check")

@@ -152,6 +152,7 @@ void seafoam_flat_serve_cancel(void);
 void seafoam_flat_serve_end(void);
 void seafoam_flat_serve_fail(void);
 void seafoam_flat_serve_lagged(void);
+void seafoam_flat_serve_log(void);
 void seafoam_flat_serve_reject(void);
 void seafoam_flat_serve_respond(void);
 void seafoam_flat_shared_check(void);
@@ -460,6 +461,7 @@ static const struct {
   {"seafoam_flat_serve_end", seafoam_flat_serve_end},
   {"seafoam_flat_serve_fail", seafoam_flat_serve_fail},
   {"seafoam_flat_serve_lagged", seafoam_flat_serve_lagged},
+  {"seafoam_flat_serve_log", seafoam_flat_serve_log},
   {"seafoam_flat_serve_reject", seafoam_flat_serve_reject},
   {"seafoam_flat_serve_respond", seafoam_flat_serve_respond},
   {"seafoam_flat_shared_check", seafoam_flat_shared_check},

@@ -211,5 +211,5 @@ func (s *server) report(kind EventKind, origin string, id uint64, reason, stack 
 	_ = s.group.call(seafoamFlatServeFail, uintptr(unsafe.Pointer(printable(kind.String()))),
 		uintptr(unsafe.Pointer(printable(origin))), uintptr(id), uintptr(unsafe.Pointer(printable(reason))),
 		uintptr(unsafe.Pointer(&line)))
-	_ = seafoamLog.try(uintptr(LevelError), uintptr(unsafe.Pointer(printable(takeText(line)+": "+reason+stack))))
+	_ = s.group.call(seafoamFlatServeLog, uintptr(unsafe.Pointer(printable(takeText(line)+": "+reason+stack))))
 }

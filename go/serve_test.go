@@ -3,6 +3,7 @@ package seafoam_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -39,6 +40,12 @@ func (s *seen) expect(t *testing.T, texts ...string) {
 	if all := s.all(); !slices.Equal(all, texts) {
 		t.Fatalf("%v came, not %v", all, texts)
 	}
+}
+
+// Write collects the lines of a logger.
+func (s *seen) Write(line []byte) (int, error) {
+	s.add(string(line))
+	return len(line), nil
 }
 
 // serve calls Serve on a goroutine, and returns its result.
@@ -186,4 +193,17 @@ func TestPostReturnsAtOnce(t *testing.T) {
 	got.expect(t, "1", "2", "3", "4")
 	b.Leave()
 	must(t, receive(t, result, "the end of Serve"))
+}
+
+func TestTheErrorOfAHandlerGoesToTheLoggerOfItsCluster(t *testing.T) {
+	var lines seen
+	cluster := start(t, seafoam.WithLogger(slog.New(slog.NewTextHandler(&lines, nil))))
+	must(t, seafoam.SetLogLevel(seafoam.LevelError))
+	defer seafoam.SetLogLevel(seafoam.LevelOff)
+	group := must1(cluster.Group("prices"))(t)
+	serve(soon(t), group, seafoam.Handlers{
+		Request: func(*seafoam.Node, []byte) ([]byte, error) { return nil, errors.New("no such price") },
+	})
+	failsWith(t, errorOf(group.Request(soon(t), local(t, cluster).Name, nil)), seafoam.ErrNotAvailable)
+	eventually(t, "the line", func() bool { return contains(strings.Join(lines.all(), ""), "no such price") })
 }

@@ -5068,6 +5068,21 @@ pub unsafe extern "C" fn seafoam_flat_serve_fail(
     }) }
 }
 
+/// Writes the line of a failed handler to the log of the cluster.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_serve_log(
+    group: *const seafoam_group,
+    line: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        crate::flat_serve::seafoam_flat_serve_log(&abi::borrow(group, "group")?.0, abi::read_text(line, "line")?)
+    }) }
+}
+
 /// Rejects a request that has no handler.
 ///
 /// cbindgen:ignore

@@ -42,6 +42,12 @@ pub(crate) fn seafoam_flat_serve_fail(
     Ok(())
 }
 
+/// Writes the line of a failed handler to the log of the cluster.
+pub(crate) fn seafoam_flat_serve_log(group: &Group, line: &str) -> Result<()> {
+    group.dispatcher().log_failure(line);
+    Ok(())
+}
+
 /// Rejects a request that has no handler.
 pub(crate) fn seafoam_flat_serve_reject(group: &Group, id: u64) -> Result<()> {
     group.dispatcher().reject(id, None);

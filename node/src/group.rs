@@ -52,6 +52,11 @@ impl NativeGroup {
     }
 
     #[napi]
+    pub fn log_failure(&self, line: String) {
+        self.group.dispatcher().log_failure(&line);
+    }
+
+    #[napi]
     pub fn reject(&self, id: f64) {
         self.group.dispatcher().reject(id as u64, None);
     }

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 
+import { setLogLevel } from '../index.mjs'
 import { joined, LONG, nameOf, until, within } from './helpers.mjs'
 
 const timeoutMillis = LONG
@@ -24,6 +25,20 @@ test('a failed handler loses only its event', async (t) => {
   await until('the good message', () => seen.length === 2)
   assert.deepEqual(seen, ['bad', 'good'])
   assert.equal(two.stats().groupFailures, 1)
+  receiver.leave()
+  await within('the end', served)
+})
+
+test('the error of a handler goes to the logger of its cluster, with its stack trace', async (t) => {
+  const [[, two], [sender, receiver]] = await joined(t, 2, 'chat')
+  setLogLevel('error')
+  t.after(() => setLogLevel('off'))
+  const lines = []
+  two.setLogger(({ level, text, node }) => lines.push(`${level} ${node} ${text}`))
+  const served = receiver.serve({ message: () => assert.fail('not a message') })
+  await sender.publish('bad')
+  await until('the line', () => lines.length > 0)
+  assert.match(lines[0], new RegExp(`^error ${nameOf(two)} group chat: .*not a message\\n +at `))
   receiver.leave()
   await within('the end', served)
 })

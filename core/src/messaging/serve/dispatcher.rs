@@ -101,7 +101,8 @@ impl Dispatcher<'_> {
     }
 
     /// Counts a handler that has failed, and rejects its event, so that no member waits. Returns the line to log,
-    /// to which the binding adds its stack trace. `id` is 0 and `origin` is empty if the event has none.
+    /// to which the binding adds its stack trace for [`log_failure`](Self::log_failure).
+    /// `id` is 0 and `origin` is empty if the event has none.
     #[must_use]
     pub fn fail(&self, kind: &str, origin: &str, id: u64, reason: &str) -> String {
         self.0.count_failure();
@@ -110,6 +111,11 @@ impl Dispatcher<'_> {
         }
         let (name, of) = (self.0.name(), if origin.is_empty() { "" } else { " of " });
         format!("group {name}: this program failed to handle a {kind} event{of}{origin}")
+    }
+
+    /// Writes the line of a failed handler to the log of the cluster.
+    pub fn log_failure(&self, line: &str) {
+        self.0.shared.log.mark(|| logged!(Error, "{line}"));
     }
 
     /// Rejects a request without counting a failure. Without a reason, the application has no handler for it.

@@ -3,7 +3,6 @@
 use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
 use crate::events::queue::EventType;
-use crate::log::logged;
 use crate::messaging::group::Group;
 
 pub(super) const PANICKED: &str = "the handler has panicked";
@@ -38,7 +37,8 @@ pub(super) fn complete(group: &Group, event: &GroupEvent, handled: Handled) -> R
         .map_err(|reason| {
             let origin = event.node().map_or("", |node| &node.name);
             let line = dispatcher.fail(event.kind().word(), origin, id, &reason);
-            group.shared.log.mark(|| logged!(Error, "{line}: {reason}"));
-            Error::not_available(format!("{line}: {reason}"))
+            let line = format!("{line}: {reason}");
+            dispatcher.log_failure(&line);
+            Error::not_available(line)
         })
 }
