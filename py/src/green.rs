@@ -14,8 +14,16 @@ use pyo3::types::{PyCFunction, PyList};
 
 use crate::wake::Bell;
 
-/// The `select.select` of gevent or eventlet.
-pub(crate) struct GreenSelect<'py>(Bound<'py, PyAny>);
+/// `select.POLLIN`, which has this value on all systems.
+const POLLIN: i16 = 1;
+
+/// The function of gevent or eventlet that waits for a file descriptor.
+pub(crate) enum GreenSelect<'py> {
+    /// The `select.poll` of gevent. Its `select.select` rejects descriptors from 1,024.
+    Poll(Bound<'py, PyAny>),
+    /// `select.select`, if there is no `select.poll`: under eventlet, and on Windows.
+    Select(Bound<'py, PyAny>),
+}
 
 impl<'py> GreenSelect<'py> {
     /// Returns `None` if `select.select` was not replaced. Threads are then real and can wait in
@@ -25,17 +33,31 @@ impl<'py> GreenSelect<'py> {
         // an unfinished replacement for it.
         static MODULE: PyOnceLock<Py<PyModule>> = PyOnceLock::new();
         let module = MODULE.get_or_try_init(py, || py.import("select").map(Bound::unbind))?;
+        let is_replaced = |function: &Bound<'_, PyAny>| !function.is_instance_of::<PyCFunction>();
         let select = module.bind(py).getattr(intern!(py, "select"))?;
-        let is_replaced = !select.is_instance_of::<PyCFunction>();
-        Ok(is_replaced.then_some(Self(select)))
+        if !is_replaced(&select) {
+            return Ok(None);
+        }
+        let poll = module.bind(py).getattr_opt(intern!(py, "poll"))?;
+        Ok(Some(poll.filter(is_replaced).map_or(Self::Select(select), Self::Poll)))
     }
 
     /// Lets other greenlets run until the bell rings or `timeout` has passed. Fails with the
     /// exception that ends this greenlet.
     pub(crate) fn wait(&self, bell: &Bell, timeout: Option<Duration>) -> PyResult<()> {
-        let py = self.0.py();
-        let fds = PyList::new(py, [bell.descriptor()])?;
-        let (none, seconds) = (PyList::empty(py), timeout.map(|timeout| timeout.as_secs_f64()));
-        self.0.call1((fds, &none, &none, seconds)).map(drop)
+        let seconds = timeout.map(|timeout| timeout.as_secs_f64());
+        match self {
+            Self::Poll(class) => {
+                let (py, poll) = (class.py(), class.call0()?);
+                poll.call_method1(intern!(py, "register"), (bell.descriptor(), POLLIN))?;
+                let millis = seconds.map(|seconds| seconds * 1000.0);
+                poll.call_method1(intern!(py, "poll"), (millis,)).map(drop)
+            }
+            Self::Select(select) => {
+                let descriptors = PyList::new(select.py(), [bell.descriptor()])?;
+                let none = PyList::empty(select.py());
+                select.call1((descriptors, &none, &none, seconds)).map(drop)
+            }
+        }
     }
 }

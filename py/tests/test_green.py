@@ -107,6 +107,22 @@ def test_a_member_under_greenlets(library: str, program: str, order: str) -> Non
     assert output_of(source) == "done\n"
 
 
+@pytest.mark.parametrize("library", ["gevent", pytest.param("eventlet", marks=pytest.mark.slow)])
+def test_waits_work_with_more_descriptors_than_select_accepts(library: str) -> None:
+    resource = pytest.importorskip("resource")
+    if find_spec(library) is None:
+        pytest.skip(f"{library} is not installed")
+    if 0 <= resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 2048:
+        pytest.skip("a process may not open 2,048 files")
+    crowd = """
+import os, resource
+resource.setrlimit(resource.RLIMIT_NOFILE, (2048, 2048))
+crowd = [os.open(os.devnull, os.O_RDONLY) for _ in range(1100)]
+"""
+    source = "\n".join([PATCHES[library], IMPORTS, crowd, BOTH, PROGRAMS["blocking"]])
+    assert output_of(source) == "done\n"
+
+
 def test_greenlets_without_their_select_are_refused() -> None:
     if find_spec("gevent") is None:
         pytest.skip("gevent is not installed")
