@@ -28,6 +28,7 @@ mod log;
 mod map;
 mod node;
 mod pending;
+mod pickling;
 mod process;
 mod record;
 mod runner;
@@ -144,7 +145,8 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(words::vocabularies, module)?)?;
     module.add_function(wrap_pyfunction!(words::install, module)?)?;
     module.add_function(wrap_pyfunction!(config::config_keys, module)?)?;
-    module.add_function(wrap_pyfunction!(node::node_of_fields, module)?)?;
+    module.add_function(wrap_pyfunction!(pickling::node_of_fields, module)?)?;
+    module.add_function(wrap_pyfunction!(pickling::record_of_fields, module)?)?;
     module.add_function(wrap_pyfunction!(process::close_all, module)?)?;
     module.add_function(wrap_pyfunction!(log::log, module)?)?;
     module.add_function(wrap_pyfunction!(log::log_level, module)?)?;

@@ -56,7 +56,6 @@ record! {
 
 record! {
     /// What a node knows about a map that it has opened.
-    #[derive(PartialEq)]
     MapInfo(seafoam::MapInfo) |this| {
         /// The name of the map.
         name: &str = &this.name;
@@ -74,6 +73,15 @@ record! {
         resets: u64 = this.resets;
         /// Why calls do not complete, or None if they do.
         problem: Option<&str> = this.problem.as_deref();
+    }
+}
+
+/// Compares only the fields that Python has, so that an unpickled copy is equal.
+impl PartialEq for MapInfo {
+    fn eq(&self, other: &Self) -> bool {
+        let mut own = self.0.clone();
+        own.may_be_held = other.0.may_be_held;
+        own == other.0
     }
 }
 

@@ -8,7 +8,6 @@ use base64ct::{Base64, Encoding};
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{IntoPyDict, PyDict, PyString};
-use seafoam::api::node::with_meta;
 use seafoam::{
     AllStats, Hint, JoinReason, NodeRank, NodeStatus, TermQuality, ValidityBasis, ValidityState,
 };
@@ -16,7 +15,7 @@ use seafoam::{
 use crate::arguments::{NodeArgument, NodeArguments};
 use crate::config::Tags;
 use crate::record::{fields, record};
-use crate::words::{Word, value};
+use crate::words::Word;
 
 record! {
     /// Snapshot of a node in the table of members. It never changes.
@@ -92,12 +91,6 @@ record! {
             (&self.0.name, self.0.generation, self.0.incarnation).hash(&mut hasher);
             hasher.finish()
         }
-
-        /// Support pickling.
-        fn __reduce__<'py>(slf: &Bound<'py, Self>) -> PyResult<(Bound<'py, PyAny>, (Bound<'py, PyDict>,))> {
-            let make = slf.py().import("seafoam._native")?.getattr("node_of_fields")?;
-            Ok((make, (fields(slf.as_any())?,)))
-        }
     }
 }
 
@@ -105,52 +98,6 @@ impl Node {
     pub(crate) fn of(node: &Arc<seafoam::Node>) -> Self {
         Self(Arc::clone(node))
     }
-}
-
-/// Fields of a pickled node.
-#[derive(FromPyObject)]
-#[pyo3(from_item_all)]
-pub(crate) struct NodeFields<'py> {
-    name: String,
-    address: String,
-    ip: Option<String>,
-    port: u16,
-    status: Bound<'py, PyAny>,
-    rank: Bound<'py, PyAny>,
-    is_lighthouse: bool,
-    datacenter: u8,
-    generation: u64,
-    incarnation: u32,
-    ping_millis: f64,
-    age_millis: u64,
-    timestamp_millis: u64,
-    emit_counter: u16,
-    status_source: String,
-    tags: Tags,
-    meta: Vec<u8>,
-}
-
-/// Creates a node from the fields of a pickled one.
-#[pyfunction]
-pub(crate) fn node_of_fields(fields: NodeFields<'_>) -> PyResult<Node> {
-    Ok(Node(Arc::new(seafoam::Node {
-        name: fields.name.into(),
-        address: fields.address.into(),
-        ip: fields.ip.map(|ip| ip.parse()).transpose()?,
-        port: fields.port,
-        status: value("status", &fields.status)?,
-        rank: value("rank", &fields.rank)?,
-        is_lighthouse: fields.is_lighthouse,
-        datacenter: fields.datacenter,
-        generation: fields.generation,
-        incarnation: fields.incarnation,
-        ping_millis: fields.ping_millis,
-        age_millis: fields.age_millis,
-        timestamp_millis: fields.timestamp_millis,
-        emit_counter: fields.emit_counter,
-        status_source: fields.status_source.into(),
-        tags: with_meta(fields.tags, &fields.meta),
-    })))
 }
 
 record! {

@@ -81,6 +81,13 @@ macro_rules! record {
                 slf
             }
 
+            /// Support pickling.
+            fn __reduce__<'py>(
+                slf: &Bound<'py, Self>,
+            ) -> PyResult<Bound<'py, pyo3::types::PyTuple>> {
+                $crate::pickling::reduce(slf.as_any())
+            }
+
             $($($more)*)?
         }
     };

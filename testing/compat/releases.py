@@ -326,6 +326,12 @@ _OUTPUT_OF = """def output_of(*arguments):
     return done.stdout
 """
 
+# Like `Release.adapted`, for each release.
+ADAPTED_IN_ALL: dict[str, tuple[str, ...]] = {
+    # Events could not be pickled.
+    "py/tests/test_copies.py": ('with pytest.raises(TypeError, match="StatusEvent"):', "if event:")
+}
+
 RELEASES = (
     Release(
         "0.1.0",

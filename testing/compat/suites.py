@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from harness import clean_environment
-from releases import TREE, WITH_ROWS, Release
+from releases import ADAPTED_IN_ALL, TREE, WITH_ROWS, Release
 
 # Directories with tests, and the patterns of the files that are taken from the release. Everything
 # else there is today's.
@@ -132,7 +132,7 @@ def overlay(release: Release, folder: Path) -> Path:
         for name in ("rig", "agents"):
             shutil.copytree(lab / name, folder / "cli" / "tests" / name)
         (folder / "cli" / "histories").symlink_to(TREE / "testing" / "histories")
-    for name, texts in release.adapted.items():
+    for name, texts in (ADAPTED_IN_ALL | release.adapted).items():
         text = (folder / name).read_text("utf-8")
         for old, new in zip(texts[::2], texts[1::2], strict=True):
             assert old in text, f"{name} of release {release.version} has no {old!r}"

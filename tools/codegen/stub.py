@@ -36,6 +36,7 @@ DATACENTER_NONE: Final[int]
 class Record:
     def __copy__(self) -> Self: ...
     def __deepcopy__(self, _memo: object) -> Self: ...
+    def __reduce__(self) -> tuple[Any, ...]: ...
     def __eq__(self, other: object, /) -> bool: ...
 """
 # The Python type of each Rust type, unless it has the same name.
@@ -53,7 +54,6 @@ _TYPES = {
     "ByNumber": "dict[int, Any]",
     "EventObject": "Event",
     "Line": "tuple[LogLevel, str, str, str]",
-    "NodeFields": "dict[str, Any]",
     "Stats": "dict[str, int]",
     "Tags": "dict[str, str]",
     "TaskArguments": "tuple[float, int, str, float | None]",

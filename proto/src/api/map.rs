@@ -83,7 +83,7 @@ pub struct MapEntry {
 }
 
 /// A counter after an addition.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct MapCounter {
     /// The sum.
@@ -116,6 +116,15 @@ pub struct MapEvent {
     pub entry: Option<MapEntry>,
 }
 
+impl MapEvent {
+    /// Creates an event, for a binding that restores a serialized one.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn new(kind: MapEventKind, entry: Option<MapEntry>) -> Self {
+        Self { kind, entry }
+    }
+}
+
 /// The next events of a watch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -127,7 +136,7 @@ pub struct MapChanges {
 }
 
 /// What a node knows about a map that it has opened.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct MapInfo {
     /// The name of the map.

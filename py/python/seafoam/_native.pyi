@@ -22,6 +22,7 @@ DATACENTER_NONE: Final[int]
 class Record:
     def __copy__(self) -> Self: ...
     def __deepcopy__(self, _memo: object) -> Self: ...
+    def __reduce__(self) -> tuple[Any, ...]: ...
     def __eq__(self, other: object, /) -> bool: ...
 
 @final
@@ -1124,8 +1125,6 @@ class Node(Record):
         """
     def __hash__(self) -> int:
         ...
-    def __reduce__(self) -> tuple[Any, tuple[dict[str, Any]]]:
-        r"""Support pickling."""
 
 @final
 class Validity(Record):
@@ -1277,9 +1276,6 @@ class Joined(Record):
     def failures(self) -> list[JoinFailure]:
         r"""Addresses at which no member answered, in the order of the call."""
 
-def node_of_fields(fields: dict[str, Any]) -> Node:
-    r"""Creates a node from the fields of a pickled one."""
-
 @final
 class Pending:
     r"""A result that the engine delivers once. Dropping it cancels the operation if that is still
@@ -1303,6 +1299,12 @@ class Pending:
         r"""Cancels the operation if that is still possible. The traceback of a cancelled task can keep
         this object alive for a long time, so this method drops what the object holds.
         """
+
+def node_of_fields(fields: dict[str, Any]) -> Node:
+    r"""Creates a node from the fields of a pickled one."""
+
+def record_of_fields(name: str, fields: dict[str, Any]) -> Any:
+    r"""Creates an event or another value from the name of its class and its pickled fields."""
 
 def close_all() -> None:
     r"""Closes every cluster of this process within one second, without announcing that the nodes leave.
@@ -1687,4 +1689,4 @@ def vocabularies() -> list[str]:
 def install(members: Sequence[dict[int, Any]], exceptions: dict[int, Any]) -> None:
     r"""Stores the members of the enumerations, and the exceptions. Only the first call has an effect."""
 
-__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'MessageEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'LaggedEvent', 'ClosedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'node_of_fields', 'Pending', 'close_all', 'NativeRunner', 'NativeRun', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']
+__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'MessageEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'LaggedEvent', 'ClosedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'Pending', 'node_of_fields', 'record_of_fields', 'close_all', 'NativeRunner', 'NativeRun', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']
