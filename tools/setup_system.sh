@@ -12,6 +12,7 @@ wanted+=(ip:iproute2 nft:nftables pgbouncer:pgbouncer redis-server:redis-server 
 if [[ -n ${SLOW_TESTS:-} ]]; then
   wanted+=(nginx:nginx-light haproxy:haproxy qemu-aarch64:qemu-user buildah:buildah bwrap:bubblewrap)
   wanted+=(x86_64-w64-mingw32-gcc:gcc-mingw-w64-x86-64 wine:wine wineserver:wine64 gpg:gnupg)
+  wanted+=(uwsgi_python3:uwsgi-plugin-python3)
 fi
 
 absent=()
