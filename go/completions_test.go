@@ -2,6 +2,7 @@ package seafoam_test
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"runtime/pprof"
 	"slices"
@@ -63,6 +64,9 @@ func TestTheLoopOverAskKeepsItsGroup(t *testing.T) {
 				runtime.GC()
 				time.Sleep(10 * time.Millisecond)
 			}
+			if _, err := a.Group("prices"); !errors.Is(err, seafoam.ErrConflict) {
+				return nil, errors.New("the caller has left the group")
+			}
 			return []byte("ten"), nil
 		},
 	})
@@ -70,6 +74,6 @@ func TestTheLoopOverAskKeepsItsGroup(t *testing.T) {
 	must(t, group.Ready(soon(t), 2))
 	answers := slices.Collect(must1(group.Ask(soon(t), nil))(t))
 	if len(answers) != 1 || answers[0].Error != nil {
-		t.Errorf("the answers are %+v", answers[0])
+		t.Errorf("there are %d answers, or the first has an error", len(answers))
 	}
 }

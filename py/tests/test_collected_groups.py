@@ -77,6 +77,8 @@ def test_the_responses_to_ask_keep_their_group():
     with joined_blocking(2) as (server, client), server.group("prices") as group:
         answers = ask(client)
         gc.collect()
+        with fails(ErrorCode.CONFLICT):
+            client.group("prices")
         request = next(it for it in group.events(SECONDS) if isinstance(it, RequestEvent))
         group.reply(request.id, "ten")
         assert [(answer.bytes, answer.error) for answer in answers] == [(b"ten", None)]

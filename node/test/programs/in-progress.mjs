@@ -1,5 +1,6 @@
 // A call or a loop in progress keeps its group, map or keyring. Run with --expose-gc.
 
+import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -23,6 +24,7 @@ async function collect() {
   }
 }
 
+const assertJoined = (name) => assert.throws(() => client.group(name), { code: 'conflict' })
 const firstOf = async (events) => (await events.next()).value
 const timeoutMillis = 20_000
 const calls = {
@@ -39,7 +41,11 @@ async function start(name) {
 
 for (const name of Object.keys(calls)) {
   const group = server.group(name)
-  const respond = () => collect().then(() => 'ten')
+  const respond = async () => {
+    await collect()
+    assertJoined(name)
+    return 'ten'
+  }
   group.serve({ request: respond, subjectRequest: respond })
   await group.subscribe('tea')
   console.log(name, String(await (await start(name)).result))
@@ -51,6 +57,7 @@ const change = (async () => {
 })()
 const report = client.keyring().report()
 await collect()
+assertJoined('late')
 server.group('late').serve({})
 await server.map('prices').set('tea', 'ten')
 await ready
