@@ -290,7 +290,7 @@ impl Engine {
             let _ = self.reply(now, id, Err("its program has left the group")); // this cannot be too large
         }
         if is_collected
-            && self.with_groups(now, |groups, env| groups.make_orphan(env, GroupId(group)))
+            && self.with_groups(now, |groups, env| orphan::keep(groups, env, GroupId(group)))
         {
             self.publish_groups(now);
             return true;

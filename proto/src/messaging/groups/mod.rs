@@ -173,7 +173,7 @@ impl Groups {
             let most = limits::GROUPS;
             let text = format!(
                 "this node is in {most} groups, which is the limit, and cannot join {name:?}{}",
-                self.orphans_as_cause()
+                orphan::as_cause(self)
             );
             return Err(Error::busy(text));
         }

@@ -9,35 +9,33 @@ use crate::ids::GroupId;
 use crate::membership::roles::Role;
 use crate::messaging::subjects::EntryName;
 
-impl Groups {
-    /// Makes a group an orphan. Returns false if the node must leave it instead.
-    pub(crate) fn make_orphan(&mut self, env: Env<'_>, id: GroupId) -> bool {
-        let Some(group) = self.joined.get_mut(&id) else { return false };
-        let io = &mut self.shared.io(env);
-        let stays = begin(group, io);
-        // An application can drop a group for each of its requests.
-        if stays && self.orphan_warning.take(io.now) {
-            io.ctx.warn(format!(
-                "the handle of the group {:?} was garbage collected, but this node stays in the group \
-                 because it has presence entries there: call `leave` to remove them, or keep a \
-                 reference to the group",
-                group.name
-            ));
-        }
-        stays
+/// Makes a group an orphan. Returns false if the node must leave it instead.
+pub(crate) fn keep(groups: &mut Groups, env: Env<'_>, id: GroupId) -> bool {
+    let Some(group) = groups.joined.get_mut(&id) else { return false };
+    let io = &mut groups.shared.io(env);
+    let stays = begin(group, io);
+    // An application can drop a group for each of its requests.
+    if stays && groups.orphan_warning.take(io.now) {
+        io.ctx.warn(format!(
+            "the handle of the group {:?} was garbage collected, but this node stays in the group \
+             because it has presence entries there: call `leave` to remove them, or keep a \
+             reference to the group",
+            group.name
+        ));
     }
+    stays
+}
 
-    /// Returns the end of the error at the limit of groups, which is empty if there are no orphans.
-    pub(super) fn orphans_as_cause(&self) -> String {
-        let mut orphans = self.iter().filter(|group| group.is_orphan);
-        let Some(first) = orphans.next() else { return String::new() };
-        format!(
-            ". It stays in {} of them, such as {:?}, only for their presence entries, because their \
-             handles were garbage collected: call `leave` when the application no longer needs a group",
-            1 + orphans.count(),
-            first.name
-        )
-    }
+/// Returns the end of the error at the limit of groups, which is empty if there are no orphans.
+pub(super) fn as_cause(groups: &Groups) -> String {
+    let mut orphans = groups.iter().filter(|group| group.is_orphan);
+    let Some(first) = orphans.next() else { return String::new() };
+    format!(
+        ". It stays in {} of them, such as {:?}, only for their presence entries, because their \
+         handles were garbage collected: call `leave` when the application no longer needs a group",
+        1 + orphans.count(),
+        first.name
+    )
 }
 
 fn begin(group: &mut Group, io: &mut GroupIo<'_>) -> bool {
