@@ -9,5 +9,9 @@ test('two nodes meet', async () => {
   clusters[0].on('status', () => {})
   const groups = clusters.map((cluster) => cluster.group('room'))
   await groups[0].ready(2)
-  clusters[0].ready(100, { timeoutMillis: 300 }).catch(() => {})
+  // In Deno, the notification of this result waits for the last turn of the event loop.
+  globalThis.addEventListener('unload', () => {
+    clusters[0].ready(100, { timeoutMillis: 1 }).catch(() => {})
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100)
+  })
 })
