@@ -38,7 +38,8 @@ pub(super) struct Reader {
     /// The part of the others' waits in which this callback was running.
     delay: Duration,
     is_late: bool,
-    has_warned: bool,
+    /// Whether its own calls have ever made it late.
+    is_slow: bool,
 }
 
 /// The events that a callback has read and not finished.
@@ -86,7 +87,7 @@ impl Reader {
             waited: Duration::ZERO,
             delay: Duration::ZERO,
             is_late: false,
-            has_warned: false,
+            is_slow: false,
         }
     }
 
@@ -211,9 +212,20 @@ impl Turns {
 
     /// Moves one event to the front of a half's queue. Returns false if it was dropped instead.
     fn take_single(&mut self, own: usize, turn: u64, place: Place, now: Instant) -> bool {
-        let Reader { queue, half: Some(half), .. } = &self.readers[own] else { return false };
+        let Reader { queue, half: Some(half), is_late, is_slow, .. } = &self.readers[own] else {
+            return false;
+        };
         let (half, mut inner) = (*half, queue.inner.lock());
-        let event = inner.take(place).and_then(|event| {
+        let event = inner.take(place);
+        // Otherwise a status could wait for a call for each earlier change of its member.
+        let is_superseded = |event: &Event| {
+            let Event::Node { node } = event else { return false };
+            let mut statuses = self.readers.iter().filter(|it| it.half == Some(Half::Status));
+            inner.has_event_about(&node.name)
+                && statuses.any(|it| it.queue.inner.lock().has_event_about(&node.name))
+        };
+        let event = event.filter(|event| !(*is_late && *is_slow && is_superseded(event)));
+        let event = event.and_then(|event| {
             self.delivered.deliver(half, turn, event, |member| inner.has_event_about(member))
         });
         let Some(event) = event else { return false };
@@ -247,7 +259,7 @@ impl Turns {
             late.is_late = true;
             // Otherwise the time has passed in other callbacks, or in other work of the event loop.
             let is_slow = late.delay >= PATIENCE / 2;
-            if is_slow && !std::mem::replace(&mut late.has_warned, true) {
+            if is_slow && !std::mem::replace(&mut late.is_slow, true) {
                 logged!(
                     Warn,
                     "a callback is slow, so the others now get later events before it: \

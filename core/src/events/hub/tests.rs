@@ -99,6 +99,20 @@ fn a_blocked_callback_delays_only_the_events_about_its_member() {
 }
 
 #[test]
+fn a_departure_does_not_wait_for_each_change_in_a_backlog() {
+    let hub = Arc::new(Hub::default());
+    let changes = open(&hub, EventKinds::of(&[EventKind::Node]), 100);
+    changes.feed_callbacks(LOOP);
+    let statuses = callback(&hub, &[EventKind::Status], LOOP);
+    hub.publish((0..20).map(|_| change()));
+    hub.publish([status(NodeStatus::Dead), status_of("b", NodeStatus::Alive)]);
+    assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
+    warnings(&hub, || assert_eq!(wait_for(&statuses).len(), 1));
+    let counts = [&changes, &changes, &statuses].map(|it| kinds(it).len());
+    assert_eq!(counts, [1, 0, 1], "only the latest change precedes the death");
+}
+
+#[test]
 fn a_call_that_outlasts_the_wait_for_its_member_is_reported_as_a_loss() {
     let hub = Arc::new(Hub::default());
     let [changes, statuses, losses] = [EventKind::Node, EventKind::Status, EventKind::Lagged]

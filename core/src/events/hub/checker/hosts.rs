@@ -88,14 +88,17 @@ impl Callback {
             self.ready = read.into();
         }
         if self.ready.is_empty() && events.has_events() {
-            self.retry_at = Some(world.now + STEP.as_millis() as Millis);
+            let pause = if world.fault == Fault::Polling { 1 } else { STEP.as_millis() as Millis };
+            self.retry_at = Some(world.now + pause);
             self.futile_reads += 1;
         }
         self.ready.pop_front()
     }
 
     fn set_paused(&self, world: &World, is_paused: bool) {
-        let Some(events) = &self.events else { return };
+        let Some(events) = self.events.as_ref().filter(|_| world.fault != Fault::NoPauses) else {
+            return;
+        };
         if is_paused && self.ready.is_empty() {
             world.hub.end_turn(&events.queue, world.instant());
         } else {

@@ -44,6 +44,10 @@ enum Fault {
     None,
     /// The callbacks read like plain subscriptions.
     NoTurns,
+    /// An event loop does not report that it does other work.
+    NoPauses,
+    /// A waiting callback reads again without a pause.
+    Polling,
 }
 
 /// What all callbacks share.
@@ -152,7 +156,14 @@ fn any_callbacks_get_each_change_once_and_build_the_right_table() {
 
 #[test]
 fn the_checker_finds_faults() {
-    let found = violations(60, Fault::NoTurns);
-    let expected = [demands::TABLE, demands::REVIVAL, demands::ORDER];
-    assert!(expected.iter().all(|demand| found.contains_key(demand)), "{found:?}");
+    for (fault, expected) in [
+        (Fault::NoTurns, &[demands::TABLE, demands::REVIVAL, demands::ORDER][..]),
+        (Fault::NoPauses, &[demands::BLAME]),
+        (Fault::Polling, &[demands::PROCESSOR]),
+    ] {
+        for demand in expected {
+            let is_found = |seed| demands::violated(&play(seed, fault)).contains(demand);
+            assert!((0..5000).any(is_found), "{demand}");
+        }
+    }
 }
