@@ -60,6 +60,13 @@ groups:
         annotations:
           summary: "the job {{ $labels.name }} has had no worker for a minute"
           description: "`seafoam work {{ $labels.name }}` or the live page gives the reason."
+      # The name is empty for the function of the cluster's leader. The range bridges the moves between replicas.
+      - alert: SeafoamJobFailing
+        expr: max by (job, name) (max_over_time(seafoam_job_failing[1m])) > 0
+        for: 3m
+        annotations:
+          summary: 'the job {{ or $labels.name "of the leader" }} keeps failing, hangs or does not start'
+          description: "`seafoam work` or the live page names the members and the error."
       # A new leader has no record of a job without candidates, so this rule uses the history instead.
       # It also fires for an hour after you have ended a job on purpose.
       - alert: SeafoamJobVanished

@@ -295,6 +295,12 @@ pub const WORK_SURVEY_STREAMS: usize = 16;
 /// Maximum total size of the answers that such a survey accepts, in bytes. Members whose answers do
 /// not fit count as unanswered.
 pub const WORK_SURVEY_BYTES: usize = 64 << 20;
+/// Maximum number of functions of jobs and of the leader whose failures a node records.
+pub(crate) const FAILING_FUNCTIONS: usize = 2 * JOBS;
+/// Maximum number of members that a node asks for their failures. Further ones count as unanswered.
+pub(crate) const FAILING_MEMBERS: usize = 32;
+/// Maximum length of the text of such a failure, in bytes.
+pub(crate) const FAILURE_TEXT_BYTES: usize = 200;
 /// Maximum number of encrypted sessions of other nodes that are remembered. This is twice the size
 /// of a full table, so that restarting nodes do not displace running ones.
 pub const SESSIONS: usize = 2 * 16_384;

@@ -22,7 +22,13 @@ pub use crate::coordination::holds::{HoldKey, WorkState};
 pub use crate::coordination::machine::{LockHost, LockSockets};
 pub use crate::coordination::tasks::registers::Finding;
 pub use crate::coordination::tasks::{Grant, RunId, RunStatus};
+pub use crate::coordination::work_report::{
+    FailingFunction, FailureReport, FunctionEvent, Severity,
+};
 pub use crate::engine::calls::bench::age_engine;
+pub use crate::engine::calls::failures::{
+    awaits_failures, failure_report, note_function, survey_failures,
+};
 pub use crate::engine::calls::members::name_wait;
 pub use crate::engine::frame_path::FramePath;
 pub use crate::engine::routes::{LocalEnd, Route};
@@ -39,6 +45,7 @@ pub use crate::membership::seed_evidence::SeedEvidence;
 pub use crate::messaging::groups::{SubjectCall, SubjectMessage};
 pub use crate::support::compact_sort::CompactSort;
 pub use crate::wire::registers::RegisterRow;
+pub use crate::wire::report::{Failure, FailureKind};
 pub use crate::wire::voter_change::{VoterChange, VoterProgress};
 use crate::{AllSettings, AllStats, Engine, GroupRun, Lease, Node, Result, Time};
 

@@ -39,6 +39,7 @@ FAULTS = {
     "MapUnavailable": ("map_available", "0x15"),
     "KeysWithoutWorker": ("keys_idle", "1x15"),
     "JobWithoutWorker": ("job_idle", "1x15"),
+    "JobFailing": ("job_failing", "1x15"),
     "JobVanished": ("job_(held|idle)", "1 stale"),
     "LockHeldLong": ("lock_age_seconds", "3000+60x15"),
     "TaskFailing": ("task_last_failure_timestamp_seconds", "900x15"),

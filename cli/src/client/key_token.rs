@@ -27,14 +27,7 @@ impl Client {
 
     /// Returns a token that other clients can send.
     pub async fn key_token(&self) -> Outcome<String> {
-        let anonymous = Self { token: None, ..self.clone() };
-        let proved = async {
-            let response = anonymous.send(&Request::get("/events?kinds=broadcast")).await?;
-            anonymous.with_key_token(&response).await
-        };
-        let proved = tokio::time::timeout(PATIENCE, proved).await;
-        let proved = proved.map_err(|_| self.silent(PATIENCE))??;
-        proved.and_then(|client| client.token).ok_or_else(|| {
+        self.prove_key().await?.and_then(|client| client.token).ok_or_else(|| {
             let text = format!(
                 "{} asks for no such token: it has no admin_requires_key, or it has an \
                  admin_token_file or a Unix socket",
@@ -42,6 +35,21 @@ impl Client {
             );
             Failure::new(NO, text)
         })
+    }
+
+    /// Returns a client that sends the token for a key, or `None` if this user cannot get one.
+    pub async fn with_key(&self) -> Option<Self> {
+        self.prove_key().await.ok().flatten()
+    }
+
+    /// Returns a client that sends the token for a key, or `None` if the endpoint asks for none.
+    async fn prove_key(&self) -> Outcome<Option<Self>> {
+        let anonymous = Self { token: None, ..self.clone() };
+        let proved = async {
+            let response = anonymous.send(&Request::get("/events?kinds=broadcast")).await?;
+            anonymous.with_key_token(&response).await
+        };
+        tokio::time::timeout(PATIENCE, proved).await.map_err(|_| self.silent(PATIENCE))?
     }
 
     /// Returns the client with which to retry a request, if its response asks for a key.

@@ -81,10 +81,15 @@ fn open_endpoint(subject: &Subject) -> Option<Finding> {
 }
 
 /// Converts what the node has found itself. What passes by itself is only a note.
-fn reported(Problem { check, title, detail, fix, .. }: &Problem) -> Finding {
-    let known = ["election", "voters", "voter lists", "claims"].into_iter().find(|it| it == check);
+fn reported(Problem { check, state, title, detail, fix, .. }: &Problem) -> Finding {
+    let known =
+        ["election", "voters", "voter lists", "claims", "jobs"].into_iter().find(|it| it == check);
     let (check, text) = (known.unwrap_or("running node"), format!("{title}: {detail}"));
     match fix {
+        // The work is being done, by another member or by a later run.
+        Some(fix) if check == "jobs" && state == "warning" => {
+            Finding::note(check, format!("{text} {fix}"))
+        }
         Some(fix) => Finding::problem(check, text, fix),
         None => Finding::note(check, text),
     }

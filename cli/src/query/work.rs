@@ -1,4 +1,4 @@
-//! `seafoam work`: who works on which keys and jobs, and why some have no worker.
+//! `seafoam work`: who works on which keys and jobs, why some have no worker, and which jobs fail.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -44,6 +44,33 @@ struct Report {
     groups: Vec<Group>,
     jobs: Vec<Job>,
     unanswered: Vec<String>,
+    /// Versions before 0.6.0 send none.
+    #[serde(default)]
+    failing: Vec<Failing>,
+    /// Whether the node shows the errors only to a client with a key.
+    #[serde(default)]
+    are_errors_hidden: bool,
+}
+
+/// The function of a job, or of the leader, that has failed recently.
+#[derive(Debug, Deserialize)]
+struct Failing {
+    state: String,
+    title: String,
+    detail: String,
+    fix: String,
+}
+
+impl Failing {
+    fn is_problem(&self) -> bool {
+        self.state == "problem"
+    }
+
+    fn render(&self, screen: Screen) -> String {
+        let style = if self.is_problem() { Style::Bad } else { Style::Warning };
+        let title = screen.paint(style, &printable(&self.title));
+        format!("{title}\n  {}\n  {}\n", printable(&self.detail), printable(&self.fix))
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -122,16 +149,24 @@ impl Work {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
         let is_overview = self.name.is_none() && !self.json;
-        let request = Request::get("/work")
-            .timeout(self.timeout)
-            .query("name", &self.name)
-            .query("limit", self.limit.or(is_overview.then_some(FEW_KEYS)));
-        let answer = client.ask(request).await?;
+        let request = || {
+            Request::get("/work")
+                .timeout(self.timeout)
+                .query("name", &self.name)
+                .query("limit", self.limit.or(is_overview.then_some(FEW_KEYS)))
+        };
+        let mut answer = client.ask(request()).await?;
         let mut report: Report = client.parse(&answer)?;
+        if report.are_errors_hidden
+            && let Some(proved) = client.with_key().await
+        {
+            answer = proved.ask(request()).await?;
+            report = client.parse(&answer)?;
+        }
         let is_empty = report.groups.is_empty() && report.jobs.is_empty();
         if self.json {
             print_json(&answer)?;
-        } else if !is_empty {
+        } else if !is_empty || !report.failing.is_empty() {
             report.add_hosts(&client.members().await?.members);
             print(&render(&report, Screen::of_stdout()))?;
         } else if let Some(name) = &self.name {
@@ -145,11 +180,12 @@ impl Work {
                 "no answer from {names}: unreachable, paused, or of an earlier version"
             ));
         }
-        yes_or_no(!is_empty && report.idle_count == 0)
+        let is_failing = report.failing.iter().any(Failing::is_problem);
+        yes_or_no(!is_empty && report.idle_count == 0 && !is_failing)
     }
 }
 
-/// Returns a table for the jobs and one for each group, those with idle work first.
+/// Returns a table for the jobs and one for each group, those with idle work first, and then the failures.
 fn render(report: &Report, screen: Screen) -> String {
     let mut parts = Vec::new();
     if !report.jobs.is_empty() {
@@ -158,7 +194,8 @@ fn render(report: &Report, screen: Screen) -> String {
     }
     parts.extend(report.groups.iter().map(|it| (it.idle_count == 0, render_group(it, screen))));
     parts.sort_by_key(|(is_busy, _)| *is_busy);
-    Vec::from_iter(parts.into_iter().map(|(_, text)| text)).join("\n")
+    let failures = report.failing.iter().map(|failing| failing.render(screen));
+    Vec::from_iter(parts.into_iter().map(|(_, text)| text).chain(failures)).join("\n")
 }
 
 fn render_jobs(jobs: &[Job], screen: Screen) -> String {

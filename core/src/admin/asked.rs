@@ -27,6 +27,8 @@ pub(super) struct Asked {
     pub(super) streams: Arc<Semaphore>,
     /// Files of the page that only a simulated cluster has.
     pub(super) files: &'static [File],
+    /// False if the endpoint has `admin_requires_key`, and the client has not proved that it has a key.
+    pub(super) has_key_access: bool,
 }
 
 impl Asked {

@@ -149,6 +149,7 @@ async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome
     let parameters = request.uri().query().filter(|_| route.returns != "page");
     let query = Query::parse(parameters.unwrap_or_default(), route.parameters)?;
     state.guard.check_key(&request, route, &query, &*member)?;
+    let has_key_access = state.guard.has_key_access(&request, &*member)?;
     // Also a body that is not used must be well-formed before anything changes.
     let body = match *method {
         Method::GET | Method::HEAD => Bytes::new(),
@@ -156,7 +157,8 @@ async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome
     };
     let streams = Arc::clone(&state.streams);
     let files = simulation.map_or(&[][..], Simulation::files);
-    (route.run)(Asked { member, reopen, segment, query, body, streams, files }).await
+    (route.run)(Asked { member, reopen, segment, query, body, streams, files, has_key_access })
+        .await
 }
 
 /// Splits `/from/NAME/members` into the name of the member that is asked, and the rest.

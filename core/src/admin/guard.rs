@@ -118,6 +118,18 @@ impl Guard {
         }
     }
 
+    /// Returns whether the client may do what needs a key: it has the token for one, or the endpoint requires none.
+    pub(super) fn has_key_access<B>(
+        &self,
+        request: &Request<B>,
+        member: &dyn Member,
+    ) -> Result<bool> {
+        let Some(realm) = &self.realm else { return Ok(true) };
+        let Some(given) = bearer(request) else { return Ok(false) };
+        let is_token = |key| is_equal(given.as_bytes(), realm.token_of(key).as_bytes());
+        Ok(member.settings()?.keys.0.iter().any(is_token))
+    }
+
     /// Rejects a request that needs a key, unless it has the token for one of the member's present keys.
     pub(super) fn check_key<B>(
         &self,
@@ -127,15 +139,11 @@ impl Guard {
         member: &dyn Member,
     ) -> Result<(), Failure> {
         let Some(realm) = &self.realm else { return Ok(()) };
-        if !needs_key(route, query)? {
+        if !needs_key(route, query)? || self.has_key_access(request, member)? {
             return Ok(());
         }
         let why = match bearer(request) {
-            Some(given) => {
-                let is_token = |key| is_equal(given.as_bytes(), realm.token_of(key).as_bytes());
-                if member.settings()?.keys.0.iter().any(is_token) {
-                    return Ok(());
-                }
+            Some(_) => {
                 "the token is wrong, or the node has restarted: `seafoam keys token` prints a new one"
             }
             None => {

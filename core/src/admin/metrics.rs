@@ -2,10 +2,11 @@
 
 use std::fmt::Display;
 
-use seafoam_proto::unstable::{CompactSort, EngineExt, VoterReport};
+use seafoam_proto::SortedMap;
+use seafoam_proto::unstable::{CompactSort, EngineExt, FailureReport, Severity, VoterReport};
 
 use super::tasks::Records;
-use super::voters;
+use super::{failures, voters};
 use crate::cluster::{Cluster, now_millis};
 use crate::{AllStats, LockRecord, MapInfo, Result, TaskRecord, ValidityState};
 
@@ -41,6 +42,7 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
         put(&mut text, &format!("{name}{ending}"), kind, about, &format!(" {value}"));
     }
     put_work(&mut text, cluster)?;
+    put_failures(&mut text, &failures::report(cluster)?);
     put_maps(&mut text, &cluster.maps()?);
     let fills = cluster.shared.read_engine(|engine, _| Ok(engine.fills()))?;
     let samples =
@@ -89,6 +91,27 @@ fn put_work(text: &mut String, cluster: &Cluster) -> Result<()> {
         put_all(text, (name, "gauge", about), samples);
     }
     Ok(())
+}
+
+/// Renders a sample for each function with recent failures. The name is empty for that of the leader.
+fn put_failures(text: &mut String, report: &FailureReport) {
+    let (mut states, mut counts) = (Vec::new(), Vec::new());
+    for function in &report.functions {
+        let name = escaped(function.job.as_deref().unwrap_or_default());
+        let is_failing = u8::from(function.severity == Severity::Problem);
+        states.push(format!("{{name=\"{name}\"}} {is_failing}"));
+        // A member can have several functions for one job, and a series must not repeat.
+        let mut by_member = SortedMap::<&str, u64>::new();
+        for (member, failure) in &function.failures {
+            *by_member.get_or_insert_with(member, || 0) += u64::from(failure.count);
+        }
+        counts.extend(by_member.iter().map(|(member, count)| {
+            format!("{{name=\"{name}\",member=\"{}\"}} {count}", escaped(member))
+        }));
+    }
+    let about = "Whether a job keeps failing, hangs or does not start, and no member runs it well.";
+    put_all(text, ("job_failing", "gauge", about), states);
+    put_all(text, ("job_failures", "gauge", "Recent failures of a job in a member."), counts);
 }
 
 fn put_maps(text: &mut String, maps: &[MapInfo]) {

@@ -8,6 +8,7 @@ mod answer;
 mod asked;
 mod connection;
 mod events;
+mod failures;
 mod groups;
 mod guard;
 pub(crate) mod health;

@@ -45,6 +45,28 @@ const OWN: &[(&str, Fields)] = &[
             ("blocks_election", "bool"),
         ],
     ),
+    (
+        "FailingFunction",
+        &[
+            ("job", "text or none"),
+            ("state", "text"),
+            ("title", "text"),
+            ("detail", "text"),
+            ("fix", "text"),
+            ("members", "list of FailingMember"),
+        ],
+    ),
+    (
+        "FailingMember",
+        &[
+            ("name", "text"),
+            ("kind", "text"),
+            ("count", "u32"),
+            ("since_millis", "u64"),
+            ("text", "text"),
+            ("is_blocked", "bool"),
+        ],
+    ),
     ("Voter", &[("name", "text"), ("state", "text"), ("can_vote", "bool"), ("reason", "text")]),
     (
         "About",

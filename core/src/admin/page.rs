@@ -58,7 +58,7 @@ mod tests {
     #[test]
     fn the_page_is_small() {
         let bytes: usize = FILES.iter().map(|(_, text)| text.len()).sum();
-        assert!(bytes < 109_000, "{bytes}");
+        assert!(bytes < 109_300, "{bytes}");
     }
 
     #[test]

@@ -1,22 +1,25 @@
-//! What a node finds wrong with the voters, the arbiter, its tables, links and maps. `seafoam status`, `seafoam doctor`
+//! What a node finds wrong with the voters, the arbiter, its tables, links, maps and jobs. `seafoam status`, `seafoam doctor`
 //! and the live page all show these texts.
 
 use std::sync::Arc;
 
 use seafoam_proto::unstable::{
-    ArbiterTrouble, CompactSort, EngineExt, Fill, LinkFault, OtherList, VoteState, VoterReport,
-    VoterStatus,
+    ArbiterTrouble, CompactSort, EngineExt, FailureReport, Fill, LinkFault, OtherList, Severity,
+    VoteState, VoterReport, VoterStatus,
 };
 
 use super::health::Headline;
 use super::value::{ToJson, fields};
-use super::voters;
-use super::wording::list;
+use super::wording::{count, list, sentence};
+use super::{failures, voters};
 use crate::cluster::Cluster;
 use crate::{MapInfo, Result, Validity, ValidityState};
 
 /// Maximum number of other voter lists, and of members for each, that are named.
 const NAMED: usize = 3;
+
+/// Maximum number of failing functions that have a finding of their own.
+const NAMED_FUNCTIONS: usize = 5;
 
 /// One finding.
 pub(super) struct Problem {
@@ -53,14 +56,6 @@ impl ToJson for Problem {
     }
 }
 
-fn sentence(text: &str) -> String {
-    let mut text = format!("{text}.");
-    if let Some(first) = text.get_mut(..1) {
-        first.make_ascii_uppercase();
-    }
-    text
-}
-
 pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let quorum = cluster.validity()?;
     let voters = voters::report(cluster)?.map(|report| of_voters(&report, &quorum));
@@ -80,7 +75,32 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let maps = cluster.maps()?.into_iter().filter_map(of_map);
     let name = cluster.shared.name_wait().map(|reason| of_name(&reason));
     let found = name.into_iter().chain(voters.into_iter().flatten());
-    Ok(found.chain(arbiter).chain(tables).chain(links).chain(maps).collect())
+    let mut functions = failures::report(cluster)?;
+    if cluster.all_settings()?.admin_requires_key {
+        failures::hide_errors(&mut functions); // clients read these findings without a key
+    }
+    let jobs = of_failures(&functions);
+    Ok(found.chain(arbiter).chain(tables).chain(links).chain(maps).chain(jobs).collect())
+}
+
+fn of_failures(report: &FailureReport) -> Vec<Problem> {
+    let mut serious = report.functions.iter().filter(|it| it.severity != Severity::Harmless);
+    let mut found = Vec::from_iter(serious.by_ref().take(NAMED_FUNCTIONS).filter_map(|function| {
+        let failures::Explanation { title, detail, fix } = failures::explain(function)?;
+        let warning = Problem::warning("jobs", &title, &detail, Some(&fix));
+        Some(Problem { is_severe: function.severity == Severity::Problem, ..warning })
+    }));
+    if let more @ 1.. = serious.count() {
+        let title = format!("Failures in {}", count(more, "more job"));
+        found.push(Problem::warning("jobs", &title, "`seafoam work` lists them", None));
+    }
+    if !report.unanswered.is_empty() {
+        let title = format!("A job has failed on {}", list(&report.unanswered, NAMED));
+        let detail = "This node could not get the details";
+        let fix = "run `seafoam status` there, or read the log";
+        found.push(Problem::warning("jobs", &title, detail, Some(fix)));
+    }
+    found
 }
 
 fn of_name(reason: &str) -> Problem {

@@ -18,7 +18,7 @@ use super::query::Parameter;
 use super::source::Leader;
 use super::tasks::{self, RecordRequest};
 use super::value::{Object, object, read_texts};
-use super::{groups, json, listing, metrics, openapi, page, status, voters};
+use super::{failures, groups, json, listing, metrics, openapi, page, status, voters};
 use crate::api::config::ALL_CONFIG_KEYS;
 use crate::cluster::now_millis;
 use crate::coordination::leadership::Resigner;
@@ -147,7 +147,7 @@ routes! {
     POST "/groups/{name}/ask", "Asks the other members of a group to which this node belongs." {
         "timeout": "Time to wait for responses, in seconds. Default: 5.",
     } body "The request, at most 64 KiB." -> "list of Reply" = groups::ask;
-    GET "/work", "Asks the members who works on which keys and jobs, and why some have no worker." {
+    GET "/work", "Asks the members who works on which keys and jobs, why some have no worker, and which jobs fail." {
         "name": "Only the group or the job with this name.",
         "limit": "Maximum number of keys to list for each group, up to 100000. Default: 1000.",
         "timeout": "Time to wait for responses, in seconds. Default: 5.",
@@ -224,19 +224,24 @@ routes! {
 }
 
 async fn judge_health(asked: Asked) -> Outcome {
-    if !asked.query.flag("cached")?
-        && let Ok(cluster) = asked.cluster()
-    {
-        voters::survey(cluster).await?;
+    let is_cached = asked.query.flag("cached")?;
+    if let Ok(cluster) = asked.cluster() {
+        if !is_cached {
+            voters::survey(cluster).await?;
+        }
+        failures::survey(cluster).await?;
     }
     respond(status::health(&*asked.member)?)
 }
 
 async fn list_members(asked: Asked) -> Outcome {
     listing::collect_descriptions(&*asked.member).await?;
-    // A client that selects members, such as a load balancer's script, should not wait for voters.
-    if let (Ok(cluster), true) = (asked.cluster(), asked.query.is_empty()) {
-        voters::survey(cluster).await?;
+    if let Ok(cluster) = asked.cluster() {
+        // A client that selects members, such as a load balancer's script, should not wait for voters.
+        if asked.query.is_empty() {
+            voters::survey(cluster).await?;
+        }
+        failures::survey(cluster).await?;
     }
     listing::answer(asked)
 }
@@ -281,11 +286,18 @@ async fn work_report(asked: Asked) -> Outcome {
         limit: asked.query.limit(limits::GROUP_KEYS)?.unwrap_or(WorkQuery::DEFAULT_LIMIT),
     };
     let timeout = asked.timeout()?;
-    let report = asked
-        .cluster()?
+    let cluster = asked.cluster()?;
+    let report = cluster
         .shared
         .call(Call::Work, |engine, now, ticket| engine.survey_work(now, ticket, query, timeout));
-    respond(json::work_report(&report.await?))
+    // Both surveys run concurrently. The failures are read first, because their responses expire.
+    failures::survey(cluster).await?;
+    let mut failures = failures::report(cluster)?;
+    let are_errors_hidden = !asked.has_key_access && failures::hide_errors(&mut failures);
+    let mut report = report.await?;
+    let failing = failures::add_to_work(&mut report, &failures, asked.query.get("name"));
+    let response = json::work_report(&report).with("failing", failing);
+    respond(response.with("are_errors_hidden", are_errors_hidden))
 }
 
 async fn claim(asked: Asked) -> Outcome {
@@ -476,6 +488,7 @@ async fn readiness(asked: Asked) -> Outcome {
 }
 
 async fn prometheus(asked: Asked) -> Outcome {
+    failures::survey(asked.cluster()?).await?;
     let records = tasks::for_metrics(asked.cluster()?).await?;
     Ok(whole(metrics::KIND, metrics::render(asked.cluster()?, &records)?))
 }

@@ -15,3 +15,12 @@ pub fn list(names: &[impl AsRef<str>], most: usize) -> String {
     let last = parts.pop().unwrap_or_default();
     if parts.is_empty() { last } else { format!("{} and {last}", parts.join(", ")) }
 }
+
+/// Adds a capital letter and a full stop.
+pub(super) fn sentence(text: &str) -> String {
+    let mut text = format!("{text}.");
+    if let Some(first) = text.get_mut(..1) {
+        first.make_ascii_uppercase();
+    }
+    text
+}

@@ -144,6 +144,9 @@ pub const WORK_RECORDS: &[(&str, &[(&str, &str)])] = &[
             ("groups", "list of GroupWork"),
             ("jobs", "list of JobWork"),
             ("unanswered", "list of text"),
+            // Only the response of the endpoint has these two.
+            ("failing", "list of FailingFunction"),
+            ("are_errors_hidden", "bool"),
         ],
     ),
     (

@@ -19,6 +19,7 @@
 //! | --- | --- |
 //! | facts | 0 as u8, name of the only group or job as text (empty: all), text after which the names begin, digests of the lists that the sender has as hashes |
 //! | keys | 1 as u8, name of the group as text, an empty text, hashes of the keys |
+//! | jobs | the question for all facts, and then 1 as u8. The response has only the kinds 2, 5 and 8. Versions before 0.6.0 ignore that byte, and send all their facts. |
 //!
 //! The answer is a sequence of facts, sorted by name. Each has a kind u8, a varint length, the name
 //! of its group or job as text, and the fields below. Receivers skip unknown kinds and further
@@ -33,6 +34,7 @@
 //! | 4, 5 | it assigns the group (4) or the job (5) | varint milliseconds for which it waits for its predecessor's permits, varint count of workers; each has its name as text, varint milliseconds of silence (0: not overdue), varint milliseconds until its permit expires, and bitmaps of the slots that it may hold and that it must stop. A job is slot 0. |
 //! | 6 | a key | the key as text |
 //! | 7 | the answer is full | none; the receiver asks again for the names after this one |
+//! | 8 | a function of the job has failed; the name is empty for the leader | kind u8 (0 error, 1 no progress, 2 no start), flags u8 (1: it hangs, 2: it runs again, 4: it has long waited for the job, 8: the failure is recent), varint number of failures, varint milliseconds since the last one, its description as text of at most 200 bytes |
 
 use std::sync::Arc;
 
@@ -43,6 +45,9 @@ use crate::limits;
 
 /// Maximum size of the facts of one answer. The rest of a stream is for the framing.
 const ANSWER_BYTES: usize = limits::STREAM_BYTES - (128 << 10);
+
+/// The byte after the question for all facts that makes it [`Question::Jobs`].
+const ONLY_JOBS: u8 = 1;
 
 /// What a node asks a member.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -58,6 +63,8 @@ pub(crate) enum Question {
     },
     /// Asks for the keys with these hashes, in this order.
     Keys { group: Arc<str>, hashes: Vec<u64> },
+    /// Asks for the holders of jobs, and for failing functions.
+    Jobs,
 }
 
 /// One part of an answer: a fact about the group or the job with this name.
@@ -80,6 +87,52 @@ pub(crate) enum Fact {
     Key(Arc<str>),
     /// The answer is full. Facts about the names after this one are missing.
     More,
+    /// A function of the job has failed. The name is empty for that of the leader.
+    Failure(Failure),
+}
+
+/// How a function has failed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FailureKind {
+    /// It has ended with an error.
+    Failed = 0,
+    /// It was stopped for lack of progress.
+    Stalled = 1,
+    /// It has not started, although the node was granted the job or the lead.
+    NotStarted = 2,
+}
+
+impl FailureKind {
+    /// Returns the name of the kind in JSON and in metrics.
+    #[must_use]
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Failed => "failed",
+            Self::Stalled => "stalled",
+            Self::NotStarted => "not_started",
+        }
+    }
+}
+
+/// The recent failures of one function in one member.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Failure {
+    /// The kind of the last failure.
+    pub kind: FailureKind,
+    /// Number of failures without a recovery between them.
+    pub count: u32,
+    /// Time since the last failure, in milliseconds.
+    pub since_millis: u64,
+    /// Description of the last failure. It comes from an application, and can contain any character.
+    pub text: Arc<str>,
+    /// Whether the application still hangs, so that the member cannot try again.
+    pub is_blocked: bool,
+    /// Whether the function runs again, but not yet for long enough to count as recovered.
+    pub is_running: bool,
+    /// Whether the member has waited for the work for as long as a recovery takes.
+    pub is_passed_over: bool,
+    /// Whether less time has passed since the last failure than a recovery takes.
+    pub is_recent: bool,
 }
 
 /// The part of one member in the work of a group.
@@ -161,16 +214,16 @@ pub(crate) fn from_stream(
 
 impl Question {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let (kind, name, after, hashes) = match self {
-            Self::Work { name, after, known } => {
-                (0, name.as_deref().unwrap_or(""), &**after, known)
-            }
-            Self::Keys { group, hashes } => (1, &**group, "", hashes),
+        let (kind, name, after, hashes): (u8, &str, &str, &[u64]) = match self {
+            Self::Work { name, after, known } => (0, name.as_deref().unwrap_or(""), after, known),
+            Self::Keys { group, hashes } => (1, group, "", hashes),
+            Self::Jobs => (0, "", "", &[]),
         };
         let mut out = vec![kind];
         out.put_prefixed(name.as_bytes());
         out.put_prefixed(after.as_bytes());
         put_hashes(&mut out, hashes);
+        out.extend((*self == Self::Jobs).then_some(ONLY_JOBS));
         out
     }
 
@@ -179,6 +232,7 @@ impl Question {
         let (kind, name, after) = (reader.u8()?, name(&mut reader)?, name(&mut reader)?);
         let hashes = list(&mut reader, Reader::u64)?;
         match kind {
+            0 if reader.rest().first() == Some(&ONLY_JOBS) => Ok(Self::Jobs),
             0 => Ok(Self::Work { name: (!name.is_empty()).then_some(name), after, known: hashes }),
             1 => Ok(Self::Keys { group: name, hashes }),
             _ => Err(DecodeError::BadField("question")),
@@ -243,6 +297,14 @@ fn put_statement(out: &mut Vec<u8>, name: &str, fact: &Fact) {
             6
         }
         Fact::More => 7,
+        Fact::Failure(it) => {
+            body.push(it.kind as u8);
+            body.put_flags(&[it.is_blocked, it.is_running, it.is_passed_over, it.is_recent]);
+            body.put_varint(it.count.into());
+            body.put_varint(it.since_millis);
+            body.put_prefixed(it.text.as_bytes());
+            8
+        }
     };
     out.push(kind);
     out.put_prefixed(&body);
@@ -285,6 +347,7 @@ pub(crate) fn decode_answer(bytes: &[u8]) -> Result<Vec<Statement>, DecodeError>
             5 => Fact::Candidates(assigning(body)?),
             6 => Fact::Key(body.text(limits::GROUP_KEY_BYTES)?.into()),
             7 => Fact::More,
+            8 => Fact::Failure(failure(body)?),
             _ => continue,
         };
         if statements.len() > limits::GROUP_KEYS {
@@ -305,6 +368,27 @@ fn share(body: &mut Reader<'_>) -> Result<Share, DecodeError> {
     }
     let held = list(body, |body| Ok((body.u64()?, held(body)?)))?;
     Ok(Share { is_exclusive, state, digest, listed, held })
+}
+
+fn failure(body: &mut Reader<'_>) -> Result<Failure, DecodeError> {
+    let kind = match body.u8()? {
+        1 => FailureKind::Stalled,
+        2 => FailureKind::NotStarted,
+        _ => FailureKind::Failed, // also a kind of a later version
+    };
+    let [is_blocked, is_running, is_passed_over, is_recent] = body.flags()?;
+    let (count, since_millis) = (body.varint_u32()?, body.varint()?);
+    let text = body.text(limits::FAILURE_TEXT_BYTES)?.into();
+    Ok(Failure {
+        kind,
+        count,
+        since_millis,
+        text,
+        is_blocked,
+        is_running,
+        is_passed_over,
+        is_recent,
+    })
 }
 
 fn assigning(body: &mut Reader<'_>) -> Result<Assigning, DecodeError> {
@@ -378,6 +462,16 @@ mod tests {
             Fact::Candidates(assigning),
             Fact::Key("ü".into()),
             Fact::More,
+            Fact::Failure(Failure {
+                kind: FailureKind::NotStarted,
+                count: 300,
+                since_millis: 9,
+                text: "ü".into(),
+                is_blocked: true,
+                is_running: false,
+                is_passed_over: false,
+                is_recent: true,
+            }),
         ];
         facts.into_iter().map(|fact| ("feeds".into(), fact)).collect()
     }
@@ -388,9 +482,12 @@ mod tests {
             Question::Work { name: None, after: "".into(), known: vec![] },
             Question::Work { name: Some("a".into()), after: "b".into(), known: vec![2, 1] },
             Question::Keys { group: "a".into(), hashes: vec![u64::MAX] },
+            Question::Jobs,
         ] {
             assert_eq!(Question::decode(&question.encode()), Ok(question));
         }
+        let all_facts = Question::Work { name: None, after: "".into(), known: vec![] }.encode();
+        assert_eq!(Question::Jobs.encode(), [&all_facts[..], &[1]].concat());
         let later_kind = [200, 2, 0, 77];
         let bytes = [&later_kind, &encode_answer(statements())[..]].concat();
         assert_eq!(decode_answer(&bytes), Ok(statements()));

@@ -21,6 +21,7 @@ mod detection;
 mod disks;
 mod exclusive;
 mod facade;
+mod failing_jobs;
 mod first_terms;
 mod flaps;
 mod group_state;

@@ -172,6 +172,7 @@ interface WorkReport {
   groups: GroupWork[]
   jobs: (Omit<KeyWork, 'key'> & { name: string })[]
   unanswered: string[]
+  failing: { state: 'problem' | 'warning' | 'ok'; title: string; detail: string; fix: string }[]
 }
 
 /** Where the page gets its data, and what it can do. `HttpSource` reads a running node. */

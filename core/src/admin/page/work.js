@@ -35,10 +35,14 @@ const listing = (what, request, render) =>
 const problem = (text) => h('p', { 'data-tone': 'bad' }, text)
 
 /** @type {(report: WorkReport) => HTMLElement[]} */
-function parts({ groups, jobs, unanswered }) {
+function parts({ groups, jobs, unanswered, failing }) {
   const all = groups.map(group)
   const rows = jobs.map((job) => ({ ...job, key: job.name })).sort((a, b) => +!a.idle - +!b.idle)
   if (rows.length) all.unshift(h('section', {}, h('h3', {}, 'Jobs'), table('Job', rows)))
+  const failures = failing.map(({ state, title, detail, fix }) =>
+    h('p', { 'data-tone': state === 'problem' ? 'bad' : 'warn' }, `${title}. ${detail} ${fix}`),
+  )
+  all.unshift(...failures)
   if (!all.length) all.push(h('p', {}, 'No member reports shared keys or jobs.'))
   if (unanswered.length) all.unshift(problem(`No answer from ${list(unanswered, 5)}.`))
   return all

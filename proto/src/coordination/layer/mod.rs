@@ -59,7 +59,7 @@ pub(crate) struct Coordination {
     pub(crate) holds: Holds,
     pub(crate) work: Work,
     job_lease_requests: JobLeaseRequests,
-    work_reports: WorkReports,
+    pub(crate) work_reports: WorkReports,
     voter_requests: voter_change::VoterRequests,
     /// When the other members remove this node from their tables after its leave, and stop asking for its votes.
     pub(crate) stay_deadline: Time,

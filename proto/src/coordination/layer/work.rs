@@ -72,7 +72,7 @@ impl Coordination {
     }
 
     /// Returns the member that assigns work, as far as this node knows, and its term.
-    pub(super) fn work_leader(&self, ctx: &Context) -> Option<(MemberId, u64)> {
+    pub(crate) fn work_leader(&self, ctx: &Context) -> Option<(MemberId, u64)> {
         self.decider()?.assigner(ctx)
     }
 

@@ -170,6 +170,14 @@ impl Coordination {
         token: u64,
         answer: &Result<Vec<u8>, StreamFailure>,
     ) -> bool {
+        let inquiry = &mut self.work_reports.failures.inquiry;
+        if inquiry.has_sent(token) {
+            let payload = membership.read_report(answer);
+            inquiry
+                .on_failure_response(now, token, payload.as_deref())
+                .unwrap_or_else(|it| membership.count_refused(it));
+            return true;
+        }
         let surveys = &mut self.work_reports.surveys;
         let Some(place) = surveys.iter().position(|(_, survey)| survey.awaits(token)) else {
             return self.on_voter_change_stream(&mut membership.ctx, token, answer);
@@ -221,6 +229,16 @@ impl Coordination {
                 facts.compact_sort_by(|one, other| one.0.cmp(&other.0));
                 encode_answer(facts)
             }
+            Question::Jobs => {
+                let mut facts = Vec::from_iter(self.work.own_job_facts(now));
+                facts.extend(self.work_reports.failures.records.failure_facts(now));
+                if self.assigns_work(now) {
+                    let assigned = self.work.leader_facts(now, &|_| true).into_iter();
+                    facts.extend(assigned.filter(|(_, fact)| matches!(fact, Fact::Candidates(_))));
+                }
+                facts.compact_sort_by(|one, other| one.0.cmp(&other.0));
+                encode_answer(facts)
+            }
             Question::Keys { group, hashes } => {
                 let keys = self.work.keys_with_hashes(now, group, hashes).into_iter();
                 encode_answer(keys.map(|key| (Arc::clone(group), Fact::Key(key))))
@@ -228,8 +246,9 @@ impl Coordination {
         }
     }
 
-    /// Looks for keys and jobs that stay without a worker, if this node leads.
+    /// Forgets old failures, and looks for keys and jobs that stay without a worker if this node leads.
     pub(super) fn watch_work(&mut self, membership: &mut Membership, now: Time) {
+        self.work_reports.failures.update_mark(membership, now);
         if !self.assigns_work(now) {
             self.work_reports.orphans.clear();
             return self.work_reports.watch.stop();

@@ -38,11 +38,14 @@ impl Work {
         let shares = groups.filter_map(|it| {
             Some((Arc::clone(&it.name), Fact::Share(it.report_share(now, known)?)))
         });
-        let jobs = self.jobs.iter().filter_map(|job| {
-            let name = job_of(&job.name).filter(|name| is_wanted(name))?;
-            Some((name.into(), Fact::Job(held_job(job, now))))
-        });
-        shares.chain(jobs).collect()
+        shares.chain(self.own_job_facts(now).filter(|(name, _)| is_wanted(name))).collect()
+    }
+
+    /// Returns a fact for each job that this node wants.
+    pub(crate) fn own_job_facts(&self, now: Time) -> impl Iterator<Item = Statement> {
+        let fact =
+            move |job: &Job| Some((job_of(&job.name)?.into(), Fact::Job(held_job(job, now))));
+        self.jobs.iter().filter_map(fact)
     }
 
     /// Returns the keys of a group that have these hashes, in the same order.

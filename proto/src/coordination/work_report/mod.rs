@@ -5,6 +5,7 @@
 //! the names of the keys that it lists. Nothing is sent unless somebody asks for a report, or the
 //! leader finds that work has had no worker for long.
 
+mod failures;
 mod orphans;
 mod reasons;
 mod survey;
@@ -15,6 +16,8 @@ use std::sync::Arc;
 
 use crate::ids::Ticket;
 
+use failures::Failures;
+pub use failures::{FailingFunction, FailureReport, FunctionEvent, Severity};
 pub(crate) use orphans::{LastCandidate, Orphans};
 pub(crate) use survey::{Survey, SurveyedMember};
 pub(crate) use watch::{Coverage, IdleWatch, WorkSubject};
@@ -63,4 +66,5 @@ pub(crate) struct WorkReports {
     pub(crate) surveys: Vec<(Option<Ticket>, Survey)>,
     pub(crate) watch: IdleWatch,
     pub(crate) orphans: Orphans,
+    pub(crate) failures: Failures,
 }

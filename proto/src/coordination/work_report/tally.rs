@@ -82,7 +82,7 @@ impl WorkTally {
             Fact::Leads => self.leader = Some(member),
             Fact::Group(assigning) => self.groups.get_or_default(name).assigning = assigning,
             Fact::Candidates(assigning) => self.jobs.get_or_default(name).assigning = assigning,
-            Fact::Key(_) | Fact::More => {}
+            Fact::Key(_) | Fact::More | Fact::Failure(_) => {}
         }
     }
 

@@ -9,6 +9,7 @@ mod descriptions;
 mod driver;
 mod election;
 mod encryption;
+pub(crate) mod failures;
 mod groups;
 mod holds;
 mod machine;

@@ -126,7 +126,15 @@ impl Context {
             );
             self.log(LogLevel::Warn, text);
         }
-        Some(if self.roles.shares_connections { tag.with_shared_connections() } else { tag })
+        let tag = if self.roles.shares_connections { tag.with_shared_connections() } else { tag };
+        let has_failures = self.members.get(SELF).is_some_and(|me| me.tags.groups().has_failures);
+        Some(if has_failures { tag.with_failures(true) } else { tag })
+    }
+
+    /// Returns the tag that the caller must publish, if that of this node shows the opposite.
+    pub(crate) fn own_tag_with_failures(&self, has_failures: bool) -> Option<Tag> {
+        let tag = self.members.get(SELF)?.tags.groups();
+        (tag.has_failures != has_failures).then(|| tag.with_failures(has_failures))
     }
 
     /// Returns whether the tag of this node has all its roles.

@@ -14,7 +14,9 @@
 //! understands the frames 8 to 10, and `&` ([`REVISION_2`]) that it understands all of version 0.2.0. The entry
 //! `#` ([`INCOMPLETE`]) says both, and that groups or marks are missing, because the value can have only 200 bytes.
 //! A member whose driver accepts shared connections writes `%` instead of `&`, and `$` instead of `#`.
-//! The entry `;` ([`REVISION_3`]) stands for version 0.3.0.
+//! The entry `;` ([`REVISION_3`]) stands for version 0.3.0. It precedes these other entries, unless the member has a
+//! failing function: then it is the last entry, and a member without groups writes it twice. The position takes no
+//! space from the groups, and versions before 0.6.0 ignore it.
 //!
 //! The digest is the sum of the scores of the keys with the empty name, modulo 2^24. The answer to
 //! a frame of kind 10 contains these scores, each as u64.
@@ -54,6 +56,8 @@ pub(crate) struct Tag {
     pub(super) is_incomplete: bool,
     /// Whether the member has revision 2, but needs a connection for each group.
     pub(crate) lacks_shared_connections: bool,
+    /// Whether the function of a job or of the leader has failed in the member recently.
+    pub(crate) has_failures: bool,
 }
 
 impl Tag {
@@ -69,7 +73,22 @@ impl Tag {
             has_revision_3: has(REVISION_3),
             lacks_shared_connections: has(REVISION_2) || has(INCOMPLETE),
             is_incomplete,
+            has_failures: text.rsplit_once(' ').is_some_and(|(_, last)| last == REVISION_3),
         }
+    }
+
+    /// Returns this tag with or without the mark for failing functions.
+    pub(super) fn with_failures(&self, has_failures: bool) -> Self {
+        let others = self.text.split(' ').filter(|entry| !["", REVISION_3].contains(entry));
+        let mut entries = Vec::from_iter(others);
+        if has_failures {
+            entries.extend(entries.is_empty().then_some(REVISION_3));
+            entries.push(REVISION_3);
+        } else {
+            let groups = entries.iter().take_while(|entry| entry.starts_with(is_allowed)).count();
+            entries.insert(groups, REVISION_3);
+        }
+        Self::parse(&entries.join(" "))
     }
 
     pub(super) fn with_shared_connections(&self) -> Self {
@@ -207,6 +226,25 @@ mod tests {
             assert!(shared.has_revision_2 && shared.has_newer_frames);
             assert_eq!((shared.roles, shared.is_incomplete), (own.roles, own.is_incomplete));
         }
+    }
+
+    #[test]
+    fn the_mark_for_failures_takes_no_space_and_changes_nothing_else() {
+        let sorted = |tag: &Tag| {
+            let mut entries = Vec::from_iter(tag.text.split(' ').map(str::to_owned));
+            entries.compact_sort();
+            entries
+        };
+        for count in 1..100 {
+            let own = Tag::of(&named((0..count).map(|it| format!("g{it}")), Role::default()));
+            let marked = own.with_failures(true);
+            assert!(marked.has_failures && !own.has_failures);
+            assert_eq!(sorted(&marked), sorted(&own));
+            assert_eq!(marked.with_failures(false).text, own.text);
+        }
+        let marked = Tag::default().with_failures(true);
+        assert!(marked.has_failures && marked.roles.is_empty() && &*marked.text == "; ;");
+        assert!(!marked.with_failures(false).has_failures);
     }
 
     #[test]

@@ -47,6 +47,16 @@ _SILENT = "worker-1 has been silent for 3.2 s; its permit expires in 3.8 s"
 MAP: Json = {"name": "logins", "entries": 7, "bytes": 1024, "max_bytes": 4096, "copies": ["db-1"]}
 WORK: Json = {
     "unanswered": ["worker-1"],
+    "failing": [
+        {
+            "job": "mailer",
+            "state": "warning",
+            "title": "The job mailer has failed on db-2",
+            "detail": 'It failed 3 s ago on db-2: "<img src=x>".',
+            "fix": "Correct the cause.",
+            "members": [],
+        }
+    ],
     "jobs": [{"name": "mailer", **_HELD}],
     "groups": [
         {
