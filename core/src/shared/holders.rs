@@ -1,5 +1,7 @@
 //! Infers from the application's calls and threads whether its work under one token is still running.
 
+use std::time::Duration;
+
 use crate::api::error::Error;
 use crate::api::validity::Lease;
 use crate::limits;
@@ -9,8 +11,10 @@ use seafoam_proto::unstable::WorkState;
 use seafoam_proto::{SortedMap, Time};
 
 /// A result with a term that the application has neither taken nor dropped.
-struct Offer {
-    delivery: Delivery<Lease>,
+pub(super) struct Offer {
+    pub(super) delivery: Delivery<Lease>,
+    /// Time that the application has to take it.
+    pub(super) timeout: Duration,
     /// When the node takes it back, because the application is stuck.
     expiry: Time,
 }
@@ -41,9 +45,15 @@ impl Holders {
         Self { is_taken: true, threads: vec![ThreadMark::current()], ..Self::default() }
     }
 
-    pub(super) fn offer(&mut self, delivery: Delivery<Lease>, expiry: Time) {
+    pub(super) fn offer(
+        &mut self,
+        delivery: Delivery<Lease>,
+        now: Time,
+        timeout: Option<Duration>,
+    ) {
         self.collect();
-        self.offers.push(Offer { delivery, expiry });
+        let expiry = timeout.map_or(Time::NEVER, |limit| now + limit);
+        self.offers.push(Offer { delivery, timeout: timeout.unwrap_or(Duration::MAX), expiry });
     }
 
     fn collect(&mut self) {
@@ -64,14 +74,14 @@ impl Holders {
         self.offers.retain(|offer| !offer.delivery.retract(Error::closed()));
     }
 
-    /// Takes back the results that the application has not taken in time. Returns whether there was one, and the
-    /// tenure is now unused.
-    pub(super) fn expire_offers(&mut self, now: Time) -> bool {
+    /// Takes back the results that the application has not taken in time. Returns one of them if the tenure is
+    /// now unused.
+    pub(super) fn expire_offers(&mut self, now: Time) -> Option<Offer> {
         self.collect();
-        let count = self.offers.len();
         let late = || Error::timeout("the application did not take the tenure in time");
-        self.offers.retain(|offer| now < offer.expiry || !offer.delivery.retract(late()));
-        self.offers.len() < count && !self.is_used()
+        let expires = |offer: &mut Offer| now >= offer.expiry && offer.delivery.retract(late());
+        let expired = self.offers.extract_if(.., expires).last();
+        expired.filter(|_| !self.is_used())
     }
 
     pub(super) fn next_offer_expiry(&self) -> Time {

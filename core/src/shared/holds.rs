@@ -12,12 +12,17 @@ use crate::limits;
 use crate::log::logged;
 use crate::shared::pending::{Delivery, Promise, Sleepers};
 use crate::system::thread_mark::{ThreadMark, ThreadOrTask};
-use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
+use seafoam_proto::unstable::{
+    EngineExt, FunctionEvent, HoldKey, RunStatus, WorkState, note_function,
+};
 use seafoam_proto::{Engine, Time};
 
 /// The failure of a run whose function may have left its work incomplete.
 pub(crate) const STOPPED_EARLY: &str =
     "the function returned after it was told to stop, so its work may be incomplete";
+
+/// The id under which the engine records a tenure that no function has taken. No function has it.
+const NO_FUNCTION: u64 = u64::MAX;
 
 /// What the caller of a task or lock waits for.
 #[derive(Clone, Copy)]
@@ -159,13 +164,18 @@ struct Users {
     waiters: Vec<Waiter>,
     /// By token.
     holders: BTreeMap<u64, Holders>,
+    /// The result that has expired, until the application takes or drops it, and so shows that it responds again.
+    late: Option<Delivery<Lease>>,
 }
 
 impl Users {
     /// Ends a tenure that the application has not taken in time. The node is no candidate until it asks again.
     fn expire_offers(&mut self, engine: &mut Engine, now: Time, key: &HoldKey) {
+        if self.late.take_if(|late| late.was_taken().is_some()).is_some() {
+            note_function(engine, now, key, NO_FUNCTION, FunctionEvent::Cleared);
+        }
         for (term, holders) in &mut self.holders {
-            if holders.expire_offers(now)
+            if let Some(offer) = holders.expire_offers(now)
                 && engine.hold_lease(now, key).is_some_and(|it| it.term == *term)
             {
                 logged!(
@@ -173,6 +183,14 @@ impl Users {
                     "the work of {key} has not started in term {term}, because the application's event loop or \
                      thread does not run: this node gives it up, and takes part again when the application responds"
                 );
+                note_function(
+                    engine,
+                    now,
+                    key,
+                    NO_FUNCTION,
+                    FunctionEvent::NotStarted(offer.timeout),
+                );
+                self.late = Some(offer.delivery);
                 engine.report_work(key, *term, WorkState::NotStarted);
                 engine.release_hold(now, key, *term, None);
             }
@@ -195,8 +213,8 @@ impl Users {
                     if candidate.after < lease.term
                         && candidate.admits(key, self.holders.entry(lease.term).or_default()) =>
                 {
-                    let expiry = candidate.start_timeout.map_or(Time::NEVER, |limit| now + limit);
-                    self.holders.entry(lease.term).or_default().offer(promise.delivery(), expiry);
+                    let holders = self.holders.entry(lease.term).or_default();
+                    holders.offer(promise.delivery(), now, candidate.start_timeout);
                     due.elected.push((promise, Ok(lease)));
                 }
                 (Waiter::Deposed { term, promise }, _)
@@ -267,7 +285,7 @@ impl HoldCalls {
             Time::NEVER => self.offer_expiries.remove(key),
             expiry => self.offer_expiries.insert(key.clone(), expiry),
         };
-        if users.waiters.is_empty() && users.holders.is_empty() {
+        if users.waiters.is_empty() && users.holders.is_empty() && users.late.is_none() {
             self.users.remove(key);
         }
     }

@@ -92,7 +92,8 @@ fn work_that_has_moved_to_a_member_without_failures_is_a_warning() {
     for key in [job(), HoldKey::Lead] {
         for events in [&[ERROR; 5][..], &[NotStarted(seconds(2))]] {
             let mut world = start();
-            note(&mut world, 3, &key, events);
+            let failing = (0..3).find(|node| *node != world.leader()).unwrap();
+            note(&mut world, failing, &key, events);
             assert_eq!(ask(&mut world, AGENT).functions[0].severity, Severity::Problem);
             let successor = if key == HoldKey::Lead { world.leader() } else { 4 };
             if key == HoldKey::Lead {
@@ -101,9 +102,9 @@ fn work_that_has_moved_to_a_member_without_failures_is_a_warning() {
                 world.want_job(successor, JOB);
             }
             world.run(seconds(3));
-            for node in [3, successor, AGENT] {
+            for node in [failing, successor, AGENT] {
                 let function = ask(&mut world, node).functions.remove(0);
-                assert_eq!(function.severity, Severity::Warning);
+                assert_eq!(function.severity, Severity::Warning, "{node}: {function:?}");
                 assert_eq!(function.successor, Some(name(successor).into()));
             }
         }

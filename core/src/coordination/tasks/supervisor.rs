@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::Time;
-use seafoam_proto::unstable::HoldKey;
+use seafoam_proto::unstable::{FunctionEvent, HoldKey, note_function};
 use tokio::time::{sleep, timeout};
 
 use crate::log::logged;
@@ -72,6 +72,13 @@ impl Supervisor {
         format!("the function of {}", self.key)
     }
 
+    /// Passes an event to the engine, which reports failures to operators. The caller must hold no lock.
+    fn report(&self, event: FunctionEvent<'_>) {
+        if self.shared.check().is_ok() {
+            self.shared.feed(|engine, now| note_function(engine, now, &self.key, self.id, event));
+        }
+    }
+
     fn step_down(&self, term: u64) {
         self.shared.note_work(&self.key, term, Sign::FunctionReturned(self.id));
         drop(self.shared.step_down(&self.key, term));
@@ -103,6 +110,7 @@ impl Supervisor {
             }));
             return pending;
         }
+        self.report(FunctionEvent::Waits);
         // `start` takes the result, so that `leave` knows the thread of the work.
         let elected =
             Arc::new(self.shared.elected_or_late(&self.key, after, self.progress_timeout));
@@ -143,6 +151,7 @@ impl Supervisor {
             self.end(None);
             return Ok(None);
         }
+        self.report(FunctionEvent::Started);
         self.shared.tasks.spawn(Box::pin(Watch(Arc::clone(self), term).run(deposed)));
         Ok(Some((term, attempt)))
     }
@@ -216,7 +225,14 @@ impl Supervisor {
         let pause = FIRST_PAUSE.saturating_mul(1 << state.failures.saturating_sub(1).min(16));
         let pause = if has_failed || was_held { pause.min(LONGEST_PAUSE) } else { Duration::ZERO };
         state.not_before = now + pause;
+        let event = match failure {
+            _ if state.is_cancelled => FunctionEvent::Cleared,
+            _ if run.is_stalled || !was_held => FunctionEvent::Stopped,
+            Some(text) => FunctionEvent::Failed { after: now.since(run.began), text },
+            None => FunctionEvent::Cleared,
+        };
         drop(state);
+        self.report(event);
         if let Some(failure) = failure {
             logged!(
                 Error,
@@ -236,6 +252,7 @@ impl Supervisor {
         state.is_cancelled = true;
         let (ready, _elected) = (state.ready.take(), state.elected.take());
         drop(state);
+        self.report(FunctionEvent::Cleared);
         ready.into_iter().for_each(|promise| promise.deliver(Ok(false)));
     }
 }
@@ -291,6 +308,11 @@ impl Watch {
             supervisor.title()
         );
         supervisor.with_run(Some(term), |run| run.is_stalled = true);
+        supervisor.report(FunctionEvent::Stalled(limit));
+        // If the function has returned meanwhile, its report may have come first.
+        if supervisor.with_run(Some(term), |_| ()).is_none() {
+            supervisor.report(FunctionEvent::Stopped);
+        }
         supervisor.lose(term);
         // A function that hangs cannot be stopped. It gets as long as after the end of a lease.
         let patience = supervisor.shared.settings.read().leader_lease() / 3;
