@@ -53,11 +53,8 @@ class Machine:
         """Start all nodes but the holder, and return the environment of that."""
         self.successor = self.start_node("successor")
         settings = {"initial_hosts": self.successor.local_node().address} | self.settings("holder")
-        # A timeout that a cell does not test must not be what moves the work.
-        is_tested = self.cell.outlasts_leave or self.cell.ending == "never"
         if not self.cell.has_default_times:
-            is_short = is_tested and (self.cell.kind, self.cell.ending) != ("watched", "never")
-            settings["work_timeout_millis"] = "1000" if is_short else "600000"
+            settings["work_timeout_millis"] = "1000" if self.cell.exceeds_work_timeout else "600000"
         return {f"SEAFOAM_{key.upper()}": str(value) for key, value in settings.items()}
 
     def await_grants(self):
@@ -149,6 +146,7 @@ class Plain(Database):
     """An advisory lock and a row, without seafoam."""
 
     def start(self):
+        plain.connect(self.direct_url).close()  # the import must not count as a slow handover
         self.name = self.common["cluster_name"]
         self.successor = plain.Advisory(self.url("successor"), self.name)
         self.stack.callback(self.successor.stopping.set)

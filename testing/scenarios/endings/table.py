@@ -38,6 +38,12 @@ class Cell(NamedTuple):
         return self.situation == "shutdown" and self.ending not in ("return", "fail")
 
     @property
+    def exceeds_work_timeout(self):
+        """In the other cells, `work_timeout_millis` is too long to be what moves the work."""
+        is_unstarted = self.ending == "never" and self.kind != "watched"
+        return self.outlasts_leave or self.situation == "lost" or is_unstarted
+
+    @property
     def lease_s(self):
         """A short lease shows that a hold is renewed, and a long one that it is released."""
         is_kept = self.outlasts_leave and self.ending in ("ignore", "throw")

@@ -109,7 +109,8 @@ class Stage:
         self.command_of = functools.cache(command_of)
         self.servers = stack.enter_context(contextlib.ExitStack())
         # The nodes of a process share one thread, which would starve on a busy machine.
-        context = multiprocessing.get_context("spawn")
+        context = multiprocessing.get_context("forkserver")
+        context.set_forkserver_preload(["pytest", "seafoam.blocking"])
         self.processes = stack.enter_context(ProcessPoolExecutor(CONCURRENT_STORIES, context))
         self.threads = ThreadPoolExecutor(CONCURRENT_STORIES)
         stack.callback(self.threads.shutdown, cancel_futures=True)
