@@ -1,7 +1,6 @@
 //! A node that stays after `leave` or `close`, because work still uses one of its holds.
 
 use super::rules::Phase;
-use crate::coordination::holds::HoldKey;
 use crate::engine::Engine;
 use crate::limits;
 use crate::time::Time;
@@ -33,22 +32,5 @@ impl Engine {
         self.coordination.holds.end_wait(now);
         self.messaging.unicast.close();
         true
-    }
-
-    /// Keeps the work of this node from blocking that of a leader elsewhere.
-    pub(super) fn continue_keeping(&mut self, now: Time) {
-        if !self.shutdown.has_yielded_lead {
-            self.shutdown.has_yielded_lead =
-                self.coordination.yield_unused_lead(&mut self.membership, now);
-        }
-    }
-
-    /// Returns whether a driver that stops must not announce the leave. The announcement would move the lead and the
-    /// jobs immediately, although their work runs until the process has exited.
-    pub(super) fn must_stop_silently(&self) -> bool {
-        let ctx = &self.membership.ctx;
-        ctx.policy.keep_holds_for_work
-            && self.shutdown.phase.has_deadline()
-            && self.coordination.holds.kept(ctx).any(|key| !matches!(key, HoldKey::Run(_)))
     }
 }

@@ -9,6 +9,7 @@ mod rules;
 use std::time::Duration;
 
 use super::Engine;
+use crate::coordination::holds::HoldKey;
 use crate::coordination::tasks::Tasks;
 use crate::limits;
 use crate::messaging::groups::Group;
@@ -225,6 +226,23 @@ impl Engine {
         };
         self.with_layers(|membership, layers| membership.introduce_to(layers, now, &silent));
         true
+    }
+
+    /// Keeps the work of this node from blocking that of a leader elsewhere.
+    fn continue_keeping(&mut self, now: Time) {
+        if !self.shutdown.has_yielded_lead {
+            self.shutdown.has_yielded_lead =
+                self.coordination.yield_unused_lead(&mut self.membership, now);
+        }
+    }
+
+    /// Returns whether a driver that stops must not announce the leave. The announcement would move the lead and the
+    /// jobs immediately, although their work runs until the process has exited.
+    fn must_stop_silently(&self) -> bool {
+        let ctx = &self.membership.ctx;
+        ctx.policy.keep_holds_for_work
+            && self.shutdown.phase.has_deadline()
+            && self.coordination.holds.kept(ctx).any(|key| !matches!(key, HoldKey::Run(_)))
     }
 
     /// Returns whether this node is leaving and too few members know it yet.
