@@ -63,6 +63,8 @@ pub enum Ending {
     LostRecord,
     /// The decider's wall clock jumps.
     ClockStep,
+    /// It leaves or closes the cluster, and its work takes longer than `work_timeout_millis` to stop.
+    Outlast,
 }
 
 /// A defect of the application or its platform, which shows that a rule can fail.
@@ -81,6 +83,8 @@ pub enum Control {
     HidesFailure,
     /// The application never reports the end of its work.
     NeverReleases,
+    /// The application has work that outlasts `leave`, but the defaults of 0.3.
+    KeepsOldDefaults,
 }
 
 /// One combination. It prints as `lock/postgres/outage`, and without peers as `lock/postgres/outage/alone`.
@@ -97,10 +101,12 @@ impl Cell {
     #[must_use]
     pub fn matching(filter: &str) -> Vec<Self> {
         use Ending::{
-            ClockStep, Crash, Deploy, Leave, LostRecord, Outage, Partition, Pause, Release, Resign,
+            ClockStep, Crash, Deploy, Leave, LostRecord, Outage, Outlast, Partition, Pause,
+            Release, Resign,
         };
         let endings = [
             Release, Resign, Leave, Deploy, Crash, Pause, Partition, Outage, LostRecord, ClockStep,
+            Outlast,
         ];
         let mut cells = Vec::new();
         for kind in [Kind::Lead, Kind::Job, Kind::Key, Kind::Task, Kind::Lock, Kind::Timed] {
@@ -118,6 +124,9 @@ impl Cell {
         cells.retain(|cell| {
             cell.decider != Decider::Machine || !matches!(cell.ending, Partition | Outage)
         });
+        // Keys move after `work_timeout_millis`, and a lock with `at_most` has no lease to renew.
+        cells
+            .retain(|cell| cell.ending != Outlast || !matches!(cell.kind, Kind::Key | Kind::Timed));
         // The record of the leader decides these in both formats.
         cells.retain(|cell| {
             cell.decider != Decider::Rows || !matches!(cell.kind, Kind::Lead | Kind::Key)
@@ -131,7 +140,10 @@ impl Cell {
     }
 
     pub(super) const fn is_voluntary(self) -> bool {
-        matches!(self.ending, Ending::Release | Ending::Resign | Ending::Leave | Ending::Deploy)
+        matches!(
+            self.ending,
+            Ending::Release | Ending::Resign | Ending::Leave | Ending::Deploy | Ending::Outlast
+        )
     }
 
     pub(super) const fn has_store(self) -> bool {
@@ -191,7 +203,8 @@ impl Setup {
         let is_local = cell.decider == Decider::Machine;
         // Without the new defaults, a lead that expires leaves no time to stop.
         let can_expire = cell.kind == Kind::Lead && !cell.is_voluntary();
-        let has_new_defaults = random.chance(500) || can_expire;
+        let outlasts_leave = cell.ending == Ending::Outlast;
+        let has_new_defaults = random.chance(500) || can_expire || outlasts_leave;
         let is_job_lock =
             cell.kind == Kind::Job && cell.has_store() && (has_new_defaults || !cell.has_peers);
         // After an outage, the living holder of a run or lock goes first, even if its work is slow.
@@ -201,8 +214,11 @@ impl Setup {
         let is_revoked =
             cell.ending == Ending::Resign && matches!(cell.kind, Kind::Lock | Kind::Timed);
         let is_slow = cell.is_voluntary() && !is_revoked || outlasts_outage && random.chance(500);
-        let longest_stop =
-            if is_slow { Duration::from_secs(15) } else { cell.time_to_stop() * 19 / 20 };
+        let longest_stop = match (outlasts_leave, is_slow) {
+            (true, _) => Duration::from_secs(60),
+            (false, true) => Duration::from_secs(15),
+            (false, false) => cell.time_to_stop() * 19 / 20,
+        };
         Self {
             cell,
             control,

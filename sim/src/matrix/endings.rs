@@ -15,6 +15,8 @@ const CLOCK_STEP: Duration = Duration::from_secs(60);
 const FORGETTING: Duration = Duration::from_secs(25);
 /// Time that nodes get to find each other again, and to use up their backoffs.
 const RECONNECTING: Duration = Duration::from_secs(15);
+/// The default of `work_timeout_millis`, after which a leave tells runs and locks to stop.
+const WORK_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Site {
     /// Waits for a holder, ends its hold, and waits until the work has resumed.
@@ -39,6 +41,7 @@ impl Site {
             Ending::Outage => self.outage(holder),
             Ending::LostRecord => self.lose_record(holder),
             Ending::ClockStep => self.step_clock(holder),
+            Ending::Outlast => self.outlast(holder),
         }
         self.wait(cell.lease() * 2);
         if cell.kind == Kind::Task {
@@ -50,7 +53,9 @@ impl Site {
 
     fn recovery_time(&self) -> Duration {
         let cell = self.setup.cell;
-        let expiry = if cell.is_voluntary() {
+        let expiry = if cell.ending == Ending::Outlast {
+            WORK_TIMEOUT
+        } else if cell.is_voluntary() {
             Duration::ZERO
         } else if cell.ending == Ending::ClockStep {
             // A clock that is set back prolongs holds.
@@ -155,6 +160,18 @@ impl Site {
                 // A leave lets runs and locks finish.
                 self.finish_within(node, self.setup.stop_time);
             }
+        }
+        self.require("the leave", self.recovery_time(), |site| site.replicas.len() == REPLICAS);
+    }
+
+    fn outlast(&mut self, holder: usize) {
+        self.add_replicas(1);
+        self.replicas.entry(holder).and_modify(|replica| replica.leave(&mut self.world));
+        if self.random.chance(500) {
+            let delay = self.random.up_to(WORK_TIMEOUT);
+            self.wait(delay);
+            self.note("it closes the cluster");
+            self.world.command(holder, |engine, now| engine.stay_after_close(now));
         }
         self.require("the leave", self.recovery_time(), |site| site.replicas.len() == REPLICAS);
     }

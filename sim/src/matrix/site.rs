@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use seafoam_proto::Config;
+use seafoam_proto::unstable::EngineExt;
 
-use super::cell::{Cell, Control, Decider, Setup};
+use super::cell::{Cell, Control, Decider, Ending, Setup};
 use super::judge::{Judge, Rule};
 use super::machine::Machine;
 use super::replica::Replica;
@@ -162,7 +163,9 @@ impl Site {
             }
             replica.run(&mut self.world, &mut self.judge, self.scheduled_millis);
             // The process outlives its work, so that its exit cannot hide an early handover.
-            if self.world.has_left(node) && !replica.works() {
+            let is_keeping =
+                self.world.hosts[node].engine.as_ref().is_some_and(|it| !it.has_announced_leave());
+            if self.world.has_left(node) && !is_keeping && !replica.works() {
                 finished = Some(node);
             }
         }
@@ -179,7 +182,12 @@ pub(super) fn name_of(node: usize) -> String {
 
 fn config(setup: &Setup) -> Config {
     let config = Config::new().insecure(true).cluster_name("shop").listen_ip("10.0.0.0");
-    let config = if setup.has_new_defaults { config.defaults("0.3") } else { config };
+    let keeps_holds = setup.cell.ending == Ending::Outlast && !setup.has(Control::KeepsOldDefaults);
+    let config = match (setup.has_new_defaults, keeps_holds) {
+        (true, true) => config.defaults("0.6"),
+        (true, false) => config.defaults("0.3"),
+        (false, _) => config,
+    };
     let config = config.peers_enabled(setup.cell.has_peers);
     match setup.cell.decider {
         Decider::Machine => config.listen_ip("127.0.0.1"),

@@ -154,18 +154,22 @@ fn leaving_with_lock(config: seafoam_proto::Config, work: WorkState) -> (World, 
     (world, lock)
 }
 
-#[test]
-fn a_slow_leave_logs_its_phase_and_what_it_waits_for() {
-    let (mut world, _) = leaving_with_lock(postgres(), WorkState::Running);
-    world.run(seconds(60));
+fn progress_lines(world: &mut World) -> Vec<String> {
     let lines = world.take_happened().into_iter().filter_map(|happened| match happened.what {
         Happening::Told(Notice::Log(_, line)) if line.contains("has been leaving") => Some(line),
         _ => None,
     });
+    lines.collect()
+}
+
+#[test]
+fn a_slow_leave_logs_its_phase_and_what_it_waits_for() {
+    let (mut world, _) = leaving_with_lock(postgres(), WorkState::Running);
+    world.run(seconds(60));
     let expected = [2, 4, 8, 16].map(|age| {
         format!("this node has been leaving for {age} s: in the phase StoppingWork, it waits for the work of a task or lock")
     });
-    assert_eq!(Vec::from_iter(lines), expected);
+    assert_eq!(progress_lines(&mut world), expected);
     assert!(world.has_left(3));
 }
 
@@ -196,9 +200,12 @@ fn a_slow_leave_names_the_maps_that_it_waits_for() {
     }
     map.world.watch();
     map.world.shut_down(0);
+    // This world does not follow holds, so nothing else reports that the work has stopped.
+    map.world.command(0, |engine, now| engine.leave_within(now, seconds(10)));
     map.world.run(seconds(3));
-    let names_maps = |what: &Happening| matches!(what, Happening::Told(Notice::Log(_, line)) if line.ends_with("it waits for its maps"));
-    assert!(map.world.take_happened().iter().any(|happened| names_maps(&happened.what)));
+    let expected =
+        "this node has been leaving for 2 s: in the phase HandingOverMaps, it waits for its maps";
+    assert_eq!(progress_lines(&mut map.world), [expected]);
 }
 
 #[test]

@@ -56,3 +56,14 @@ fn each_rule_finds_its_defect() {
         }
     }
 }
+
+#[test]
+fn work_that_outlasts_a_leave_overlaps_with_the_older_defaults() {
+    for cell in Cell::matching("postgres/outlast") {
+        let report = |seed| matrix::run(cell, seed, Some(Control::KeepsOldDefaults));
+        assert!(
+            (0..20).any(|seed| report(seed).violations.contains_key(&Rule::NoOverlap)),
+            "{cell}"
+        );
+    }
+}
