@@ -242,12 +242,20 @@ _LINT = (
     _types("testing/bench/locks"),
     replace(_types("testing/bench/maps"), env={"MYPYPATH": _RIVALS}),
     _types("testing/bench/delivery"),
+    replace(_types("testing/bench/callbacks"), env={"MYPYPATH": "testing/lab"}),
+    replace(_types("testing/calls", "--exclude", "/tests/"), env={"MYPYPATH": "testing/calls"}),
+    replace(_types("testing/hosts", "--exclude", "/test_"), env={"MYPYPATH": "testing/hosts"}),
     replace(_types(_RIVALS), env={"MYPYPATH": _RIVALS}),
     replace(_lint("benchmark style", _make(_RIVALS, "lint"), f"{_RIVALS}/*"), needs=_GO_NEEDS),
     _lint("generated sources", "python3 tools/generate.py --check", "*"),
     replace(_lint("java style", "make -C java lint", "*.java"), needs=_JAVA_NEEDS),
     _lint("types of node", "npm --prefix node run typecheck", "node/*", "examples/node/*"),
     _lint("node style", "npm --prefix node run lint", "node/*"),
+    _lint(
+        "style of the calls",
+        "sh -c 'cd testing/calls && ../../node/node_modules/.bin/biome ci --error-on-warnings .'",
+        "testing/calls/*",
+    ),
     _lint("types of the page", f"npm --prefix {_PAGE} run typecheck", *_PAGE_FILES),
     _lint("page style", f"npm --prefix {_PAGE} run lint", *_PAGE_FILES),
     replace(
@@ -391,6 +399,23 @@ _HOSTS = (
         (*_EXAMPLES, "testing/scenarios/listening/*"),
         _WITH_JAR,
     ),
+    Step(
+        "each ending of work",
+        "network",
+        "pytest testing/scenarios/endings",
+        pytest,
+        (*_EXAMPLES, "testing/scenarios/endings/*"),
+        _WITH_JAR,
+    ),
+    Step(
+        "careless calls",
+        "bindings",
+        "pytest -n 4 testing/calls",
+        pytest,
+        (*_C, *_PYTHON, *_NODE, "testing/calls/*", "testing/lab/*"),
+        _BINDINGS,
+        needs=(_GCC,),
+    ),
     _page_example("one cluster of the README", "readme"),
     _as_on_macos("README", _page_example("README", "readme")),
     replace(_page_example("output of the guide", "guide"), covers=(*_EXAMPLES, *_PAGES)),
@@ -435,7 +460,7 @@ _LANES = {
     "faults": "map-recipes deployment lab soak",
     "released": f"{_LAST} {_LAST}-rust",
     # Neighbours starve the rigs, nodes with short leases, and a program under valgrind.
-    QUIET: "fencing default-rig valgrind arbiter rig map-rig",
+    QUIET: "calls endings fencing default-rig valgrind arbiter rig map-rig",
 }
 
 
@@ -678,6 +703,21 @@ _NIGHTLY = (
             _deployment("recipes", "redis-server", "npm"),
             covers=(*_PYTHON, *_NODE, "examples/*", "testing/deployment/*", "docs/*"),
             env={"PYTEST_ADDOPTS": "-n 3"},
+        ),
+    ),
+    *_part("calls", _slow("careless calls")),
+    *_part("endings", _slow("each ending of work")),
+    *_part(
+        "hosts",
+        *_on_linux(
+            Step(
+                "uwsgi, gevent, anyio, bun and deno",
+                "users",
+                "pytest -n 4 testing/hosts",
+                pytest,
+                (*_PYTHON, *_NODE, "examples/*", "testing/hosts/*"),
+                _BINDINGS,
+            )
         ),
     ),
     *_part("go", _slow("go")),

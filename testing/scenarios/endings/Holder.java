@@ -66,7 +66,10 @@ public class Holder {
 
   private void endFirstRun() {
     switch (ending) {
-      case "heed" -> sleep(Long.MAX_VALUE);
+      case "heed" -> {
+        sleep(Long.MAX_VALUE);
+        Thread.currentThread().interrupt(); // Java's convention after a caught interrupt
+      }
       case "listen" -> awaitClose();
       case "hang" -> persistUntil(() -> false);
       default -> persistUntil(cue::exists);

@@ -134,7 +134,11 @@ class Story:
     def lost_lease(self):
         if self.cell.ending == "hang":
             self.setup.cut_holder()
-            self.await_line("the successor takes over", "successor")
+            if self.cell.is_awaited_after_loss:
+                time.sleep(2 * EXPIRY_S)
+                self.note("abandoned")
+            else:
+                self.await_line("the successor takes over", "successor")
             self.holder.kill()
             self.setup.end_outage()
             return

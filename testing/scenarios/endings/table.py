@@ -44,6 +44,11 @@ class Cell(NamedTuple):
         return self.outlasts_leave or self.situation == "lost" or is_unstarted
 
     @property
+    def is_awaited_after_loss(self):
+        """A holder that has lost only the store can still tell the leader that its job runs."""
+        return self.is_job and self.situation == "lost" and self.setup == "postgres"
+
+    @property
     def lease_s(self):
         """A short lease shows that a hold is renewed, and a long one that it is released."""
         is_kept = self.outlasts_leave and self.ending in ("ignore", "throw")
@@ -130,7 +135,8 @@ def harms(cell, seen):
 def accepted_harms(cell):
     """Return the harms that the guarantees allow in a cell."""
     accepted = set()
-    if cell.ending == "hang" and (cell.kind == "watched" or cell.situation == "lost"):
+    is_given_up = cell.situation == "lost" and not cell.is_awaited_after_loss
+    if cell.ending == "hang" and (cell.kind == "watched" or is_given_up):
         accepted.add("overlap")  # nothing can stop the function, and the work must continue
     if cell.kind == "task" and cell.ending in COMPLETING and sees_stop(cell):
         accepted.add("work is repeated")  # a return after a stop may have been an early one
