@@ -102,7 +102,9 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 	}
 	defer lock.Release()
 	inside, _ := lock.run.watch(ctx, ErrLockLost)
-	err = function(inside, lock)
+	observed := &observedContext{Context: inside}
+	err = function(observed, lock)
+	lock.run.noteStop(ctx, observed)
 	if lost := lock.unlock(); lost != nil {
 		return errors.Join(lost, err)
 	}

@@ -86,6 +86,14 @@ func (r *Run) watch(ctx context.Context, cause error) (context.Context, <-chan s
 	})
 }
 
+// noteStop reports to the library if a function that has returned could see that it must stop. It can watch the
+// caller's context directly, but the loss of its run only through its own.
+func (r *Run) noteStop(callers context.Context, own *observedContext) {
+	if callers.Err() != nil || (own.isUsed.Load() && own.Context.Err() != nil) {
+		r.with(func(raw uintptr) { seafoamFlatRunNoteStop.call(raw) })
+	}
+}
+
 // drive calls the function for each run, and frees the handle. It returns whether there was a run, the
 // error of the last one, and that of the library.
 func (r *runner) drive(ctx context.Context, function func(context.Context, *Run) error) (ran bool, last, err error) {
@@ -99,10 +107,7 @@ func (r *runner) drive(ctx context.Context, function func(context.Context, *Run)
 		inside, over := run.watch(ctx, ErrLeadershipLost)
 		observed := &observedContext{Context: inside}
 		ran, last = true, r.call(observed, run, function)
-		// The function can watch the caller's context directly, but the loss of its run only through its own.
-		if ctx.Err() != nil || (observed.isUsed.Load() && inside.Err() != nil) {
-			run.with(func(raw uintptr) { seafoamFlatRunNoteStop.call(raw) })
-		}
+		run.noteStop(ctx, observed)
 		if last == nil {
 			r.end("")
 		} else {

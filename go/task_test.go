@@ -44,3 +44,47 @@ func TestTheFunctionOfALeaderIsRetriedAndEndsWithItsContext(t *testing.T) {
 		t.Errorf("%d attempts, or the job is still held", attempts)
 	}
 }
+
+func TestATaskThatReturnsAfterItsContextHasEndedFails(t *testing.T) {
+	t.Parallel()
+	for defaults, succeeds := range map[string]bool{"0.5": true, "0.6": false} {
+		cluster := start(t, seafoam.WithDefaults(defaults), seafoam.WithArbiter("in-process"), seafoam.WithClusterName(t.Name()+defaults))
+		ctx, cancel := context.WithCancel(soon(t))
+		ran, err := cluster.RunTask(ctx, "report", time.Time{}, seafoam.TaskOptions{}, func(context.Context, *seafoam.Run) error {
+			cancel()
+			return nil
+		})
+		cancel()
+		if ran != succeeds || errors.Is(err, context.Canceled) == succeeds || errors.Is(err, seafoam.ErrNotLeader) == succeeds {
+			t.Errorf("defaults %s: %v, %v", defaults, ran, err)
+		}
+	}
+}
+
+func TestTheBodyOfATenureKeepsItsJobAfterClose(t *testing.T) {
+	t.Parallel()
+	options := []seafoam.Option{seafoam.WithDefaults("0.6"), seafoam.WithArbiter("none"), seafoam.WithLeaderLeaseMillis(600_000)}
+	first := start(t, options...)
+	second := start(t, append(options, seededBy(t, first))...)
+	must(t, first.Ready(soon(t), 2))
+	name := must1(first.LocalNode())(t).Name
+	getsJob := func(limit time.Duration) bool {
+		for _, err := range second.Job("mailer").Leadership(expiring(t, limit)) {
+			return err == nil
+		}
+		return false
+	}
+	for _, err := range first.Job("mailer").Leadership(soon(t)) {
+		must(t, err)
+		must(t, first.Close())
+		if getsJob(time.Second) {
+			t.Error("the job has moved while its work runs")
+		}
+	}
+	if !getsJob(patience) {
+		t.Error("the job has not moved after its work")
+	}
+	if status := must1(second.Node(name))(t).Status; status != seafoam.StatusLeft {
+		t.Errorf("the node is %v", status)
+	}
+}

@@ -59,13 +59,13 @@ function expose(native, outer) {
 }
 
 /**
- * Calls `work`, and keeps the process alive until it or one of `ends` settles, because it may wait for
- * nothing but its signal.
+ * Calls `work`, and keeps the process alive until it settles or `stopSignal` aborts, because it may wait for
+ * nothing but that signal.
  */
-function callAlive(work, run, ...ends) {
+function callAlive(work, run, stopSignal) {
   keepAlive()
   const result = (async () => work(run))()
-  Promise.race([result, ...ends]).then(allowExit, allowExit)
+  Promise.race([result, new Promise((end) => onAbort(stopSignal, end))]).then(allowExit, allowExit)
   return result
 }
 
@@ -77,7 +77,7 @@ async function drive(runner, work, signal, from) {
     for (let native = await next(runner, from); native !== null; native = await next(runner, from)) {
       const { run, stopSignal, end } = expose(native, signal)
       try {
-        await callAlive(work, run, new Promise((end) => onAbort(stopSignal, end)))
+        await callAlive(work, run, stopSignal)
         last = {}
       } catch (error) {
         last = { error }
@@ -122,14 +122,21 @@ async function acquire(runner, signal, from) {
 }
 
 /** Returns what the application sees of a lock that it holds. */
-function heldLock(runner, { token, signal, isHeld }) {
+function heldLock(runner, run) {
   const extend = async (options) => {
     const { atLeastMillis = 0, atMostMillis } = args.options(options, ['atLeastMillis', 'atMostMillis'])
     const atLeast = args.number('atLeastMillis', atLeastMillis)
     const atMost = args.number('atMostMillis', atMostMillis)
     return complete(extend, () => runner.extend(atLeast, atMost))
   }
-  return { token, signal, isHeld, extend }
+  return {
+    token: run.token,
+    get signal() {
+      return run.signal
+    },
+    isHeld: run.isHeld,
+    extend,
+  }
 }
 
 async function lock(cluster, name, work, options) {
@@ -142,10 +149,10 @@ async function lock(cluster, name, work, options) {
     runner.close()
     throw signal.reason
   }
-  const { run, end } = expose(native, signal)
+  const { run, stopSignal, end } = expose(native, signal)
   let failure
   try {
-    return await callAlive(work, heldLock(runner, run))
+    return await callAlive(work, heldLock(runner, run), stopSignal)
   } catch (error) {
     failure = error
     throw error

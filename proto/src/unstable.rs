@@ -205,6 +205,7 @@ engine_ext! {
         fn has_recorded_miss(id: RunId) -> bool;
         fn run_remaining(now: Time, id: RunId) -> Duration;
         fn extend_lock(now: Time, id: RunId, at_least: Duration, at_most: Duration) -> Result<()>;
+        fn is_run_exclusive(now: Time, id: RunId) -> bool;
         fn poll_run_change() -> Option<RunId>;
         fn start_run(now: Time, id: RunId) -> Option<Grant>;
         fn end_run(now: Time, id: RunId, failure: Option<&str>);

@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
 
@@ -348,7 +348,7 @@ def test_a_hold_outlasts_close_until_its_work_ends(kind: str, leaves: bool) -> N
         node.close()
 
     def work() -> None:
-        with suppress(seafoam.LockLost), hold(node, SECONDS):
+        with hold(node, SECONDS):
             if kind == "lock of the caller":
                 end_cluster()
             began.set()
@@ -374,3 +374,21 @@ def test_a_hold_outlasts_close_until_its_work_ends(kind: str, leaves: bool) -> N
             worker.join()
         with hold(other, SECONDS):
             assert until(lambda: other.node("n1").status == "left")
+
+
+@pytest.mark.parametrize("block", ["ignores", "checks", "awaits"])
+@in_loop
+async def test_a_block_that_outlasts_close_fails_only_if_it_could_see_its_stop(block: str) -> None:
+    def migrate(lock: seafoam.Lock) -> None:
+        node.blocking.close()
+        time.sleep(0.1)  # for the cancellation of the block
+        assert block != "checks" or not lock.held()
+
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (node,):
+        with nullcontext() if block == "ignores" else pytest.raises(seafoam.LockLost):
+            async with node.lock("migrate") as lock:
+                await lock.to_thread(migrate, lock)
+                if block == "awaits":
+                    with suppress(asyncio.CancelledError):
+                        await asyncio.Event().wait()
+        await asyncio.sleep(0.05)  # no cancellation is left over

@@ -118,7 +118,7 @@ class Locking:
         if task in self._blocks:
             raise RuntimeError("this task is in the block already: a lock is not reentrant")
         lock = await acquire(self._begin())
-        self._blocks[task] = (lock, LossWatch(lock._acquired().lost(), "the lock was lost"))
+        self._blocks[task] = (lock, LossWatch(lock._acquired().watch(), "the lock was lost"))
         return lock
 
     async def __aexit__(
@@ -129,6 +129,8 @@ class Locking:
     ) -> None:
         """Release the lock. Raise LockLost if it was not held until now."""
         lock, watch = take_block(self._blocks, asyncio.current_task())
+        if watch.was_seen():
+            lock._acquired().note_stop()
         is_cancelled_by_loss = watch.leave(error)
         is_interrupted = is_interruption(error) and not is_cancelled_by_loss
         with closing(lock._runner), reporting_loss(error, is_interrupted=is_interrupted):

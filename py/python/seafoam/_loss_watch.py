@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from seafoam._cancellation import count_cancellations, withdraw
+from seafoam._cancellation import count_cancellations, is_postponed, withdraw
 from seafoam._log import records
 from seafoam._loop import LoopHub, current_task, running_hub
 
@@ -39,6 +39,10 @@ class LossWatch:
                     "ended: enter the block in the task that runs it",
                     self._message,
                 )
+
+    def was_seen(self) -> bool:
+        """Return whether the block has received the cancellation."""
+        return self._cancelled and not is_postponed(self._task)
 
     def is_cleaning_up_here(self) -> bool:
         """Return whether the caller is the block's task, which no loss can cancel any more."""

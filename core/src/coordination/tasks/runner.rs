@@ -68,11 +68,11 @@ impl Runner {
         let until =
             if outcome == Some(Outcome::StoppedEarly) { Until::Retried } else { Until::Decided };
         let decided = shared.await_run(id, until);
-        // A leave that has waited for the run can close the cluster before this call. No retry follows here then.
+        // A leave that has waited for the run can close the cluster before this call, which must not hide the outcome.
         match outcome.filter(|_| shared.check().is_err()) {
-            Some(Outcome::Done | Outcome::Failed) => Pending::ready(Ok(false)),
+            Some(Outcome::Done) => Pending::ready(Ok(false)),
             Some(Outcome::StoppedEarly) => Pending::ready(Err(Error::not_leader(STOPPED_EARLY))),
-            None => decided,
+            Some(Outcome::Failed) | None => decided,
         }
     }
 
@@ -158,7 +158,8 @@ impl Runner {
         if let Err(forked) = shared.check_home() {
             return Pending::ready(Err(forked));
         }
-        let was_held = self.status().is_some_and(|status| status.is_held());
+        let was_held =
+            self.status().is_some_and(|status| status.is_held()) || self.has_outlasted_shutdown();
         let released = self.end(None);
         match &self.0.source {
             Source::Lock(_, name) | Source::Task(_, name) if !was_held => {
@@ -166,6 +167,16 @@ impl Runner {
             }
             Source::Lock(..) | Source::Task(..) | Source::Leadership(_) => released,
         }
+    }
+
+    /// Returns whether a block has completed under a lock that the node has kept for it beyond `leave` or `close`.
+    fn has_outlasted_shutdown(&self) -> bool {
+        let (shared, Some(id)) = (&self.0.cluster.shared, self.0.id()) else { return false };
+        // A block that could see its stop may have returned early.
+        let is_complete = shared.settings.read().policy().keep_holds_for_work
+            && !self.0.stop_signal.lock().was_seen();
+        is_complete
+            && shared.with_kept_engine(|engine, now| engine.is_run_exclusive(now, id)) == Ok(true)
     }
 
     /// Does what [`Lock::extend`](crate::Lock::extend) describes.

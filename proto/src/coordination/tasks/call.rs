@@ -105,6 +105,8 @@ pub(super) struct RunCall {
     is_heir: bool,
     /// Whether it was told of its turn since it sent its last request.
     pub(super) has_turn: bool,
+    /// Whether a shutdown has told its work to stop while it was still the holder.
+    is_interrupted: bool,
     /// Whether it never seeks again.
     is_stopped: bool,
     /// Whether the application has dropped the call.
@@ -134,6 +136,7 @@ impl RunCall {
             is_retried: false,
             is_heir: false,
             has_turn: false,
+            is_interrupted: false,
             is_stopped: false,
             is_dropped: false,
             has_recorded_miss: false,
@@ -626,8 +629,17 @@ impl RunCall {
         let time_to_stop = self.time_to_stop(io);
         let (CallTarget::Lock(LockRequest { lease, .. })
         | CallTarget::Task(TaskRequest { lease, .. })) = &mut self.subject;
-        (self.status, *lease) = (RunStatus::Lost, time_to_stop);
+        (self.status, *lease, self.is_interrupted) = (RunStatus::Lost, time_to_stop, true);
+        // The shorter lease can take effect before its response arrives.
+        self.expires_at = self.expires_at.min(io.now + time_to_stop);
         self.send(io, Step::Renew(start), false);
+    }
+
+    /// Returns whether no other call can have been the holder since this one started. Unlike its status, that remains
+    /// true after an [`interrupt`](Self::interrupt), for as long as each renewal finds this call in the register.
+    pub(super) fn is_exclusive(&self, now: Time) -> bool {
+        let is_renewed = self.status == RunStatus::Lost && self.due != Time::NEVER;
+        self.status.is_held() || (self.is_interrupted && is_renewed && now < self.expires_at)
     }
 
     /// Ends the requests of a run, because its node leaves. A lock without a lease stays held.

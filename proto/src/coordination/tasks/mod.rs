@@ -283,6 +283,11 @@ impl Tasks {
         call.map_or(Time::ZERO, |call| call.valid_until)
     }
 
+    pub(crate) fn is_exclusive(&mut self, io: &mut TaskIo<'_>, id: RunId) -> bool {
+        self.advance_call(io, id);
+        self.calls.get(&id).is_some_and(|call| call.is_exclusive(io.now))
+    }
+
     pub(crate) fn has_recorded_miss(&self, id: RunId) -> bool {
         self.calls.get(&id).is_some_and(|call| call.has_recorded_miss)
     }

@@ -54,6 +54,11 @@ impl Engine {
         self.with_tasks(now, |tasks, io| tasks.status(io, id))
     }
 
+    /// Returns whether a run or lock has excluded all others until now, even if a shutdown has told it to stop.
+    pub(crate) fn is_run_exclusive(&mut self, now: Time, id: RunId) -> bool {
+        self.with_tasks(now, |tasks, io| tasks.is_exclusive(io, id))
+    }
+
     pub(crate) fn has_recorded_miss(&self, id: RunId) -> bool {
         self.coordination.tasks.has_recorded_miss(id)
     }

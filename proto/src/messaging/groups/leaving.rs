@@ -117,7 +117,9 @@ impl Group {
     /// Ends the wait for the work of an application that has never read an event.
     pub(crate) fn skip_missing_reader(&mut self, io: &mut GroupIo<'_>) {
         if self.inbox.reads == 0 {
-            self.end_work_wait(io, true);
+            // Such an application learns of its keys from `token`, and may be working until the permit expires.
+            let has_stopped = !io.ctx.policy.keep_holds_for_work;
+            self.end_work_wait(io, has_stopped);
         }
     }
 

@@ -55,6 +55,28 @@ class TaskTest extends Support {
   }
 
   @Test
+  void aTaskThatReturnsOnAnInterruptedThreadHasFailed() throws Exception {
+    var a = start(config("a").defaults("0.6").arbiter("none"));
+    Handler<Run> stopEarly = run -> Thread.currentThread().interrupt();
+    assertThrows(Exception.class, () -> a.runTask("report", null, TaskOptions.DEFAULT, stopEarly));
+    Thread.interrupted();
+    assertTrue(a.tasks().toString().toLowerCase().contains("failed"));
+  }
+
+  @Test
+  void aTenureKeepsItsJobAfterTheClusterHasClosed() throws Exception {
+    var a = start(config("a").defaults("0.6").arbiter("none").leaderLeaseMillis(600_000));
+    var b = start(config("b").defaults("0.6").arbiter("none").leaderLeaseMillis(600_000));
+    try (var tenure = a.job("mailer").leadership()) {
+      a.abort();
+      assertFalse(tenure.isHeld());
+      assertFails(ErrorCode.TIMEOUT, () -> b.job("mailer").leadership(Duration.ofSeconds(1)));
+    }
+    b.job("mailer").leadership(PATIENCE).close();
+    eventually(() -> b.node("a").orElseThrow().status() == NodeStatus.LEFT);
+  }
+
+  @Test
   void theFunctionOfALeaderIsRetriedAndInterrupted() throws Exception {
     var a = start("a");
     var second = new CountDownLatch(1);
