@@ -21,9 +21,9 @@ pub(super) const PATIENCE: Duration = Duration::from_millis(100);
 /// Interval at which a waiting callback reads again. A longer gap between two reads counts only as
 /// this long, because the process or its event loop was paused.
 pub(super) const STEP: Duration = Duration::from_millis(20);
-/// Time for which a call about a member delays later events about that member. Without a limit, a call that
-/// never returns would hide the member's death.
-pub(super) const MEMBER_PATIENCE: Duration = Duration::from_secs(10);
+/// Time for which a call about a member delays later events about that member. It is short, because the call may
+/// be waiting for that member, whose death it would then hide.
+pub(super) const MEMBER_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The subscription of a callback.
 pub(super) struct Reader {
@@ -116,6 +116,9 @@ pub(super) struct Turns {
     last_payload: Option<EventKind>,
     /// The time up to which waits are counted.
     counted_until: Option<Instant>,
+    /// Whether the cluster is closed. Callbacks then have little time left for their events, so none waits for a
+    /// call about a member.
+    pub(super) is_closed: bool,
 }
 
 impl Turns {
@@ -193,7 +196,7 @@ impl Turns {
             return Next::Batch(inner.returned.len());
         }
         let is_blocked = |turn, event: &Event| {
-            let mut late = self.readers.iter().filter(|it| it.blocks_members());
+            let mut late = self.readers.iter().filter(|it| !self.is_closed && it.blocks_members());
             member_of(event).is_some_and(|node| late.any(|it| it.precedes(half, &node.name, turn)))
         };
         match inner.first_except(is_blocked) {

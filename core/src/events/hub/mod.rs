@@ -230,6 +230,8 @@ impl Hub {
         for queue in queues.open.drain(..).chain(prepared) {
             queue.push([Arc::clone(&event)]);
         }
+        queues.turns.is_closed = true;
+        self.end_waits(&mut queues);
     }
 
     /// Returns the error of a read after the last event.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::Hub;
 use crate::events::Events;
 use crate::events::tests::{all, broadcast, node, open};
-use crate::events::turns::MEMBER_PATIENCE;
+use crate::events::turns::{MEMBER_PATIENCE, STEP};
 use crate::{Error, ErrorCode, Event, EventKind, EventKinds, NodeStatus};
 
 const LOOP: bool = false;
@@ -113,6 +113,21 @@ fn a_departure_does_not_wait_for_each_change_in_a_backlog() {
 }
 
 #[test]
+fn a_departure_does_not_wait_for_a_call_about_its_member_after_close() {
+    let hub = Arc::new(Hub::default());
+    let [changes, statuses] =
+        [EventKind::Node, EventKind::Status].map(|kind| callback(&hub, &[kind], LOOP));
+    hub.publish([change(), status(NodeStatus::Left)]);
+    assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
+    let (start, mut read) = (Instant::now(), Vec::<Arc<Event>>::new());
+    let mut read_at =
+        |step| hub.drain_in_turn(&statuses.queue, &mut read, 1, || start + STEP * step);
+    assert!((0..10).all(|step| read_at(step) == Ok(0)));
+    hub.close(None);
+    assert_eq!(read_at(10), Ok(1));
+}
+
+#[test]
 fn a_call_that_outlasts_the_wait_for_its_member_is_reported_as_a_loss() {
     let hub = Arc::new(Hub::default());
     let [changes, statuses, losses] = [EventKind::Node, EventKind::Status, EventKind::Lagged]
@@ -120,11 +135,10 @@ fn a_call_that_outlasts_the_wait_for_its_member_is_reported_as_a_loss() {
     hub.publish([change(), status(NodeStatus::Dead)]);
     assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
     let (start, mut read) = (Instant::now(), Vec::<Arc<Event>>::new());
-    let seconds = (1..100).find(|seconds| {
-        let now = start + Duration::from_secs(*seconds);
-        hub.drain_in_turn(&statuses.queue, &mut read, 1, || now) == Ok(1)
+    let waited = (1..1000).map(|step| STEP * step).find(|waited| {
+        hub.drain_in_turn(&statuses.queue, &mut read, 1, || start + *waited) == Ok(1)
     });
-    assert!(seconds.is_some_and(|seconds| seconds <= MEMBER_PATIENCE.as_secs()), "{seconds:?}");
+    assert!(waited.is_some_and(|waited| waited <= MEMBER_PATIENCE), "{waited:?}");
     assert_eq!(kinds(&losses), [], "a reload must follow the call");
     assert_eq!((kinds(&changes), kinds(&losses)), (vec![], vec![EventKind::Lagged]));
 }

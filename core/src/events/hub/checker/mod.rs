@@ -93,7 +93,7 @@ fn choose_hosts(random: &mut Random) -> Vec<Host> {
     let mut hosts: Vec<_> =
         (0..loops).map(|_| Host::event_loop(random.pick(&[0, 10, 50, 300]))).collect();
     let speeds: &[Millis] =
-        random.pick(&[&[0][..], &[0, 0, 1], &[0, 0, 6, 80, 400], &[0, 3000], &[0, 0, 12_000]]);
+        random.pick(&[&[0][..], &[0, 0, 1], &[0, 0, 6, 80, 400], &[0, 900], &[0, 0, 12_000]]);
     for number in 0..2 + random.below(4) {
         let kinds = FILTERS[if number < 2 { number } else { random.below(FILTERS.len()) }];
         let first_step = if random.below(2) == 0 { 0 } else { random.below(STEPS) };
