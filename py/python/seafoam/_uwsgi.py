@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 import sys
-from functools import cache
+from functools import cache, partial
 from types import ModuleType
 
 from seafoam import _forked
 from seafoam._log import records
+
+_HOOK = "post_fork_hook"
 
 
 def prepare() -> None:
@@ -41,13 +43,20 @@ def _will_fork(uwsgi: ModuleType) -> bool:
     return bool(is_first and uwsgi.worker_id() == 0)
 
 
+class _ModuleWithHook(ModuleType):
+    """The module `uwsgi`. It has only one hook, which an import of `uwsgidecorators` replaces."""
+
+    def __setattr__(self, name: str, value: object) -> None:
+        super().__setattr__(name, partial(_after_fork, value) if name == _HOOK else value)
+
+
+def _after_fork(hook: object) -> None:
+    """Prepare a new worker. That precedes the application's hook, which may use seafoam."""
+    _forked.catch_up()
+    if callable(hook):
+        hook()
+
+
 def _follow_forks(uwsgi: ModuleType) -> None:
-    """Add a hook for new workers. It precedes the application's hook, which may use seafoam."""
-    earlier = getattr(uwsgi, "post_fork_hook", None)
-
-    def after_fork() -> None:
-        _forked.catch_up()
-        if earlier is not None:
-            earlier()
-
-    vars(uwsgi)["post_fork_hook"] = after_fork
+    uwsgi.__class__ = _ModuleWithHook
+    setattr(uwsgi, _HOOK, getattr(uwsgi, _HOOK, None))

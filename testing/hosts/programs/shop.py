@@ -2,6 +2,7 @@
 
 import functools
 import os
+import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -15,6 +16,8 @@ def load(_version: int) -> str:
 
 
 prices = seafoam.caches.Invalidator("prices", clear=load.cache_clear)
+if "OWN_HOOK" in os.environ:  # as an import of `uwsgidecorators` does
+    setattr(sys.modules["uwsgi"], "post_fork_hook", lambda: print("own hook", flush=True))  # noqa: B010 - the module has no types
 
 
 def application(environ: dict[str, str], respond: Callable[..., object]) -> list[bytes]:
