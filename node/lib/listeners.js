@@ -223,7 +223,7 @@ class Listeners {
   #failed(entry, event, error) {
     // `onEvent` passes `closed` on even if it is not selected, and that event lacks the fields of the others.
     const isUnexpected = event.type === 'closed' && entry.selected?.includes('closed') === false
-    if (isUnexpected && error instanceof TypeError) return
+    if (isUnexpected && error instanceof TypeError && error.message.includes('undefined')) return
     if (this.#onError === null) {
       const text = String(error?.stack ?? error)
       this.#log.logError(`a callback threw on a ${event.type} event: ${text}`)

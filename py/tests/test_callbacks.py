@@ -398,7 +398,8 @@ def test_a_filtered_callback_need_not_expect_the_closed_event():
     with blocking.Cluster(**own(on_callback_error=errors.append)) as cluster:
         cluster.on_event(lambda event: event.node, ["status"])
         cluster.on_event(lambda event: event.misspelled, ["closed"])
-    assert [error.name for error in errors] == ["misspelled"]
+        cluster.on_event(lambda event: event.payload, {seafoam.EventKind.CLOSED})
+    assert sorted(error.name for error in errors) == ["misspelled", "payload"]
 
 
 def test_exceptions_reach_the_logger_of_the_cluster(caplog):

@@ -60,7 +60,7 @@ def test_edits_of_generated_text_are_undone() -> None:
         "go/functions_gen.go": "package seafoam",
         "node/lib/cluster.js": "  allNodes() {",
         "node/types/cluster.d.ts": "   * Gives up the lead.",
-        "py/python/seafoam/blocking.py": "        Raises `not_leader`.",
+        "py/python/seafoam/blocking.py": "        Raises `not_leader`;",
     }.items():
         sources.write(path, sources.read(path).replace(line, f"{line} Edited."))
         assert path in sources.changed()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from enum import Enum, auto
 from operator import length_hint
 from time import monotonic
@@ -17,6 +17,7 @@ from seafoam._words import EventKind, NodeStatus
 
 if TYPE_CHECKING:
     from seafoam import Event
+    from seafoam._arguments import Kinds
     from seafoam._log import ClusterLogger
 
 # Time that closing a cluster waits for callbacks that still have events to process.
@@ -39,6 +40,15 @@ class Outcome(Enum):
     """It may have more events, and needs another turn without being woken."""
     WAITING = auto()
     """Another callback comes first. It needs a turn when it is woken, or after `RETRY_SECONDS`."""
+
+
+def excludes_closed(kinds: Kinds | None) -> bool:
+    """Return whether a filter does not name `closed`. An iterator is left unread."""
+    if isinstance(kinds, str | EventKind):
+        return str(kinds) != "closed"
+    if isinstance(kinds, Collection):
+        return all(str(kind) != "closed" for kind in kinds)
+    return kinds is not None
 
 
 def _expected_other_kind(event: Event, error: BaseException) -> bool:
@@ -167,7 +177,11 @@ class CallbackHandle:
             self._subscription.close()
         self._let_go()
 
-    def turn(self, caught: type[BaseException] = Exception, end: float | None = None) -> Outcome:
+    def turn(self, caught: type[BaseException] = Exception) -> bool:
+        """Call the callback for waiting events. Return whether more events may be waiting."""
+        return self._take_turn(caught) is not Outcome.IDLE
+
+    def _take_turn(self, caught: type[BaseException], end: float | None = None) -> Outcome:
         """Call the callback for waiting events, for `TURN_SECONDS` or until the time `end`.
 
         An exception of type `caught` is reported, and the callback stays installed.

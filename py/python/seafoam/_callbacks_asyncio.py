@@ -64,7 +64,7 @@ class LoopCallback:
         end = monotonic() + TURN_SECONDS
         while True:
             calls = self._handle._calls
-            outcome = self._handle.turn(Exception, end)
+            outcome = self._handle._take_turn(Exception, end)
             if outcome is not Outcome.WAITING:
                 return outcome
             has_moved = self._handle._calls != calls
@@ -72,7 +72,7 @@ class LoopCallback:
                 if other is self._handle or not other._has_work():
                     continue
                 calls = other._calls
-                other.turn(Exception, end)
+                other._take_turn(Exception, end)
                 has_moved |= other._calls != calls
                 if monotonic() > end:
                     return Outcome.BUSY

@@ -693,7 +693,8 @@ class Cluster(OwnLogger, LiveSetters):
         """
         _callbacks.plain_function(callback)
         on_error = self._on_callback_error()
-        handle = CallbackHandle(callback, on_error, cluster=self, is_filtered=kinds is not None)
+        is_filtered = _callbacks.excludes_closed(kinds)
+        handle = CallbackHandle(callback, on_error, cluster=self, is_filtered=is_filtered)
         if self._is_started():
             self._install(handle, kinds, initial)
         else:

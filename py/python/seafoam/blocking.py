@@ -420,7 +420,8 @@ class Cluster(OwnLogger, LiveSetters):
         """
         _callbacks.plain_function(callback)
         on_error = self._on_callback_error()
-        handle = CallbackHandle(callback, on_error, cluster=self, is_filtered=kinds is not None)
+        is_filtered = _callbacks.excludes_closed(kinds)
+        handle = CallbackHandle(callback, on_error, cluster=self, is_filtered=is_filtered)
         if self._is_started():
             self._install(handle, kinds, initial)
         else:
@@ -939,7 +940,7 @@ class _Dispatcher:
             return
         try:
             # Catch every exception: sys.exit() in one callback must not end the others.
-            outcome = handle.turn(BaseException)
+            outcome = handle._take_turn(BaseException)
             if outcome is Outcome.BUSY:
                 self._hub.ring(token)
             elif outcome is Outcome.WAITING:
