@@ -28,7 +28,9 @@ behaviour, job = sys.argv[1], (sys.argv[2:] or [None])[0]
 def work(run):
     if behaviour == "fail" and not os.path.exists(os.environ["REPAIRED"]):
         raise OSError({ERROR!r} + "x" * 5000)
-    if behaviour == "hang":
+    if behaviour == "outlast":
+        threading.Thread(target=cluster.close).start()
+    if behaviour in ("hang", "outlast"):
         threading.Event().wait()
     if behaviour == "work":
         run.wait_lost()
@@ -130,6 +132,12 @@ def test_a_function_that_hangs_is_a_warning_once_another_replica_works(shop):
     shop.await_status("warning: The job mailer hangs on north, and now runs on south")
     until("a worker", lambda: shop.ask("work")[0] == 0)
     assert 'seafoam_job_failing{name="mailer"} 0\n' in shop.get("/metrics")
+
+
+def test_a_job_that_a_closed_node_keeps_for_too_long_is_a_problem(tmp_path):
+    with open_shop(tmp_path, SEAFOAM_DEFAULTS="0.6", SEAFOAM_WORK_TIMEOUT_MILLIS="1000") as shop:
+        shop.start("north", "outlast", "mailer")
+        assert "no stop within 1s" in shop.await_status("problem: The job mailer hangs on north")[1]
 
 
 def test_a_job_that_is_granted_to_a_blocked_application_is_a_problem(shop):

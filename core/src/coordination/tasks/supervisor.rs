@@ -47,6 +47,8 @@ struct Running {
     is_stalled: bool,
     is_lost: bool,
     lost: Vec<Promise<bool>>,
+    /// Completes the wait of the [`Watch`] when it is dropped.
+    returned: Option<Promise<()>>,
 }
 
 /// Reports the loss of a tenure when its task ends, which also happens when the cluster closes.
@@ -74,7 +76,7 @@ impl Supervisor {
 
     /// Passes an event to the engine, which reports failures to operators. The caller must hold no lock.
     fn report(&self, event: FunctionEvent<'_>) {
-        if self.shared.check().is_ok() {
+        if self.shared.check_engine().is_ok() {
             self.shared.feed(|engine, now| note_function(engine, now, &self.key, self.id, event));
         }
     }
@@ -143,6 +145,7 @@ impl Supervisor {
             is_stalled: false,
             is_lost: false,
             lost,
+            returned: None,
         });
         state.after = term;
         let (attempt, is_cancelled) = (state.failures.saturating_add(1), state.is_cancelled);
@@ -194,6 +197,13 @@ impl Supervisor {
             promise.deliver(if waits == Some(true) { Err(busy()) } else { Ok(true) });
         }
         pending
+    }
+
+    /// Waits until the function of a term has returned.
+    async fn returned(&self, term: u64) {
+        let (promise, pending) = pending();
+        self.with_run(Some(term), |run| run.returned = Some(promise));
+        let _dropped = pending.await;
     }
 
     pub(super) fn progress(&self) {
@@ -270,28 +280,51 @@ impl Drop for Wake {
 impl Watch {
     async fn run(self, mut deposed: Pending<()>) {
         let (supervisor, term) = (&self.0, self.1);
-        let Some(limit) = supervisor.progress_timeout else { return drop(deposed.await) };
+        match supervisor.progress_timeout {
+            None => drop(deposed.await),
+            Some(limit) => {
+                while let Some(left) = self.time_to_stall(limit) {
+                    if left.is_zero() {
+                        return self.give_up(limit).await;
+                    }
+                    if timeout(left, &mut deposed).await.is_ok() {
+                        break;
+                    }
+                }
+            }
+        }
+        supervisor.lose(term);
+        if supervisor.shared.settings.read().policy().keep_holds_for_work {
+            self.watch_stop().await;
+        }
+    }
+
+    /// Watches a function that was told to stop, and for which the node keeps the hold without a time limit.
+    async fn watch_stop(&self) {
+        let (supervisor, term) = (&self.0, self.1);
+        let Some(stop_time) = supervisor.shared.work_timeout() else { return };
+        // A function that is stopping need not report progress within this time.
+        if timeout(stop_time, supervisor.returned(term)).await.is_ok() {
+            return;
+        }
+        let Some(limit) = supervisor.progress_timeout else {
+            return self.report_hang(FunctionEvent::NotStopped(stop_time));
+        };
         while let Some(left) = self.time_to_stall(limit) {
             if left.is_zero() {
                 return self.give_up(limit).await;
             }
-            if timeout(left, &mut deposed).await.is_ok() {
-                break;
-            }
+            sleep(left).await;
         }
-        supervisor.lose(term);
-        // A function that is stopping need not report progress within `work_timeout_millis`. After that time, only this
-        // watch can free a job that the node keeps for a function that hangs.
-        let keeps_holds = supervisor.shared.settings.read().policy().keep_holds_for_work;
-        let Some(mut pause) = supervisor.shared.work_timeout().filter(|_| keeps_holds) else {
-            return;
-        };
-        while !pause.is_zero() {
-            sleep(pause).await;
-            let Some(left) = self.time_to_stall(limit) else { return };
-            pause = left;
+    }
+
+    fn report_hang(&self, event: FunctionEvent<'_>) {
+        let (supervisor, term) = (&self.0, self.1);
+        supervisor.report(event);
+        // If the function has returned meanwhile, its report may have come first.
+        if supervisor.with_run(Some(term), |_| ()).is_none() {
+            supervisor.report(FunctionEvent::Stopped);
         }
-        self.give_up(limit).await;
     }
 
     /// Returns how long the function has left to report progress, or `None` if it has returned.
@@ -308,11 +341,7 @@ impl Watch {
             supervisor.title()
         );
         supervisor.with_run(Some(term), |run| run.is_stalled = true);
-        supervisor.report(FunctionEvent::Stalled(limit));
-        // If the function has returned meanwhile, its report may have come first.
-        if supervisor.with_run(Some(term), |_| ()).is_none() {
-            supervisor.report(FunctionEvent::Stopped);
-        }
+        self.report_hang(FunctionEvent::Stalled(limit));
         supervisor.lose(term);
         // A function that hangs cannot be stopped. It gets as long as after the end of a lease.
         let patience = supervisor.shared.settings.read().leader_lease() / 3;

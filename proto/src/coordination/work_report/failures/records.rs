@@ -32,6 +32,8 @@ pub enum FunctionEvent<'a> {
     },
     /// A run has reported no progress for this time. The function has not returned yet.
     Stalled(Duration),
+    /// A run has not returned within this time after it was told to stop, and the node keeps its hold.
+    NotStopped(Duration),
     /// The application has not begun its work within this time after the grant.
     NotStarted(Duration),
     /// A run that was told to stop has returned.
@@ -134,6 +136,9 @@ impl FailureRecords {
                 format!("no progress for {limit:?}"),
                 limit.saturating_mul(2),
             ),
+            FunctionEvent::NotStopped(limit) => {
+                (FailureKind::Stalled, format!("no stop within {limit:?}"), Duration::ZERO)
+            }
             FunctionEvent::NotStarted(limit) => {
                 (FailureKind::NotStarted, format!("no start within {limit:?}"), Duration::ZERO)
             }
