@@ -119,6 +119,10 @@ impl NativeRunner {
         self.0.stop();
     }
 
+    fn retries_after_panic(&self) -> bool {
+        self.0.retries_after_panic()
+    }
+
     fn close(&self) {
         self.0.close();
     }
@@ -156,6 +160,10 @@ impl NativeRun {
 
     fn fails_if_stopped(&self) -> bool {
         self.0.fails_if_stopped()
+    }
+
+    fn can_complete(&self) -> bool {
+        self.0.can_complete()
     }
 
     fn retries_after_panic(&self) -> bool {

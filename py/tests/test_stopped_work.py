@@ -43,7 +43,7 @@ class Step:
     async def cancel_during_call(self, cancel):
         await until_true(lambda: self.calls)
         cancel()
-        for _ in range(5):
+        for _ in range(10):
             await asyncio.sleep(0)
         self.may_end.set()
 
@@ -67,55 +67,106 @@ async def test_a_cancelled_task_is_done_if_its_last_step_has_completed(defaults,
         assert (call.cancelled(), step.calls, await outcome_of(cluster)) == (True, 1, outcome)
 
 
+@pytest.mark.parametrize("cancelled", [["call"], ["call", "work"], ["work", "call"]])
 @in_loop
-async def test_a_function_that_swallows_its_cancellation_has_failed():
-    began = asyncio.Event()
+async def test_a_function_that_swallows_its_cancellation_has_failed(cancelled):
+    began, tasks = asyncio.Event(), {}
 
     async def work(_):
+        tasks["work"] = asyncio.current_task()
         began.set()
         with suppress(asyncio.CancelledError):
             await asyncio.Event().wait()
 
     async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
-        call = asyncio.create_task(cluster.run_task("report", None, work))
+        tasks["call"] = asyncio.create_task(cluster.run_task("report", None, work))
         await began.wait()
-        call.cancel()
-        await asyncio.wait([call])
+        for name in cancelled:
+            tasks[name].cancel()
+        await asyncio.wait(tasks.values())
         assert await outcome_of(cluster) == "failed"
 
 
-@pytest.mark.parametrize("scope", ["cancel", "timeout", "anyio"])
-@in_loop
-async def test_a_cancelled_to_thread_returns_its_result_and_is_cancelled_once(scope):
-    if scope == "timeout" and sys.version_info < (3, 11):
-        pytest.skip("asyncio.timeout needs Python 3.11")
-    step, seen, cancels = Step(), [], []
+def start(cluster, kind, work):
+    """Run a function under a hold, in a new asyncio task."""
 
-    async def hold(lock):
-        if scope == "anyio":
-            with anyio.CancelScope() as inner:
-                cancels.append(inner.cancel)
-                seen.append(await lock.to_thread(step))
-        elif scope == "timeout":
-            async with asyncio.timeout(None) as timeout:
-                cancels.append(lambda: timeout.reschedule(0))
-                seen.append(await lock.to_thread(step))
+    async def call():
+        if kind == "task":
+            await cluster.run_task("report", None, work)
+        elif kind == "lock":
+            async with cluster.lock("report") as lock:
+                await work(lock)
         else:
-            cancels.append(asyncio.current_task().cancel)
-            seen.append(await lock.to_thread(step))
-        await asyncio.sleep(0.05)
-        seen.append("continues")
+            async with cluster.run_as_leader(work, job="report") as worker:
+                await worker.wait()
 
-    async def migrate(cluster):
-        async with cluster.lock("migrate") as lock:
-            await hold(lock)
+    return asyncio.create_task(call())
+
+
+@pytest.mark.parametrize("kind", ["task", "lock", "job"])
+@in_loop
+async def test_one_cancellation_of_to_thread_does_not_interrupt_the_cleanup(kind, monkeypatch):
+    monkeypatch.setattr("seafoam._cancellation.GRACE_SECONDS", SECONDS)
+    step, seen = Step(), []
+
+    async def work(hold):
+        try:
+            seen.append(await hold.to_thread(step))
+        finally:
+            await asyncio.sleep(0.05)
+            seen.append("cleaned")
 
     async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
-        call = asyncio.create_task(migrate(cluster))
+        call = start(cluster, kind, work)
+        await step.cancel_during_call(call.cancel)
+        await asyncio.wait([call])
+        assert call.cancelled()
+        assert seen == ["result"] * (kind == "task") + ["cleaned"]
+
+
+@pytest.mark.parametrize("kind", ["task", "lock", "job"])
+@in_loop
+async def test_a_cancellation_tells_the_function_of_to_thread_to_stop(kind):
+    began, seen = threading.Event(), []
+
+    def loop(hold):
+        began.set()
+        seen.append(until(lambda: not hold.held()))
+
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+        call = start(cluster, kind, lambda hold: hold.to_thread(loop, hold))
+        await until_true(began.is_set)
+        call.cancel()
+        await asyncio.wait([call])
+        assert seen == [True]
+        assert kind != "task" or await outcome_of(cluster) == "failed"
+
+
+@pytest.mark.parametrize("source", ["cancel", "timeout"])
+@in_loop
+async def test_a_postponed_cancellation_arrives_unless_it_was_withdrawn(source, monkeypatch):
+    if source == "timeout" and sys.version_info < (3, 11):
+        pytest.skip("asyncio.timeout needs Python 3.11")
+    monkeypatch.setattr("seafoam._cancellation.GRACE_SECONDS", 0.01)
+    step, seen, cancels = Step(), [], []
+
+    async def work(run):
+        if source == "timeout":
+            async with asyncio.timeout(None) as timeout:
+                cancels.append(lambda: timeout.reschedule(0))
+                seen.append(await run.to_thread(step))
+        else:
+            cancels.append(call.cancel)
+            seen.append(await run.to_thread(step))
+        await asyncio.sleep(0.2)
+        seen.append("continues")
+
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+        call = start(cluster, "task", work)
         await step.cancel_during_call(lambda: cancels[0]())
         await asyncio.wait([call])
-        assert call.cancelled() == (scope == "cancel")
-        assert seen == (["result"] if scope == "cancel" else ["result", "continues"])
+        assert call.cancelled() == (source == "cancel")
+        assert seen == (["result"] if source == "cancel" else ["result", "continues"])
 
 
 @pytest.mark.parametrize("source", ["asyncio", "anyio"])
@@ -246,11 +297,29 @@ def test_a_job_on_a_thread_is_retried_after_any_exception(error, caplog):
     def work(run):
         attempts.append(run.attempt)
         if run.attempt == 1:
-            raise error
+            raise error(1)
         run.wait_lost()
 
     with blocking.Cluster(**own(**LONG_LEASE)) as cluster, cluster.run_as_leader(work, job="j"):
         assert until(lambda: attempts == [1, 2] and error.__name__ in caplog.text)
+
+
+@pytest.mark.parametrize("defaults", ["0.5", "0.6"])
+def test_a_successful_exit_ends_a_worker_only_with_older_defaults(defaults, caplog):
+    attempts = []
+
+    def work(run):
+        attempts.append(run.attempt)
+        sys.exit(0)
+
+    with blocking.Cluster(**own(defaults=defaults, **LONG_LEASE)) as cluster:
+        worker = cluster.run_as_leader(work, job="j")
+        if defaults == "0.6":
+            assert until(lambda: attempts[:2] == [1, 2])
+        else:
+            worker.wait()
+            assert attempts == [1]
+            assert "will not run again" in caplog.text
 
 
 @pytest.mark.parametrize("place", ["coroutine", "thread"])

@@ -24,7 +24,7 @@ _CLASSES = {
     "limits.AsyncStorage": "limits.Storage",
     "socketio.AsyncManager": "socketio.Manager",
 }
-_ONLY_FOR_ASYNCIO = ("blocking", "to_thread", "_threads")
+_ONLY_FOR_ASYNCIO = ("blocking", "held", "to_thread", "_threads")
 # What turns the source for asyncio into that for threads, in this order.
 _REPLACEMENTS = {
     r"await result\(\s*(.*[\w)])\s*\)": r"\1.wait()",

@@ -7,11 +7,20 @@ import math
 import sys
 from collections.abc import Callable, Collection
 from contextlib import AbstractContextManager, nullcontext
-from typing import Any
-from weakref import WeakSet
+from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary
 
-_postponed = WeakSet["asyncio.Task[Any]"]()
-"""The tasks with a cancellation that `postpone` has not delivered."""
+GRACE_SECONDS = 1.0
+"""Time in which a task whose cancellation is postponed can commit and clean up, and so complete."""
+
+
+class _Postponed(NamedTuple):
+    message: tuple[object, ...]
+    earlier: int
+
+
+_postponed = WeakKeyDictionary["asyncio.Future[Any]", _Postponed]()
+"""The cancellations that `postpone` has not delivered."""
 
 
 def _anyio() -> Any:  # noqa: ANN401 - AnyIO is optional
@@ -54,36 +63,38 @@ def count_cancellations(task: asyncio.Task[Any]) -> int:
     return task.cancelling() if hasattr(task, "cancelling") else 0
 
 
+def is_in_cancelled_scope() -> bool:
+    """Return whether AnyIO will cancel the running task again at its next `await`."""
+    anyio = _anyio()
+    return anyio is not None and anyio.current_effective_deadline() == -math.inf
+
+
 def postpone(task: asyncio.Task[Any], cancellation: asyncio.CancelledError, earlier: int) -> None:
-    """Deliver a cancellation that the running task has caught at its next `await`.
+    """Deliver a cancellation that the running task has caught after `GRACE_SECONDS`.
 
     `earlier` is the result of `count_cancellations` from before that cancellation.
     """
-    anyio = _anyio()
-    repeats_itself = anyio is not None and anyio.current_effective_deadline() == -math.inf
-
-    def deliver() -> None:
-        if task.done() or task not in _postponed:
-            return
-        _postponed.discard(task)
-        if repeats_itself:
-            return
-        if hasattr(task, "uncancel"):
-            if count_cancellations(task) <= earlier:
-                return  # its sender has withdrawn it, as `asyncio.timeout` does at its end
-            task.uncancel()  # so that the request counts once
-        task.cancel(*cancellation.args[:1])
-
-    _postponed.add(task)
-    # An immediate `cancel` would discard the result of a task that returns without an `await`.
-    task.get_loop().call_soon(deliver)
+    _postponed[task] = _Postponed(cancellation.args[:1], earlier)
+    task.get_loop().call_later(GRACE_SECONDS, deliver, task)
 
 
-def is_postponed(task: asyncio.Future[Any] | None) -> bool:
+def deliver(task: asyncio.Task[Any]) -> None:
+    """Deliver the postponed cancellation of a task, if it has one and is still running."""
+    postponed = None if task.done() else _postponed.pop(task, None)
+    if postponed is None:
+        return
+    if hasattr(task, "uncancel"):
+        if count_cancellations(task) <= postponed.earlier:
+            return  # its sender has withdrawn it, as `asyncio.timeout` does at its end
+        task.uncancel()  # so that the request counts once
+    task.cancel(*postponed.message)
+
+
+def is_postponed(task: asyncio.Future[Any]) -> bool:
     """Return whether a task has not seen its cancellation, because `postpone` still has it."""
     return task in _postponed
 
 
 def withdraw(task: asyncio.Task[Any]) -> None:
     """Drop the postponed cancellation of a task."""
-    _postponed.discard(task)
+    _postponed.pop(task, None)

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
 
+_LOSS = "the lock was lost"
+
 
 class Lock(BaseLock):
     """The lock of a `lock` block, or the result of `try_lock`. It is true if it was acquired.
@@ -38,6 +40,13 @@ class Lock(BaseLock):
     def _threads(self) -> Threads:
         return Threads(self._run)
 
+    def held(self) -> bool:
+        """Return whether the caller still has the lock. Each call reads the clock.
+
+        With the recommended `defaults`, it is also false while a cancelled `to_thread` runs.
+        """
+        return self._threads.is_held()
+
     async def to_thread(
         self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
     ) -> _T:
@@ -45,8 +54,7 @@ class Lock(BaseLock):
 
         A thread cannot be interrupted, so a cancellation, the end of the block and `release` wait
         for the function, and the lock outlasts `leave`. The lease can still expire: a long function
-        should check `held()`. With the recommended `defaults`, a cancelled call returns the
-        function's result, and the cancellation arrives at the next `await`.
+        should check `held()`.
 
         Raises LockLost, without calling the function, if the lock is not held.
         """
@@ -91,9 +99,7 @@ async def acquire(runner: NativeRunner) -> Lock:
     try:
         while await result(runner.ready()):
             if (run := runner.start()) is not None:
-                lock = Lock(runner, run)
-                lock._threads.owner = asyncio.current_task()
-                return lock
+                return Lock(runner, run)
     except BaseException:
         runner.close()
         raise
@@ -118,7 +124,8 @@ class Locking:
         if task in self._blocks:
             raise RuntimeError("this task is in the block already: a lock is not reentrant")
         lock = await acquire(self._begin())
-        self._blocks[task] = (lock, LossWatch(lock._acquired().watch(), "the lock was lost"))
+        lock._threads.keep_results_for(task, _LOSS)
+        self._blocks[task] = (lock, LossWatch(lock._acquired().watch(), _LOSS))
         return lock
 
     async def __aexit__(

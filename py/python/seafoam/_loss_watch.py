@@ -54,6 +54,7 @@ class LossWatch:
         self._pending.give_up()
         if not self._cancelled:
             return False
+        withdraw(self._task)
         own = isinstance(error, asyncio.CancelledError)
         if hasattr(self._task, "uncancel"):
             # If more cancellation requests are left than before the block, other code cancelled the
@@ -61,5 +62,4 @@ class LossWatch:
             return self._task.uncancel() <= self._before and own
         # Python 3.10 does not count cancellations, and it drops their message when a task is
         # awaited.
-        withdraw(self._task)
         return own

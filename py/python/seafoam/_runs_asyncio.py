@@ -33,6 +33,13 @@ class Run(BaseRun):
         self._has_completed = False
         """Whether the function has returned without having seen a cancellation."""
 
+    def held(self) -> bool:
+        """Return whether this run still excludes all others. Each call reads the clock.
+
+        With the recommended `defaults`, it is also false while a cancelled `to_thread` runs.
+        """
+        return self._threads.is_held()
+
     async def to_thread(
         self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
     ) -> _T:
@@ -40,8 +47,9 @@ class Run(BaseRun):
 
         A thread cannot be interrupted, so a cancellation and the end of the run wait for the
         function, and the run outlasts `leave`. The lease can still expire: a long function should
-        check `held()`. With the recommended `defaults`, a cancelled call returns the function's
-        result, and the cancellation arrives at the next `await`.
+        check `held()`. With the recommended `defaults`, a cancelled call in a task returns the
+        result of a function that has completed. The cancellation then arrives at the next
+        `to_thread`, or after 1 s.
 
         Raises LeadershipLost, without calling the function, if the run is not held.
         """
@@ -62,7 +70,7 @@ async def call_while_held(function: Function, run: Run) -> None:
     if not inspect.isawaitable(awaitable):
         return
     work, lost = asyncio.ensure_future(awaitable), asyncio.create_task(result(run._native.watch()))
-    run._threads.owner = work
+    run._threads.keep_results_for(work, None)
     cancellation = None
     try:
         await asyncio.wait([work, lost], return_when=asyncio.FIRST_COMPLETED)
@@ -75,7 +83,8 @@ async def call_while_held(function: Function, run: Run) -> None:
     cancellation = await wait_despite_cancellation([work, lost], cancellation, work.cancel)
     cancellation = await wait_despite_cancellation(run._threads.running, cancellation)
     if not work.cancelled() and work.exception() is None:
-        if is_told_to_stop and not is_postponed(work):
+        # Whoever cancels all tasks reaches the work directly, which can then end first.
+        if (is_told_to_stop or cancellation is not None) and not is_postponed(work):
             run._native.note_stop()
         elif not inspect.iscoroutine(work.result()):
             run._has_completed = True

@@ -5,9 +5,12 @@ from __future__ import annotations
 import sys
 import threading
 from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from seafoam._duration import Duration, to_seconds
+from seafoam._log import records
 from seafoam._runs import BaseRun, describe, reject_coroutine, reporting_end
 
 if TYPE_CHECKING:
@@ -74,11 +77,18 @@ def drive(runner: NativeRunner, function: Function) -> bool:
     return has_run
 
 
-def _is_failure_of_job(error: BaseException) -> bool:
+def _is_failure_of_job(runner: NativeRunner, error: BaseException) -> bool:
     """Return whether a worker continues after an exception.
 
     Python would end the thread silently at SystemExit. GreenletExit is how gevent cancels it.
     """
+    if isinstance(error, SystemExit) and not error.code and not runner.retries_after_panic():
+        # A released program can end its worker in this way when the work is done.
+        records.warning(
+            "the function of run_as_leader has called sys.exit(0), so it will not run again in "
+            'this process. With defaults = "0.6", it is retried: call `stop` on its worker instead'
+        )
+        return False
     greenlet = sys.modules.get("greenlet")
     return greenlet is None or not isinstance(error, greenlet.GreenletExit)
 
@@ -95,8 +105,8 @@ class Worker:
         self._thread.start()
 
     def _work(self, function: Function) -> None:
-        with reporting_end():
-            _run_all(self._runner, function, _is_failure_of_job)
+        with reporting_end(), suppress(SystemExit):
+            _run_all(self._runner, function, partial(_is_failure_of_job, self._runner))
 
     def stop(self) -> None:
         """End the run for the function, wait until that has returned, and give up the lead."""

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from seafoam._cancellation import (
     count_cancellations,
+    deliver,
+    is_in_cancelled_scope,
     is_postponed,
     postpone,
     wait_despite_cancellation,
@@ -21,6 +23,15 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
+async def _wait_until_cancelled(thread: asyncio.Future[Any]) -> asyncio.CancelledError | None:
+    """Wait for a function. Return the cancellation of the caller if that comes first."""
+    try:
+        await asyncio.wait([thread])
+    except asyncio.CancelledError as error:
+        return error
+    return None
+
+
 class Threads:
     """The calls of `to_thread` of one lock or run."""
 
@@ -28,21 +39,44 @@ class Threads:
         """Create an empty set. `run` is None if a lock was not acquired."""
         self._run = run
         self.running = set[asyncio.Future[Any]]()
-        self.owner: asyncio.Future[Any] | None = None
-        """The task that does the work of the lock or run."""
+        self._cancelled = set[asyncio.Future[Any]]()
+        """The running functions whose callers were cancelled."""
+        self._owner: asyncio.Future[Any] | None = None
+        self._message: str | None = None
+
+    def keep_results_for(self, owner: asyncio.Future[Any] | None, message: str | None) -> None:
+        """Let the task that does the work have the results of functions despite a cancellation.
+
+        With a message, that applies only to a cancellation that has it. Any other one could
+        otherwise arrive after the work, in code that does not belong to it.
+        """
+        self._owner, self._message = owner, message
+
+    def is_held(self) -> bool:
+        """Return whether work may continue. A thread learns of its cancellation in this way."""
+        run = self._run
+        if run is not None and self._cancelled and run.fails_if_stopped():
+            run.note_stop()
+            return False
+        return run is not None and run.is_held()
 
     async def call(self, function: Callable[[], T], lost: Exception) -> T:
         """Call a function in a thread, and keep the hold for it. Raise `lost` if that has ended."""
         task = asyncio.current_task()
-        if is_postponed(task):
-            await asyncio.sleep(0)  # a loop over `to_thread` must receive its cancellation too
+        if task is not None and is_postponed(task):
+            deliver(task)  # cancelled work must not begin a further function
+            await asyncio.sleep(0)
         earlier = 0 if task is None else count_cancellations(task)
         thread = self._start(function, lost)
-        cancellation = await wait_despite_cancellation([thread])
-        if cancellation is None:
+        first = await _wait_until_cancelled(thread)
+        if first is None:
             return thread.result()
+        self._cancelled.add(thread)
+        cancellation = await wait_despite_cancellation([thread], first) or first
+        self._cancelled.discard(thread)
+        is_own = self._message is None or (cancellation is first and first.args == (self._message,))
         # If another task returned a result, the owner that awaits it would never be cancelled.
-        if task is not None and task is self.owner and self._keeps_results():
+        if task is not None and task is self._owner and is_own and self._can_complete():
             postpone(task, cancellation, earlier)
             return thread.result()
         error = None if thread.cancelled() else thread.exception()
@@ -57,9 +91,9 @@ class Threads:
         if cancellation is not None:
             raise cancellation
 
-    def _keeps_results(self) -> bool:
-        """Return whether the library tells a function that stops early from one that completes."""
-        return self._run is not None and self._run.fails_if_stopped()
+    def _can_complete(self) -> bool:
+        """Return whether the work would succeed if it continued, and still excludes all others."""
+        return self._run is not None and self._run.can_complete() and not is_in_cancelled_scope()
 
     def _start(self, function: Callable[[], T], lost: Exception) -> asyncio.Future[T]:
         run = self._run

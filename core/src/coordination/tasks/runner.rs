@@ -158,8 +158,7 @@ impl Runner {
         if let Err(forked) = shared.check_home() {
             return Pending::ready(Err(forked));
         }
-        let was_held =
-            self.status().is_some_and(|status| status.is_held()) || self.has_outlasted_shutdown();
+        let was_held = self.status().is_some_and(|status| status.is_held()) || self.can_complete();
         let released = self.end(None);
         match &self.0.source {
             Source::Lock(_, name) | Source::Task(_, name) if !was_held => {
@@ -169,10 +168,11 @@ impl Runner {
         }
     }
 
-    /// Returns whether a block has completed under a lock that the node has kept for it beyond `leave` or `close`.
-    fn has_outlasted_shutdown(&self) -> bool {
+    /// Returns whether a task or lock has succeeded if its work returns now. The node may have kept it beyond `leave`
+    /// or `close`.
+    fn can_complete(&self) -> bool {
         let (shared, Some(id)) = (&self.0.cluster.shared, self.0.id()) else { return false };
-        // A block that could see its stop may have returned early.
+        // Work that could see its stop may have returned early.
         let is_complete = shared.settings.read().policy().keep_holds_for_work
             && !self.0.stop_signal.lock().was_seen();
         is_complete
@@ -370,6 +370,13 @@ impl Run {
     pub fn fails_if_stopped(&self) -> bool {
         let shared = &self.runner.0.cluster.shared;
         shared.check_home().is_ok() && shared.settings.read().policy().fail_stopped_runs
+    }
+
+    /// For a binding: returns whether a task or lock can still succeed, even if a shutdown has told it to stop.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn can_complete(&self) -> bool {
+        self.is_current() && self.runner.can_complete()
     }
 
     /// Returns the runner that has started this run.
