@@ -142,6 +142,36 @@ async def test_a_cancellation_tells_the_function_of_to_thread_to_stop(kind):
         assert kind != "task" or await outcome_of(cluster) == "failed"
 
 
+@in_loop
+async def test_the_timeout_of_one_step_stops_neither_the_task_nor_another_step():
+    other, seen = Step(), []
+
+    async def work(run):
+        def poll():
+            assert until(lambda: other.calls and not run.held())
+            other.may_end.set()
+
+        beside = asyncio.create_task(run.to_thread(lambda: other() and run.held()))
+        with pytest.raises(asyncio.TimeoutError):
+            await asyncio.wait_for(run.to_thread(poll), 0.05)
+        seen.append(await beside)
+
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+        assert await cluster.run_task("report", None, work)
+        assert (seen, await outcome_of(cluster)) == ([True], "done")
+
+
+@in_loop
+async def test_a_task_that_outlasts_the_block_of_its_cluster_raises_its_own_error():
+    step = Step()
+    async with joined(1, **LONG_LEASE, work_timeout_millis=100) as (cluster,):
+        call = start(cluster, "task", lambda run: run.to_thread(step))
+        await until_true(lambda: step.calls)
+    step.may_end.set()
+    with pytest.raises(seafoam.LeadershipLost):
+        await call
+
+
 @pytest.mark.parametrize("source", ["cancel", "timeout"])
 @in_loop
 async def test_a_postponed_cancellation_arrives_unless_it_was_withdrawn(source, monkeypatch):

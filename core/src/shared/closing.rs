@@ -44,6 +44,11 @@ impl Closing {
         !self.is_stopped.load(Ordering::Acquire)
     }
 
+    /// Returns whether the engine has continued after the cluster was closed.
+    pub(crate) fn has_stayed(&self) -> bool {
+        self.stays.load(Ordering::Acquire)
+    }
+
     /// Waits until the engine must stop.
     pub(crate) async fn stopped(&self) {
         self.until(|| self.is_stopped.load(Ordering::Acquire)).await;

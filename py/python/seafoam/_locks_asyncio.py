@@ -43,7 +43,7 @@ class Lock(BaseLock):
     def held(self) -> bool:
         """Return whether the caller still has the lock. Each call reads the clock.
 
-        With the recommended `defaults`, it is also false while a cancelled `to_thread` runs.
+        With the recommended `defaults`, the function of a cancelled `to_thread` gets false too.
         """
         return self._threads.is_held()
 

@@ -36,7 +36,7 @@ class Run(BaseRun):
     def held(self) -> bool:
         """Return whether this run still excludes all others. Each call reads the clock.
 
-        With the recommended `defaults`, it is also false while a cancelled `to_thread` runs.
+        With the recommended `defaults`, the function of a cancelled `to_thread` gets false too.
         """
         return self._threads.is_held()
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from contextvars import copy_context
+from contextvars import ContextVar, copy_context
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from seafoam._cancellation import (
@@ -23,6 +24,19 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
+@dataclass
+class _Call:
+    """One call of `to_thread`. Its cancellation can be a timeout that concerns no other call."""
+
+    run: NativeRun | None
+    is_cancelled: bool = False
+    has_seen_cancellation: bool = False
+    """Whether `held` has told the function to stop, so that its result may be incomplete."""
+
+
+_current_call = ContextVar[_Call]("seafoam_call")
+
+
 async def _wait_until_cancelled(thread: asyncio.Future[Any]) -> asyncio.CancelledError | None:
     """Wait for a function. Return the cancellation of the caller if that comes first."""
     try:
@@ -39,8 +53,6 @@ class Threads:
         """Create an empty set. `run` is None if a lock was not acquired."""
         self._run = run
         self.running = set[asyncio.Future[Any]]()
-        self._cancelled = set[asyncio.Future[Any]]()
-        """The running functions whose callers were cancelled."""
         self._owner: asyncio.Future[Any] | None = None
         self._message: str | None = None
 
@@ -54,11 +66,13 @@ class Threads:
 
     def is_held(self) -> bool:
         """Return whether work may continue. A thread learns of its cancellation in this way."""
-        run = self._run
-        if run is not None and self._cancelled and run.fails_if_stopped():
-            run.note_stop()
+        run, call = self._run, _current_call.get(None)
+        if run is None:
             return False
-        return run is not None and run.is_held()
+        if call is not None and call.run is run and call.is_cancelled and run.fails_if_stopped():
+            call.has_seen_cancellation = True
+            return False
+        return run.is_held()
 
     async def call(self, function: Callable[[], T], lost: Exception) -> T:
         """Call a function in a thread, and keep the hold for it. Raise `lost` if that has ended."""
@@ -67,16 +81,16 @@ class Threads:
             deliver(task)  # cancelled work must not begin a further function
             await asyncio.sleep(0)
         earlier = 0 if task is None else count_cancellations(task)
-        thread = self._start(function, lost)
+        call = _Call(self._run)
+        thread = self._start(call, function, lost)
         first = await _wait_until_cancelled(thread)
         if first is None:
             return thread.result()
-        self._cancelled.add(thread)
+        call.is_cancelled = True
         cancellation = await wait_despite_cancellation([thread], first) or first
-        self._cancelled.discard(thread)
         is_own = self._message is None or (cancellation is first and first.args == (self._message,))
         # If another task returned a result, the owner that awaits it would never be cancelled.
-        if task is not None and task is self._owner and is_own and self._can_complete():
+        if task is not None and task is self._owner and is_own and self._can_complete(call):
             postpone(task, cancellation, earlier)
             return thread.result()
         error = None if thread.cancelled() else thread.exception()
@@ -91,14 +105,17 @@ class Threads:
         if cancellation is not None:
             raise cancellation
 
-    def _can_complete(self) -> bool:
+    def _can_complete(self, call: _Call) -> bool:
         """Return whether the work would succeed if it continued, and still excludes all others."""
-        return self._run is not None and self._run.can_complete() and not is_in_cancelled_scope()
+        if call.has_seen_cancellation or is_in_cancelled_scope():
+            return False
+        return self._run is not None and self._run.can_complete()
 
-    def _start(self, function: Callable[[], T], lost: Exception) -> asyncio.Future[T]:
+    def _start(self, call: _Call, function: Callable[[], T], lost: Exception) -> asyncio.Future[T]:
         run = self._run
 
-        def call() -> T:
+        def in_thread() -> T:
+            _current_call.set(call)
             if run is None or not run.begin_blocking():
                 raise lost
             try:
@@ -115,7 +132,7 @@ class Threads:
             return value
 
         # A task would not do, because `asyncio.run` cancels all tasks at its end.
-        thread = asyncio.get_running_loop().run_in_executor(None, copy_context().run, call)
+        thread = asyncio.get_running_loop().run_in_executor(None, copy_context().run, in_thread)
         self.running.add(thread)
         thread.add_done_callback(self.running.discard)
         return thread

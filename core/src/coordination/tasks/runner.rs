@@ -72,6 +72,8 @@ impl Runner {
         match outcome.filter(|_| shared.check().is_err()) {
             Some(Outcome::Done) => Pending::ready(Ok(false)),
             Some(Outcome::StoppedEarly) => Pending::ready(Err(Error::not_leader(STOPPED_EARLY))),
+            // The caller gets the function's own error, as if the cluster had stayed open for that work.
+            Some(Outcome::Failed) if shared.closing.has_stayed() => Pending::ready(Ok(false)),
             Some(Outcome::Failed) | None => decided,
         }
     }
