@@ -74,7 +74,7 @@ impl StateDir {
             .map_err(|error| refused("cannot be written to", &error))?;
         lock.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => {
-                refused("is in use", &"another node keeps its state there; use another folder")
+                refused("is in use", &"another node keeps its state there; wait until that node and its work have ended, or use another folder")
                     .with_cause(Cause::StateDirInUse)
             }
             TryLockError::Error(error) => refused("cannot be locked", &error),

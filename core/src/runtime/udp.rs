@@ -229,7 +229,7 @@ fn refused(error: &io::Error, ip: IpAddr, port: u16, protocol: &str) -> Error {
             ErrorCode::AddressInUse,
             format!(
                 "another socket holds {at} ({protocol}), that of a cluster in this process: close that \
-                 cluster first, or set another listen_port, or 0 for any free one"
+                 cluster first and let its work end, or set another listen_port, or 0 for any free one"
             ),
         ),
         _ if is_port_in_use(error) => (
