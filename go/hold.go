@@ -11,11 +11,13 @@ type observedContext struct {
 	isUsed atomic.Bool
 }
 
+// Done notes that the function has used its context.
 func (c *observedContext) Done() <-chan struct{} {
 	c.isUsed.Store(true)
 	return c.Context.Done()
 }
 
+// Err notes that the function has used its context.
 func (c *observedContext) Err() error {
 	c.isUsed.Store(true)
 	return c.Context.Err()

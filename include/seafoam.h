@@ -4110,7 +4110,7 @@ seafoam_code seafoam_events_fd(seafoam_events *events, int *fd, seafoam_error **
  * bindings of other languages, whose callbacks then keep the order of events and report their losses.
  *
  * One thread must read, and read again as soon as the callback has handled the events. Even with a timeout
- * of 0, a read can wait 100 ms for each other callback, and 10 s for a call about the same member.
+ * of 0, a read can wait 100 ms for each other callback, and 1 s for a call about the same member.
  *
  * Threads: any.
  */

@@ -4546,7 +4546,7 @@ pub unsafe extern "C" fn seafoam_events_fd(
 /// bindings of other languages, whose callbacks then keep the order of events and report their losses.
 ///
 /// One thread must read, and read again as soon as the callback has handled the events. Even with a timeout
-/// of 0, a read can wait 100 ms for each other callback, and 10 s for a call about the same member.
+/// of 0, a read can wait 100 ms for each other callback, and 1 s for a call about the same member.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]

@@ -88,7 +88,9 @@ test('an unreferenced subscription is collected, unless a reader waits for it', 
 })
 
 test('a presence entry outlives the handle of its group', async () => {
-  assert.equal(await outputOf('presence.mjs', [], { flags: ['--expose-gc'] }), 'api\n')
+  const { code, out, err } = await program('presence.mjs', [], { flags: ['--expose-gc'] })
+  assert.deepEqual([code, out], [0, 'api\n'])
+  assert.match(err, /^[^\n]* was garbage collected, but this node stays in the group [^\n]*\n$/)
 })
 
 test('queued lines reach the logger at exit', async () => {

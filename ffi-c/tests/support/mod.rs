@@ -215,6 +215,7 @@ pub const OWN: &[&str] = &[
     "seafoam_run_lost",
     "seafoam_run_cancel",
     "seafoam_run_progress",
+    "seafoam_run_retries_after_panic",
     "seafoam_run_is_held",
     "seafoam_run_token",
     "seafoam_run_attempt",
