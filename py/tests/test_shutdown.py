@@ -7,6 +7,7 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
+import tempfile
 import threading
 import time
 from collections.abc import Callable
@@ -374,6 +375,26 @@ def test_a_hold_outlasts_close_until_its_work_ends(kind: str, leaves: bool) -> N
             worker.join()
         with hold(other, SECONDS):
             assert until(lambda: other.node("n1").status == "left")
+
+
+def test_close_frees_the_state_dir_of_work_that_stops_quickly(tmp_path) -> None:
+    def work(run: blocking.Run) -> None:
+        began.set()
+        run.wait_lost()
+        time.sleep(0.05)
+
+    def can_restart() -> bool:
+        config = own(defaults="0.6", state_dir=tempfile.mkdtemp(dir=tmp_path), **LONG_LEASE)
+        began.clear()
+        with blocking.Cluster(**config) as first, first.run_as_leader(work, job="mailer"):
+            assert began.wait(SECONDS)
+            first.close()
+            with suppress(seafoam.SeafoamError), blocking.Cluster(**config):
+                return True
+        return False
+
+    began = threading.Event()
+    assert until(can_restart), "a slow machine can miss the time, but not always"
 
 
 @pytest.mark.parametrize("block", ["ignores", "checks", "awaits"])

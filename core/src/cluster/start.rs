@@ -121,11 +121,11 @@ async fn bring_up(
         Ok(endpoint) => (endpoint, Ok(Cluster { shared: handle })),
         Err(error) => (None, Err(error)), // the last handle is dropped, which closes the cluster
     };
-    // Releases everything when the cluster closes, and then completes the calls of `close`. These do not wait for an
-    // engine that stays for work.
+    // Releases everything when the cluster closes, and then completes the calls of `close`. These wait only briefly
+    // for an engine that stays for work.
     engine_thread.spawn(outlets.log.mark_task(async move {
         let mut engine = Some((running, thread));
-        let stays = shared.closing.closed().await;
+        let stays = shared.closing.outlasts_close().await;
         let mut stopped_thread = None;
         if let Some((running, thread)) = engine.take_if(|_| !stays) {
             running.end().await;

@@ -303,7 +303,7 @@ impl Stopping {
             if !self.is_overdue && (self.latest <= now || !is_running) {
                 self.is_overdue = true;
                 ctx.warn(format!(
-                    "the work of {key} has not stopped in time: this node keeps it, and stays a member, until \
+                    "the work of {key} is still running: this node keeps it, and stays a member, until \
                      that work has ended or the process exits"
                 ));
             }
