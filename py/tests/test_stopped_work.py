@@ -172,31 +172,63 @@ async def test_a_task_that_outlasts_the_block_of_its_cluster_raises_its_own_erro
         await call
 
 
-@pytest.mark.parametrize("source", ["cancel", "timeout"])
+@pytest.mark.parametrize("source", ["grace", "second cancellation"])
 @in_loop
-async def test_a_postponed_cancellation_arrives_unless_it_was_withdrawn(source, monkeypatch):
-    if source == "timeout" and sys.version_info < (3, 11):
-        pytest.skip("asyncio.timeout needs Python 3.11")
-    monkeypatch.setattr("seafoam._cancellation.GRACE_SECONDS", 0.01)
-    step, seen, cancels = Step(), [], []
+async def test_a_task_that_gets_its_postponed_cancellation_has_failed(source, monkeypatch):
+    grace = 0.01 if source == "grace" else SECONDS
+    monkeypatch.setattr("seafoam._cancellation.GRACE_SECONDS", grace)
+    step, seen = Step(), []
 
     async def work(run):
-        if source == "timeout":
-            async with asyncio.timeout(None) as timeout:
-                cancels.append(lambda: timeout.reschedule(0))
-                seen.append(await run.to_thread(step))
-        else:
-            cancels.append(call.cancel)
-            seen.append(await run.to_thread(step))
-        await asyncio.sleep(0.2)
-        seen.append("continues")
+        seen.append(await run.to_thread(step))
+        if source != "grace":
+            call.cancel()
+        with suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
 
     async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
         call = start(cluster, "task", work)
-        await step.cancel_during_call(lambda: cancels[0]())
+        await step.cancel_during_call(call.cancel)
         await asyncio.wait([call])
-        assert call.cancelled() == (source == "cancel")
-        assert seen == (["result"] if source == "cancel" else ["result", "continues"])
+        assert (call.cancelled(), seen, await outcome_of(cluster)) == (True, ["result"], "failed")
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="asyncio.timeout needs Python 3.11")
+@in_loop
+async def test_the_timeout_of_a_step_is_raised_and_hides_no_later_stop():
+    async def work(run):
+        with pytest.raises(TimeoutError):
+            async with asyncio.timeout(0.01):
+                await run.to_thread(time.sleep, 0.1)
+        call.cancel()
+        seen.append("timeout")
+        with suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
+
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+        seen, call = [], start(cluster, "task", work)
+        await asyncio.wait([call])
+        assert (seen, await outcome_of(cluster)) == (["timeout"], "failed")
+
+
+@pytest.mark.parametrize("first", ["call", "work"])
+@in_loop
+async def test_a_task_keeps_its_completed_step_if_all_tasks_are_cancelled(first):
+    step, tasks = Step(), {}
+
+    async def work(run):
+        tasks["work"] = asyncio.current_task()
+        await run.to_thread(step)
+
+    def cancel_all():
+        for name in sorted(tasks, key=lambda name: name != first):
+            tasks[name].cancel()
+
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+        tasks["call"] = start(cluster, "task", work)
+        await step.cancel_during_call(cancel_all)
+        await asyncio.wait(tasks.values())
+        assert await outcome_of(cluster) == "done"
 
 
 @pytest.mark.parametrize("source", ["asyncio", "anyio"])

@@ -7,20 +7,14 @@ import math
 import sys
 from collections.abc import Callable, Collection
 from contextlib import AbstractContextManager, nullcontext
-from typing import Any, NamedTuple
+from typing import Any
 from weakref import WeakKeyDictionary
 
 GRACE_SECONDS = 1.0
 """Time in which a task whose cancellation is postponed can commit and clean up, and so complete."""
 
-
-class _Postponed(NamedTuple):
-    message: tuple[object, ...]
-    earlier: int
-
-
-_postponed = WeakKeyDictionary["asyncio.Future[Any]", _Postponed]()
-"""The cancellations that `postpone` has not delivered."""
+_postponed = WeakKeyDictionary["asyncio.Future[Any]", tuple[object, ...]]()
+"""The cancellations that `postpone` has not delivered, each with its message."""
 
 
 def _anyio() -> Any:  # noqa: ANN401 - AnyIO is optional
@@ -69,25 +63,18 @@ def is_in_cancelled_scope() -> bool:
     return anyio is not None and anyio.current_effective_deadline() == -math.inf
 
 
-def postpone(task: asyncio.Task[Any], cancellation: asyncio.CancelledError, earlier: int) -> None:
-    """Deliver a cancellation that the running task has caught after `GRACE_SECONDS`.
-
-    `earlier` is the result of `count_cancellations` from before that cancellation.
-    """
-    _postponed[task] = _Postponed(cancellation.args[:1], earlier)
+def postpone(task: asyncio.Task[Any], cancellation: asyncio.CancelledError) -> None:
+    """Deliver a cancellation of seafoam that the running task has caught after `GRACE_SECONDS`."""
+    _postponed[task] = cancellation.args[:1]
     task.get_loop().call_later(GRACE_SECONDS, deliver, task)
 
 
 def deliver(task: asyncio.Task[Any]) -> None:
     """Deliver the postponed cancellation of a task, if it has one and is still running."""
-    postponed = None if task.done() else _postponed.pop(task, None)
-    if postponed is None:
-        return
-    if hasattr(task, "uncancel"):
-        if count_cancellations(task) <= postponed.earlier:
-            return  # its sender has withdrawn it, as `asyncio.timeout` does at its end
-        task.uncancel()  # so that the request counts once
-    task.cancel(*postponed.message)
+    if not task.done() and task in _postponed:
+        if hasattr(task, "uncancel"):
+            task.uncancel()  # so that the request counts once
+        task.cancel(*_postponed.pop(task))
 
 
 def is_postponed(task: asyncio.Future[Any]) -> bool:
@@ -95,6 +82,6 @@ def is_postponed(task: asyncio.Future[Any]) -> bool:
     return task in _postponed
 
 
-def withdraw(task: asyncio.Task[Any]) -> None:
+def withdraw(task: asyncio.Future[Any]) -> None:
     """Drop the postponed cancellation of a task."""
     _postponed.pop(task, None)

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
-from seafoam._cancellation import is_postponed, shielded, wait_despite_cancellation
+from seafoam._cancellation import is_postponed, shielded, wait_despite_cancellation, withdraw
 from seafoam._errors import LeadershipLost
 from seafoam._loop import result
 from seafoam._runs import BaseRun, describe, reject_coroutine, reporting_end
@@ -47,8 +47,8 @@ class Run(BaseRun):
 
         A thread cannot be interrupted, so a cancellation and the end of the run wait for the
         function, and the run outlasts `leave`. The lease can still expire: a long function should
-        check `held()`. With the recommended `defaults`, a cancelled call in a task returns the
-        result of a function that has completed. The cancellation then arrives at the next
+        check `held()`. With the recommended `defaults`, a task that is told to stop still gets
+        the result of a function that has completed. The cancellation then arrives at the next
         `to_thread`, or after 1 s.
 
         Raises LeadershipLost, without calling the function, if the run is not held.
@@ -70,17 +70,22 @@ async def call_while_held(function: Function, run: Run) -> None:
     if not inspect.isawaitable(awaitable):
         return
     work, lost = asyncio.ensure_future(awaitable), asyncio.create_task(result(run._native.watch()))
-    run._threads.keep_results_for(work, None)
+
+    def insist() -> None:
+        withdraw(work)
+        work.cancel()
+
     cancellation = None
     try:
         await asyncio.wait([work, lost], return_when=asyncio.FIRST_COMPLETED)
     except asyncio.CancelledError as error:
         cancellation = error
+    run._threads.keep_results_for(work, None)
     is_told_to_stop = work.cancel()
     lost.cancel()
     # The run must not end before its work has stopped. A caller that insists interrupts the
     # function's cleanup, as it would if it awaited the function itself.
-    cancellation = await wait_despite_cancellation([work, lost], cancellation, work.cancel)
+    cancellation = await wait_despite_cancellation([work, lost], cancellation, insist)
     cancellation = await wait_despite_cancellation(run._threads.running, cancellation)
     if not work.cancelled() and work.exception() is None:
         # Whoever cancels all tasks reaches the work directly, which can then end first.

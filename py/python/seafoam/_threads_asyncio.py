@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from seafoam._cancellation import (
-    count_cancellations,
     deliver,
     is_in_cancelled_scope,
     is_postponed,
@@ -57,10 +56,10 @@ class Threads:
         self._message: str | None = None
 
     def keep_results_for(self, owner: asyncio.Future[Any] | None, message: str | None) -> None:
-        """Let the task that does the work have the results of functions despite a cancellation.
+        """Let the task that does the work have the results of functions when seafoam cancels it.
 
-        With a message, that applies only to a cancellation that has it. Any other one could
-        otherwise arrive after the work, in code that does not belong to it.
+        Without a message, that cancellation must follow immediately. Any other one is raised as
+        usual: it can be the timeout of one step, or concern the code after the work.
         """
         self._owner, self._message = owner, message
 
@@ -80,7 +79,6 @@ class Threads:
         if task is not None and is_postponed(task):
             deliver(task)  # cancelled work must not begin a further function
             await asyncio.sleep(0)
-        earlier = 0 if task is None else count_cancellations(task)
         call = _Call(self._run)
         thread = self._start(call, function, lost)
         first = await _wait_until_cancelled(thread)
@@ -91,7 +89,7 @@ class Threads:
         is_own = self._message is None or (cancellation is first and first.args == (self._message,))
         # If another task returned a result, the owner that awaits it would never be cancelled.
         if task is not None and task is self._owner and is_own and self._can_complete(call):
-            postpone(task, cancellation, earlier)
+            postpone(task, cancellation)
             return thread.result()
         error = None if thread.cancelled() else thread.exception()
         if error is not None and error is not lost:
