@@ -20,7 +20,7 @@ def get(port, path):
     [
         ("--master", True),
         ("", True),
-        ("--master --env=OWN_HOOK=1", True),
+        ("--master --set=own-hook=1", True),
         ("--master --lazy-apps", False),
         ("--master --py-call-uwsgi-fork-hooks", False),
     ],
@@ -41,7 +41,7 @@ def test_each_worker_gets_the_invalidations(stage, is_debian, options, warns):
     assert get(port, "invalidate")
     until("the new price", lambda: both_serve("12"))
     assert ("add --lazy-apps" in server.output()) == warns
-    assert ("own hook" in server.output()) == ("OWN_HOOK" in options)
+    assert ("own hook" in server.output()) == ("own-hook" in options)
     assert "--enable-threads" not in server.output()
 
 

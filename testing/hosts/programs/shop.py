@@ -5,6 +5,7 @@ import os
 import sys
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import seafoam.caches
 
@@ -16,8 +17,9 @@ def load(_version: int) -> str:
 
 
 prices = seafoam.caches.Invalidator("prices", clear=load.cache_clear)
-if "OWN_HOOK" in os.environ:  # as an import of `uwsgidecorators` does
-    setattr(sys.modules["uwsgi"], "post_fork_hook", lambda: print("own hook", flush=True))  # noqa: B010 - the module has no types
+uwsgi: Any = sys.modules["uwsgi"]
+if "own-hook" in uwsgi.opt:  # an import of `uwsgidecorators` also sets the hook
+    uwsgi.post_fork_hook = lambda: print("own hook", flush=True)
 
 
 def application(environ: dict[str, str], respond: Callable[..., object]) -> list[bytes]:
