@@ -427,9 +427,11 @@ async def test_a_busy_loop_does_not_change_the_order_of_callbacks():
 
 @in_loop
 async def test_a_callback_sleeps_while_it_waits_for_another_thread(monkeypatch):
-    turns, turn = [], seafoam.CallbackHandle.turn
+    turns, turn = [], seafoam.CallbackHandle._take_turn
     monkeypatch.setattr(
-        seafoam.CallbackHandle, "turn", lambda self, *rest: turns.append(self) or turn(self, *rest)
+        seafoam.CallbackHandle,
+        "_take_turn",
+        lambda self, *rest: turns.append(self) or turn(self, *rest),
     )
     async with seafoam.Cluster(**own()) as cluster:
         seen = asyncio.Event()

@@ -41,6 +41,10 @@ class Outcome(Enum):
     WAITING = auto()
     """Another callback comes first. It needs a turn when it is woken, or after `RETRY_SECONDS`."""
 
+    def __bool__(self) -> bool:
+        """Return whether the callback may have more events."""
+        return self is not Outcome.IDLE
+
 
 def excludes_closed(kinds: Kinds | None) -> bool:
     """Return whether a filter does not name `closed`. An iterator is left unread."""
@@ -177,9 +181,9 @@ class CallbackHandle:
             self._subscription.close()
         self._let_go()
 
-    def turn(self, caught: type[BaseException] = Exception) -> bool:
-        """Call the callback for waiting events. Return whether more events may be waiting."""
-        return self._take_turn(caught) is not Outcome.IDLE
+    def turn(self, caught: type[BaseException] = Exception) -> Outcome:
+        """Call the callback for waiting events. The result is true if more may be waiting."""
+        return self._take_turn(caught)
 
     def _take_turn(self, caught: type[BaseException], end: float | None = None) -> Outcome:
         """Call the callback for waiting events, for `TURN_SECONDS` or until the time `end`.

@@ -940,7 +940,7 @@ class _Dispatcher:
             return
         try:
             # Catch every exception: sys.exit() in one callback must not end the others.
-            outcome = handle._take_turn(BaseException)
+            outcome = handle.turn(BaseException)
             if outcome is Outcome.BUSY:
                 self._hub.ring(token)
             elif outcome is Outcome.WAITING:
