@@ -326,9 +326,9 @@ _OUTPUT_OF = """def output_of(*arguments):
     return done.stdout
 """
 
-# Like `Release.adapted`, for each release.
+# Replacements as in `Release.adapted`, which apply to the tests of all releases.
 ADAPTED_IN_ALL: dict[str, tuple[str, ...]] = {
-    # Events could not be pickled.
+    # The test expects the documented limit that events cannot be pickled. Now they can.
     "py/tests/test_copies.py": ('with pytest.raises(TypeError, match="StatusEvent"):', "if event:")
 }
 

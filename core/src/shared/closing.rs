@@ -28,7 +28,7 @@ pub(crate) struct Closing {
     reason: Mutex<Option<Error>>,
     /// Notified when `stays` or `is_stopped` is set.
     changed: Notify,
-    /// Whether `close` lets the engine stay for blocking functions, whatever the defaults are.
+    /// Whether `close` keeps the engine running for blocking functions, even with older defaults.
     pub(crate) keeps_blocking_work: AtomicBool,
     last_calls: Mutex<LastCalls>,
 }

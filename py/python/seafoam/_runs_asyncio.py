@@ -88,7 +88,7 @@ async def call_while_held(function: Function, run: Run) -> None:
     cancellation = await wait_despite_cancellation([work, lost], cancellation, insist)
     cancellation = await wait_despite_cancellation(run._threads.running, cancellation)
     if not work.cancelled() and work.exception() is None:
-        # Whoever cancels all tasks reaches the work directly, which can then end first.
+        # If the application cancels all tasks, the work can end before `work.cancel` above.
         if (is_told_to_stop or cancellation is not None) and not is_postponed(work):
             run._native.note_stop()
         elif not inspect.iscoroutine(work.result()):

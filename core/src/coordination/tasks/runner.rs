@@ -231,8 +231,8 @@ impl Runner {
         }
     }
 
-    /// Returns whether the binding treats a panic of the function, or whatever else is no ordinary error, like a
-    /// failure. Otherwise it ends the run as failed, and passes the panic to its caller.
+    /// Returns whether a binding retries the function after a panic or an unusual exception, as after an error.
+    /// Otherwise the binding ends the run as failed, and passes the panic to its caller.
     #[must_use]
     pub fn retries_after_panic(&self) -> bool {
         let shared = &self.0.cluster.shared;
