@@ -70,19 +70,30 @@ def current(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return current_library(tmp_path_factory.mktemp("current") / "lib")
 
 
-@pytest.fixture(scope="session")
-def program(release: Release, released: Path) -> Path:
-    """Return `member.c`, compiled against the header and the library of the release."""
-    made = release.folder / "member"
+def _compile_member(release: Release, library: Path, made: Path) -> Path:
     flags = ["-std=c11", "-Wall", "-Wextra", "-Werror", "-g", f"-I{release.tree() / 'include'}"]
     sources = [str(TREE / "testing" / "compat" / "member.c")]
     if release in WITH_GROUPS:
         sources += ["-DGROUPS", str(TREE / "testing" / "compat" / "groups.c")]
     if release in WITH_CLAIMS:
         sources += ["-DCLAIMS", str(TREE / "testing" / "compat" / "claims.c")]
-    link = [f"-L{released}", "-lseafoam", "-lpthread"]
+    link = [f"-L{library}", "-lseafoam", "-lpthread"]
     subprocess.run(["cc", *flags, *sources, "-o", str(made), *link], check=True)
     return made
+
+
+@pytest.fixture(scope="session")
+def program(release: Release, released: Path) -> Path:
+    """Return `member.c`, compiled against the header and the library of the release."""
+    return _compile_member(release, released, release.folder / "member")
+
+
+@pytest.fixture
+def current_program(
+    release: Release, current: Path, tmp_path_factory: pytest.TempPathFactory
+) -> Path:
+    """Return `member.c` with the header of the release, for tests that need no released library."""
+    return _compile_member(release, current, tmp_path_factory.mktemp("member") / "member")
 
 
 @pytest.fixture(params=["", KEYS[0]], ids=["plain", "sealed"])

@@ -71,9 +71,8 @@ class Release:
         return BUILD / self.commit[:7]
 
     def stored(self, name: str) -> Path:
-        """Return a path in $SHARED/released/COMMIT, where COMMIT has seven or more digits."""
-        released = Path(os.environ.get("SHARED", "/nowhere"), "released")
-        return next(released.glob(f"{self.commit[:7]}*"), released / self.commit) / name
+        """Return the path of something that the release has stored."""
+        return TREE / "testing" / "compat" / "stored" / self.commit[:7] / name
 
     def skipped(self, folder: str) -> list[str]:
         """Return the names of the tests in a directory that do not run."""
@@ -668,6 +667,20 @@ RELEASES = (
             "sim/tests/world/map_calls.rs": (
                 "as_cache(self.id.unwrap())",
                 "as_cache(self.id.unwrap(), false)",
+            ),
+        },
+    ),
+    Release(
+        "0.5.0",
+        "4aa7a83ed7580fadd90d370d4a661354fbc23e0c",
+        adapted={
+            # No version promises that `defaults` rejects the number of a later one.
+            "proto/tests/engine/defaults.rs": ('resolve("0.6", "")', 'resolve("9.9", "")'),
+            # The test expects an empty standard error. A collected group that stays for its
+            # presence entries now logs a warning.
+            "node/test/process.test.mjs": (
+                "await outputOf('presence.mjs', [], { flags: ['--expose-gc'] }), 'api\\n')",
+                "(await program('presence.mjs', [], { flags: ['--expose-gc'] })).out, 'api\\n')",
             ),
         },
     ),

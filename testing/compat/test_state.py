@@ -84,12 +84,10 @@ def test_peers_and_learned_lighthouses_are_remembered(
 
 @pytest.mark.whole
 def test_stored_state_is_read(
-    release: Release, program: Path, current: Path, tmp_path: Path
+    release: Release, current_program: Path, current: Path, tmp_path: Path
 ) -> None:
     """Read the folders of five members that a release stored earlier."""
     stored = release.stored("state")
-    if not stored.is_dir():
-        pytest.skip("SHARED names no folder with the state that this release stored")
     hosts = {name: f"127.0.5.{number}" for number, name in enumerate("abcde", start=1)}
     addresses = [f"{name}={host}:21001" for name, host in hosts.items()]
     own = {
@@ -100,7 +98,7 @@ def test_stored_state_is_read(
     }
     shutil.copytree(stored, tmp_path, dirs_exist_ok=True)
     term = int(re.findall(r"^term (\d+)$", (stored / "a" / "term").read_text(), re.MULTILINE)[0])
-    with Fleet(program, tmp_path) as fleet:
+    with Fleet(current_program, tmp_path) as fleet:
         for name, host in hosts.items():
             member = fleet.start(name, current, listen_ip=host, **own)
             assert member.ask("get", "lighthouses") == ",".join(addresses[:4])

@@ -187,8 +187,6 @@ def test_stored_records_are_read(
 ) -> None:
     """Restore a dump of the cluster `shop`. Each record is checked until it expires."""
     dump = release.stored("postgres.sql")
-    if not dump.is_file():
-        pytest.skip("SHARED names no directory with the records that this release stored")
     stored = json.loads(dump.with_suffix(".json").read_text())
     age_days = (time.time() - stored["scheduled"]) / DAY_SECONDS
     call(f"{POSTGRES}/psql", "-Xq", "-vON_ERROR_STOP=1", "-f", dump, postgres.url())

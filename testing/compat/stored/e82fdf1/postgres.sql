@@ -1,0 +1,147 @@
+SELECT pg_catalog.set_config('search_path', '', false);
+CREATE TABLE public.seafoam_names (
+    cluster text NOT NULL,
+    record text NOT NULL,
+    key bytea NOT NULL,
+    kind text NOT NULL,
+    name text NOT NULL,
+    holder text NOT NULL,
+    token bigint NOT NULL,
+    held_until timestamp with time zone NOT NULL,
+    kept_until timestamp with time zone NOT NULL,
+    value bytea NOT NULL
+);
+CREATE TABLE public.seafoam_records (
+    cluster text NOT NULL,
+    name text NOT NULL,
+    value text NOT NULL,
+    written text NOT NULL
+);
+COPY public.seafoam_names (cluster, record, key, kind, name, holder, token, held_until, kept_until, value) FROM stdin;
+shop	claims-33	\\xa1152333d3e81d08cfd9d69f528b0c12	claim			0	2027-12-30 18:17:44.086334+00	2027-12-30 18:17:49.086334+00	\\x9349dd1faa0100000000000000000000
+shop	claims-35	\\x63f84f94c4f80caabd3ec4c65d6f2e3b	claim			0	2027-12-30 18:17:44.120442+00	2027-12-30 18:17:49.120442+00	\\xb649dd1faa0100000000000000000000
+shop	claims-39	\\xe7e89e276e34e20456d6d5bab9d8f393	claim			0	2027-12-30 18:17:44.074619+00	2027-12-30 18:17:49.074619+00	\\x8749dd1faa0100000000000000000000
+shop	claims-40	\\x28c92e99bb60c7fb034df9a2cb4bdab7	claim			0	2027-12-30 18:17:44.110917+00	2027-12-30 18:17:49.110917+00	\\xae49dd1faa0100000000000000000000
+shop	claims-41	\\xa925dc115747bd59488f4534dad20e48	claim			0	2027-12-30 18:17:44.013658+00	2027-12-30 18:17:49.013658+00	\\x4c49dd1faa0100000000000000000000
+shop	claims-44	\\x6cc56a93a0bc480dc49368f1af3bd4ca	claim			0	2027-12-30 18:17:44.122978+00	2027-12-30 18:17:49.122978+00	\\xba49dd1faa0100000000000000000000
+shop	claims-44	\\xec9769fdb483e01a7622a6a33d780475	claim			0	2027-12-30 18:17:44.088978+00	2027-12-30 18:17:49.088978+00	\\x9849dd1faa0100000000000000000000
+shop	claims-46	\\xae7b196183e1218bea6cab94c6697508	claim			0	2027-12-30 18:17:44.036959+00	2027-12-30 18:17:49.036959+00	\\x6449dd1faa0100000000000000000000
+shop	tasks-21	\\x3503192f619221ff073fc13025a81cd6	lock	migrate	127.0.0.1:9999@example	1798654664277771	2027-01-29 18:17:44.286286+00	2027-01-29 18:17:49.286286+00	\\x01710f648e020000008bfed9e2defb9803113132372e302e302e313a3939393940766d04076d696772617465d4bcb0c1ac34882700
+shop	claims-48	\\x30d58b7e2a4518ff48ebbe07d722ee28	claim			0	2027-12-30 18:17:44.125133+00	2027-12-30 18:17:49.125133+00	\\xbc49dd1faa0100000000000000000000
+shop	claims-48	\\xf0763bea2a885ac05a43f39073f6870c	claim			0	2027-12-30 18:17:44.028133+00	2027-12-30 18:17:49.028133+00	\\x5b49dd1faa0100000000000000000000
+shop	tasks-31	\\x1fa8bd6317d40119400667a4fa8b6146	task	report	127.0.0.1:9999	1798654664254021	2026-12-30 18:17:45.163453+00	2027-02-03 18:17:44.270035+00	\\x02710f648e01000000c5c4d8e2defb9803067265706f7274000101d08bb0c1ac34cbbcb0c1ac34010e3132372e302e302e313a3939393902766dd08bb0c1ac34000000d08bb0c1ac340100d08bb0c1ac3400
+shop	claims-02	\\x42b4bd6fc5123d647f31cec77927ff65	claim			0	2027-12-30 18:17:44.105157+00	2027-12-30 18:17:49.105157+00	\\xa849dd1faa0100000000000000000000
+shop	claims-03	\\x830ae822892ddf262fa3edce2f421464	claim			0	2027-12-30 18:17:44.057064+00	2027-12-30 18:17:49.057064+00	\\x7849dd1faa0100000000000000000000
+shop	claims-58	\\x7a520a6ecfa214f84c707a53c57e9994	claim			0	2027-12-30 18:17:44.051529+00	2027-12-30 18:17:49.051529+00	\\x7349dd1faa0100000000000000000000
+shop	claims-62	\\xfe44ce220f5cba3537fa52e16a92ada0	claim			0	2027-12-30 18:17:44.040953+00	2027-12-30 18:17:49.040953+00	\\x6849dd1faa0100000000000000000000
+shop		\\x	header			1798654664277771	1970-01-01 00:00:00+00	1970-01-01 00:00:00+00	\\x313739383635343635373639323330382f383735
+shop	claims-11	\\x8b5ec8dafb829bcc1c6fbf8f0219e289	claim			0	2027-12-30 18:17:44.046594+00	2027-12-30 18:17:49.046594+00	\\x6e49dd1faa0100000000000000000000
+shop	claims-12	\\x0c55c337a0547c34c36f5a41de94813e	claim			0	2027-12-30 18:17:44.078559+00	2027-12-30 18:17:49.078559+00	\\x8e49dd1faa0100000000000000000000
+shop	claims-16	\\x900288293b391b7edc85d3528ed80552	claim			0	2027-12-30 18:17:44.093856+00	2027-12-30 18:17:49.093856+00	\\x9d49dd1faa0100000000000000000000
+shop	claims-16	\\xd0bbe380766615981eb4dd35a9c8735e	claim			0	2027-12-30 18:17:43.959856+00	2027-12-30 18:17:48.959856+00	\\x1749dd1faa0100000000000000000000
+shop	claims-23	\\x17710c521e1c19acd82184ea53ec0195	claim			0	2027-12-30 18:17:44.061627+00	2027-12-30 18:17:49.061627+00	\\x7d49dd1faa0100000000000000000000
+shop	claims-30	\\xde1b3aa61b0c2fc3a9f7de275d6cc7b6	claim			0	2027-12-30 18:17:43.979898+00	2027-12-30 18:17:48.979898+00	\\x2b49dd1faa0100000000000000000000
+\.
+COPY public.seafoam_records (cluster, name, value, written) FROM stdin;
+shop	claims-58	format=2 writes=3	1798654657692308/870
+shop	claims-00	format=2 writes=2	1798654657692308/812
+shop	leader	format=1 term=28778474623168 sequence=10 owner= writer=127.0.0.1:9999 member=0 leads=false transfer=false waits=0,0,4685 keys=3427 addresses=127.0.0.1:9999 note=wNDBgiwaAAAAAAAAAAAAAA host=example yields=false	1798654657692308/777
+shop	claims-31	format=2 writes=2	1798654657692308/843
+shop	claims-42	format=2 writes=2	1798654657692308/854
+shop	claims-48	format=2 writes=5	1798654657692308/860
+shop	claims-12	format=2 writes=3	1798654657692308/824
+shop	claims-04	format=2 writes=2	1798654657692308/816
+shop	claims-24	format=2 writes=2	1798654657692308/836
+shop	claims-40	format=2 writes=3	1798654657692308/852
+shop	claims-13	format=2 writes=2	1798654657692308/825
+shop	claims-34	format=2 writes=2	1798654657692308/846
+shop	claims-17	format=2 writes=2	1798654657692308/829
+shop	claims-03	format=2 writes=3	1798654657692308/815
+shop	claims-41	format=2 writes=3	1798654657692308/853
+shop	claims-36	format=2 writes=2	1798654657692308/848
+shop	claims-46	format=2 writes=3	1798654657692308/858
+shop	tasks-01	format=2 writes=2	1798654657692308/781
+shop	tasks-02	format=2 writes=2	1798654657692308/782
+shop	tasks-03	format=2 writes=2	1798654657692308/783
+shop	tasks-04	format=2 writes=2	1798654657692308/784
+shop	tasks-06	format=2 writes=2	1798654657692308/786
+shop	tasks-07	format=2 writes=2	1798654657692308/787
+shop	tasks-08	format=2 writes=2	1798654657692308/788
+shop	tasks-09	format=2 writes=2	1798654657692308/789
+shop	tasks-10	format=2 writes=2	1798654657692308/790
+shop	tasks-11	format=2 writes=2	1798654657692308/791
+shop	tasks-13	format=2 writes=2	1798654657692308/793
+shop	tasks-14	format=2 writes=2	1798654657692308/794
+shop	tasks-15	format=2 writes=2	1798654657692308/795
+shop	tasks-16	format=2 writes=2	1798654657692308/796
+shop	tasks-17	format=2 writes=2	1798654657692308/797
+shop	tasks-18	format=2 writes=2	1798654657692308/798
+shop	tasks-20	format=2 writes=2	1798654657692308/800
+shop	tasks-21	format=2 writes=2	1798654657692308/801
+shop	tasks-22	format=2 writes=2	1798654657692308/802
+shop	tasks-23	format=2 writes=2	1798654657692308/803
+shop	tasks-24	format=2 writes=2	1798654657692308/804
+shop	tasks-25	format=2 writes=2	1798654657692308/805
+shop	tasks-26	format=2 writes=2	1798654657692308/806
+shop	tasks-27	format=2 writes=2	1798654657692308/807
+shop	tasks-28	format=2 writes=2	1798654657692308/808
+shop	tasks-29	format=2 writes=2	1798654657692308/809
+shop	tasks-30	format=2 writes=2	1798654657692308/810
+shop	tasks-31	format=2 writes=3	1798654657692308/811
+shop	claims-01	format=2 writes=2	1798654657692308/813
+shop	claims-02	format=2 writes=3	1798654657692308/814
+shop	claims-05	format=2 writes=2	1798654657692308/817
+shop	claims-06	format=2 writes=2	1798654657692308/818
+shop	claims-07	format=2 writes=2	1798654657692308/819
+shop	claims-08	format=2 writes=2	1798654657692308/820
+shop	claims-09	format=2 writes=2	1798654657692308/821
+shop	claims-10	format=2 writes=2	1798654657692308/822
+shop	claims-11	format=2 writes=3	1798654657692308/823
+shop	claims-14	format=2 writes=2	1798654657692308/826
+shop	claims-15	format=2 writes=2	1798654657692308/827
+shop	claims-16	format=2 writes=5	1798654657692308/828
+shop	claims-18	format=2 writes=2	1798654657692308/830
+shop	claims-19	format=2 writes=2	1798654657692308/831
+shop	claims-20	format=2 writes=2	1798654657692308/832
+shop	claims-21	format=2 writes=2	1798654657692308/833
+shop	claims-22	format=2 writes=2	1798654657692308/834
+shop	claims-23	format=2 writes=3	1798654657692308/835
+shop	claims-25	format=2 writes=2	1798654657692308/837
+shop	claims-26	format=2 writes=2	1798654657692308/838
+shop	claims-27	format=2 writes=2	1798654657692308/839
+shop	claims-28	format=2 writes=2	1798654657692308/840
+shop	claims-29	format=2 writes=2	1798654657692308/841
+shop	claims-30	format=2 writes=3	1798654657692308/842
+shop	claims-32	format=2 writes=2	1798654657692308/844
+shop	claims-33	format=2 writes=3	1798654657692308/845
+shop	claims-35	format=2 writes=3	1798654657692308/847
+shop	claims-37	format=2 writes=2	1798654657692308/849
+shop	claims-38	format=2 writes=2	1798654657692308/850
+shop	claims-39	format=2 writes=3	1798654657692308/851
+shop	claims-43	format=2 writes=2	1798654657692308/855
+shop	claims-44	format=2 writes=5	1798654657692308/856
+shop	claims-62	format=2 writes=3	1798654657692308/874
+shop	tasks-00	format=2 writes=2	1798654657692308/780
+shop	tasks-05	format=2 writes=2	1798654657692308/785
+shop	tasks-12	format=2 writes=2	1798654657692308/792
+shop	tasks-19	format=2 writes=2	1798654657692308/799
+shop	claims-45	format=2 writes=2	1798654657692308/857
+shop	claims-47	format=2 writes=2	1798654657692308/859
+shop	claims-49	format=2 writes=2	1798654657692308/861
+shop	claims-50	format=2 writes=2	1798654657692308/862
+shop	claims-51	format=2 writes=2	1798654657692308/863
+shop	claims-52	format=2 writes=2	1798654657692308/864
+shop	claims-53	format=2 writes=2	1798654657692308/865
+shop	claims-54	format=2 writes=2	1798654657692308/866
+shop	claims-55	format=2 writes=2	1798654657692308/867
+shop	claims-56	format=2 writes=2	1798654657692308/868
+shop	claims-57	format=2 writes=2	1798654657692308/869
+shop	claims-59	format=2 writes=2	1798654657692308/871
+shop	claims-60	format=2 writes=2	1798654657692308/872
+shop	claims-61	format=2 writes=2	1798654657692308/873
+shop	claims-63	format=2 writes=2	1798654657692308/875
+\.
+ALTER TABLE ONLY public.seafoam_names
+    ADD CONSTRAINT seafoam_names_pkey PRIMARY KEY (cluster, record, key);
+ALTER TABLE ONLY public.seafoam_records
+    ADD CONSTRAINT seafoam_records_pkey PRIMARY KEY (cluster, name);
