@@ -18,7 +18,7 @@ DEMO_READY := $(if $(wildcard $(VENV)/.ready),,$(DEMO)/.ready)
 PYTHON_READY := $(VENV)/.ready
 NODE_READY := $(if $(wildcard node/package.json),node/node_modules/.ready)
 
-.PHONY: help setup system build test unit nightly release-check model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-locks bench-maps bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
+.PHONY: help setup system build check test unit release-check nightly weekly model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-locks bench-maps bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -56,17 +56,26 @@ build: ## Build the engine and every binding, as the tests use them
 CHOICE = $(if $(CHANGED),--changed '$(if $(filter 1,$(CHANGED)),HEAD,$(CHANGED))') $(ARGS)
 
 # These variables must not reach the steps that call make themselves.
-test: ## Run the checks of each push; CHANGED=1 only those that your changes can affect; ARGS='--only PATTERN', ARGS=--list
-	@MAKEFLAGS= env -u ARGS -u CHANGED $(RUN) $(CHOICE)
+CHECKS := MAKEFLAGS= env -u ARGS -u CHANGED -u PART -u SEED $(RUN)
+PARTS = $(if $(PART),--part $(PART)) $(if $(SEED),--seed $(SEED))
 
-unit: ## Run the unit tests of proto/ without optimisation, the quickest check of an edit; ARGS=tasks:: chooses
+check: ## Check an edit: the linters and the closest tests of the uncommitted changes; CHANGED=main compares with a branch
+	@$(CHECKS) --edit '$(or $(filter-out 1,$(CHANGED)),HEAD)' $(ARGS)
+
+test: ## Run the checks of each push; CHANGED=1 only those that your changes can affect; ARGS='--only PATTERN', ARGS=--list
+	@$(CHECKS) $(CHOICE)
+
+unit: ## Run the unit tests of proto/ without optimisation; ARGS=tasks:: chooses
 	@RUSTC_WORKSPACE_WRAPPER=clippy-driver cargo test --locked --profile quick -p seafoam-proto --features ring --lib $(ARGS)
 
-nightly: ## Run the slow checks in parts of up to 25 minutes (docs/internals/testing.md); PART='go lab' chooses; ARGS=--list, ARGS=--resume
-	@MAKEFLAGS= env -u ARGS -u CHANGED -u PART $(RUN) --nightly $(if $(PART),--part $(PART)) $(CHOICE)
+release-check: ## Run all that a release must pass, including `make test`, and resume by itself (root; docs/internals/testing.md); PART='go lab', ARGS=--list, ARGS=--again
+	@$(CHECKS) --release $(PARTS) $(CHOICE)
 
-release-check: ## Run what `make nightly` leaves out: packages, older releases, emulated processors (hours); PART=, ARGS=--list, ARGS=--resume
-	@MAKEFLAGS= env -u ARGS -u CHANGED -u PART $(RUN) --release $(if $(PART),--part $(PART)) $(CHOICE)
+nightly: ## Explore with new seeds and short leases, which gates nothing (root; hours); PART=, SEED=, ARGS=--list, ARGS=--resume
+	@$(CHECKS) --nightly $(PARTS) $(CHOICE)
+
+weekly: ## Explore further: all states of the models, long rigs, older releases, other platforms (root; hours); options as for nightly
+	@$(CHECKS) --weekly $(PARTS) $(CHOICE)
 
 DOCS := .tools/docs
 

@@ -17,7 +17,7 @@ build_library := true
 else ifeq ($(BUILT),1)
 build_library := true
 else ifeq ($(SLOW_TESTS),1)
-# The nightly parts share this build. The library alone has other features, and would replace it.
+# The parts of a test run share this build. The library alone has other features, and would replace it.
 build_library := python3 $(TOP)/tools/bindings.py
 else ifeq ($(PROFILE),release)
 build_library := cargo build --locked --release -p seafoam-ffi

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Run every check of the project: the whole of `make test`.
+"""Run the checks of the project: without options, the whole of `make test`.
 
 Standard library only, because it runs before `make setup` has made an environment:
 setting up is its first step.
 """
 
+import signal
 import sys
 from pathlib import Path
 
@@ -18,4 +19,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parent))
 from testrun.cli import main  # the path above makes it importable
 
 if __name__ == "__main__":
-    sys.exit(main())
+    # Each step has its own session, so only the runner can stop it.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit("test: interrupted")

@@ -8,7 +8,7 @@ needed=(cargo cc python3 node npm git)
 # program:package
 wanted=(valgrind:valgrind clang:clang g++:g++ cmake:cmake pkg-config:pkg-config abidw:abigail-tools chromium:chromium mvn:maven)
 wanted+=(ip:iproute2 nft:nftables pgbouncer:pgbouncer redis-server:redis-server openssl:openssl)
-# Only `make nightly` and `make packages` use these.
+# Only the release check, the explorations and `make packages` use these.
 if [[ -n ${SLOW_TESTS:-} ]]; then
   wanted+=(nginx:nginx-light haproxy:haproxy qemu-aarch64:qemu-user buildah:buildah bwrap:bubblewrap)
   wanted+=(x86_64-w64-mingw32-gcc:gcc-mingw-w64-x86-64 wine:wine wineserver:wine64 gpg:gnupg)

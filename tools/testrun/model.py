@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import jdk
@@ -18,7 +18,7 @@ from testrun.counts import Counts, Reader, cargo
 
 MINUTE = 60.0
 
-# Values of `Step.part` that name no part of `make nightly`.
+# Values of `Step.part` that name no part.
 EACH_PUSH = ""
 ON_DEMAND = "-"
 """A build that runs only if a chosen step uses it."""
@@ -26,6 +26,17 @@ COMPUTING = ("simulations", "compilers")
 """The lanes of the parts that have no time limits. They use the time for which the others wait."""
 QUIET = "quiet"
 """The lane that starts when all others have ended, apart from `COMPUTING`."""
+
+
+class Tier(enum.Enum):
+    """Which command runs a part."""
+
+    RELEASE = "release"
+    """`make release-check`, after the steps of `make test`. Its seeds are fixed."""
+    NIGHTLY = "nightly"
+    """`make nightly`, which explores and gates nothing."""
+    WEEKLY = "weekly"
+    """`make weekly`: the same for parts that take long and rarely find something."""
 
 
 class Outcome(enum.Enum):
@@ -94,7 +105,10 @@ class Step:
     name: str
     room: str
     command: str
-    """Words as a shell separates them. No shell runs them."""
+    """Words as a shell separates them. No shell runs them.
+
+    In an exploration, `{seed}` here or in `env` stands for the seed of the run, and `{seeds:N}` for
+    the range of N seeds that begins with it."""
     reads: Reader = None
     covers: tuple[str, ...] = ()
     """Patterns of the files that can change the result. `*` also matches a slash."""
@@ -108,17 +122,26 @@ class Step:
     silence_s: float = 30 * MINUTE
     """The step fails after this time without output, which counts less on a busy machine."""
     part: str = EACH_PUSH
-    """The part of `make nightly` that runs the step, with SLOW_TESTS=1."""
-    for_releases: bool = False
-    """Whether its part belongs to `make release-check` instead."""
-    if_changed_since: str = ""
-    """A commit. `make nightly` runs the step if a covered file has changed since the last pass of
-    its part, or without one, since this commit."""
+    """The part that runs the step, with SLOW_TESTS=1 and optimised bindings."""
+    tier: Tier = Tier.NIGHTLY
+    """The tier of that part."""
+    ignores: tuple[str, ...] = ()
+    """Patterns of the files that the step is known not to read. Any other file voids its pass."""
 
     @property
-    def nightly(self) -> bool:
-        """Whether the step belongs to a part of `make nightly`."""
+    def is_slow(self) -> bool:
+        """Whether the step belongs to a part."""
         return self.part not in (EACH_PUSH, ON_DEMAND)
+
+    def with_seed(self, seed: int) -> Step:
+        """Return the step with numbers in the place of `{seed}` and `{seeds:N}`."""
+
+        def filled(text: str) -> str:
+            text = text.replace("{seed}", str(seed))
+            return re.sub(r"\{seeds:(\d+)\}", lambda it: f"{seed}..{seed + int(it[1])}", text)
+
+        env = {name: filled(value) for name, value in self.env.items()}
+        return replace(self, command=filled(self.command), env=env)
 
     @property
     def niceness(self) -> int:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from testrun.counts import Counts, plain_text
 from testrun.flaky import go_failures
-from testrun.model import Outcome, Result, Step
+from testrun.model import MINUTE, Outcome, Result, Step
 from testrun.notes import NO_REASON
 
 TAIL_LINES = 40
@@ -33,6 +33,21 @@ def progress(place: str, result: Result, log: Path) -> str:
     head += f" {result.processor_s:>6.1f} s cpu"
     line = f"{head}  {result.outcome.value}  {detail}".rstrip()
     return f"{line}\n{tail(log)}" if result.outcome is Outcome.FAILED and log.exists() else line
+
+
+def summary(seconds: float, ended: int, steps: int, running: Mapping[str, float]) -> str:
+    """Return the line that shows how far a run is. `running` has the seconds of each such step."""
+    names = "; ".join(f"{name} ({it / MINUTE:.0f} min)" for name, it in running.items())
+    return f"     ...  {seconds / MINUTE:.0f} min, {ended} of {steps} steps ended; running: {names}"
+
+
+def part(name: str, results: Sequence[Result], reused: int) -> str:
+    """Return the line of a part. Its times include those of the `reused` earlier passes."""
+    minutes = sum(each.seconds for each in results) / MINUTE
+    processor_minutes = sum(each.processor_s for each in results) / MINUTE
+    counts = sum((each.counts for each in results), Counts())
+    line = f"part {name:<24} {minutes:>5.1f} min {processor_minutes:>5.1f} min cpu  {counts.line()}"
+    return f"{line} ({reused} of {len(results)} steps passed earlier)" if reused else line
 
 
 def tail(log: Path) -> str:

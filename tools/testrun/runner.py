@@ -6,6 +6,7 @@ import os
 import shlex
 import sys
 import threading
+import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
@@ -15,10 +16,12 @@ from pathlib import Path
 from testrun import flaky, notes, process, report
 from testrun.counts import Counts, cargo
 from testrun.judge import judge
-from testrun.model import COMPUTING, QUIET, Outcome, Result, Step
+from testrun.model import COMPUTING, MINUTE, QUIET, Outcome, Result, Step
 
 LOG_FOLDER = Path("build", "test-logs")
 PROGRESS_INTERVAL_S = 30.0
+# In a run with parts, the interval between two lists of the running steps.
+SUMMARY_INTERVAL_S = 2 * MINUTE
 # Set to 1, this variable turns each skip for lack of root into a failure.
 NEEDS_ROOT = "NEEDS_ROOT"
 
@@ -37,7 +40,7 @@ _DROPPED = (
 )
 
 
-def step_environment(tree: Path, base: Mapping[str, str]) -> dict[str, str]:
+def step_environment(tree: Path, base: Mapping[str, str], *, builds_once: bool) -> dict[str, str]:
     """Return the environment of the steps: the project's own tools before the machine's."""
     env = {key: value for key, value in base.items() if key not in _DROPPED}
     venv = tree / ".venv"
@@ -46,7 +49,7 @@ def step_environment(tree: Path, base: Mapping[str, str]) -> dict[str, str]:
     env["VIRTUAL_ENV"] = str(venv)
     env["CARGO_TERM_COLOR"] = "never"
     env["NO_COLOR"] = "1"
-    if env.get("CI"):
+    if builds_once:
         # A clean clone is built once, so incremental state only costs time. So does a second
         # codegen unit, because rustc then runs ThinLTO within each optimised crate.
         env.setdefault("CARGO_INCREMENTAL", "0")
@@ -73,6 +76,9 @@ class Run:
         self._results: dict[str, Future[Result]] = {}
         self._screen = threading.Lock()
         self._stop = threading.Event()
+        self._started = self._summarized = time.monotonic()
+        self._running: dict[str, float] = {}
+        """The start of each running step, by its name. `_screen` guards it."""
 
     def all(self, steps: Sequence[Step]) -> list[Result]:
         """Run the steps, and return their results in the same order."""
@@ -88,6 +94,7 @@ class Run:
                 for lane in [pool.submit(self._lane, lane, steps) for lane in lanes.values()]:
                     while wait([lane], PROGRESS_INTERVAL_S).not_done:
                         self._show_builds(steps)
+                        self._show_summary(steps)
                     lane.result()
             finally:
                 self._stop.set()  # Ctrl-C reaches only this thread
@@ -102,6 +109,16 @@ class Run:
                 with self._screen:
                     self._say(f"     ...  {step.label}: {last_line.strip()}")
 
+    def _show_summary(self, steps: Sequence[Step]) -> None:
+        now = time.monotonic()
+        if now < self._summarized + SUMMARY_INTERVAL_S or not any(it.is_slow for it in steps):
+            return
+        self._summarized = now
+        with self._screen:
+            ended = sum(each.done() for each in self._results.values())
+            running = {name: now - start for name, start in self._running.items()}
+            self._say(report.summary(now - self._started, ended, len(steps), running))
+
     def _lane(self, steps: Sequence[Step], all_steps: Sequence[Step]) -> None:
         if steps[0].lane == QUIET:
             earlier = (it for it in all_steps if it.lane not in (QUIET, *COMPUTING))
@@ -112,6 +129,7 @@ class Run:
             except (OSError, ValueError) as error:  # other lanes may wait for this result
                 result = Result(step, Outcome.FAILED, Counts(failed=1), reason=str(error))
             with self._screen:
+                self._running.pop(step.name, None)
                 self._results[step.name].set_result(result)
                 if not self._stop.is_set():
                     ended = sum(each.done() for each in self._results.values())
@@ -128,6 +146,8 @@ class Run:
         for need in step.needs:
             if not need.met(self._env):
                 return _skipped(step, need.reason)
+        with self._screen:
+            self._running[step.name] = time.monotonic()
         result = self._command(step, shlex.split(step.command))
         if result.outcome is Outcome.FAILED and not result.stalled:
             result = self._repeat_flaky(step, result)

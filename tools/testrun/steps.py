@@ -4,8 +4,10 @@ Four lanes run side by side, so that tests which wait overlap with the compilers
 disturb each other share a lane: those that lock cargo's folder for debug builds, and those that use
 the default ports.
 
-The steps of `make nightly` and `make release-check` are grouped into parts. These have lanes too,
-and each should take at most 25 minutes alone on two cores.
+The slow steps are grouped into parts, which have lanes too. `make release-check` runs `make test`
+and then `_RELEASE`, which together should take at most two hours on two cores. It has each kind of
+evidence once, with fixed seeds. Repetitions with new seeds, other versions and short leases belong
+to `_NIGHTLY` and `_WEEKLY`, which gate nothing.
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ from dataclasses import replace
 
 import bindings
 
-from testrun.counts import Counts, cargo, go, junit, node, plain, pytest
+from testrun.counts import Counts, Reader, cargo, go, junit, node, plain, pytest
 from testrun.model import (
     COMPUTING,
     LINUX,
@@ -26,6 +28,7 @@ from testrun.model import (
     ROOT,
     Need,
     Step,
+    Tier,
     go_since,
     java,
     rust_target,
@@ -47,10 +50,30 @@ _EXAMPLES = (*_C, *_PYTHON, *_NODE, *_GO, *_JAVA, "examples/*", "testing/lab/*")
 _PACKAGES = (*_EXAMPLES, "tools/packaging/*", "distribution.ini", "deny.toml")
 _GATE = (*_RUNTIME, "testing/bench/*")
 _TOOLS = ("tools/*", "examples/*", ".github/*", "distribution.ini", "sim/src/command/*")
+_MANUAL = ("README.md", "*/README.md", "docs/guide/*", "docs/reference/*")
 _PAGES = ("README.md", "docs/*", "*.md")
 _PAGE = "core/src/admin/page"
 _PAGE_FILES = (f"{_PAGE}/*", "cli/src/play/page/*", "node/*.json")
 _RUST = ("*.rs",)
+
+# A change of these files keeps the pass of a test that does not cover them.
+_NOTES = (
+    *("CHANGELOG.md", "CONTRIBUTING.md", ".github/*"),
+    *("docs/status.md", "docs/internals/*", "docs/charts/*"),
+    # The definition of a step is part of its pass anyway.
+    "tools/testrun/steps.py",
+)
+_SUITES = (
+    *("proto/tests/*", "sim/tests/*", "core/tests/net/*", "cli/tests/test_*.py"),
+    *("py/tests/test_*.py", "node/test/*.test.mjs", "go/*_test.go", "java/*src/test/*"),
+    *("testing/compat/*", "testing/*/test_*.py", "tools/tests/*"),
+)
+# The simulator and the models depend on no other crate of the workspace than the engine.
+_ABOVE_THE_ENGINE = (
+    *("core/src/*", "core/os/src/*", "core/stores/src/*", "core/tests/*", "cli/src/*"),
+    *("cli/tests/*", "ffi-c/src/*", "include/*", "py/python/*", "py/src/*", "node/lib/*"),
+    *("node/src/*", "go/*", "java/*", "testing/lab/*", "docs/*"),
+)
 
 _SETUP = ("setup",)
 _BINDINGS = (*_SETUP, "bindings")
@@ -136,9 +159,8 @@ def _ciphers(name: str, triple: str, emulator: str) -> Step:
         needs += (tool("clang"),)
         command += f" --target {triple}"
     command += " --lib --test net cipher"
-    return Step(
-        f"ciphers on {name}", "unit", command, cargo, _RUNTIME, after=_SETUP, needs=needs, env=env
-    )
+    covers = (*_RUNTIME, "core/*")
+    return Step(f"ciphers on {name}", "unit", command, cargo, covers, _SETUP, needs=needs, env=env)
 
 
 def _rig(name: str, options: str, after: tuple[str, ...] = _BINDINGS) -> Step:
@@ -149,8 +171,8 @@ def _rig(name: str, options: str, after: tuple[str, ...] = _BINDINGS) -> Step:
     return Step(name, "network", command, plain, covers, after, needs=(ROOT,))
 
 
-def _map_rig(name: str, size: str) -> Step:
-    step = _rig(name, f"--map --lease 1 --deciders postgres pgbouncer voters {size}")
+def _map_rig(name: str, options: str) -> Step:
+    step = _rig(name, f"--map --deciders postgres pgbouncer voters {options}")
     return replace(step, needs=(ROOT, go_since(23)))
 
 
@@ -159,12 +181,13 @@ def _histories(name: str, seeds: str) -> Step:
         _make("testing/histories", f"SEEDS={seeds}"),
         (*_SIMULATOR, "testing/histories/*"),
     )
-    return Step(name, "unit", command, plain, covers, _COMPILED, needs=(go_since(23),))
+    step = Step(name, "unit", command, plain, covers, _COMPILED, needs=(go_since(23),))
+    return replace(step, ignores=_ABOVE_THE_ENGINE)
 
 
 def _deployment(subject: str, *programs: str) -> Step:
     command = f"pytest testing/deployment/test_{subject}.py"
-    covers = (*_PYTHON, "examples/*", "testing/deployment/*", "docs/*")
+    covers = (*_PYTHON, "examples/*", "testing/deployment/*", *_MANUAL)
     after, needs = (*_BINDINGS, *_PROGRAM), (ROOT, *map(tool, programs))
     return Step(f"{subject} of the guide", "network", command, pytest, covers, after, needs=needs)
 
@@ -281,7 +304,10 @@ _C_AND_CPP = (
         tool("clang"),
         tool("clang++"),
     ),
-    _c("interface of c", _make("ffi-c/tests", "abi"), tool("abidw"), _GCC),
+    replace(
+        _c("interface of c", _make("ffi-c/tests", "abi"), tool("abidw"), _GCC),
+        covers=(*_C, "testing/compat/releases.py"),
+    ),
     _c("event loops in c", _make("examples/c", "loops")),
     _c("c++", _make("ffi-c/cpp", "-j2 check"), _GXX),
     _c("c", _make("ffi-c/tests", "-j2 check")),
@@ -305,7 +331,7 @@ _ON_SOCKETS = (
         "engine on sockets",
         "network",
         "--test net --test os -- --test-threads=8 --skip functions::",
-        (*_RUNTIME, *_PAGES, "core/*", "examples/deploy/*"),
+        (*_RUNTIME, *_MANUAL, "core/*", "examples/deploy/*"),
     ),
     _rust(
         "operating system",
@@ -319,7 +345,7 @@ _ON_SOCKETS = (
         "network",
         "pytest -n 4 --dist loadgroup cli/tests --ignore cli/tests/test_kubernetes.py",
         pytest,
-        (*_COMMAND, *_PAGES, "testing/lab/*"),
+        (*_COMMAND, *_MANUAL, "testing/lab/*"),
         _COMPILED,
     ),
     Step(
@@ -362,7 +388,7 @@ _HOSTS = (
         "bindings",
         "npm --prefix node test",
         node,
-        (*_NODE, *_PAGES),
+        (*_NODE, *_MANUAL),
         _BINDINGS,
     ),
     Step(
@@ -418,7 +444,7 @@ _HOSTS = (
     ),
     _page_example("one cluster of the README", "readme"),
     _as_on_macos("README", _page_example("README", "readme")),
-    replace(_page_example("output of the guide", "guide"), covers=(*_EXAMPLES, *_PAGES)),
+    replace(_page_example("output of the guide", "guide"), covers=(*_EXAMPLES, *_MANUAL)),
 )
 
 _QUICK = (
@@ -439,9 +465,10 @@ _BENCHMARKS = bindings.TESTED.replace(
     "--exclude seafoam-bench", "--test allocations --test running"
 )
 _WITH_KUBERNETES = ("servers of kubernetes", *_BINDINGS)
-_ON_KUBERNETES = "--lease 1 --deciders kubernetes"
-_RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1", "d1a975f")
-# Those of the part `seeds`. The parts `simulator` and `map-histories` run the others.
+_SHORT_LEASE = "--lease 1 --seed {seed}"
+_ON_KUBERNETES = f"{_SHORT_LEASE} --deciders kubernetes"
+_RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1", "d1a975f", "4aa7a83")
+# Those of the parts `seeds` and `new-seeds`. Other steps run `matrix` and `maps`.
 SCENARIOS = (
     *("swarm", "programs", "leaders", "workers", "claims", "members", "regions"),
     *("deployments", "arbiter", "tasks", "jobs", "messages"),
@@ -455,12 +482,19 @@ _PLATFORMS = (
 _LAST = f"compat-{_RELEASES[-1]}"
 # The other parts share the lane "languages".
 _LANES = {
-    "simulations": "simulator seeds coverage map-histories models arbiter-model",
-    "compilers": "gate rust",
-    "faults": "map-recipes deployment lab soak",
-    "released": f"{_LAST} {_LAST}-rust",
+    "simulations": (
+        "model-tests simulator seeds map-histories new-seeds coverage models arbiter-model "
+        "long-simulator long-map-histories"
+    ),
+    "compilers": "rust packages gate",
+    "faults": "lab deployment hosts map-recipes soak",
+    # The released starter is not here, because it shares a Maven repository with the part `spring`.
+    "released": f"stored-data {_LAST} {_LAST}-rust",
     # Neighbours starve the rigs, nodes with short leases, and a program under valgrind.
-    QUIET: "calls endings fencing default-rig valgrind arbiter rig map-rig",
+    QUIET: (
+        "kubernetes default-rig calls endings fencing failures valgrind arbiter rig map-rig "
+        "peerless-rig long-rig long-rig-2 long-arbiter long-map-rig"
+    ),
 }
 
 
@@ -497,20 +531,29 @@ def _with_stores(
     return Step(name, "network", command, reads, covers, after)
 
 
-def _ignored(name: str, choice: str) -> Step:
-    step = _rust(name, "unit", f"--test world --test engine -- --ignored {choice}", _SIMULATOR)
+def _ignored(name: str, choice: str, **env: str) -> Step:
+    words, covers = f"--test world --test engine -- --ignored {choice}", (*_SIMULATOR, "proto/*")
+    step = _rust(name, "unit", words, covers)
     # Otherwise it would build at its low priority, while the other lanes wait for cargo.
-    return replace(step, after=_PROGRAM)
+    return replace(step, after=_PROGRAM, env={**step.env, **env}, ignores=_ABOVE_THE_ENGINE)
 
 
 def _target(name: str, words: str, covers: tuple[str, ...], *needs: Need) -> Step:
     return Step(name, "long", _make(".", words), None, covers, _SETUP, needs=needs)
 
 
-def _seeds(scenario: str) -> Step:
+def _seeds(name: str, scenario: str, seeds: str) -> Step:
     program = shlex.quote(str(bindings.directory().with_name("debug") / "seafoam-sim"))
-    command = f"{program} run --scenario {scenario} --seeds 0..200"
-    return Step(f"seeds of {scenario}", "long", command, None, _SIMULATOR, ("tests of the engine",))
+    command = f"{program} run --scenario {scenario} --seeds {seeds}"
+    step = Step(
+        f"{name} of {scenario}", "long", command, None, _SIMULATOR, ("tests of the engine",)
+    )
+    return replace(step, ignores=_ABOVE_THE_ENGINE)
+
+
+def _model(name: str, command: str, reads: Reader = None) -> Step:
+    covers = (*_ENGINE, "testing/model/*")
+    return Step(name, "unit", command, reads, covers, _SETUP, ignores=_ABOVE_THE_ENGINE)
 
 
 def _as_user(name: str, line: str, after: tuple[str, ...], *needs: Need) -> Step:
@@ -556,7 +599,7 @@ def _packages(platform: str) -> list[Step]:
     return _part(f"packages-{platform}", step)
 
 
-_NIGHTLY = (
+_FOR_PARTS = (
     Step(
         "program seafoam",
         "builds",
@@ -570,35 +613,13 @@ _NIGHTLY = (
         lane="c",
         part=ON_DEMAND,
     ),
-    *_part("simulator", _ignored("long tests", "--skip deployments::")),
-    *_part(
-        "connections",
-        replace(
-            _rust("long tests on sockets", "network", "--test net -- --ignored pairs::", _RUNTIME),
-            after=(),
-        ),
-    ),
-    *_part(
-        "coverage",
-        Step(
-            "coverage of the simulations",
-            "unit",
-            "python3 tools/checks/simulator_coverage.py",
-            plain,
-            (*_SIMULATOR, "proto/tests/*"),
-        ),
-    ),
-    # After the coverage, which would leave a core idle at the end of the run.
-    *_part("seeds", *map(_seeds, SCENARIOS)),
-    *_part(
-        "gate",
-        _target("instruction counts", "gate", _GATE, _VALGRIND),
-        Step("allocations", "unit", f"{_TEST} {_BENCHMARKS}", cargo, _GATE, env=bindings.LINTING),
-        replace(
-            _check("clippy for the benchmarks", f"clippy.py 'cargo build {_BENCHMARKS}'", *_RUST),
-            env=bindings.LINTING,
-        ),
-    ),
+)
+
+_RELEASE = (
+    *_part("model-tests", _model("tests of the models", f"{_TEST} -p seafoam-model", cargo)),
+    *_part("simulator", _ignored("long tests", "--skip deployments::", STORIES="12..100")),
+    *_part("seeds", *(_seeds("seeds", scenario, "0..100") for scenario in SCENARIOS)),
+    *_part("map-histories", _histories("histories of 360 deployments", "10..70")),
     *_part(
         "rust",
         *_OTHER_FEATURES,
@@ -607,6 +628,18 @@ _NIGHTLY = (
             "cargo clippy --locked -p seafoam-examples -p seafoam-model "
             "--all-targets -- -D warnings",
             *_RUST,
+        ),
+    ),
+    *_part(
+        "packages",
+        _target("packages of this platform", "packages PLATFORMS=host TRY=all", _PACKAGES),
+    ),
+    *_part(
+        "connections",
+        replace(
+            _rust("long tests on sockets", "network", "--test net -- --ignored pairs::", _RUNTIME),
+            covers=(*_RUNTIME, "core/*"),
+            after=(),
         ),
     ),
     # Early, because it would later wait for cargo's lock behind a build with a low priority.
@@ -627,26 +660,12 @@ _NIGHTLY = (
         _example("three_nodes java", "three_nodes-java", (java(),)),
     ),
     *_part(
-        "fencing",
-        *(
-            Step(
-                f"a database fences the {name}",
-                "network",
-                _make("examples/fenced", f"check-{name}"),
-                plain,
-                _EXAMPLES,
-                _WITH_JAR,
-            )
-            for name in ("job", "crawler")
-        ),
-    ),
-    *_part(
         "python",
         _slow("python"),
         _slow("python frameworks", (*_BINDINGS, *_PROGRAM)),
         replace(
             _slow("command", (*_BINDINGS, *_PROGRAM)),
-            # The part `arbiter` runs the slow tests of this file.
+            # The part `kubernetes` runs the slow tests of this file.
             command=f"{_slow('command').command} --ignore cli/tests/test_without_peers.py",
         ),
     ),
@@ -659,7 +678,7 @@ _NIGHTLY = (
             "bindings",
             "npm --prefix node run test:nightly",
             node,
-            (*_NODE, *_PAGES),
+            (*_NODE, *_MANUAL),
             _BINDINGS,
         ),
         Step(
@@ -671,22 +690,39 @@ _NIGHTLY = (
             (*_BINDINGS, *_PROGRAM),
         ),
     ),
+    *_part("go", _slow("go")),
+    # `make test` has run the suite on a later version.
+    *_part("java", _on_java(17)),
     *_part(
-        "default-rig",
-        _rig("rig with default leases", "--rigs 3 --faults 60"),
-        _rig("rig without peers", "--without-peers --rigs 4 --faults 80"),
+        "spring",
+        _spring("spring starter", "check", plain),
+        _spring("spring applications", "example", pytest),
     ),
-    *_part("map-histories", _histories("histories of 840 deployments", "0..140")),
     *_part(
-        "migrations",
-        Step(
-            "migration tools",
-            "users",
-            "pytest testing/migrations",
+        "c",
+        *map(_slow, ("c", "c++")),
+        _c("c with sanitizers", _make("ffi-c/tests", "-j2 sanitize"), _GCC),
+        _c("c++ with sanitizers", _make("ffi-c/cpp", "-j2 sanitize"), _GXX),
+    ),
+    *_part(
+        "stored-data",
+        replace(
+            _as_user(
+                "data that each release has stored",
+                "pytest testing/compat/test_state.py testing/compat/test_tasks.py -k test_stored",
+                _BINDINGS,
+                _GCC,
+            ),
+            env=_BUILT,
+        ),
+    ),
+    *_part("lab", _target("faults in the lab", "lab", _EXAMPLES, ROOT)),
+    *_part(
+        "kubernetes",
+        _with_stores(
+            "kubernetes",
+            "pytest -m slow cli/tests/test_kubernetes.py cli/tests/test_without_peers.py",
             pytest,
-            (*_COMMAND, "testing/migrations/*", "docs/reference/postgres-migrations.md"),
-            (*_SETUP, *_PROGRAM),
-            needs=_JAVA_NEEDS,
         ),
     ),
     *_part(
@@ -694,19 +730,8 @@ _NIGHTLY = (
         _deployment("networks"),
         Step("promtool", "builds", "tools/setup_promtool.sh", after=_SETUP),
         replace(_deployment("alerts"), after=(*_BINDINGS, "promtool")),
-        replace(_deployment("failures"), env={"PYTEST_ADDOPTS": "-n 5"}),
         _deployment("containers", "buildah", "bwrap", "micromamba"),
     ),
-    *_part(
-        "map-recipes",
-        replace(
-            _deployment("recipes", "redis-server", "npm"),
-            covers=(*_PYTHON, *_NODE, "examples/*", "testing/deployment/*", "docs/*"),
-            env={"PYTEST_ADDOPTS": "-n 3"},
-        ),
-    ),
-    *_part("calls", _slow("careless calls")),
-    *_part("endings", _slow("each ending of work")),
     *_part(
         "hosts",
         *_on_linux(
@@ -720,19 +745,84 @@ _NIGHTLY = (
             )
         ),
     ),
-    *_part("go", _slow("go")),
-    *_part("java", *map(_on_java, (17, 21, 25))),
+    *_released(_RELEASES[-1]),
     *_part(
-        "spring",
-        _spring("spring starter", "check", plain),
-        _spring("spring applications", "example", pytest),
+        "default-rig",
+        _rig("rig with default leases", "--rigs 3 --faults 45"),
+        _rig(
+            "rig with other deciders", "--deciders kubernetes voters --faults 16", _WITH_KUBERNETES
+        ),
+        _map_rig("map with default leases", "--faults 15"),
+    ),
+)
+
+_NIGHTLY = (
+    *_part(
+        "coverage",
+        Step(
+            "coverage of the simulations",
+            "unit",
+            "python3 tools/checks/simulator_coverage.py",
+            plain,
+            (*_SIMULATOR, "proto/tests/*"),
+        ),
+    ),
+    # After the coverage, which would leave a core idle at the end of the run.
+    *_part(
+        "new-seeds",
+        *(_seeds("new seeds", scenario, "{seeds:200}") for scenario in SCENARIOS),
+        _seeds("new seeds", "matrix", "{seeds:5}"),
+        _histories("histories of new deployments", "{seeds:140}"),
+        _ignored("new stories of broadcasts", "each_broadcast_arrives", STORIES="{seeds:300}"),
     ),
     *_part(
-        "c",
-        *map(_slow, ("c", "c++")),
-        _c("c with sanitizers", _make("ffi-c/tests", "-j2 sanitize"), _GCC),
-        _c("c++ with sanitizers", _make("ffi-c/cpp", "-j2 sanitize"), _GXX),
+        "gate",
+        _target("instruction counts", "gate", _GATE, _VALGRIND),
+        Step("allocations", "unit", f"{_TEST} {_BENCHMARKS}", cargo, _GATE, env=bindings.LINTING),
+        replace(
+            _check("clippy for the benchmarks", f"clippy.py 'cargo build {_BENCHMARKS}'", *_RUST),
+            env=bindings.LINTING,
+        ),
     ),
+    *_part("other-java", *map(_on_java, (21, 25))),
+    *_part(
+        "migrations",
+        Step(
+            "migration tools",
+            "users",
+            "pytest testing/migrations",
+            pytest,
+            (*_COMMAND, "testing/migrations/*", "docs/reference/postgres-migrations.md"),
+            (*_SETUP, *_PROGRAM),
+            needs=_JAVA_NEEDS,
+        ),
+    ),
+    *_part(
+        "map-recipes",
+        replace(
+            _deployment("recipes", "redis-server", "npm"),
+            covers=(*_PYTHON, *_NODE, "examples/*", "testing/deployment/*", *_MANUAL),
+            env={"PYTEST_ADDOPTS": "-n 3"},
+        ),
+    ),
+    *_part("soak", _target("soak", "soak SEED={seed}", _EXAMPLES, ROOT)),
+    *_part(
+        "fencing",
+        *(
+            Step(
+                f"a database fences the {name}",
+                "network",
+                _make("examples/fenced", f"check-{name}"),
+                plain,
+                _EXAMPLES,
+                _WITH_JAR,
+            )
+            for name in ("job", "crawler")
+        ),
+    ),
+    *_part("failures", replace(_deployment("failures"), env={"PYTEST_ADDOPTS": "-n 5"})),
+    *_part("calls", replace(_slow("careless calls"), env={"FIRST_SEED": "{seed}"})),
+    *_part("endings", _slow("each ending of work")),
     *_part(
         "valgrind",
         _c("c under valgrind", _make("ffi-c/tests", "-j2 valgrind"), _VALGRIND),
@@ -741,66 +831,44 @@ _NIGHTLY = (
             _c("c example under valgrind", _make("examples/c", "valgrind"), _VALGRIND), reads=None
         ),
     ),
-    *_part("lab", _target("faults in the lab", "lab", _EXAMPLES, ROOT)),
-    *_part("soak", _target("soak", "soak", _EXAMPLES, ROOT)),
-    *_released(_RELEASES[-1]),
     *_part(
         "arbiter",
-        _with_stores(
-            "kubernetes",
-            "pytest -m slow cli/tests/test_kubernetes.py cli/tests/test_without_peers.py",
-            pytest,
-        ),
         _rig("rig with kubernetes", f"{_ON_KUBERNETES} --rigs 2 --faults 70", _WITH_KUBERNETES),
     ),
     *_part(
         "rig",
-        _rig("rig with postgresql", "--lease 1 --rigs 3 --faults 156"),
-        _rig("rig with voters", "--lease 1 --deciders voters --rigs 2 --faults 54"),
+        _rig("rig with postgresql", f"{_SHORT_LEASE} --rigs 3 --faults 156"),
+        _rig("rig with voters", f"{_SHORT_LEASE} --deciders voters --rigs 2 --faults 54"),
     ),
-    *_part("map-rig", _map_rig("rig with a map", "--rigs 3 --faults 120")),
+    *_part("map-rig", _map_rig("rig with a map", f"{_SHORT_LEASE} --rigs 3 --faults 120")),
+    *_part(
+        "peerless-rig",
+        _rig("rig without peers", "--without-peers --seed {seed} --rigs 4 --faults 80"),
+    ),
 )
 
-# The code that the models share with the engine.
-_RULES = (
-    "testing/model/*",
-    "proto/src/time.rs",
-    *(f"proto/src/wire/{name}.rs" for name in ("job_leases", "registers", "votes")),
-    *(
-        f"proto/src/coordination/{name}"
-        for name in ("*rules*", "register.rs", "times.rs", "will/*")
-    ),
-    *(f"proto/src/coordination/work/{name}.rs" for name in ("assignment", "key_set", "slots")),
-)
-# A commit with which all models have passed.
-_MODELS_PASSED = "29f15eca"
-_MODELS = (
+_WEEKLY = (
     *_part(
         "models",
-        Step("models", "unit", f"{_TEST} -p seafoam-model -- --include-ignored", cargo, _RULES),
-        _target("all states of the models", "model", _RULES),
+        _model("long tests of the models", f"{_TEST} -p seafoam-model -- --ignored", cargo),
+        _model("all states of the models", _make(".", "model")),
     ),
-    *_part(
-        "arbiter-model",
-        _target("all states of the arbiter", "model ARGS=arbiter", _RULES),
-    ),
-)
-
-_FOR_RELEASES = (
-    *(replace(step, if_changed_since=_MODELS_PASSED) for step in _MODELS),
+    *_part("arbiter-model", _model("all states of the arbiter", _make(".", "model ARGS=arbiter"))),
     *_part("long-simulator", _ignored("thousands of deployments", "deployments::")),
-    # Five seeds have all distances. Side by side, their rigs starve the databases on two cores.
-    *_part("long-rig", _rig("450 faults with postgresql", "--lease 1 --rigs 3 --faults 450")),
+    *_part("long-map-histories", _histories("histories of 5,000 deployments", "{seeds:840}")),
+    # Five rigs side by side would starve the databases on two cores.
+    *_part("long-rig", _rig("450 faults with postgresql", f"{_SHORT_LEASE} --rigs 3 --faults 450")),
     *_part(
         "long-rig-2",
-        _rig("300 more faults", "--lease 1 --seed 4 --deciders pgbouncer postgres --faults 300"),
+        _rig("300 more faults", f"{_SHORT_LEASE} --deciders pgbouncer postgres --faults 300"),
     ),
     *_part(
         "long-arbiter",
         _rig("500 with kubernetes", f"{_ON_KUBERNETES} --rigs 3 --faults 500", _WITH_KUBERNETES),
     ),
-    *_part("long-map-rig", _map_rig("750 faults with a map", "--rigs 5 --faults 750")),
-    *_part("long-map-histories", _histories("histories of 5,000 deployments", "0..840")),
+    *_part(
+        "long-map-rig", _map_rig("750 faults with a map", f"{_SHORT_LEASE} --rigs 5 --faults 750")
+    ),
     *_part(
         "ciphers",
         _ciphers("x86-64 without AES", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu core2duo"),
@@ -846,9 +914,16 @@ _FOR_RELEASES = (
     *(step for platform in _PLATFORMS for step in _packages(platform)),
 )
 
+
+def _declared(step: Step, tier: Tier = Tier.RELEASE) -> Step:
+    """Complete a step. Builds, linters and the tests of the tools can read any file."""
+    reads_all = step.room in ("builds", "lint") or step.name == "tools"
+    return replace(step, tier=tier, ignores=() if reads_all else (*step.ignores, *_NOTES, *_SUITES))
+
+
 # A step comes after the steps that it uses.
 STEPS: tuple[Step, ...] = (
-    *_QUICK,
-    *_NIGHTLY,
-    *(replace(step, for_releases=True) for step in _FOR_RELEASES),
+    *map(_declared, (*_QUICK, *_FOR_PARTS, *_RELEASE)),
+    *(_declared(step, Tier.NIGHTLY) for step in _NIGHTLY),
+    *(_declared(step, Tier.WEEKLY) for step in _WEEKLY),
 )

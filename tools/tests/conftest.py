@@ -9,6 +9,13 @@ from pathlib import Path
 import pytest
 
 
+@pytest.fixture(autouse=True)
+def _own_passes(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep the runner from the user's passes, and let it behave as outside of CI."""
+    monkeypatch.setenv("PASSES_DIR", str(tmp_path_factory.mktemp("passes")))
+    monkeypatch.delenv("CI", raising=False)
+
+
 @pytest.fixture
 def repository(tmp_path: Path) -> Callable[[dict[str, str]], Path]:
     """Return a maker of work trees with the given files."""

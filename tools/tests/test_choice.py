@@ -1,4 +1,4 @@
-"""`make test CHANGED=1` runs the steps that a change can affect, and no others."""
+"""`make test CHANGED=1` runs the steps that a change can affect, and `make check` the closest."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from sources import Tree
-from testrun import choice, cli
+from testrun import choice, cli, edit
 from testrun.steps import STEPS
 
 LANGUAGES = {"c", "c++", "python", "node", "go", "java"}
@@ -71,3 +71,48 @@ def test_an_unknown_commit_is_refused(repository: Callable[[dict[str, str]], Pat
     out = io.StringIO()
     assert cli.main(("--changed", "mian"), tree=repository({}), out=out) == cli.USAGE_ERROR
     assert "'mian' is no commit" in out.getvalue()
+
+
+def for_edit(*files: str) -> dict[str, str]:
+    steps = edit.steps_for(cli.TREE, STEPS, files)
+    return {step.name: step.command for step in steps}
+
+
+def closest_tests(*files: str) -> set[str]:
+    return {step.name for step in edit.steps_for(cli.TREE, STEPS, files) if step.room != "lint"}
+
+
+def test_an_edit_of_the_engine_runs_the_tests_that_the_architecture_names() -> None:
+    found = for_edit("proto/src/membership/heartbeat.rs")
+    assert found["tests of the rules"].endswith("--test engine --test world -- heartbeats::")
+    assert {"proto", "rust format", "layers of the engine", "clippy for the rules"} <= set(found)
+    assert not {"clippy", "released names of rust", "simulator", *LANGUAGES} & set(found)
+    assert "world/leaders" in edit.named_tests(cli.TREE, "proto/src/coordination/election/voter.rs")
+
+
+@pytest.mark.parametrize(
+    ("file", "tests"),
+    [
+        ("docs/guide/work.md", set()),
+        ("go/cluster.go", {"go"}),
+        ("core/src/events/mod.rs", {"libraries", "engine on sockets"}),
+        ("sim/tests/world/locks.rs", {"tests of the rules"}),
+        ("sim/tests/world/main.rs", {"simulator"}),
+    ],
+)
+def test_an_edit_runs_the_closest_tests(file: str, tests: set[str]) -> None:
+    assert closest_tests(file) == tests
+
+
+def test_an_edit_of_a_python_test_runs_that_file_and_the_types_of_no_other_tree() -> None:
+    found = for_edit("py/tests/test_jobs.py")
+    assert found["python"] == "pytest py/tests/test_jobs.py"
+    assert [name for name in found if name.startswith("types")] == []
+    found = for_edit("py/tests/test_jobs.py", "py/python/seafoam/__init__.py")
+    assert found["python"].endswith(" py/tests")
+    assert [name for name in found if name.startswith("types")] == ["types of py/python"]
+
+
+def test_the_closest_steps_belong_to_make_test() -> None:
+    named = {name for names in edit.CLOSEST.values() for name in names}
+    assert named <= {step.name for step in STEPS if not step.is_slow}

@@ -42,6 +42,7 @@ def step(name: str, code: str, reads: Reader = plain, **more: object) -> Step:
 @pytest.fixture
 def run(tmp_path: Path) -> Run:
     """Return a caller of the command line on steps of the test's own."""
+    subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
 
     def call(*steps: Step, argv: tuple[str, ...] = ()) -> tuple[int, str]:
         out = io.StringIO()

@@ -28,14 +28,15 @@ def test_actions_of_others_are_pinned_by_commit() -> None:
 def test_nothing_is_published_before_the_tests_and_the_trials_pass() -> None:
     release = jobs("release.yml")
     assert release["test"]["uses"] == "./.github/workflows/ci.yml"
+    assert release["check"]["uses"] == "./.github/workflows/release-check.yml"
     publishing = [job for job in release.values() if "id-token" in job["permissions"]]
     assert publishing
-    assert all({"test", "try"} <= set(job["needs"]) for job in publishing)
+    assert all({"test", "check", "try"} <= set(job["needs"]) for job in publishing)
 
 
 def test_the_page_of_a_release_needs_the_approval_but_no_registry() -> None:
     page = jobs("release.yml")["github"]
-    assert (page["needs"], page["environment"]) == (["test", "try", "attest"], "release")
+    assert (page["needs"], page["environment"]) == (["test", "check", "try", "attest"], "release")
 
 
 def test_every_scenario_with_checkers_runs_each_night() -> None:

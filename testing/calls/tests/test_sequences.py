@@ -1,5 +1,6 @@
 """Safety tests: never retried."""
 
+import os
 from dataclasses import replace
 
 import pytest
@@ -7,6 +8,8 @@ from sequence import FORMS, Sequence
 
 # Together, they have each decider and each value of `defaults`. All end with `close`.
 QUICK_SEEDS = {"asyncio": 6, "threads": 4, "node": 2, "c": 8}
+# `make nightly` chooses a new one for each run.
+FIRST_SEED = int(os.environ.get("FIRST_SEED", "0"))
 BOUNDS = {"close", "close with callbacks", "removal", "cancellation"}
 BOUNDS_OF_FORM = {
     "asyncio": BOUNDS,
@@ -35,7 +38,7 @@ def test_a_leaked_lock_a_leaked_descriptor_and_a_slow_close_are_found(judged, fo
 
 @pytest.mark.slow
 @each_form
-@pytest.mark.parametrize("seed", range(36))
+@pytest.mark.parametrize("seed", range(FIRST_SEED, FIRST_SEED + 36))
 def test_a_long_sequence(judged, form, seed):
     assert judged(Sequence.of_seed(form, seed), sanitize=True).violations == []
 

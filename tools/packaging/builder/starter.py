@@ -30,7 +30,9 @@ def build(jar: Path, jdk: Path) -> Compiled:
         raise missing("Maven", "builds the Spring Boot starter", "apt install maven")
     work, log = BUILT / "spring", command.log_file("spring")
     shutil.rmtree(work, ignore_errors=True)
-    maven = ["mvn", "--batch-mode", "--strict-checksums", f"-Dmaven.repo.local={TOOLS / 'maven'}"]
+    # The tests of the starter can run meanwhile, and install another jar in their own repository.
+    repository = TOOLS / "maven-packages"
+    maven = ["mvn", "--batch-mode", "--strict-checksums", f"-Dmaven.repo.local={repository}"]
     install = [f"{_PLUGINS}:maven-install-plugin:3.1.4:install-file", f"-Dfile={jar}"]
     install += [f"-DgroupId={names.read().maven_group}", "-DartifactId=seafoam"]
     install += [f"-Dversion={version()}", "-Dpackaging=jar"]
