@@ -34,7 +34,7 @@ jobs:
           name: test-logs
           path: build/test-logs
 
-  # Steps of `make nightly` that a change breaks easily. They run beside `make test`, which has no time for them.
+  # Steps of `make release-check` that a change breaks easily. They run beside `make test`, which has no time for them.
   more:
     strategy:
       fail-fast: false
@@ -47,7 +47,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/linux
-      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" python3 tools/run_tests.py --nightly --only "$STEP"
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" python3 tools/run_tests.py --release --only "$STEP"
         env:
           STEP: ${{ matrix.step }}
 

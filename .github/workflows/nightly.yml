@@ -1,19 +1,24 @@
-# Runs the slow checks, and looks for defects that the tests do not know, with other random numbers each night.
+# Runs the release check on the main branch, and explores with other seeds each night.
+# A failed exploration stops no release, but must become a fixed case.
 name: Nightly
 
 on:
   schedule:
-    - cron: "17 2 * * *"
+    - cron: "17 2 * * 1-6"
+    - cron: "17 2 * * 0" # with the weekly parts
   workflow_dispatch:
     inputs:
-      release:
-        description: Also run the parts of `make release-check`
+      weekly:
+        description: Also run the parts of `make weekly`
         type: boolean
 
 permissions:
   contents: read
 
 jobs:
+  release-check:
+    uses: ./.github/workflows/release-check.yml
+
   list:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
@@ -22,16 +27,15 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
-          fetch-depth: 0 # the models run if their rules differ from the last release
           persist-credentials: false
-      - name: List the parts of `make nightly`
+      - name: List the parts of the explorations
         id: list
         shell: bash
         run: |
-          parts=$(python3 tools/run_tests.py --nightly ${RELEASE:+--release} --list | cut -d: -f1 | uniq | jq -Rcn '[inputs]')
+          parts=$(python3 tools/run_tests.py --nightly ${WEEKLY:+--weekly} --list | cut -d: -f1 | uniq | jq -Rcn '[inputs]')
           echo "parts=$parts" >>"$GITHUB_OUTPUT"
         env:
-          RELEASE: ${{ inputs.release || '' }}
+          WEEKLY: ${{ (inputs.weekly || github.event.schedule == '17 2 * * 0') && '1' || '' }}
 
   # The parts share this build, as they share `target` on one machine.
   build:
@@ -61,7 +65,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -87,15 +91,15 @@ jobs:
         env:
           DEBIAN_MIRROR: ${{ steps.machine.outputs.debian-mirror }}
           PART: ${{ matrix.part }}
-      - name: Keep the record and the logs
+      - name: Keep the logs
         if: success() || failure()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: part-${{ matrix.part }}
           path: |
-            build/nightly
             build/test-logs
             build/packages/logs
+            build/rig
 
   simulator:
     strategy:

@@ -14,6 +14,11 @@ jobs:
     permissions:
       contents: read
 
+  check:
+    uses: ./.github/workflows/release-check.yml
+    permissions:
+      contents: read
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
@@ -112,7 +117,7 @@ jobs:
 
   # A separate job, so that no build script can use the identity that signs.
   attest:
-    needs: [test, try]
+    needs: [test, check, try]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -130,7 +135,7 @@ jobs:
   # The registries accept the identity of these jobs, so there are no passwords. Each registry names
   # this file and the environment `release`, in which a person can be asked to approve.
   pypi:
-    needs: [test, try, attest]
+    needs: [test, check, try, attest]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -150,7 +155,7 @@ jobs:
       - uses: pypa/gh-action-pypi-publish@dc37677b2e1c63e2034f94d8a5b11f265b73ba33 # v1.14.2
 
   npm:
-    needs: [test, try, attest]
+    needs: [test, check, try, attest]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -176,7 +181,7 @@ jobs:
           npm publish --access public "./$main"
 
   crates:
-    needs: [test, try, attest]
+    needs: [test, check, try, attest]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release
@@ -203,7 +208,7 @@ jobs:
 
   # Independent of the registries, two of which reject this workflow for the first version.
   github:
-    needs: [test, try, attest]
+    needs: [test, check, try, attest]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release

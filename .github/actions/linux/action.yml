@@ -3,7 +3,7 @@ description: Installs what the checks and the packages need on a hosted Ubuntu r
 
 inputs:
   slow:
-    description: Set to `true` to install what `make nightly` and `make packages` also need.
+    description: Set to `true` to install what the release check, the explorations and `make packages` also need.
     default: "false"
 
 outputs:
@@ -24,6 +24,13 @@ runs:
       env:
         SLOW_TESTS: ${{ inputs.slow == 'true' && '1' || '' }}
       run: sudo env "PATH=$PATH" "SLOW_TESTS=$SLOW_TESTS" bash tools/setup_system.sh
+    # The runner's image has Miniconda, but the tests of containers call micromamba.
+    - name: Install micromamba
+      if: inputs.slow == 'true'
+      shell: bash
+      run: |
+        "$CONDA/bin/conda" create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba
+        sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
     - name: Allow user namespaces, and let root use the checkout
       shell: bash
       run: |
