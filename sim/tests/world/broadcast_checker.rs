@@ -49,6 +49,8 @@ pub struct Verdict {
     pub lagged: usize,
     /// Number of `lagged` events at members that lack nothing that was broadcast before.
     pub needless: usize,
+    /// Number of `lagged` events at members that started during the run.
+    pub lagged_newcomers: usize,
 }
 
 /// A world, and the record of its broadcasts. Each node runs only one process.
@@ -57,6 +59,8 @@ pub struct Checked {
     sent: Vec<Sent>,
     members: BTreeMap<usize, Member>,
     faults: Vec<Range<Time>>,
+    /// The number of nodes at the start. Later nodes have higher numbers.
+    founders: usize,
 }
 
 impl Checked {
@@ -64,7 +68,8 @@ impl Checked {
     pub fn new(mut world: World) -> Self {
         world.seen.clear();
         let running = Vec::from_iter(world.running());
-        let mut checked = Self { world, sent: vec![], members: BTreeMap::new(), faults: vec![] };
+        let (members, founders) = (BTreeMap::new(), world.nodes());
+        let mut checked = Self { world, sent: vec![], members, faults: vec![], founders };
         running.into_iter().for_each(|node| checked.note_ready(node));
         checked
     }
@@ -192,6 +197,9 @@ impl Checked {
                 }
             }
             verdict.lagged += member.lagged.len();
+            if *node >= self.founders {
+                verdict.lagged_newcomers += member.lagged.len();
+            }
             verdict.needless += member.lagged.iter().filter(|at| **at < first_loss).count();
         }
         verdict

@@ -334,20 +334,61 @@ impl Story {
     }
 }
 
-/// Every fourth seed is an orderly deployment, which must lose and report nothing.
+/// Every fourth seed is a deployment without faults.
+fn is_orderly(seed: u64) -> bool {
+    seed.is_multiple_of(4)
+}
+
+fn play(seed: u64) -> Verdict {
+    Story::new(seed).run(!is_orderly(seed))
+}
+
+/// Returns whether a story breaks the guarantee. An orderly one must lose nothing, and report nothing except to a
+/// newcomer, which can get a needless `lagged` if a sender leaves while it joins.
+fn is_violation(seed: u64, verdict: &Verdict) -> bool {
+    let is_flawless = verdict.lost == 0 && verdict.lagged == verdict.lagged_newcomers;
+    !verdict.silent.is_empty() || is_orderly(seed) && !is_flawless
+}
+
+/// What the guarantee allows, but an engine could abuse: by reporting always, or never.
+#[derive(Debug, Default)]
+struct Excused {
+    stories: usize,
+    needless_events: usize,
+    with_untold_losses: usize,
+    orderly_with_lagged: usize,
+}
+
+impl Excused {
+    fn add(&mut self, seed: u64, verdict: &Verdict) {
+        self.stories += 1;
+        self.needless_events += verdict.needless;
+        self.with_untold_losses += usize::from(!verdict.untold.is_empty());
+        self.orderly_with_lagged += usize::from(is_orderly(seed) && verdict.lagged > 0);
+    }
+
+    /// The usual numbers are 2 needless events per story, untold losses in one story of 25, and `lagged` in one orderly
+    /// story of 400. The constant terms allow for the variance of a few stories.
+    fn is_within_ceilings(&self) -> bool {
+        self.needless_events <= 3 * self.stories + 30
+            && self.with_untold_losses <= self.stories / 10 + 1
+            && self.orderly_with_lagged <= self.stories / 150
+    }
+}
+
 fn check_stories(seeds: Range<u64>) {
-    let (mut failed, mut untold, mut lagged, mut needless) = (Vec::new(), 0, 0, 0);
-    let is_orderly = |seed: u64| seed.is_multiple_of(4);
-    let story = |seed| Story::new(seed).run(!is_orderly(seed));
-    parallel::each_seed(seeds.clone(), parallel::cores(), story, |seed, verdict| {
-        untold += usize::from(!verdict.untold.is_empty());
-        (lagged, needless) = (lagged + verdict.lagged, needless + verdict.needless);
-        if !verdict.silent.is_empty() || is_orderly(seed) && verdict.lost + verdict.lagged > 0 {
+    let (mut failed, mut excused) = (Vec::new(), Excused::default());
+    parallel::each_seed(seeds.clone(), parallel::cores(), play, |seed, verdict| {
+        excused.add(seed, &verdict);
+        if is_violation(seed, &verdict) {
             failed.push(format!("seed {seed}: {verdict:?}"));
+        } else if is_orderly(seed) && verdict.lagged > 0 {
+            eprintln!("seed {seed}: {verdict:?}");
         }
     });
-    eprintln!("{seeds:?}: {lagged} lagged, {needless} needless; {untold} seeds with untold losses");
+    eprintln!("{seeds:?}: {excused:?}");
     assert!(failed.is_empty(), "{} seeds failed:\n{}", failed.len(), failed.join("\n"));
+    assert!(excused.is_within_ceilings(), "{seeds:?}: {excused:?}");
 }
 
 #[test]
@@ -356,10 +397,36 @@ fn each_broadcast_arrives_or_is_reported() {
 }
 
 #[test]
+fn each_excuse_has_a_ceiling() {
+    let within = |verdict: &Verdict| {
+        let mut excused = Excused::default();
+        (0..12).for_each(|seed| excused.add(seed, verdict));
+        excused.is_within_ceilings()
+    };
+    assert!(within(&Verdict { needless: 2, ..Verdict::default() }));
+    assert!(!within(&Verdict { needless: 6, ..Verdict::default() }));
+    assert!(!within(&Verdict { untold: [(0, 1)].into(), ..Verdict::default() }));
+    assert!(!within(&Verdict { lagged: 1, lagged_newcomers: 1, ..Verdict::default() }));
+    assert!(is_violation(0, &Verdict { lagged: 1, ..Verdict::default() }));
+}
+
+#[test]
 #[ignore = "long"]
 fn stories_that_revealed_defects_pass() {
     for seed in [2168, 2823, 3554, 4056, 4386, 4744] {
-        check_stories(seed..seed + 1);
+        let verdict = play(seed);
+        assert!(!is_violation(seed, &verdict), "seed {seed}: {verdict:?}");
+        assert!(!is_orderly(seed) || verdict.lagged == 0, "seed {seed}: {verdict:?}");
+    }
+}
+
+/// The cases of the needless `lagged` that the status page lists.
+#[test]
+#[ignore = "long"]
+fn a_newcomer_that_joins_during_a_leave_loses_nothing_and_gets_at_most_one_lagged() {
+    for seed in [1536, 1700, 2320] {
+        let verdict = play(seed);
+        assert!(!is_violation(seed, &verdict) && verdict.lagged <= 1, "seed {seed}: {verdict:?}");
     }
 }
 
