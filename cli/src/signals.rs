@@ -93,14 +93,15 @@ mod unix {
 #[cfg(windows)]
 mod windows {
     use tokio::signal::windows::{
-        CtrlBreak, CtrlC, CtrlShutdown, ctrl_break, ctrl_c, ctrl_shutdown,
+        CtrlBreak, CtrlC, CtrlClose, CtrlShutdown, ctrl_break, ctrl_c, ctrl_close, ctrl_shutdown,
     };
 
     use super::{INT, TERM};
     use crate::outcome::{Failure, Outcome, REFUSED};
 
-    /// Receives the events of the console that ask a program to end.
-    pub struct Signals(Option<(CtrlC, CtrlBreak, CtrlShutdown)>);
+    /// Receives the events of the console that ask a program to end. After its window is closed,
+    /// the process has 5 s by default (Microsoft's "`HandlerRoutine` callback function").
+    pub struct Signals(Option<(CtrlC, CtrlBreak, CtrlClose, CtrlShutdown)>);
 
     impl Signals {
         /// The system has no other signals than those that end programs.
@@ -108,19 +109,21 @@ mod windows {
             if !numbers.contains(&TERM) {
                 return Ok(Self(None));
             }
-            let open = || Ok(Self(Some((ctrl_c()?, ctrl_break()?, ctrl_shutdown()?))));
+            let open =
+                || Ok(Self(Some((ctrl_c()?, ctrl_break()?, ctrl_close()?, ctrl_shutdown()?))));
             open().map_err(|error: std::io::Error| {
                 Failure::new(REFUSED, format!("cannot receive console events: {error}"))
             })
         }
 
         pub async fn next(&mut self) -> i32 {
-            let Some((c, pause, shutdown)) = &mut self.0 else {
+            let Some((c, pause, close, shutdown)) = &mut self.0 else {
                 return std::future::pending().await;
             };
             tokio::select! {
                 _ = c.recv() => INT,
                 _ = pause.recv() => TERM,
+                _ = close.recv() => TERM,
                 _ = shutdown.recv() => TERM,
             }
         }

@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
-use seafoam_os::{Inherited, LocalListener, check_wildcard, inherited};
+use seafoam_os::{Inherited, LocalListener, check_wildcard, inherited, is_port_in_use};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 
@@ -31,7 +31,7 @@ impl Listener {
         for address in &addresses {
             match Self::bind_one(*address) {
                 Ok(listener) => return Ok(listener),
-                Err(error) if error.kind() == ErrorKind::AddrInUse => last = error,
+                Err(error) if is_port_in_use(&error) => last = error,
                 Err(error) => return Err(key_refused(text, &error, "")),
             }
         }
