@@ -17,6 +17,8 @@ mod manual;
 mod map;
 mod member;
 mod once;
+#[cfg_attr(windows, path = "no_orphans.rs")]
+mod orphans;
 mod outcome;
 mod play;
 mod query;
@@ -240,6 +242,8 @@ fn run(words: Vec<OsString>) -> Outcome {
     if words.get(1).is_some_and(|word| word == lead::GUARD) {
         return lead::Guard::parse_from(&words[1..]).run();
     }
+    #[cfg(unix)]
+    signals::exit_as_first_process()?;
     let matches = help::program().try_get_matches_from(with_target_last(words));
     let action = match matches.and_then(|matches| CommandLine::from_arg_matches(&matches)) {
         Ok(line) => line.action,

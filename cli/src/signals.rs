@@ -1,7 +1,7 @@
 //! The signals that a service receives.
 
 #[cfg(unix)]
-pub use unix::Signals;
+pub use unix::{Signals, exit_as_first_process};
 #[cfg(windows)]
 pub use windows::Signals;
 
@@ -57,10 +57,35 @@ impl PassedOn {
 #[cfg(unix)]
 mod unix {
     use std::pin::Pin;
+    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::sync::{Arc, LazyLock};
 
     use futures_core::Stream;
 
-    use crate::outcome::{Failure, Outcome, REFUSED};
+    use super::ENDING;
+    use crate::outcome::{Failure, Outcome, REFUSED, by_signal};
+    use crate::system::is_ignored;
+
+    /// For each signal that ends programs: whether no [`Signals`] has taken it over.
+    static UNHANDLED: LazyLock<[(i32, Arc<AtomicBool>); ENDING.len()]> =
+        LazyLock::new(|| ENDING.map(|number| (number, Arc::new(AtomicBool::new(true)))));
+
+    /// Makes the first process of a container exit on the signals that would end any other process. The
+    /// kernel drops them unless that process has a handler (`pid_namespaces(7)`).
+    pub fn exit_as_first_process() -> Outcome<()> {
+        if rustix::process::getpid().is_init() {
+            for (number, unhandled) in UNHANDLED.iter().filter(|(number, _)| !is_ignored(*number)) {
+                let (code, unhandled) = (by_signal(*number).into(), Arc::clone(unhandled));
+                signal_hook::flag::register_conditional_shutdown(*number, code, unhandled)
+                    .map_err(|error| cannot_receive(&error))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn cannot_receive(error: &std::io::Error) -> Failure {
+        Failure::new(REFUSED, format!("cannot receive signals: {error}"))
+    }
 
     /// Receives signals instead of their default reaction.
     pub struct Signals(signal_hook_tokio::Signals);
@@ -69,10 +94,13 @@ mod unix {
         /// Receives these signals from now on. One that is ignored stays so: `nohup` ignores SIGHUP
         /// for the programs that it starts.
         pub fn open(numbers: &[i32]) -> Outcome<Self> {
-            let wanted = numbers.iter().filter(|number| !crate::system::is_ignored(**number));
-            signal_hook_tokio::Signals::new(wanted)
-                .map(Self)
-                .map_err(|error| Failure::new(REFUSED, format!("cannot receive signals: {error}")))
+            let wanted = numbers.iter().filter(|number| !is_ignored(**number));
+            let signals =
+                signal_hook_tokio::Signals::new(wanted).map_err(|error| cannot_receive(&error))?;
+            for (_, unhandled) in UNHANDLED.iter().filter(|(number, _)| numbers.contains(number)) {
+                unhandled.store(false, Ordering::SeqCst);
+            }
+            Ok(Self(signals))
         }
 
         /// Receives SIGCHLD from now on, even if it was ignored.

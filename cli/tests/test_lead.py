@@ -132,6 +132,16 @@ def test_a_command_ends_with_its_guard_without_a_subreaper(without_subreaper) ->
         assert not is_running(worker)
 
 
+def test_the_first_process_of_a_container_needs_no_subreaper(without_subreaper) -> None:
+    container = ("unshare", "--user", "--map-root-user", "--pid", "--kill-child", "--mount-proc")
+    if subprocess.run([*container, "true"], capture_output=True, check=False).returncode:
+        pytest.skip("needs root or user namespaces, to create a process namespace")
+    command = (*container, *without_subreaper, "sleep 0.1 & exit 7")
+    with Process(command, env=environment(), stderr=subprocess.STDOUT) as outside:
+        outside.read_line("this system has no subreapers")
+        assert outside.wait(30) == 7
+
+
 def test_lead_fails_after_its_timeout() -> None:
     assert alone("--timeout=0.1", "--", "true")[0] == 124
     assert "set leader_lease_millis to 22500" in errors_of(alone("--grace=9", "--", "true"), code=2)

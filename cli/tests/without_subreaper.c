@@ -1,5 +1,7 @@
-/* Runs a command in which the calls by which Linux tracks orphans succeed, but do nothing. */
+/* Runs a command in which the calls by which Linux tracks orphans fail, as in older versions of
+ * gVisor, or do nothing. */
 
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -11,16 +13,15 @@
 
 #define LOAD(field) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
 #define SKIP_UNLESS(value, count) BPF_JUMP(BPF_JMP | BPF_JEQ, value, 0, count)
-/* The error number is 0. */
-#define IGNORE(call, index, value)                                                                 \
+#define RETURN(error, call, index, value)                                                          \
   LOAD(nr), SKIP_UNLESS(call, 3), LOAD(args[index]), SKIP_UNLESS(value, 1),                        \
-      BPF_STMT(BPF_RET, SECCOMP_RET_ERRNO)
+      BPF_STMT(BPF_RET, SECCOMP_RET_ERRNO | (error))
 
 int main(int argc, char** argv) {
   struct sock_filter rules[] = {
-      IGNORE(SYS_prctl, 0, PR_SET_CHILD_SUBREAPER),
-      IGNORE(SYS_prctl, 0, PR_SET_PDEATHSIG),
-      IGNORE(SYS_fcntl, 1, F_SETOWN), /* the tripwire */
+      RETURN(EINVAL, SYS_prctl, 0, PR_SET_CHILD_SUBREAPER),
+      RETURN(0, SYS_prctl, 0, PR_SET_PDEATHSIG),
+      RETURN(0, SYS_fcntl, 1, F_SETOWN), /* the tripwire */
       BPF_STMT(BPF_RET, SECCOMP_RET_ALLOW),
   };
   struct sock_fprog filter = {sizeof rules / sizeof *rules, rules};

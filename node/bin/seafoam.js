@@ -5,6 +5,7 @@
 
 const { spawn } = require('node:child_process')
 const { closeSync, existsSync, openSync } = require('node:fs')
+const { constants } = require('node:os')
 const { dirname, join } = require('node:path')
 
 const { packageOf } = require('../lib/addon.js')
@@ -57,6 +58,8 @@ function runAsChild(path, args) {
   })
   child.on('exit', (code, signal) => {
     if (signal === null) process.exit(code)
+    // The signal does not end the first process of a container, and Node ignores some signals.
+    process.exitCode = 128 + constants.signals[signal]
     process.removeAllListeners(signal)
     process.kill(process.pid, signal)
   })

@@ -1,7 +1,7 @@
 // The script that starts the command `seafoam`, with a stand-in for the program.
 
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,16 +14,29 @@ import { platform } from '../lib/platform.js'
 
 const SCRIPT = fileURLToPath(new URL('../bin/seafoam.js', import.meta.url))
 const PROGRAM = `#!${process.execPath}\nconsole.log('started'); setTimeout(console.log, 20_000, 'survived')\n`
+const CONTAINER = ['--user', '--map-root-user', '--pid', '--kill-child']
+
+/** Installs a program in the package of this platform, and returns the environment that finds it. */
+function install(t, program) {
+  const packages = mkdtempSync(join(tmpdir(), 'seafoam-'))
+  t.after(() => rmSync(packages, { recursive: true }))
+  const directory = join(packages, packageOf(platform()))
+  mkdirSync(directory, { recursive: true })
+  writeFileSync(join(directory, 'package.json'), '{}')
+  writeFileSync(join(directory, 'seafoam'), program, { mode: 0o755 })
+  return { NODE_PATH: packages }
+}
+
+test('as the first process of a container, the script reports a killed program', (t) => {
+  if (spawnSync('unshare', [...CONTAINER, 'true']).status !== 0) return t.skip('needs a process namespace')
+  if (process.execve) return t.skip('this version of Node becomes the program')
+  const env = { ...install(t, '#!/bin/sh\nkill -KILL $$\n'), PATH: process.env.PATH }
+  assert.equal(spawnSync('unshare', [...CONTAINER, process.execPath, SCRIPT], { env }).status, 137)
+})
 
 for (const signal of ['SIGINT', 'SIGKILL']) {
   test(`${signal} from a supervisor ends the command`, { skip: process.platform === 'win32' }, async (t) => {
-    const packages = mkdtempSync(join(tmpdir(), 'seafoam-'))
-    t.after(() => rmSync(packages, { recursive: true }))
-    const directory = join(packages, packageOf(platform()))
-    mkdirSync(directory, { recursive: true })
-    writeFileSync(join(directory, 'package.json'), '{}')
-    writeFileSync(join(directory, 'seafoam'), PROGRAM, { mode: 0o755 })
-    const script = spawn(process.execPath, [SCRIPT], { env: { NODE_PATH: packages }, detached: true })
+    const script = spawn(process.execPath, [SCRIPT], { env: install(t, PROGRAM), detached: true })
     let output = ''
     script.stdout.on('data', (data) => {
       output += data

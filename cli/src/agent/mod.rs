@@ -1,7 +1,5 @@
 //! `seafoam agent`: a member of the cluster as a service.
 
-#[cfg_attr(windows, path = "no_orphans.rs")]
-mod orphans;
 mod program;
 mod reactions;
 mod reload;

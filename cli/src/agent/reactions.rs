@@ -8,10 +8,10 @@ use seafoam::{Event, LogLevel, log};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use super::orphans::Orphans;
 use super::program::Program;
 use crate::config::Reaction;
-use crate::outcome::{Failure, Outcome, REFUSED};
+use crate::orphans::Orphans;
+use crate::outcome::Outcome;
 use crate::show::count;
 
 /// Maximum number of programs that run at the same time.
@@ -40,8 +40,7 @@ pub struct Reactions {
 
 impl Reactions {
     pub fn new(all: Vec<Reaction>, timeout: Duration) -> Outcome<Self> {
-        let orphans = Orphans::watch()
-            .map_err(|error| Failure::new(REFUSED, format!("cannot receive signals: {error}")))?;
+        let orphans = Orphans::watch()?;
         Ok(Self {
             all: all.into_iter().map(Arc::new).collect(),
             timeout,

@@ -44,6 +44,11 @@ impl Target {
         Self { admin: Some(admin), token_file: token_file.map(Path::to_path_buf) }
     }
 
+    /// Returns the endpoint that the environment names, or the default one.
+    pub fn of_environment(token_file: Option<&Path>) -> Self {
+        Self { admin: None, token_file: token_file.map(Path::to_path_buf) }
+    }
+
     /// Returns whether `--admin` is not given, and no node responds at the endpoint of the environment. A node of
     /// another cluster than `cluster_name` does not count.
     pub async fn is_absent(&self, cluster_name: Option<&str>) -> bool {

@@ -21,6 +21,14 @@ pub fn signal_all(signal: Signal) -> bool {
     is_complete && family.is_empty()
 }
 
+/// Asks Linux to make this process the parent of its orphaned descendants. Sandboxes such as older versions
+/// of gVisor reject that.
+pub fn become_subreaper() -> io::Result<()> {
+    #[cfg(any(target_os = "linux", target_os = "android"))]
+    rustix::process::set_child_subreaper(Some(getpid()))?;
+    Ok(())
+}
+
 /// Returns whether this process inherits its orphaned descendants. If it does not, as on macOS, only
 /// their process group shows what is left of a command.
 pub fn is_subreaper() -> bool {
@@ -28,7 +36,7 @@ pub fn is_subreaper() -> bool {
     if let Ok(Some(_)) = rustix::process::child_subreaper() {
         return true;
     }
-    false
+    getpid().is_init()
 }
 
 /// Releases the children of this process that have ended. The other ones go on.

@@ -83,7 +83,7 @@ impl Guard {
         let restored = system::ignore(&IGNORED);
         #[cfg(any(target_os = "linux", target_os = "android"))]
         let _ = rustix::thread::set_name(c"lead-guard"); // only for people who list processes
-        super::adopt_orphans()?;
+        let _ = family::become_subreaper(); // the member has warned if this fails
         let socket = system::adopt(self.link).map_err(broken)?;
         rustix::io::fcntl_setfd(socket.as_fd(), rustix::io::FdFlags::CLOEXEC).map_err(broken)?;
         let mut member = Member { socket: UnixStream::from(socket), read: Vec::new() };

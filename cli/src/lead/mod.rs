@@ -108,7 +108,7 @@ impl Lead {
             times = times.within(lease * 3 / 5); // the shortest permit while all is well
         }
         let mut signals = PassedOn::open()?;
-        adopt_orphans()?;
+        adopt_orphans();
         let starting = member::start_beside(config, spare_endpoint, |_| Ok(()));
         let cluster = match member::unless(starting, signals.ending()).await? {
             Ok((cluster, ())) => cluster,

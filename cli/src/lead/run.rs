@@ -21,6 +21,7 @@ use super::link::{BYTES, Order, Report};
 use super::terminal::Lent;
 use super::times::{Moment, Times, now};
 use super::{GUARD, family};
+use crate::orphans::Orphans;
 use crate::outcome::{FAILED, Failure, Outcome, REFUSED};
 use crate::secrets::Secrets;
 use crate::signals::{INT, PassedOn, TERM};
@@ -57,6 +58,8 @@ pub struct Run<'lead, P> {
     permit: &'lead P,
     times: Times,
     guard: Child,
+    /// Without a subreaper, the guard waits until no zombie is left in the command's process group.
+    orphans: Orphans,
     orders: StdStream,
     reports: UnboundedReceiver<Report>,
     /// The process group of the command, once it has started.
@@ -81,6 +84,7 @@ impl<'lead, P: Permit> Run<'lead, P> {
         command: &[OsString],
         secrets: Secrets,
     ) -> Outcome<Self> {
+        let orphans = Orphans::watch()?;
         let (guard, reader, orders) = spawn(times, permit, command, secrets).map_err(|error| {
             Failure::new(REFUSED, format!("cannot start the guard of the command: {error}"))
         })?;
@@ -90,6 +94,7 @@ impl<'lead, P: Permit> Run<'lead, P> {
             permit,
             times,
             guard,
+            orphans,
             orders,
             reports,
             group: None,
@@ -130,6 +135,7 @@ impl<'lead, P: Permit> Run<'lead, P> {
                     self.order(Order::Signal(number));
                 }
                 _ = ticks.tick(), if !is_lost => self.renew(),
+                () = self.orphans.changed() => Orphans::reap(&[self.guard.id()]),
             }
         }
     }
@@ -194,12 +200,15 @@ impl<'lead, P: Permit> Run<'lead, P> {
     }
 }
 
-/// Makes this process the parent of its orphaned descendants. Call it before the first run.
-pub fn adopt_orphans() -> Outcome<()> {
-    #[cfg(any(target_os = "linux", target_os = "android"))]
-    rustix::process::set_child_subreaper(Some(rustix::process::getpid()))
-        .map_err(|error| Failure::new(FAILED, format!("prctl: {}", io::Error::from(error))))?;
-    Ok(())
+/// Makes this process the parent of its orphaned descendants, or warns. Call it before the first run.
+pub fn adopt_orphans() {
+    if let Err(error) = family::become_subreaper() {
+        let text = format!(
+            "this system has no subreapers (prctl: {error}), so processes that leave the command's \
+             process group can outlive the lease"
+        );
+        log(LogLevel::Warn, &text);
+    }
 }
 
 /// Waits until this moment, and then for what the guard has reported while this process was stopped.

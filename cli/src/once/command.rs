@@ -7,6 +7,7 @@ use std::process::{Command, ExitStatus};
 use seafoam::Run;
 
 use crate::child::{Child, spawn};
+use crate::orphans::Orphans;
 use crate::outcome::{FAILED, Failure, Outcome};
 use crate::secrets::Secrets;
 use crate::signals::PassedOn;
@@ -67,6 +68,7 @@ pub async fn run(
     let mut command = Command::new(program);
     secrets.apply(&mut command).args(arguments);
     command.envs(run.into_iter().flat_map(variables).map(|(name, it)| (name, it.to_string())));
+    let mut orphans = Orphans::watch().map_err(|failure| Failure { exit: FAILED, ..failure })?;
     let spawned = spawn(command);
     let mut child = spawned.map_err(|error| Failure::cannot_run(program, &error))?;
     let failed = |error| Failure { exit: FAILED, ..Failure::cannot_run(program, &error) };
@@ -80,6 +82,7 @@ pub async fn run(
         tokio::select! {
             status = child.wait() => return status.map(code).map_err(failed),
             number = signals.next() => pass_on(&child, number),
+            () = orphans.changed() => Orphans::reap(child.id().as_slice()),
             () = &mut lost => break,
         }
     }

@@ -37,7 +37,7 @@ impl Permit for TaskPermit<'_> {
 /// Runs the command to its end, and returns its exit code.
 pub async fn run(attempts: &Attempts<'_>, run: &Run, signals: &mut PassedOn) -> Outcome {
     let &Attempts { runner, lease, words, secrets } = attempts;
-    lead::adopt_orphans()?;
+    lead::adopt_orphans();
     let permit = TaskPermit { runner, run, lease, times: Times::of(lease, None)? };
     let guarded = lead::Run::start(&permit, permit.times, words, secrets)
         .map_err(|failure| Failure { exit: FAILED, ..failure })?;

@@ -37,7 +37,9 @@ SIGTERM, and SIGKILL before another host can start. --task always starts a membe
 configuration of the cluster.
 
 The node at --admin claims the name, or else a node of the configured cluster at the default \
-address. If there is none, this command starts a member.
+address. If there is none, this command starts a member. If no node responds at \
+SEAFOAM_ADMIN_ADDRESS, it starts one only if the configuration has voters, or an arbiter and a \
+cluster_name.
 
 That member stores claims in state_dir, by default ~/.local/state/seafoam. Give each host one \
 directory for all users and its agent, or a voter forgets votes. Across hosts, voters or another \
@@ -165,10 +167,17 @@ impl Once {
         // With port 0, the variable names no node.
         let admin = self.admin.clone().or_else(|| variable(ADDRESS_VARIABLE)?.parse().ok());
         if let (Some(admin), None) = (admin.clone(), task) {
-            let mut client = Target::new(admin, token_file).client().await?;
             // The claim needs no valid configuration of its own here.
             let config = self.source.load().map(|loaded| loaded.config).unwrap_or_default();
             self.secrets.follow_defaults(&config);
+            // A Job inherits the variable from the application's pods, in which it opens the endpoint.
+            if self.admin.is_none()
+                && own_member::names_decider(&config)
+                && Target::of_environment(token_file).is_absent(None).await
+            {
+                return own_member::claim_as_guest(config, &claim, member).await;
+            }
+            let mut client = Target::new(admin, token_file).client().await?;
             if let Ok(settings) = config.resolve() {
                 client.use_keys(&settings);
             }
@@ -185,7 +194,7 @@ impl Once {
         }
         // A running node does not reveal its arbiter, so it could have another one.
         if settings.arbiter.is_some() {
-            return own_member::claim_at_arbiter(config, &claim, member).await;
+            return own_member::claim_as_guest(config, &claim, member).await;
         }
         if task.is_some() {
             let has_node = async {

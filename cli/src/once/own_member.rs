@@ -84,8 +84,17 @@ pub async fn claim(
     }
 }
 
-/// Claims a name at the arbiter, which needs neither a disk nor another member.
-pub async fn claim_at_arbiter(
+/// Returns whether the configuration alone determines where claims are stored. With the default
+/// `cluster_name`, a node that is down could have used another part of the same arbiter.
+pub fn names_decider(config: &Config) -> bool {
+    config.resolve_all().is_ok_and(|settings| match settings.arbiter {
+        Some(_) => config.is_given("cluster_name"),
+        None => has_voters(&settings),
+    })
+}
+
+/// Claims a name at the arbiter or the voters, through a member that has no disk and does not vote.
+pub async fn claim_as_guest(
     config: Config,
     claim: &Claim<'_>,
     member: &mut Option<OwnMember>,

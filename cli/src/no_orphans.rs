@@ -3,7 +3,7 @@
 pub struct Orphans;
 
 impl Orphans {
-    pub const fn watch() -> std::io::Result<Self> {
+    pub const fn watch() -> crate::outcome::Outcome<Self> {
         Ok(Self)
     }
 

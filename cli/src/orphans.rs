@@ -1,15 +1,16 @@
-//! Children that the agent has not started. The first process of a container adopts every process whose
+//! Children that this process has not started. The first process of a container adopts every process whose
 //! parent ends, and each one remains a zombie until it is reaped.
 
-use std::io;
-
+use crate::outcome::{Failure, Outcome, REFUSED};
 use crate::signals::Signals;
 
 pub struct Orphans(Signals);
 
 impl Orphans {
-    pub fn watch() -> io::Result<Self> {
-        Signals::of_children().map(Self)
+    pub fn watch() -> Outcome<Self> {
+        Signals::of_children()
+            .map(Self)
+            .map_err(|error| Failure::new(REFUSED, format!("cannot receive signals: {error}")))
     }
 
     /// Completes when a child may have ended.
