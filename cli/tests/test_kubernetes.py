@@ -69,12 +69,6 @@ def once(url: str, timeout: str = "20", **more: str) -> str:
     return (output + errors).strip()
 
 
-def test_the_manifest_with_voters_is_accepted_too(kubernetes: Kubernetes) -> None:
-    assert "statefulset.apps/shop created" in kubernetes.apply(
-        "kubernetes.yaml", "--dry-run=server"
-    )
-
-
 def test_a_pod_finds_its_server_and_any_cluster_name_works(kubernetes: Kubernetes) -> None:
     pod = {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(kubernetes.port)}
     url = f"kubernetes://?account={kubernetes.account}"
@@ -105,7 +99,7 @@ def test_replicas_survive_a_deleted_lease_a_new_token_and_a_restart(
         until("the token is rejected", lambda: "401 Unauthorized" in made.log.read_text())
         until("the lease expires", lambda: "stopped leading" in made.log.read_text())
         first = made.latest()
-        kubernetes.apply("deployment.yaml")
+        kubernetes.apply("rbac.yaml")
         kubernetes.renew_token()
         second = made.latest(after=first)
         kubernetes.stop()

@@ -139,6 +139,50 @@ def test_lost_disks_are_named_as_the_reason_why_nobody_leads(voters: Voters) -> 
     assert 'seafoam_voter_unable{voter="a",state="lost_term"} 1' in voters.get("c", "/metrics")[1]
 
 
+def rollout_status(voters: Voters, node: str) -> int:
+    return voters.get(node, "/readyz?rollout=true")[0]
+
+
+def test_a_rollout_continues_while_too_few_voters_run_for_a_quorum(voters: Voters) -> None:
+    for name in "cb":
+        voters.start(name, "abc")
+        until(f"{name} is ready", lambda name=name: rollout_status(voters, name) == 200)
+    assert voters.get("b", "/readyz?voting=true")[0] == 503
+
+
+# Safety test: never retried.
+def test_a_rollout_waits_for_a_voter_that_misses_the_quorum(voters: Voters) -> None:
+    def key_file(name: str) -> str:
+        file = voters.agents.folder / name
+        file.touch(0o600)
+        file.write_text(new_key())
+        return str(file)
+
+    keys = {"keys_file": key_file("keys")}
+    processes = {name: voters.start(name, "abc", **keys) for name in "abc"}
+    voters.wait_until_ok("c", 3)
+    processes["c"].close()
+    with voters.start("c", "abc", keys_file=key_file("other")):
+        until("c could vote", lambda: voters.get("c", "/readyz?voting=true")[0] == 200)
+        assert rollout_status(voters, "c") == 503
+    voters.start("c", "abc", **keys)
+    until("c is ready", lambda: rollout_status(voters, "c") == 200)
+    for name in "ab":
+        voters.agents.stack.callback(processes[name].kill)
+        processes[name].send_signal(signal.SIGSTOP)
+    until("c has lost the quorum", lambda: voters.get("c", "/readyz?quorum=true")[0] == 503)
+    assert rollout_status(voters, "c") == 200
+
+
+def test_once_asks_the_voters_if_no_node_has_the_endpoint_of_the_variable(voters: Voters) -> None:
+    voters.start("a", "a")
+    once = ("once", "job", f"--config={voters.configure('b', 'a')}", "--", "echo", "ran")
+    results = [voters.agents.ask(*once, node="absent") for _ in range(2)]
+    assert results == [(0, "ran\n", ""), (0, "", "")]
+    # Without voters, only the absent node could know the claim.
+    assert voters.agents.ask("once", "job", "--", "echo", "ran", node="absent")[:2] == (125, "")
+
+
 def test_both_voter_lists_are_named(voters: Voters) -> None:
     for name, listed in {"a": "abc", "b": "abc", "c": "abc", "d": "abd"}.items():
         voters.start(name, listed)

@@ -1,24 +1,8 @@
 # Identical replicas with leaders, jobs and claims. They scale from 0 to any number, and need no disks.
 #   kubectl create secret generic shop-keys --from-literal=keys="$(openssl rand -base64 32)"
-#   kubectl apply -f examples/deploy/deployment.yaml
+#   kubectl apply -f examples/deploy/rbac.yaml -f examples/deploy/deployment.yaml
 
 # snippet
-apiVersion: v1
-kind: ServiceAccount
-metadata: { name: shop }
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata: { name: shop-leases }
-rules:
-  - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update] }
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata: { name: shop-leases }
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: shop-leases }
-subjects: [{ kind: ServiceAccount, name: shop }]
----
 apiVersion: apps/v1
 kind: Deployment
 metadata: { name: shop }
@@ -39,15 +23,27 @@ spec:
       containers:
         - name: shop
           image: shop
+          imagePullPolicy: IfNotPresent # use a local image; with a registry, give each build its own tag
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
+          readinessProbe: # an old pod stays until a new one can take over
+            tcpSocket: { port: 8000 }
+            periodSeconds: 2
           env:
             - { name: SEAFOAM_DEFAULTS, value: "0.6" }
             - { name: SEAFOAM_ARBITER, value: kubernetes }
             - name: SEAFOAM_KEYS
               valueFrom: { secretKeyRef: { name: shop-keys, key: keys } }
-            # Optional:
-            - { name: SEAFOAM_CLUSTER_NAME, value: shop } # other services may share the namespace
+            - { name: SEAFOAM_CLUSTER_NAME, value: shop }
             - { name: SEAFOAM_ADMIN_ADDRESS, value: "127.0.0.1:7373-7404" } # for `seafoam status`
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: shop }
+spec:
+  maxUnavailable: 1 # draining a machine leaves a replica that has the maps
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: { app: shop }
 # end

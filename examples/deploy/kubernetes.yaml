@@ -1,7 +1,7 @@
 # Three members that are also voters, so that they can have a leader and jobs. With more replicas, the
 # first three remain the voters. Do not scale below three. docs/reference/deployment.md explains this file.
-#   openssl rand -base64 32 > keys && openssl rand -hex 16 > token
-#   kubectl create secret generic shop-keys --from-file=keys --from-file=token
+#   kubectl create secret generic shop-keys --from-literal=keys="$(openssl rand -base64 32)" \
+#     --from-literal=token="$(openssl rand -hex 16)"
 #   kubectl apply -f examples/deploy/kubernetes.yaml
 
 apiVersion: v1
@@ -24,7 +24,7 @@ metadata:
 spec:
   serviceName: shop-members
   replicas: 3
-  podManagementPolicy: Parallel # at the first start, no voter is ready before all three run
+  podManagementPolicy: Parallel # at the first start, no voter votes before all three run
   selector:
     matchLabels:
       app: shop
@@ -49,6 +49,7 @@ spec:
       containers:
         - name: shop
           image: shop
+          imagePullPolicy: IfNotPresent # use a local image; with a registry, give each build its own tag
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
@@ -72,8 +73,12 @@ spec:
             - { name: SEAFOAM_STATE_DIR, value: /var/lib/seafoam/state }
             - { name: SEAFOAM_ADMIN_ADDRESS, value: "0.0.0.0:7373" } # with IPv6: "[::]:7373"
             - { name: SEAFOAM_ADMIN_TOKEN_FILE, value: /run/seafoam/token }
-          readinessProbe: # a rolling update waits until each voter can vote again
-            httpGet: { path: "/readyz?voting=true", port: admin }
+          startupProbe: # the other probes begin when the application has started, within 5 minutes
+            tcpSocket: { port: http }
+            periodSeconds: 2
+            failureThreshold: 150
+          readinessProbe: # a rolling update waits until each voter has rejoined the quorum
+            httpGet: { path: "/readyz?rollout=true", port: admin }
             periodSeconds: 2
           livenessProbe: # must not depend on others, or a partition restarts all pods
             httpGet: { path: /healthz, port: admin }

@@ -273,7 +273,7 @@ class Kubernetes:
         self.start()
         self.kubectl("create", "namespace", "shop")
         self.kubectl("label", "namespace", "shop", "pod-security.kubernetes.io/warn=restricted")
-        self.apply("deployment.yaml")
+        self.apply("rbac.yaml")
         self.account.mkdir()
         shutil.copy(directory / "ca.crt", self.account)
         (self.account / "namespace").write_text("shop")

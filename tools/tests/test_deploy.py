@@ -22,6 +22,9 @@ VARIABLES = {
     for name in (key["environment"], f"SEAFOAM_{key['name'].upper()}")
 }
 PORT = 9999
+WORKLOADS = sorted(
+    file.name for file in DEPLOY.glob("*.yaml") if "containers:" in file.read_text(encoding="utf-8")
+)
 
 
 def documents(name: str) -> list[Any]:
@@ -55,7 +58,7 @@ def test_every_deployment_selects_the_newest_defaults() -> None:
         *DEPLOY.glob("*.service"),
         DEPLOY.parent / "tutorial" / "compose.yaml",
     ]
-    for file in set(files) - {DEPLOY / "alerts.yaml"}:
+    for file in set(files) - {DEPLOY / "alerts.yaml", DEPLOY / "rbac.yaml"}:
         assert re.findall(r"SEAFOAM_DEFAULTS\D+([\d.]+)", file.read_text(encoding="utf-8")) == [
             newest
         ], file
@@ -88,7 +91,8 @@ def test_every_node_of_the_examples_with_voters_has_job_leases() -> None:
 
 
 def test_the_examples_with_an_arbiter_set_it_and_a_key() -> None:
-    account, _, binding, pods = documents("deployment.yaml")
+    account, _, binding = documents("rbac.yaml")
+    pods, _ = documents("deployment.yaml")
     pod = pods["spec"]["template"]["spec"]
     assert (
         pod["serviceAccountName"] == account["metadata"]["name"] == binding["subjects"][0]["name"]
@@ -99,21 +103,37 @@ def test_the_examples_with_an_arbiter_set_it_and_a_key() -> None:
         assert {"SEAFOAM_ARBITER", "SEAFOAM_KEYS"} <= names <= VARIABLES
 
 
-def test_the_probes_and_the_budget_protect_the_quorum() -> None:
-    _, pods, budget = documents("kubernetes.yaml")
+@pytest.mark.parametrize("name", WORKLOADS)
+def test_a_workload_uses_a_local_image_has_a_probe_and_keeps_its_rights(name: str) -> None:
+    kinds = {document["kind"]: document for document in documents(name)}
+    assert not {"ServiceAccount", "Role", "RoleBinding"} & set(kinds)
+    (kind,) = {"Deployment", "StatefulSet", "Job"} & set(kinds)
+    template = kinds[kind]["spec"]["template"]
+    (container,) = template["spec"]["containers"]
+    assert container["imagePullPolicy"] == "IfNotPresent"
+    assert {row["name"] for row in container["env"]} <= VARIABLES
+    assert kind == "Job" or "readinessProbe" in container
+    if "Service" in kinds:
+        assert kinds["Service"]["spec"]["selector"] == template["metadata"]["labels"]
+
+
+@pytest.mark.parametrize("name", ["kubernetes.yaml", "voters.yaml"])
+def test_the_probes_and_the_budget_protect_the_quorum(name: str) -> None:
+    _, pods, budget = documents(name)
     assert budget["spec"] == {"maxUnavailable": 1, "selector": pods["spec"]["selector"]}
     (container,) = pods["spec"]["template"]["spec"]["containers"]
     ports = {port["name"]: port["containerPort"] for port in container["ports"]}
     values = {row["name"]: row.get("value", "") for row in container["env"]}
-    for probe, path in (("readinessProbe", "/readyz?voting=true"), ("livenessProbe", "/healthz")):
+    for probe, path in (("readinessProbe", "/readyz?rollout=true"), ("livenessProbe", "/healthz")):
         request = container[probe]["httpGet"]
         assert request["path"] == path
         assert values["SEAFOAM_ADMIN_ADDRESS"] == f"0.0.0.0:{ports[request['port']]}"
     assert "SEAFOAM_ADMIN_TOKEN_FILE" in values  # required beyond loopback
 
 
-def test_the_pods_find_each_other() -> None:
-    service, pods, _ = documents("kubernetes.yaml")
+@pytest.mark.parametrize("file", ["kubernetes.yaml", "voters.yaml"])
+def test_the_pods_find_each_other(file: str) -> None:
+    service, pods, _ = documents(file)
     assert (service["kind"], pods["kind"]) == ("Service", "StatefulSet")
     spec = service["spec"]
     assert (spec["clusterIP"], spec["publishNotReadyAddresses"]) == ("None", True)

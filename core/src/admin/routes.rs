@@ -216,6 +216,7 @@ routes! {
         "members": "Number of healthy members, including this node. Default: 1.",
         "quorum": "true: this node must also have a quorum that is able to elect.",
         "voting": "true: if this node is a voter, it must also be able to vote.",
+        "rollout": "true: if this node is a voter, it must also have rejoined the quorum, unless too few voters run for one.",
     } -> "text" = readiness;
     GET "/metrics", "Returns the statistics in the text format of Prometheus." {} -> "text" = prometheus;
     GET "/openapi.json" open, "Describes this endpoint (OpenAPI 3.1)." {} -> "map" = description;
@@ -480,6 +481,7 @@ async fn readiness(asked: Asked) -> Outcome {
         members: members.unwrap_or(1),
         quorum: asked.query.flag("quorum")?,
         voting: asked.query.flag("voting")?,
+        rollout: asked.query.flag("rollout")?,
     };
     match readiness.obstacle(asked.cluster()?)? {
         Some(cause) => Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, "not_ready", cause)),

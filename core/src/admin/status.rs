@@ -2,16 +2,16 @@
 
 use std::sync::atomic::Ordering;
 
-use seafoam_proto::unstable::VoteState;
+use seafoam_proto::unstable::{VoteState, VoterReport, VoterStatus};
 
 use super::health::{Headline, HealthState, Observation, ObservedMember};
 use super::problems::{self, Problem};
 use super::source::Member;
 use super::value::{Object, fields, object};
 use super::voters;
-use crate::Result;
 use crate::cluster::Cluster;
 use crate::coordination::container::CONTAINER_ADVICE;
+use crate::{Result, ValidityState};
 
 /// Returns the response to `GET /status`.
 pub(super) fn health(member: &dyn Member) -> Result<Object> {
@@ -68,6 +68,7 @@ pub(super) struct Readiness {
     pub(super) members: usize,
     pub(super) quorum: bool,
     pub(super) voting: bool,
+    pub(super) rollout: bool,
 }
 
 impl Readiness {
@@ -85,7 +86,12 @@ impl Readiness {
         {
             return Ok(Some(cause));
         }
-        if self.voting { own_obstacle(cluster) } else { Ok(None) }
+        if self.voting
+            && let Some(cause) = own_obstacle(cluster)?
+        {
+            return Ok(Some(cause));
+        }
+        if self.rollout { rollout_obstacle(cluster) } else { Ok(None) }
     }
 }
 
@@ -104,4 +110,43 @@ fn own_obstacle(cluster: &Cluster) -> Result<Option<String>> {
     let (node, report) = (cluster.local_node()?, voters::report(cluster)?);
     let own = report.into_iter().flat_map(|report| report.voters).find(|it| it.name == node.name);
     Ok(own.filter(|it| !it.state.can_vote()).map(|it| format!("this node {}", it.state.reason())))
+}
+
+/// Returns why a rolling update must not stop the next voter yet, if this node is a voter.
+fn rollout_obstacle(cluster: &Cluster) -> Result<Option<String>> {
+    let (node, Some(report)) = (cluster.local_node()?, voters::report(cluster)?) else {
+        return Ok(None);
+    };
+    let Some(own) = report.voters.iter().find(|it| it.name == node.name) else { return Ok(None) };
+    let validity = cluster.validity()?;
+    let cause = match own.state {
+        // The silence ends by itself, and hides whether the voter has a term.
+        VoteState::Silent => return own_obstacle(cluster),
+        state if !state.can_vote() => format!("this node {}", state.reason()),
+        // A wrong setting, such as another key, isolates a voter that is otherwise able to vote.
+        _ if validity.state == ValidityState::Forming => validity.to_string(),
+        // A later loss of the quorum does not count: it would take all voters out of service.
+        _ => return Ok(None),
+    };
+    // Without a quorum to protect, waiting would block the update that repairs the other voters.
+    Ok(may_have_quorum(cluster, &report, own)?.then_some(cause))
+}
+
+/// Returns false only with evidence that too few voters can vote. A voter that does not respond may still
+/// be voting with the others.
+fn may_have_quorum(cluster: &Cluster, report: &VoterReport, own: &VoterStatus) -> Result<bool> {
+    let (entries, seeds) = (cluster.settings()?.lighthouse_entries(), &cluster.shared.seeds);
+    let host = |voter: &VoterStatus| {
+        entries.iter().find(|entry| entry.name == *voter.name).map(|entry| &*entry.host)
+    };
+    // Kubernetes has no name for a pod that has not got an address. A failed lookup shows that only if the
+    // name of this voter resolves, because a name server can be down, and a list can have wrong names.
+    let has_names = host(own).is_some_and(|host| seeds.resolves(host) == Some(true));
+    let is_down = |host| seeds.refuses(host) || (has_names && seeds.resolves(host) == Some(false));
+    let may_vote = |voter: &&VoterStatus| match voter.state {
+        VoteState::Unreachable => !host(voter).is_some_and(is_down),
+        VoteState::OtherList | VoteState::OtherSettings => true,
+        state => state.can_vote() || state.is_temporary(),
+    };
+    Ok(report.voters.iter().filter(may_vote).count() >= report.needed)
 }

@@ -264,6 +264,23 @@ impl Seeds {
         found.chain(unresolved).collect()
     }
 
+    /// Returns whether the last lookup of a seed has succeeded, or `None` before the first one has ended.
+    pub(crate) fn resolves(&self, seed: &str) -> Option<bool> {
+        if self.unresolved.lock().get(seed).is_some() {
+            return Some(false);
+        }
+        self.addresses.lock().get(seed).map(|_| true)
+    }
+
+    /// Returns whether every address of a seed has refused the last connection.
+    pub(crate) fn refuses(&self, seed: &str) -> bool {
+        let is_refused = |address: &SeedAddress| {
+            self.finding(address, &BTreeSet::new()) == Finding::Failed(Failure::Refused)
+        };
+        let all = self.addresses.lock();
+        all.get(seed).is_some_and(|found| !found.is_empty() && found.iter().all(is_refused))
+    }
+
     /// Tries every seed now, because the network has changed.
     pub(crate) fn try_again(&self) {
         self.changes.fetch_add(1, Ordering::Relaxed);

@@ -1,0 +1,49 @@
+# Identical replicas with leaders, jobs and claims, which their database decides.
+#   kubectl create secret generic shop-keys --from-literal=keys="$(openssl rand -base64 32)" \
+#     --from-literal=arbiter="$DATABASE_URL"
+#   kubectl apply -f examples/deploy/deployment-postgres.yaml
+
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: shop }
+spec:
+  replicas: 3
+  selector:
+    matchLabels: { app: shop }
+  template:
+    metadata:
+      labels: { app: shop }
+    spec:
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 30 # up to 20 s for the work to stop, and 5 s to leave
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65534
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: shop
+          image: shop
+          imagePullPolicy: IfNotPresent # use a local image; with a registry, give each build its own tag
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          readinessProbe: # an old pod stays until a new one can take over
+            tcpSocket: { port: 8000 }
+            periodSeconds: 2
+          env:
+            - { name: SEAFOAM_DEFAULTS, value: "0.6" }
+            - name: SEAFOAM_ARBITER
+              valueFrom: { secretKeyRef: { name: shop-keys, key: arbiter } }
+            - name: SEAFOAM_KEYS
+              valueFrom: { secretKeyRef: { name: shop-keys, key: keys } }
+            - { name: SEAFOAM_CLUSTER_NAME, value: shop }
+            - { name: SEAFOAM_ADMIN_ADDRESS, value: "127.0.0.1:7373-7404" } # for `seafoam status`
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: shop }
+spec:
+  maxUnavailable: 1 # draining a machine leaves a replica that has the maps
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: { app: shop }
