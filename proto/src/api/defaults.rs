@@ -54,6 +54,10 @@ pub struct Policy {
     pub run_jobs_once: bool,
     /// A leader's function is retried after a panic, instead of passing the panic to its caller.
     pub retry_after_panic: bool,
+    /// New tables in PostgreSQL do not depend on other logins, and belong to the role that the login inherits from.
+    pub suit_hosted_servers: bool,
+    /// The status of a node that cannot reach any seed is a warning.
+    pub warn_of_unreached_seeds: bool,
 }
 
 /// The values of `defaults` that differ from the one before.
@@ -102,6 +106,8 @@ impl Policy {
             fail_stopped_runs: since_0_6,
             run_jobs_once: since_0_6,
             retry_after_panic: since_0_6,
+            suit_hosted_servers: since_0_6,
+            warn_of_unreached_seeds: since_0_6,
         }
     }
 }
@@ -250,12 +256,14 @@ const CHANGES: &[DefaultsChange] = &[
     ),
 ];
 
-/// The differences of 0.6 from 0.3. They concern each node whose application has a job, task or lock.
+/// The differences of 0.6 from 0.3. They are listed for each node, because most depend on its application.
 const CHANGES_OF_0_6: &[&str] = &[
     "a job, task or lock stays held until its work has ended, even after `leave` and `close`",
     "a task fails if its function returns after it could see that it must stop",
     "a second call for a job waits for the first one of its process",
     "a job is retried after a panic in Rust or Go, or any exception in C++",
+    "a new cluster in PostgreSQL has rows beside other logins, in tables of the role that its login inherits from",
+    "`seafoam status` warns if the node is alone because no seed resolves or responds",
 ];
 
 const fn has_arbiter(settings: &AllSettings) -> bool {
