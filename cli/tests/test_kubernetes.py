@@ -8,6 +8,7 @@ import base64
 import http.server
 import json
 import re
+import shutil
 import ssl
 import struct
 import threading
@@ -19,6 +20,7 @@ from typing import Any
 
 import pytest
 import seafoam
+from fleet import Agents
 from machine import replicas
 from program import PROGRAM, environment, run
 from seafoam.blocking import Cluster
@@ -214,6 +216,49 @@ def test_retry_after_is_obeyed_and_named(kubernetes: Kubernetes, retry_after: st
     assert "429 Too Many Requests (pausing for 3 s because of Retry-After)" in errors
     pauses = [later - earlier for each in times.values() for earlier, later in pairwise(each)]
     assert min(pauses) >= 3
+
+
+def own_account(kubernetes: Kubernetes, directory: Path) -> str:
+    """Copy the files of the service account, and return a URL that uses the copies."""
+    shutil.copytree(kubernetes.account, directory)
+    return kubernetes.url().replace(str(kubernetes.account), str(directory))
+
+
+def test_a_rejected_token_is_retried_rarely_until_its_file_changes(
+    kubernetes: Kubernetes, tmp_path: Path
+) -> None:
+    def rejections() -> int:
+        log = kubernetes.servers.directory / f"{kubernetes.name}.log"
+        return log.read_text().count("Unable to authenticate the request")
+
+    url = own_account(kubernetes, tmp_path / "account")
+    (tmp_path / "account" / "token").write_text("outdated")
+    with node(url, "rejected") as cluster:
+        counts = []
+        for seconds in (20, 25):
+            with pytest.raises(TimeoutError, match="401 Unauthorized"):
+                cluster.claim("invoices", timeout=seconds)
+            counts.append(rejections())
+        assert 0 < counts[1] - counts[0] <= 3
+        shutil.copy(kubernetes.account / "token", tmp_path / "account")
+        assert cluster.claim("invoices", timeout=20)
+
+
+def test_an_untrusted_certificate_is_reported_while_the_connection_works(
+    kubernetes: Kubernetes, made: Agents, tmp_path: Path
+) -> None:
+    url, directory = own_account(kubernetes, tmp_path / "account"), kubernetes.servers.directory
+    made.start(
+        "north", SEAFOAM_ARBITER=url, SEAFOAM_CLUSTER_NAME="roots", SEAFOAM_LISTEN_IP="127.0.0.1"
+    )
+    made.await_output("north leads", "status")
+    kubernetes.servers.certificate("other", issuer=None)
+    shutil.copy(directory / "other.crt", tmp_path / "account" / "ca.crt")
+    until("the warning", lambda: "cannot log in again" in made.log("north"), 90)
+    code, status, _ = made.ask("status")
+    assert (code, "invalid peer certificate" in status, "north leads" in status) == (1, True, True)
+    shutil.copy(directory / "ca.crt", tmp_path / "account")
+    until("the repair", lambda: made.ask("status")[0] == 0, 90)
 
 
 def test_claims_are_decided_by_a_server_that_throttles(kubernetes: Kubernetes) -> None:

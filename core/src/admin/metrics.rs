@@ -6,7 +6,7 @@ use seafoam_proto::SortedMap;
 use seafoam_proto::unstable::{CompactSort, EngineExt, FailureReport, Severity, VoterReport};
 
 use super::tasks::Records;
-use super::{failures, voters};
+use super::{failures, problems, voters};
 use crate::cluster::{Cluster, now_millis};
 use crate::{AllStats, LockRecord, MapInfo, Result, TaskRecord, ValidityState};
 
@@ -41,6 +41,9 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
         let ending = if *kind == "counter" { "_total" } else { "" };
         put(&mut text, &format!("{name}{ending}"), kind, about, &format!(" {value}"));
     }
+    let about = "1 while a new connection to the arbiter fails, although the open one works.";
+    let is_failing = u8::from(problems::login_failure(cluster)?.is_some());
+    put(&mut text, "arbiter_login_failing", "gauge", about, &format!(" {is_failing}"));
     put_work(&mut text, cluster)?;
     put_failures(&mut text, &failures::report(cluster)?);
     put_maps(&mut text, &cluster.maps()?);

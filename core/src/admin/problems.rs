@@ -1,7 +1,7 @@
 //! What a node finds wrong with the voters, the arbiter, its tables, links, maps and jobs. `seafoam status`, `seafoam doctor`
 //! and the live page all show these texts.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use seafoam_proto::unstable::{
     ArbiterTrouble, CompactSort, EngineExt, FailureReport, Fill, LinkFault, OtherList, Severity,
@@ -64,6 +64,7 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let is_led = cluster.leader()?.is_some();
     let arbiter = cluster.shared.read_engine(|engine, _| Ok(engine.arbiter_trouble()))?;
     let arbiter = arbiter.map(|trouble| of_arbiter(trouble, is_led));
+    let login = login_failure(cluster)?.map(|failure| of_login(&failure));
     let (faults, is_overloaded) = cluster
         .shared
         .with_engine(|engine, now| Ok((engine.link_faults(), engine.is_overloaded(now))))?;
@@ -80,7 +81,27 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
         failures::hide_errors(&mut functions); // clients read these findings without a key
     }
     let jobs = of_failures(&functions);
-    Ok(found.chain(arbiter).chain(tables).chain(links).chain(maps).chain(jobs).collect())
+    Ok(found
+        .chain(arbiter)
+        .chain(login)
+        .chain(tables)
+        .chain(links)
+        .chain(maps)
+        .chain(jobs)
+        .collect())
+}
+
+/// Returns why a new connection to the arbiter fails, unless requests fail too.
+pub(super) fn login_failure(cluster: &Cluster) -> Result<Option<String>> {
+    let store = cluster.shared.store.get().and_then(Weak::upgrade);
+    let Some(failure) = store.and_then(|store| store.login_failure()) else { return Ok(None) };
+    Ok((cluster.all_stats()?.arbiter_failing == 0).then_some(failure))
+}
+
+fn of_login(failure: &str) -> Problem {
+    let detail = format!("Its work stops when the open connection ends: {failure}");
+    let fix = "update the password or the certificates before the store restarts or fails over";
+    Problem::warning("arbiter", "This node cannot log in to the arbiter again", &detail, Some(fix))
 }
 
 fn of_failures(report: &FailureReport) -> Vec<Problem> {

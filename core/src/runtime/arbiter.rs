@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::unstable::{EngineExt, StoreRequest, StoreResponse};
+use seafoam_stores::unstable::while_responding;
 use tokio::time::{Instant, timeout};
 
 use crate::arbiter::Store;
@@ -16,6 +17,7 @@ const IDLE: Duration = Duration::from_secs(1);
 const FREQUENT_IDLE: Duration = Duration::from_secs(15);
 
 pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
+    shared.store.get_or_init(|| Arc::downgrade(&store));
     let mut is_first = true;
     let mut idle = IDLE;
     let mut closed_at: Option<Instant> = None;
@@ -66,9 +68,9 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
 }
 
 async fn perform(store: &dyn Store, request: &StoreRequest) -> StoreResponse {
-    match timeout(request.timeout, store.serve_engine(&request.access)).await {
-        Ok(response) => response.unwrap_or_else(StoreResponse::Failed),
-        Err(_) => {
+    match while_responding(store, request.timeout, store.serve_engine(&request.access)).await {
+        Some(response) => response.unwrap_or_else(StoreResponse::Failed),
+        None => {
             store.on_timeout();
             StoreResponse::TimedOut
         }

@@ -27,8 +27,8 @@ pub(crate) mod waiters;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use seafoam_proto::secure::KeyList;
@@ -97,6 +97,8 @@ pub(crate) struct Shared {
     pub(crate) claims_changed: Notify,
     /// Notified when the engine has a request for the arbiter.
     pub(crate) store_requested: Notify,
+    /// The arbiter's store. Its task owns it, so that its connections close with the cluster.
+    pub(crate) store: OnceLock<Weak<dyn seafoam_stores::Store>>,
     pub(crate) holds: Mutex<HoldCalls>,
     pub(crate) leaving: Leaving,
     pub(crate) machine: MachineSockets,
@@ -159,6 +161,7 @@ impl Shared {
             calls: Calls::default(),
             claims_changed: Notify::new(),
             store_requested: Notify::new(),
+            store: OnceLock::new(),
             machine: MachineSockets::default(),
             counters: Counters::default(),
             tasks,

@@ -3,9 +3,14 @@
 use std::io;
 use std::pin::Pin;
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use seafoam_proto::LogLevel;
 use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+/// Minimum interval between two warnings of one lasting problem.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Runs blocking work on another thread. The future completes when the work has returned.
 type RunBlocking = fn(
@@ -34,6 +39,20 @@ macro_rules! logged {
     };
 }
 pub(crate) use logged;
+
+/// Limits how often a warning is logged.
+#[derive(Default)]
+pub(crate) struct Reminder(Option<Instant>);
+
+impl Reminder {
+    /// Returns whether to log the warning now.
+    pub(crate) fn is_due(&mut self, now: Instant) -> bool {
+        self.0.take_if(|logged_at| now >= *logged_at + WARNING_INTERVAL);
+        let is_due = self.0.is_none();
+        self.0.get_or_insert(now);
+        is_due
+    }
+}
 
 pub(crate) async fn waiting_for_names<T: Send + 'static>(
     look_up: impl FnOnce() -> io::Result<T> + Send + 'static,

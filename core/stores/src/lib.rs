@@ -14,7 +14,10 @@ mod host;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
 #[cfg(feature = "tls")]
+mod logins;
+#[cfg(feature = "tls")]
 mod net;
+mod patience;
 #[cfg(feature = "postgres")]
 mod postgres;
 #[cfg(feature = "tls")]
@@ -32,6 +35,7 @@ use seafoam_proto::unstable::{ArbiterKind, Record};
 pub mod unstable {
     pub use crate::clients::{Clients, Readiness, StoreFactory};
     pub use crate::host::Host;
+    pub use crate::patience::while_responding;
     #[cfg(feature = "postgres")]
     pub use crate::postgres::{
         Table,
@@ -74,6 +78,19 @@ pub trait Store: Send + Sync + 'static {
     #[doc(hidden)]
     fn is_up(&self) -> bool {
         false
+    }
+
+    /// Returns why a new connection fails while the open one works. Only for the built-in stores: any release can change it.
+    #[doc(hidden)]
+    fn login_failure(&self) -> Option<String> {
+        None
+    }
+
+    /// Returns the time of the last response, if requests wait for each other. Only for the built-in stores: any release
+    /// can change it.
+    #[doc(hidden)]
+    fn responded_at(&self) -> Option<tokio::time::Instant> {
+        None
     }
 
     /// After a failover, the idle connections hang too. Only for the built-in stores: any release can change it.

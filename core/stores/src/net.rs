@@ -69,8 +69,18 @@ impl<T: Clone + PartialEq> Rotation<T> {
     /// Tries one candidate after the other. If the future is dropped, the running attempt has failed.
     pub(super) async fn first_success<Value, Outcome: Future<Output = io::Result<Value>>>(
         &self,
+        candidates: Vec<T>,
+        try_one: impl Fn(T) -> Outcome,
+    ) -> io::Result<Value> {
+        self.first_success_until(candidates, try_one, || false).await
+    }
+
+    /// Does the same, but stops after a failure if `gives_up` returns true.
+    pub(super) async fn first_success_until<Value, Outcome: Future<Output = io::Result<Value>>>(
+        &self,
         mut candidates: Vec<T>,
         try_one: impl Fn(T) -> Outcome,
+        gives_up: impl Fn() -> bool,
     ) -> io::Result<Value> {
         for failed in self.failed.lock().iter() {
             if let Some(index) = candidates.iter().position(|candidate| candidate == failed) {
@@ -85,6 +95,9 @@ impl<T: Clone + PartialEq> Rotation<T> {
             match outcome {
                 Ok(value) => return Ok(value),
                 Err(error) => errors.push(error.to_string()),
+            }
+            if gives_up() {
+                break;
             }
         }
         errors.dedup();

@@ -7,6 +7,7 @@ mod retry_after;
 
 use std::collections::BTreeMap;
 use std::error::Error;
+use std::io;
 use std::pin::{Pin, pin};
 use std::task::Poll;
 use std::time::{Duration, SystemTime};
@@ -17,6 +18,7 @@ use hyper::header::{self, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use seafoam_os::sync::Mutex;
+use seafoam_proto::hash::checksum;
 use tokio::time::Instant;
 use zeroize::Zeroizing;
 
@@ -24,6 +26,7 @@ use super::net::{Rotation, Server, one_line, parameters};
 use super::tls::{TlsOptions, Verification};
 use super::{Record, RecordWrite, Snapshot, Store, StoreFuture};
 use crate::host::waiting_for_disk;
+use crate::logins::{Backoff, LoginCheck, Purpose, is_rejection};
 use lease::Metadata;
 use retry_after::Pauses;
 
@@ -32,6 +35,9 @@ const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 /// Time after which the token is read again. The kubelet replaces it two minutes before it expires, or
 /// earlier.
 const TOKEN_AGE: Duration = Duration::from_secs(30);
+/// Time for which a rejection is retried like an outage, so that a short one ends no lease. An API server rejects
+/// valid tokens while it cannot look them up, and it blocks no client for failures.
+const REJECTION_GRACE: Duration = Duration::from_secs(10);
 /// Maximum size of a response. The annotations of an object have at most 256 KiB.
 const RESPONSE_BYTES: usize = 1 << 20;
 const FORM: &str = "it takes kubernetes, or kubernetes://HOST:PORT?namespace=NAME&account=DIRECTORY, \
@@ -48,6 +54,9 @@ pub(super) struct Kubernetes {
     prefix: String,
     credentials: Mutex<Option<Credentials>>,
     pauses: Pauses,
+    rejected_token: Backoff,
+    rejected_certificate: Backoff,
+    login_check: LoginCheck,
     /// Whether the server only validates the writes.
     is_dry_run: bool,
     /// The last version of each record that the server has sent, with the metadata of its Lease.
@@ -95,6 +104,9 @@ impl Kubernetes {
             prefix: lease::prefix_of(cluster),
             credentials: Mutex::default(),
             pauses: Pauses::default(),
+            rejected_token: Backoff::with_grace(REJECTION_GRACE),
+            rejected_certificate: Backoff::with_grace(REJECTION_GRACE),
+            login_check: LoginCheck::default(),
             is_dry_run: false,
             seen: Mutex::default(),
             idle: Mutex::default(),
@@ -121,15 +133,24 @@ impl Kubernetes {
         Ok(self.credentials.lock().insert(credentials).clone())
     }
 
-    async fn connect(&self) -> Result<Connection, Failure> {
+    async fn connect(&self, purpose: Purpose) -> io::Result<Connection> {
         let roots = Some(format!("{}/ca.crt", self.account));
         let tls = TlsOptions {
             verification: Verification::IssuerAndName,
             roots,
             ..TlsOptions::default()
         };
-        let stream = tls.connect(&self.server, &self.addresses).await?;
-        let (sender, driver) = http1::handshake(TokioIo::new(stream)).await?;
+        let (backoff, files) = (&self.rejected_certificate, tls.version_of_files().await?);
+        backoff.admit(Instant::now(), files, purpose)?;
+        let stream = tls.connect(&self.server, &self.addresses).await.inspect_err(|error| {
+            if is_rejection(&error.to_string()) {
+                backoff.on_rejection(Instant::now(), files, error);
+            }
+        })?;
+        backoff.on_success();
+        self.login_check.on_success(Instant::now());
+        let (sender, driver) =
+            http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
         Ok(Connection { sender, driver: Box::pin(driver) })
     }
 
@@ -146,6 +167,9 @@ impl Kubernetes {
             if method == Method::POST { String::new() } else { format!("/{}{name}", self.prefix) };
         let query = if self.is_dry_run { "?dryRun=All" } else { "" };
         let Credentials { authorization, namespace, .. } = self.credentials().await?;
+        let token = checksum(authorization.as_bytes());
+        let admitted = self.rejected_token.admit(Instant::now(), token, Purpose::Request);
+        admitted.inspect_err(|_| *self.credentials.lock() = None)?; // the file may change
         let request = Request::builder()
             .method(method)
             .uri(format!("/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases{path}{query}"))
@@ -160,11 +184,16 @@ impl Kubernetes {
         }
         let (response, connection) = match exchanged {
             Some(exchanged) => exchanged,
-            None => self.connect().await?.exchange(request).await?,
+            None => self.connect(Purpose::Request).await?.exchange(request).await?,
         };
         // Behind a load balancer, a new connection may reach a healthy server.
         self.idle.lock().extend(connection.filter(|_| !response.status().is_server_error()));
-        self.credentials.lock().take_if(|_| response.status() == StatusCode::UNAUTHORIZED);
+        if response.status() == StatusCode::UNAUTHORIZED {
+            *self.credentials.lock() = None;
+            self.rejected_token.on_rejection(Instant::now(), token, &rejection(&response));
+        } else {
+            self.rejected_token.on_success();
+        }
         self.pauses.note(name, &response)?;
         Ok(response)
     }
@@ -181,8 +210,7 @@ impl Kubernetes {
         let mut snapshot = Snapshot::new(record, clock, Duration::from_secs(1));
         // A Lease that is copied to another namespace or cluster gets another uid.
         let version = snapshot.record.as_ref().and_then(|record| record.version.split_once('/'));
-        snapshot.store_id =
-            version.map_or(0, |(uid, _)| seafoam_proto::hash::checksum(uid.as_bytes()));
+        snapshot.store_id = version.map_or(0, |(uid, _)| checksum(uid.as_bytes()));
         Ok(snapshot)
     }
 
@@ -291,6 +319,27 @@ impl Store for Kubernetes {
 
     fn close_idle(&self) {
         self.idle.lock().clear();
+    }
+
+    fn login_failure(&self) -> Option<String> {
+        self.login_check.failure(Instant::now())
+    }
+
+    /// Each request shows whether the token is valid, but only a new connection checks the certificate.
+    fn maintain(&self, _: Duration, has_failed: bool, _: bool) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            if !has_failed
+                && let Some(error) = self.login_check.run(false, self.connect(Purpose::Check)).await
+            {
+                let is_rejected = self.rejected_certificate.is_rejected();
+                self.login_check.on_failure(
+                    Instant::now(),
+                    self.explain(&error.into()),
+                    is_rejected,
+                );
+            }
+            Ok(())
+        })
     }
 }
 

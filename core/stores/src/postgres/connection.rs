@@ -3,13 +3,13 @@
 //! Behind a pooler, it has no named statements, no session settings, and one transaction in flight. A pooler in
 //! transaction mode therefore works.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
+use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 use fallible_iterator::FallibleIterator;
@@ -21,12 +21,11 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 
 use super::closed::CloseGuard;
 use super::database::Database;
+use super::prepared::{Preparation, PreparedStatements};
 use crate::net::one_line;
 
 /// Maximum size of a message from the server. A record has a tenth of this.
 const MESSAGE_BYTES: usize = 1 << 20;
-/// Maximum number of statements that a connection reuses.
-const PREPARED: usize = 32;
 
 pub(super) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
@@ -49,6 +48,21 @@ impl Failure {
     pub(super) fn has_code(&self, wanted: &str) -> bool {
         matches!(self, Self::Statement(code, _) if code == wanted)
     }
+
+    pub(super) fn duplicate(&self) -> Self {
+        match self {
+            Self::Connection(error) => io::Error::new(error.kind(), error.to_string()).into(),
+            Self::Statement(code, message) => Self::Statement(code.clone(), message.clone()),
+        }
+    }
+}
+
+/// The response to a transaction.
+#[derive(Default)]
+pub(super) struct Outcome {
+    /// The rows of each statement that has completed. They count only if there is no failure.
+    pub(super) results: Vec<Vec<Row>>,
+    pub(super) failure: Option<Failure>,
 }
 
 impl From<io::Error> for Failure {
@@ -77,10 +91,12 @@ pub(super) struct Connection {
     /// Whether that process serves this connection alone.
     pub(super) is_direct: bool,
     pub(super) database: Arc<Database>,
-    /// The checksums of the prepared statements, which are also their names.
-    prepared: BTreeSet<u64>,
-    /// What has arrived of the result of the oldest transaction.
-    result: Result<Vec<Row>, Failure>,
+    /// The duration of the first query.
+    pub(super) round_trip: Duration,
+    prepared: PreparedStatements,
+    /// What has arrived of the response to the oldest transaction, and of the rows of its running statement.
+    outcome: Outcome,
+    rows: Vec<Row>,
     /// `None` for a Unix socket.
     _guard: Option<CloseGuard>,
 }
@@ -96,15 +112,18 @@ impl Connection {
             server_process: 0,
             is_direct: false,
             database: Arc::default(),
-            prepared: BTreeSet::new(),
-            result: Ok(Vec::new()),
+            round_trip: Duration::ZERO,
+            prepared: PreparedStatements::default(),
+            outcome: Outcome::default(),
+            rows: Vec::new(),
             _guard: guard,
         }
     }
 
-    /// Queues a transaction, which [`poll_result`](Self::poll_result) sends.
+    /// Queues a transaction, which [`poll_outcome`](Self::poll_outcome) sends.
     pub(super) fn enqueue(&mut self, statements: &[Statement<'_>]) -> io::Result<()> {
         self.database.check()?;
+        self.prepared.begin_transaction();
         for (statement, values) in statements {
             let name = self.prepare(statement)?;
             let encode = |value: &&str, bytes: &mut BytesMut| {
@@ -119,44 +138,44 @@ impl Connection {
         Ok(())
     }
 
-    /// Returns the name of a statement. The server needs longer to plan ours than to run them.
+    /// Returns the name of a statement.
     fn prepare(&mut self, statement: &str) -> io::Result<String> {
         let sum = checksum(statement.as_bytes());
         let mut name = format!("seafoam_{sum:x}");
-        if self.prepared.contains(&sum) {
-            return Ok(name);
-        }
-        if self.is_direct && self.prepared.len() < PREPARED {
-            self.prepared.insert(sum);
-            frontend::close(b'S', &name, &mut self.output)?;
-        } else {
-            name.clear();
+        match self.prepared.add(sum, self.is_direct) {
+            Preparation::Reuse => return Ok(name),
+            Preparation::Named => frontend::close(b'S', &name, &mut self.output)?,
+            Preparation::Unnamed => name.clear(),
         }
         frontend::parse(&name, statement, [], &mut self.output)?;
         Ok(name)
     }
 
-    /// Returns the rows of the last statement of the oldest transaction.
-    pub(super) fn poll_result(
-        &mut self,
-        context: &mut Context<'_>,
-    ) -> Poll<Result<Vec<Row>, Failure>> {
-        loop {
+    /// Returns the response to the oldest transaction.
+    pub(super) fn poll_outcome(&mut self, context: &mut Context<'_>) -> Poll<Outcome> {
+        if let Err(error) = ready!(self.poll_transaction(context)) {
             // After a fatal error, the server closes the connection.
-            let message =
-                ready!(self.poll_receive(context)).map_err(|error| match &self.result {
-                    Err(failure) => io::Error::other(format!("{failure}")),
-                    Ok(_) => error,
-                })?;
-            if let (Message::DataRow(row), Ok(rows)) = (&message, &mut self.result) {
-                rows.push(texts(row)?);
+            let fatal = self.outcome.failure.take().map(|it| io::Error::other(it.to_string()));
+            self.outcome.failure = Some(fatal.unwrap_or(error).into());
+        }
+        self.prepared.on_ended(self.outcome.failure.is_some());
+        self.rows.clear();
+        Poll::Ready(std::mem::take(&mut self.outcome))
+    }
+
+    fn poll_transaction(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        loop {
+            let message = ready!(self.poll_receive(context))?;
+            if let Message::DataRow(row) = &message {
+                self.rows.push(texts(row)?);
             } else if let Message::ErrorResponse(error) = &message {
-                self.result = Err(rejection(error));
-                self.prepared.clear(); // the server skips the rest of the transaction
-            } else if matches!(message, Message::BindComplete) {
-                self.result = Ok(Vec::new());
+                self.outcome.failure = Some(rejection(error));
+            } else if matches!(message, Message::ParseComplete) {
+                self.prepared.on_parsed();
+            } else if matches!(message, Message::CommandComplete(_)) {
+                self.outcome.results.push(std::mem::take(&mut self.rows));
             } else if matches!(message, Message::ReadyForQuery(_)) {
-                return Poll::Ready(std::mem::replace(&mut self.result, Ok(Vec::new())));
+                return Poll::Ready(Ok(()));
             }
         }
     }

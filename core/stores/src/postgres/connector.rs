@@ -4,26 +4,29 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use bytes::BytesMut;
 use postgres_protocol::message::frontend;
 use seafoam_os::sync::Mutex;
 use seafoam_proto::api::config::AllSettings;
+use seafoam_proto::hash::checksum;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::time::Instant;
 use zeroize::Zeroizing;
 
 use super::closed::{CloseGuard, ClosedSockets};
 use super::connection::{Connection, Stream, unexpected};
 use super::database::LastLogin;
 use super::driver::Driver;
-use super::liveness::{Liveness, is_outage};
+use super::liveness::{Liveness, as_rejection, is_full, is_outage};
 use super::login::{Login, LoginFailure, Password};
 use super::password;
 use super::session::Session;
 use super::url::{Environment, Host, Need, Options};
-use crate::host::waiting_for_disk;
+use crate::host::{logged, waiting_for_disk};
+use crate::logins::{Backoff, LoginCheck, Purpose, is_rejection};
 use crate::net::{self, Rotation, Server};
 use crate::tls::{handshake, server_end_point};
 
@@ -55,6 +58,17 @@ impl Transport {
     }
 }
 
+/// One attempt to log in at a host, which can have several addresses.
+struct HostAttempt<'a> {
+    passwords: io::Result<Vec<Zeroizing<String>>>,
+    /// A checksum of the password and the certificates.
+    credentials: u64,
+    backoff: &'a Backoff,
+    /// Whether the host has rejected an earlier attempt. This one then ends at its first rejected login.
+    is_retry: bool,
+    is_rejected: AtomicBool,
+}
+
 pub(crate) struct Connector {
     options: Options,
     /// Opens the connections instead of the built-in client.
@@ -63,21 +77,29 @@ pub(crate) struct Connector {
     /// The index of the password's spelling that has worked last.
     spelling: AtomicUsize,
     pub(super) liveness: Liveness,
-    hosts: Rotation<Host>,
+    /// Has the indices of the hosts.
+    hosts: Rotation<usize>,
+    /// One for each host, so that a replica that rejects this node does not delay its return to the primary.
+    backoffs: Vec<Backoff>,
+    driver_backoff: Backoff,
+    pub(super) login_check: LoginCheck,
+    has_warned_of_plain_text: AtomicBool,
     addresses: Rotation,
     closed: ClosedSockets,
-    pub(super) last_login: Mutex<LastLogin>,
+    last_login: Mutex<LastLogin>,
 }
 
 impl Connector {
     /// Connects to nothing, and logs nothing.
     pub(crate) fn new(settings: &AllSettings, url: &str) -> Result<Self, String> {
+        let follows_driver = settings.policy().follow_driver_url;
+        let options = Options::parse(url, &Environment::of_node(settings), follows_driver)?;
         Ok(Self {
-            options: Options::parse(
-                url,
-                &Environment::of_node(settings),
-                settings.policy().follow_driver_url,
-            )?,
+            backoffs: options.destination.hosts.iter().map(|_| Backoff::default()).collect(),
+            driver_backoff: Backoff::default(),
+            login_check: LoginCheck::default(),
+            has_warned_of_plain_text: AtomicBool::new(false),
+            options,
             driver: None,
             password_file: settings.arbiter_password_file.as_ref().map(PathBuf::from),
             spelling: AtomicUsize::new(0),
@@ -121,42 +143,113 @@ impl Connector {
     /// Connects to the first host that accepts writes. If the future is dropped, the next call begins
     /// with another host or address.
     pub(super) async fn connect(&self) -> io::Result<Session> {
-        // A driver that takes long may wait for the application's pool.
-        let _attempt = self.liveness.begin(self.driver.is_some());
-        if let Some(driver) = &self.driver {
-            let (connection, process) =
-                driver.connect().await.inspect_err(|_| self.liveness.note(false))?;
-            return self.set_up(Session::Driver(connection), &process).await;
+        match &self.driver {
+            Some(driver) => {
+                // A driver that takes long may wait for the application's pool.
+                let _attempt = self.liveness.begin(true);
+                let login = self.through_driver(driver.connect(), Purpose::Request).await;
+                let (connection, process) = login.inspect_err(|_| self.liveness.note(false))?;
+                self.set_up(Session::Driver(connection), &process).await
+            }
+            None => self.connect_natively(Purpose::Request).await,
         }
-        let attempt = |host: Host| async move {
-            let connected = self.connect_to(&host).await;
+    }
+
+    /// Logs in once more if that is due, and reports a failure. It delays no login of a request.
+    pub(super) async fn check_login(&self, may_have_moved: bool) {
+        let purpose = if may_have_moved { Purpose::Request } else { Purpose::Check };
+        let login = async {
+            let Some(driver) = &self.driver else { return self.connect_natively(purpose).await };
+            let (connection, process) =
+                self.through_driver(driver.connect_apart(), purpose).await?;
+            self.set_up(Session::Driver(connection), &process).await
+        };
+        // During the pause after a rejection, a check only looks for new credentials.
+        let is_urgent = may_have_moved || self.is_rejected();
+        let Some(error) = self.login_check.run(is_urgent, login).await else { return };
+        // The end of the open connection would free a place in a full server or pool.
+        let is_borrowing = self.driver.as_ref().is_some_and(|driver| driver.is_borrowing);
+        if !self.is_rejected() && (is_borrowing || is_full(&error)) {
+            logged!(Debug, "arbiter: there is no second connection for a check: {error}");
+            return;
+        }
+        let error = format!("PostgreSQL: {error}");
+        self.login_check.on_failure(Instant::now(), error, self.is_rejected());
+    }
+
+    fn all_backoffs(&self) -> impl Iterator<Item = &Backoff> {
+        self.backoffs.iter().chain([&self.driver_backoff])
+    }
+
+    fn is_rejected(&self) -> bool {
+        self.all_backoffs().any(Backoff::is_rejected)
+    }
+
+    /// Only the driver knows its credentials, so their change ends no pause.
+    async fn through_driver<T>(
+        &self,
+        login: impl Future<Output = io::Result<T>>,
+        purpose: Purpose,
+    ) -> io::Result<T> {
+        self.driver_backoff.admit(Instant::now(), 0, purpose)?;
+        login.await.inspect_err(|error| {
+            if is_rejection(&error.to_string()) && !is_outage(error) {
+                self.driver_backoff.on_rejection(Instant::now(), 0, error);
+            }
+        })
+    }
+
+    async fn connect_natively(&self, purpose: Purpose) -> io::Result<Session> {
+        let _attempt = self.liveness.begin(false);
+        let hosts = &self.options.destination.hosts;
+        let attempt = |index: usize| async move {
+            let host = &hosts[index];
+            let connected = self.connect_to(host, &self.backoffs[index], purpose).await;
             connected.map_err(|error| io::Error::other(format!("{host}: {error}")))
         };
-        self.hosts.first_success(self.options.destination.hosts.clone(), attempt).await
+        self.hosts.first_success(Vec::from_iter(0..hosts.len()), attempt).await
     }
 
-    /// Does the same, but delays no login of a request.
-    pub(super) async fn connect_anew(&self) -> io::Result<Session> {
-        let Some(driver) = &self.driver else { return self.connect().await };
-        let (connection, process) = driver.connect_apart().await?;
-        self.set_up(Session::Driver(connection), &process).await
-    }
-
-    async fn connect_to(&self, host: &Host) -> io::Result<Session> {
+    async fn connect_to(
+        &self,
+        host: &Host,
+        backoff: &Backoff,
+        purpose: Purpose,
+    ) -> io::Result<Session> {
+        let passwords = self.passwords(host).await;
+        let password = passwords.iter().flatten().next().map_or(0, |it| checksum(it.as_bytes()));
+        let credentials = password ^ self.options.protection.tls.version_of_files().await?;
+        let admitted = backoff.admit(Instant::now(), credentials, purpose);
+        admitted.inspect_err(|_| self.liveness.note(true))?;
+        let (is_retry, is_rejected) = (backoff.is_rejected(), AtomicBool::new(false));
+        let attempt = &HostAttempt { passwords, credentials, backoff, is_retry, is_rejected };
         let Host::Tcp { server, name } = host else {
-            return self.open_writable(host, Endpoint::Socket(host.to_string())).await;
+            return self.open_writable(attempt, Endpoint::Socket(host.to_string())).await;
         };
-        let attempt =
-            |address| self.open_writable(host, Endpoint::Tcp { address, name: name.clone() });
-        self.addresses.first_success(server.addresses().await?, attempt).await
+        let open =
+            |address| self.open_writable(attempt, Endpoint::Tcp { address, name: name.clone() });
+        let gives_up = || is_retry && attempt.is_rejected.load(Ordering::Relaxed);
+        self.addresses.first_success_until(server.addresses().await?, open, gives_up).await
     }
 
-    async fn open_writable(&self, host: &Host, endpoint: Endpoint) -> io::Result<Session> {
-        let login = match self.passwords(host).await {
-            Ok(passwords) => self.try_passwords(&endpoint, &passwords).await,
-            Err(why) if self.password_file.is_some() => Err(io::Error::other(why).into()),
-            Err(why) => self.try_transports(&endpoint, Err(&why)).await,
+    async fn open_writable(
+        &self,
+        attempt: &HostAttempt<'_>,
+        endpoint: Endpoint,
+    ) -> io::Result<Session> {
+        let login = match &attempt.passwords {
+            Ok(passwords) => self.try_passwords(&endpoint, passwords, attempt.is_retry).await,
+            Err(why) if self.password_file.is_some() => {
+                Err(io::Error::other(why.to_string()).into())
+            }
+            Err(why) => self.try_transports(&endpoint, Err(why)).await,
         };
+        if login.is_ok() {
+            attempt.backoff.on_success();
+        } else if let Some(error) = login.as_ref().err().and_then(as_rejection) {
+            attempt.backoff.on_rejection(Instant::now(), attempt.credentials, error);
+            attempt.is_rejected.store(true, Ordering::Relaxed);
+        }
         let login = login.map_err(io::Error::from);
         self.liveness.note(!login.as_ref().is_err_and(is_outage));
         let connection = login?;
@@ -187,6 +280,7 @@ impl Connector {
         &self,
         endpoint: &Endpoint,
         passwords: &[Zeroizing<String>],
+        is_retry: bool,
     ) -> Result<Connection, LoginFailure> {
         let first = self.spelling.load(Ordering::Relaxed);
         let other = (first + 1) % passwords.len();
@@ -194,8 +288,19 @@ impl Connector {
         if other == first || !matches!(outcome, Err(LoginFailure::Password(_))) {
             return outcome;
         }
+        if is_retry {
+            // Retries alternate until one spelling has worked.
+            if !self.login_check.has_logged_in() {
+                self.spelling.store(other, Ordering::Relaxed);
+            }
+            return outcome;
+        }
         self.spelling.store(other, Ordering::Relaxed);
-        self.try_transports(endpoint, Ok(&passwords[other])).await
+        let outcome = self.try_transports(endpoint, Ok(&passwords[other])).await;
+        if matches!(outcome, Err(LoginFailure::Password(_))) {
+            self.spelling.store(first, Ordering::Relaxed);
+        }
+        outcome
     }
 
     /// `sslmode=prefer` continues without TLS if TLS fails. Unlike libpq, it does not send a rejected
@@ -214,7 +319,15 @@ impl Connector {
             Err(LoginFailure::Other(error)) => {
                 Err(io::Error::other(format!("{with_tls}; without TLS: {error}")).into())
             }
-            outcome => outcome,
+            outcome => outcome.inspect(|_| {
+                if !self.has_warned_of_plain_text.swap(true, Ordering::Relaxed) {
+                    logged!(
+                        Warn,
+                        "arbiter: the connection to PostgreSQL is not encrypted, because TLS has failed: \
+                         {with_tls}. Set sslmode=require to forbid that, or sslmode=disable to accept it"
+                    );
+                }
+            }),
         }
     }
 
@@ -259,6 +372,7 @@ impl Connector {
     /// Sets the keepalives, and fails unless the server accepts writes.
     /// Of a write that a replica rejects, the caller could not tell the cause.
     async fn set_up(&self, mut session: Session, process: &str) -> io::Result<Session> {
+        let began = Instant::now();
         let rows = session.query(&[(KEEPALIVES, &[process]), (SERVER_FACTS, &[])]).await;
         let row = rows.map_err(|failure| io::Error::other(failure.to_string()))?.concat();
         let [in_recovery, read_only, backend, identity] =
@@ -271,10 +385,13 @@ impl Connector {
                 "the server is read-only, and the arbiter must accept writes",
             ));
         }
+        self.all_backoffs().for_each(Backoff::on_success);
+        self.login_check.on_success(Instant::now());
         let database = self.last_login.lock().record(identity);
         match &mut session {
             Session::Native(connection) => {
                 connection.is_direct = backend == process;
+                connection.round_trip = began.elapsed();
                 connection.database = database;
             }
             Session::Driver(connection) => connection.database = database,

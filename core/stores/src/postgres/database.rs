@@ -6,16 +6,8 @@
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
-
-use tokio::time::Instant;
 
 use crate::host::logged;
-
-/// Longest time between two logins of a node that uses the store.
-const CHECK_INTERVAL: Duration = Duration::from_secs(30);
-/// The same just after a node of another store has appeared.
-const URGENT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// One database in one run of a server. Its connections share this value.
 #[derive(Default)]
@@ -37,13 +29,11 @@ impl Database {
 #[derive(Default)]
 pub(super) struct LastLogin {
     database: Arc<Database>,
-    checked_at: Option<Instant>,
 }
 
 impl LastLogin {
     /// Returns the database of a new connection that accepts writes.
     pub(super) fn record(&mut self, identity: String) -> Arc<Database> {
-        self.checked_at = Some(Instant::now());
         if self.database.identity != identity {
             if Arc::strong_count(&self.database) > 1 {
                 logged!(
@@ -55,15 +45,5 @@ impl LastLogin {
             self.database = Arc::new(Database { identity, ..Database::default() });
         }
         Arc::clone(&self.database)
-    }
-
-    /// Returns whether another login is due. The caller must then attempt it.
-    pub(super) fn begin_check(&mut self, may_have_moved: bool) -> bool {
-        let interval = if may_have_moved { URGENT_INTERVAL } else { CHECK_INTERVAL };
-        let is_due = self.checked_at.is_some_and(|at| at.elapsed() >= interval);
-        if is_due {
-            self.checked_at = Some(Instant::now());
-        }
-        is_due
     }
 }

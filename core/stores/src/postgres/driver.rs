@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::{Mutex, oneshot};
 use tokio::time::{Instant, timeout_at};
 
-use super::connection::{Failure, Row, Statement};
+use super::connection::{Failure, Outcome, Row, Statement};
 use super::database::Database;
 use super::placeholders::positional;
 use crate::net::one_line;
@@ -133,6 +133,7 @@ impl Driver {
             number: self.next_number.fetch_add(1, Ordering::Relaxed),
             commands: self.commands.clone(),
             database: Arc::default(),
+            statements: 0,
             response: oneshot::channel().1,
         };
         connection.send(DriverAction::Open);
@@ -144,6 +145,8 @@ pub(super) struct DriverConnection {
     number: u64,
     commands: mpsc::Sender<DriverCommand>,
     pub(super) database: Arc<Database>,
+    /// Number of statements in the last query.
+    statements: usize,
     /// That of the last command.
     response: oneshot::Receiver<Response>,
 }
@@ -152,11 +155,23 @@ impl DriverConnection {
     pub(super) fn enqueue(&mut self, statements: &[Statement<'_>]) -> io::Result<()> {
         self.database.check()?;
         let (sql, values) = positional(statements)?;
+        self.statements = statements.len();
         self.send(DriverAction::Query { sql, values });
         Ok(())
     }
 
-    pub(super) fn poll_result(&mut self, context: &mut Context<'_>) -> Poll<Response> {
+    /// A driver reports neither the rows of the earlier statements, nor which statement has failed.
+    pub(super) fn poll_outcome(&mut self, context: &mut Context<'_>) -> Poll<Outcome> {
+        self.poll_result(context).map(|response| match response {
+            Ok(rows) => {
+                let earlier = (1..self.statements).map(|_| Vec::new());
+                Outcome { results: earlier.chain([rows]).collect(), failure: None }
+            }
+            Err(failure) => Outcome { results: Vec::new(), failure: Some(failure) },
+        })
+    }
+
+    fn poll_result(&mut self, context: &mut Context<'_>) -> Poll<Response> {
         Pin::new(&mut self.response).poll(context).map(|response| response.map_err(|_| closed())?)
     }
 

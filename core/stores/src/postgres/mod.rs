@@ -8,10 +8,12 @@ pub(crate) mod driver;
 mod liveness;
 mod login;
 mod migration;
+mod pace;
 mod password;
 mod pipeline;
 mod placeholders;
 mod pool;
+mod prepared;
 mod records;
 pub(crate) mod rows;
 mod session;
@@ -24,10 +26,11 @@ use std::time::Duration;
 
 use seafoam_proto::api::config::AllSettings;
 use seafoam_proto::unstable::{Access, StoreResponse};
-use tokio::time::timeout;
+use tokio::time::Instant;
 
 use super::access::{of_version, one_by_one};
 use super::clients::{Clients, Readiness, StoreFactory};
+use super::patience::while_responding;
 use super::{RecordWrite, Snapshot, Store, StoreFuture};
 use connection::{Failure, unexpected};
 pub(super) use connector::Connector;
@@ -157,6 +160,14 @@ impl Store for Postgres {
         self.records.pool.connector.liveness.is_up()
     }
 
+    fn login_failure(&self) -> Option<String> {
+        self.records.pool.connector.login_check.failure(Instant::now())
+    }
+
+    fn responded_at(&self) -> Option<Instant> {
+        self.records.pool.responded_at()
+    }
+
     fn on_timeout(&self) {}
 
     fn serve_engine<'a>(&'a self, access: &'a Access) -> StoreFuture<'a, StoreResponse> {
@@ -172,9 +183,9 @@ impl Store for Postgres {
         Box::pin(async move {
             let pool = &self.records.pool;
             // After a timeout, a later call catches up.
-            let _ = timeout(request_timeout, self.stalled.end(pool, has_failed)).await;
+            while_responding(self, request_timeout, self.stalled.end(pool, has_failed)).await;
             if !has_failed {
-                let _ = timeout(request_timeout, self.rows.sweep(&self.records)).await;
+                while_responding(self, request_timeout, self.rows.sweep(&self.records)).await;
                 pool.check_database(may_have_moved).await;
             }
             Ok(())

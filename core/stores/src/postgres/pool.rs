@@ -18,7 +18,7 @@ use tokio::time::{Instant, timeout};
 
 use super::connection::{Failure, Row, Statement};
 use super::connector::Connector;
-use super::pipeline::{INSUFFICIENT_PRIVILEGE, Pipeline, Reply};
+use super::pipeline::{Effect, INSUFFICIENT_PRIVILEGE, Pipeline, Reply};
 use crate::host::logged;
 
 /// A node has at most three server processes, of which one must remain to ask about the others.
@@ -30,8 +30,6 @@ const UNOBSERVED_WAIT: Duration = Duration::from_secs(30);
 /// Time for a login to end after it has become needless. PgBouncer closes the server connection of a client that
 /// leaves during a query, and a full server may not accept another.
 const NEEDLESS_LOGIN: Duration = Duration::from_millis(250);
-/// Time for the login that checks where new connections lead.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Begins each transaction. A statement that waits for the table occupies a server connection of the
 /// application's pooler, so it gives up quickly.
@@ -54,7 +52,7 @@ const RUNNING_WRITES: &str = "SELECT \
     wait_event = 'SyncRep' AND query_start < now() - interval '3 seconds' \
     FROM pg_catalog.pg_stat_activity WHERE state = 'active' AND query LIKE '/* seafoam %'";
 
-/// An earlier transaction has failed before it could prepare a statement of this one.
+/// A proxy that seemed to be a direct connection has lost a prepared statement.
 const UNKNOWN_STATEMENT: &str = "26000";
 
 pub(super) struct Pool {
@@ -62,7 +60,6 @@ pub(super) struct Pool {
     state: Mutex<State>,
     /// Held by the request that logs in.
     login: AsyncMutex<()>,
-    check: AsyncMutex<()>,
 }
 
 #[derive(Default)]
@@ -117,12 +114,7 @@ impl Drop for Waiter<'_> {
 
 impl Pool {
     pub(super) fn new(connector: Connector) -> Self {
-        Self {
-            connector,
-            state: Mutex::default(),
-            login: AsyncMutex::default(),
-            check: AsyncMutex::default(),
-        }
+        Self { connector, state: Mutex::default(), login: AsyncMutex::default() }
     }
 
     /// Returns whether a request would need no login.
@@ -134,10 +126,8 @@ impl Pool {
         !self.state.lock().abandoned.is_empty()
     }
 
-    /// Returns whether writes are sent without waiting for each other.
-    fn pipelines(&self) -> bool {
-        let state = self.state.lock();
-        state.pipeline.as_ref().is_some_and(Pipeline::is_direct) && state.abandoned.is_empty()
+    pub(super) fn responded_at(&self) -> Option<Instant> {
+        self.state.lock().pipeline.as_ref()?.responded_at
     }
 
     /// Fails the transactions that have no result yet.
@@ -149,51 +139,71 @@ impl Pool {
     /// Logs in once more if that is due, which ends the connection to a [replaced database](super::database).
     pub(super) async fn check_database(&self, may_have_moved: bool) {
         self.connector.driver.iter().for_each(|driver| driver.close_unclaimed());
-        let Ok(_only_check) = self.check.try_lock() else { return };
-        if !self.has_abandoned_writes()
-            && self.connector.last_login.lock().begin_check(may_have_moved)
-            && let Ok(Err(error)) = timeout(CHECK_TIMEOUT, self.connector.connect_anew()).await
-        {
-            logged!(Debug, "arbiter: a new connection fails, but the open one works: {error}");
+        if !self.has_abandoned_writes() {
+            self.connector.check_login(may_have_moved).await;
         }
     }
 
     /// Runs a transaction that changes nothing. Returns the rows of its last statement.
     pub(super) async fn read(&self, statements: &[Statement<'_>]) -> Result<Vec<Row>, Failure> {
-        self.run(&[&[(TIMEOUTS, &[][..])], statements].concat(), false).await
+        self.run(&[&[(TIMEOUTS, &[][..])], statements].concat(), Effect::Read).await
     }
 
     /// Runs a transaction that must be safe to retry, because the server may have closed an idle connection.
     pub(super) async fn write(&self, statements: &[Statement<'_>]) -> Result<Vec<Row>, Failure> {
-        self.check_earlier_writes().await?;
-        let settings = [(READ_COMMITTED, &[][..]), (TIMEOUTS, &[]), (WRITE_SETTINGS, &[])];
-        self.run(&[&settings[..], statements].concat(), true).await
+        self.write_as(statements, Effect::Write).await
     }
 
-    async fn run(&self, statements: &[Statement<'_>], is_write: bool) -> Result<Vec<Row>, Failure> {
+    /// Does the same, possibly in one transaction with other such writes. `record` is the first one whose row or names
+    /// it locks. The writes of one transaction get the same version, so they must concern different rows.
+    pub(super) async fn write_shared(
+        &self,
+        record: &str,
+        statements: &[Statement<'_>],
+    ) -> Result<Vec<Row>, Failure> {
+        self.write_as(statements, Effect::SharedWrite(record)).await
+    }
+
+    async fn write_as(
+        &self,
+        statements: &[Statement<'_>],
+        effect: Effect<'_>,
+    ) -> Result<Vec<Row>, Failure> {
+        self.check_earlier_writes().await?;
+        let settings = [(READ_COMMITTED, &[][..]), (TIMEOUTS, &[]), (WRITE_SETTINGS, &[])];
+        self.run(&[&settings[..], statements].concat(), effect).await
+    }
+
+    async fn run(
+        &self,
+        statements: &[Statement<'_>],
+        effect: Effect<'_>,
+    ) -> Result<Vec<Row>, Failure> {
         let (_waiter, mut may_retry) = (Waiter(&self.state), self.state.lock().pipeline.is_some());
         loop {
-            let mut reply = self.submit(statements, is_write).await?;
+            let mut reply = self.submit(statements, effect).await?;
             let result = poll_fn(|context| {
                 self.state.lock().drive(context);
                 Pin::new(&mut reply).poll(context)
             });
             match result.await.map_err(|_| replaced())? {
-                Err(failure) if failure.has_code(UNKNOWN_STATEMENT) && self.pipelines() => {}
+                Err(failure) if failure.has_code(UNKNOWN_STATEMENT) && may_retry => {
+                    may_retry = false
+                }
                 Err(Failure::Connection(_)) if may_retry => may_retry = false,
                 result => return result,
             }
         }
     }
 
-    async fn submit(&self, statements: &[Statement<'_>], is_write: bool) -> io::Result<Reply> {
+    async fn submit(&self, statements: &[Statement<'_>], effect: Effect<'_>) -> io::Result<Reply> {
         let _login = self.login.lock().await;
         self.connect().await?;
         let mut state = self.state.lock();
-        if is_write && state.abandoned.len() >= ABANDONED_WRITES {
+        if effect != Effect::Read && state.abandoned.len() >= ABANDONED_WRITES {
             return Err(io::Error::other("earlier writes of this node are still running"));
         }
-        Ok(state.pipeline.as_mut().ok_or_else(replaced)?.push(statements, is_write))
+        Ok(state.pipeline.as_mut().ok_or_else(replaced)?.push(statements, effect))
     }
 
     /// Waits until the open connection has caught up, or a new one has logged in.
@@ -216,7 +226,13 @@ impl Pool {
             is_logging_in = attempt.is_pending();
             let session = ready!(attempt)?;
             let random = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
-            state.close();
+            if let Some(stalled) = state.close() {
+                let silence = stalled.silent_since.elapsed().as_millis();
+                logged!(
+                    Info,
+                    "arbiter: replaced a connection that had been silent for {silence} ms"
+                );
+            }
             state.pipeline = Some(Pipeline::new(session, format!("{random:016x}")));
             Poll::Ready(io::Result::Ok(()))
         })

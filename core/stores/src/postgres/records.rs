@@ -175,7 +175,8 @@ impl Records {
             tuples = tuples.join(", "),
             table = Table::Records.name_in(Some(&schema)),
         );
-        let rows = match self.pool.write(&[(&statement, &values)]).await {
+        let first = writes.iter().map(|(name, _)| *name).min().unwrap_or_default();
+        let rows = match self.pool.write_shared(first, &[(&statement, &values)]).await {
             // A conflict causes a read, which looks for a table that was dropped or moved.
             Err(failure) if failure.has_code(UNDEFINED_TABLE) => return conflicts,
             result => result?,

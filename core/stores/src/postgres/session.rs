@@ -3,8 +3,9 @@
 use std::future::poll_fn;
 use std::io;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
-use super::connection::{Connection, Failure, Row, Statement};
+use super::connection::{Connection, Failure, Outcome, Row, Statement};
 use super::driver::DriverConnection;
 
 pub(super) enum Session {
@@ -19,7 +20,8 @@ impl Session {
         statements: &[Statement<'_>],
     ) -> Result<Vec<Row>, Failure> {
         self.enqueue(statements)?;
-        poll_fn(|context| self.poll_result(context)).await
+        let Outcome { mut results, failure } = poll_fn(|context| self.poll_outcome(context)).await;
+        failure.map_or_else(|| Ok(results.pop().unwrap_or_default()), Err)
     }
 
     /// Only a direct connection takes another transaction before it has returned the result of this one.
@@ -30,13 +32,17 @@ impl Session {
         }
     }
 
-    pub(super) fn poll_result(
-        &mut self,
-        context: &mut Context<'_>,
-    ) -> Poll<Result<Vec<Row>, Failure>> {
+    pub(super) fn poll_outcome(&mut self, context: &mut Context<'_>) -> Poll<Outcome> {
         match self {
-            Self::Native(connection) => connection.poll_result(context),
-            Self::Driver(connection) => connection.poll_result(context),
+            Self::Native(connection) => connection.poll_outcome(context),
+            Self::Driver(connection) => connection.poll_outcome(context),
+        }
+    }
+
+    pub(super) fn round_trip(&self) -> Duration {
+        match self {
+            Self::Native(connection) => connection.round_trip,
+            Self::Driver(_) => Duration::ZERO,
         }
     }
 }

@@ -9,8 +9,9 @@ use std::time::Duration;
 use seafoam_os::sync::Mutex;
 use tokio::time::Instant;
 
+use super::connection::Failure;
 use super::pool::{LOGIN_ROLE, Pool};
-use crate::host::logged;
+use crate::host::{Reminder, logged};
 
 const INTERVAL: Duration = Duration::from_secs(30);
 /// The interval while such a session may be what blocks this node.
@@ -25,18 +26,20 @@ const END_STALLED: &str = "SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_c
 
 pub(super) struct StalledSessions {
     checked_at: Mutex<Instant>,
+    reminder: Mutex<Reminder>,
 }
 
 impl Default for StalledSessions {
     fn default() -> Self {
-        Self { checked_at: Mutex::new(Instant::now()) }
+        Self { checked_at: Mutex::new(Instant::now()), reminder: Mutex::default() }
     }
 }
 
 impl StalledSessions {
     /// Ends those of all nodes if a check is due. It adds no login to a server that is in trouble.
     pub(super) async fn end(&self, pool: &Pool, has_failed: bool) {
-        if !pool.is_connected() || !self.begin_check(has_failed || pool.has_abandoned_writes()) {
+        let is_blocked = has_failed || pool.has_abandoned_writes();
+        if !pool.is_connected() || !self.begin_check(is_blocked) {
             return;
         }
         match pool.read(&[(LOGIN_ROLE, &[]), (END_STALLED, &[])]).await {
@@ -46,6 +49,15 @@ impl StalledSessions {
                 "arbiter: ended {} of seafoam's sessions, in which PostgreSQL had waited 10 s for a lost node",
                 rows.len()
             ),
+            Err(failure @ Failure::Statement(..))
+                if is_blocked && self.reminder.lock().is_due(Instant::now()) =>
+            {
+                logged!(
+                    Warn,
+                    "arbiter: cannot end the sessions of lost nodes, which may block this one: {failure}"
+                );
+            }
+            // Either nothing is blocked, or the next request reports the broken connection.
             Err(failure) => logged!(Debug, "arbiter: cannot end stalled sessions: {failure}"),
         }
     }

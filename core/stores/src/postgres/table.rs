@@ -21,6 +21,19 @@ const OTHER_LOGINS: &str = "SELECT rolname FROM pg_roles \
     WHERE rolcanlogin AND NOT pg_has_role(oid, current_user, 'MEMBER') \
     AND has_database_privilege(oid, current_database(), 'CONNECT') \
     AND has_schema_privilege(oid, $1::text, 'USAGE')";
+/// Returns the role that should own a new table in the schema `$1`, or the login itself. Logins change: AWS Secrets
+/// Manager alternates between a role and its member `NAME_clone`, and a vault creates members of one role. A candidate
+/// is thus a role whose privileges the login inherits, and from which it has the right to create the table.
+const LASTING_OWNER: &str = "SELECT rolname FROM pg_roles r, pg_namespace n, pg_database d \
+    WHERE nspname = $1 AND datname = current_database() \
+    AND current_user = session_user AND current_setting('is_superuser') = 'off' \
+    AND NOT rolsuper AND rolname !~ '^pg_' AND has_schema_privilege(r.oid, n.oid, 'CREATE') \
+    AND pg_has_role(r.oid, 'USAGE') AND pg_has_role(r.oid, \
+      CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END) \
+    AND (rolname || '_clone' = current_user OR r.oid IN (nspowner, datdba) \
+      OR r.oid IN (SELECT grantee FROM aclexplode(nspacl) WHERE privilege_type = 'CREATE')) \
+    ORDER BY rolname || '_clone' <> current_user, rolname <> current_user, rolname LIMIT 1";
+const SET_ROLE: &str = "SELECT set_config('role', $1, true)";
 /// The schema in which the search path finds the table, or NULL.
 pub(super) const VISIBLE_SCHEMA: &str = "((pg_identify_object_as_address('pg_class'::regclass, \
     to_regclass('seafoam_records'), 0)).object_names[1])";
@@ -201,38 +214,62 @@ impl TableSetup<'_> {
         if !self.needs_creation(schema).await? {
             return Ok(());
         }
-        let writers = if self.policy.private_tables { Writers::OwnerOnly } else { Writers::Logins };
         // A table of names is not added later, because a tool may manage the schema.
         let is_first_start = self.table == Table::Records && missing_for.is_none();
-        let mut uses_rows = is_first_start && self.policy.start_with_rows;
-        if uses_rows
-            && let [role, ..] = &self.pool.read(&[(OTHER_LOGINS, &[schema])]).await?.concat()[..]
-        {
-            uses_rows = false;
-            logged!(
-                Info,
-                "arbiter: this cluster starts with records, because the role {role} would need a grant for a \
-                 second table. `seafoam store rows` converts it to rows, which write much less"
-            );
-        }
-        let names = uses_rows.then_some(Table::Names);
-        let tables = std::iter::once(self.table).chain(names);
-        let sql = Vec::from_iter(tables.map(|table| create_table(table, Some(schema), writers)));
-        match self.pool.write(&Vec::from_iter(sql.iter().map(|sql| (&**sql, &[][..])))).await {
-            // Another node may have been faster.
-            Err(failure @ Failure::Statement(..)) => match self.needs_creation(schema).await? {
-                true => Err(problem(format!("cannot create the table: {failure}"))),
-                false => Ok(()),
-            },
-            Err(failure) => Err(failure),
-            Ok(_) => {
-                // Without the function, a further role gets an error that names its grant.
-                if uses_rows && let Err(failure) = grants::create_function(self.pool, schema).await
-                {
-                    logged!(Debug, "arbiter: cannot create seafoam_copy_grants: {failure}");
-                }
-                self.warn_of_other_writers(&self.table.name_in(Some(schema))).await
+        let uses_rows = is_first_start && self.may_add_names(schema).await?;
+        let writers = if self.policy.private_tables { Writers::OwnerOnly } else { Writers::Logins };
+        let tables = std::iter::once(self.table).chain(uses_rows.then_some(Table::Names));
+        let mut sql =
+            Vec::from_iter(tables.map(|table| create_table(table, Some(schema), writers)));
+        sql.extend(uses_rows.then(|| grants::create_function(schema)));
+        let mut failure = self.run_as_owner(schema, &sql).await?;
+        if let Some(with_function) = failure.take_if(|_| uses_rows) {
+            sql.pop();
+            failure = self.run_as_owner(schema, &sql).await?;
+            if failure.is_none() {
+                logged!(
+                    Warn,
+                    "arbiter: cannot create seafoam_copy_grants, so each further role needs grants on both \
+                     tables: {with_function}"
+                );
             }
+        }
+        match failure {
+            Some(failure) => Err(problem(format!("cannot create the table: {failure}"))),
+            None => self.warn_of_other_writers(&self.table.name_in(Some(schema))).await,
+        }
+    }
+
+    /// Returns whether a first start also creates the table of names.
+    async fn may_add_names(&self, schema: &str) -> Result<bool, Failure> {
+        if !self.policy.start_with_rows || self.policy.suit_hosted_servers {
+            return Ok(self.policy.start_with_rows);
+        }
+        let Some([role]) = columns(self.pool.read(&[(OTHER_LOGINS, &[schema])]).await?) else {
+            return Ok(true);
+        };
+        logged!(
+            Warn,
+            "arbiter: this node does not create seafoam_names, because the role {role} would need a grant \
+             for it. With defaults = \"0.6\" it does"
+        );
+        Ok(false)
+    }
+
+    /// Runs the statements that create the table. Returns their error, unless another node has been faster.
+    async fn run_as_owner(&self, schema: &str, sql: &[String]) -> Result<Option<Failure>, Failure> {
+        let owner = match self.policy.suit_hosted_servers {
+            true => self.pool.read(&[(LASTING_OWNER, &[schema])]).await?.concat().pop(),
+            false => None,
+        };
+        let owner = owner.as_deref();
+        let set_role = owner.map(|_| (SET_ROLE, owner.as_slice()));
+        let statements = set_role.into_iter().chain(sql.iter().map(|sql| (&**sql, &[][..])));
+        match self.pool.write(&Vec::from_iter(statements)).await {
+            Err(failure @ Failure::Statement(..)) => {
+                Ok(self.needs_creation(schema).await?.then_some(failure))
+            }
+            result => result.map(|_| None),
         }
     }
 

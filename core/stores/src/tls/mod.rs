@@ -3,6 +3,7 @@
 mod certificate;
 mod verifier;
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -65,6 +66,25 @@ impl TlsOptions {
             handshake(Arc::clone(config), &server.host, net::connect(address).await?).await
         };
         rotation.first_success(server.addresses().await?, attempt).await
+    }
+
+    /// Returns a number that changes when one of the files is replaced or written.
+    pub(super) async fn version_of_files(&self) -> io::Result<u64> {
+        let client = self.client.iter().flat_map(|(chain, key)| [chain, key]);
+        let paths =
+            Vec::from_iter(self.roots.iter().chain(&self.revocations).chain(client).cloned());
+        if paths.is_empty() {
+            return Ok(0);
+        }
+        waiting_for_disk(move || {
+            let mut hasher = DefaultHasher::new();
+            // The login reports a file that cannot be read.
+            for file in paths.iter().filter_map(|path| std::fs::metadata(path).ok()) {
+                (file.len(), file.modified().ok()).hash(&mut hasher);
+            }
+            Ok(hasher.finish())
+        })
+        .await
     }
 
     /// Reads the files.

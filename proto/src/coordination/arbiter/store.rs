@@ -21,14 +21,14 @@ const LASTING_FAILURES: u32 = 4;
 /// Maximum time by which a node's wall clock corrects that of an API server. A wrong clock prolongs holds by it.
 const CLOCK_CORRECTION: Duration = Duration::from_secs(30);
 
-/// A request to the store. The driver reports exactly one result for each, within `timeout`.
+/// A request to the store. The driver reports exactly one result for each.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StoreRequest {
     /// Id of the request.
     pub token: u64,
     /// What it reads or writes.
     pub access: Access,
-    /// Time after which the request has failed.
+    /// Time after which the request has failed. The driver can extend it while the store responds to other requests.
     pub timeout: Duration,
 }
 
@@ -327,6 +327,9 @@ impl Lane {
                 }
                 if now.since(began) < timeout / 4 {
                     self.timeouts = self.timeouts.saturating_sub(1);
+                } else if now.since(began) > timeout {
+                    // It has waited behind others, and the next write must not reach the store after its deadline.
+                    self.timeouts += u32::from(timeout < LONGEST_TIMEOUT);
                 }
             }
         }

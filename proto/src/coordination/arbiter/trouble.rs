@@ -224,7 +224,7 @@ impl Arbiter {
             return found(
                 "The arbiter has failed",
                 failure.to_string(),
-                "check the store and the setting `arbiter`, and that a pooler has free connections. Leaders, jobs and claims resume by themselves",
+                "check the store, the setting `arbiter` with its password and certificates, and that a pooler has free connections. The node keeps retrying",
             );
         }
         if let Some(short_id) = self.identity.foreign_leader() {

@@ -23,7 +23,8 @@ fn function(schema: &str) -> String {
     identifier(schema) + ".seafoam_copy_grants()"
 }
 
-pub(in crate::postgres) async fn create_function(pool: &Pool, schema: &str) -> Result<(), Failure> {
+/// Returns the statement that creates the function.
+pub(in crate::postgres) fn create_function(schema: &str) -> String {
     let Tables { records, names } = Tables::new(schema);
     let grant = literal(&format!("GRANT {} ON {names} TO ", Table::Names.privileges()));
     let (records, names) = (literal(&records), literal(&names));
@@ -36,12 +37,11 @@ pub(in crate::postgres) async fn create_function(pool: &Pool, schema: &str) -> R
            LOOP EXECUTE {grant} || other; END LOOP; \
          END"
     ));
-    let create = format!(
+    format!(
         "CREATE OR REPLACE FUNCTION {} RETURNS void LANGUAGE plpgsql \
          SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS {body}",
         function(schema)
-    );
-    pool.write(&[(&create, &[])]).await.map(drop)
+    )
 }
 
 /// Returns whether the function would give this role the privileges that it lacks. A table from a migration has none.

@@ -19,7 +19,7 @@ use super::migration::Table;
 use super::pipeline::INSUFFICIENT_PRIVILEGE;
 use super::records::{LOCK_NOT_AVAILABLE, Records, UNDEFINED_TABLE};
 use super::table::columns;
-use crate::host::logged;
+use crate::host::{Reminder, logged};
 use sql::Tables;
 use sweep::Sweeper;
 
@@ -33,12 +33,14 @@ const REQUEST_TIMEOUTS: &str = "set_config('lock_timeout', '500ms', true)";
 const ROW_WAIT: Duration = Duration::from_millis(500);
 /// Its retry waits for no row.
 const RETRY_TIMEOUTS: &str = "set_config('lock_timeout', '50ms', true)";
-/// Minimum interval between two warnings of locked rows.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// A sweep locks rows in any order, and must be the one that gives up in a deadlock. Renewals wait behind it, and a
 /// long transaction can leave any number of dead rows in its way.
 const SWEEP_TIMEOUTS: &str =
     "set_config('lock_timeout', '50ms', true), set_config('statement_timeout', '400ms', true)";
+/// Number of consecutive failed sweeps from which a node warns. A single one can lose against another node.
+const FAILED_SWEEPS: u32 = 5;
+/// Follows the names of all records, so the writes that lock the header are the last of their transaction.
+const HEADER_ORDER: &str = "~";
 
 /// Lists the roles that could run a node with the table `$1`, but lack a privilege on the table `$2`. The anonymous
 /// roles of an HTTP API cannot log in.
@@ -58,7 +60,8 @@ fn advisory_lock(cluster: &str) -> i64 {
 pub(super) struct Rows {
     sweeper: Mutex<Sweeper>,
     missing_since: Mutex<Option<Instant>>,
-    warned_at: Mutex<Option<Instant>>,
+    locked_reminder: Mutex<Reminder>,
+    sweep_reminder: Mutex<Reminder>,
 }
 
 impl Rows {
@@ -104,20 +107,21 @@ impl Rows {
         request: &RowRequest,
     ) -> Result<Vec<Row>, Failure> {
         let (sql, values) = tables.statement(&records.cluster, request);
-        let began = Instant::now();
-        let result = run(records, tables, REQUEST_TIMEOUTS, &sql, &values).await;
+        let first_record = match request {
+            RowRequest::Exchange(exchange) => exchange.rows.first().map(|row| &*row.record),
+            RowRequest::Recover(_) | RowRequest::List(_) => None,
+        };
+        let (order, began) = (first_record.unwrap_or(HEADER_ORDER), Instant::now());
+        let result = run(records, tables, order, REQUEST_TIMEOUTS, &sql, &values).await;
         let (Err(failure), RowRequest::Exchange(exchange)) = (&result, request) else {
             return result;
         };
         if !failure.has_code(LOCK_NOT_AVAILABLE) || began.elapsed() < ROW_WAIT {
             return result;
         }
-        let rows =
-            run(records, tables, RETRY_TIMEOUTS, &tables.exchange_unlocked(exchange), &values)
-                .await?;
-        let mut warned_at = self.warned_at.lock();
-        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-            *warned_at = Some(Instant::now());
+        let sql = tables.exchange_unlocked(exchange);
+        let rows = run(records, tables, order, RETRY_TIMEOUTS, &sql, &values).await?;
+        if self.locked_reminder.lock().is_due(Instant::now()) {
             logged!(
                 Warn,
                 "arbiter: another transaction has locked seafoam_names or rows of it, so calls wait"
@@ -153,7 +157,7 @@ impl Rows {
         let tables = Tables::new(&schema);
         let ([record, key], lock) = (after, !advisory_lock(&records.cluster));
         let values = [records.cluster.clone(), record, key, count.to_string(), lock.to_string()];
-        match run(records, &tables, SWEEP_TIMEOUTS, &tables.sweep(), &values).await {
+        match run(records, &tables, HEADER_ORDER, SWEEP_TIMEOUTS, &tables.sweep(), &values).await {
             Ok(last) => self.sweeper.lock().continue_after(columns(last)),
             Err(failure) if failure.has_code(INSUFFICIENT_PRIVILEGE) => {
                 if !grants::copy(&records.pool, &schema).await.unwrap_or(false) {
@@ -163,7 +167,18 @@ impl Rows {
                     );
                 }
             }
-            Err(failure) => logged!(Debug, "arbiter: expired rows stay for now: {failure}"),
+            Err(failure) => {
+                let is_lasting = self.sweeper.lock().unfinished >= FAILED_SWEEPS;
+                if is_lasting && self.sweep_reminder.lock().is_due(Instant::now()) {
+                    logged!(
+                        Warn,
+                        "arbiter: seafoam_names grows, because the removal of expired rows keeps failing: \
+                         {failure}. Look for a long transaction in the database"
+                    );
+                } else {
+                    logged!(Debug, "arbiter: expired rows stay for now: {failure}");
+                }
+            }
         }
     }
 }
@@ -171,6 +186,7 @@ impl Rows {
 async fn run(
     records: &Records,
     tables: &Tables,
+    order: &str,
     timeouts: &str,
     sql: &str,
     values: &[String],
@@ -183,7 +199,7 @@ async fn run(
     );
     let lock = advisory_lock(&records.cluster).to_string();
     let values = Vec::from_iter(values.iter().map(String::as_str));
-    records.pool.write(&[(&begin, &[&*lock]), (sql, &values)]).await
+    records.pool.write_shared(order, &[(&begin, &[&*lock]), (sql, &values)]).await
 }
 
 fn count_moved_sql(schema: &str) -> String {

@@ -6,6 +6,7 @@ use seafoam_proto::unstable::rows::{MARKER, record_names};
 
 use super::EXCLUDED_ROLES;
 use super::sql::{COLUMNS, Tables};
+use crate::host::logged;
 use crate::postgres::connection::Failure;
 use crate::postgres::pipeline::INSUFFICIENT_PRIVILEGE;
 use crate::postgres::records::{Records, SERVER, TRANSACTION};
@@ -16,20 +17,32 @@ const HAS_TABLE: &str = "SELECT 1 WHERE to_regclass($1) IS NOT NULL \
 /// Precedes each write of a record.
 pub(in crate::postgres) async fn start_if_new(records: &Records) -> Result<(), Failure> {
     if records.may_start_rows.load(Ordering::Relaxed) {
-        match start(records).await {
-            Err(failure) if !failure.has_code(INSUFFICIENT_PRIVILEGE) => return Err(failure),
-            Ok(()) | Err(_) => records.may_start_rows.store(false, Ordering::Relaxed),
+        let obstacle = match start(records).await {
+            Err(failure) if failure.has_code(INSUFFICIENT_PRIVILEGE) => Some(failure.to_string()),
+            result => result?,
+        };
+        if records.may_start_rows.swap(false, Ordering::Relaxed)
+            && let Some(obstacle) = obstacle
+        {
+            logged!(
+                Warn,
+                "arbiter: this cluster uses records: {obstacle}. `seafoam store rows` converts it \
+                 to rows, which write much less"
+            );
         }
     }
     Ok(())
 }
 
-async fn start(store: &Records) -> Result<(), Failure> {
+/// Returns why the cluster cannot start with rows.
+async fn start(store: &Records) -> Result<Option<String>, Failure> {
     let (Tables { records, names }, pool) = (&Tables::new(&store.schema()?), &store.pool);
-    if pool.read(&[(HAS_TABLE, &[names])]).await?.is_empty()
-        || !pool.read(&[(EXCLUDED_ROLES, &[records, names])]).await?.is_empty()
-    {
-        return Ok(());
+    if pool.read(&[(HAS_TABLE, &[names])]).await?.is_empty() {
+        return Ok(Some(format!("{names} does not exist, or PostgreSQL is older than version 12")));
+    }
+    let excluded = pool.read(&[(EXCLUDED_ROLES, &[records, names])]).await?.concat();
+    if !excluded.is_empty() {
+        return Ok(Some(format!("privileges on {names} are missing for {}", excluded.join(", "))));
     }
     // The tables may have been emptied under a running cluster. The header therefore names another server, so that
     // the record `leader` decides on a recovery. A record that another node writes meanwhile keeps its format.
@@ -45,5 +58,5 @@ async fn start(store: &Records) -> Result<(), Failure> {
          FROM header, unnest(string_to_array($2, ',')) name ORDER BY name ON CONFLICT (cluster, name) DO NOTHING"
     );
     let all = Vec::from_iter(record_names()).join(",");
-    pool.write(&[(&insert, &[&store.cluster, &all])]).await.map(drop)
+    pool.write(&[(&insert, &[&store.cluster, &all])]).await.map(|_| None)
 }

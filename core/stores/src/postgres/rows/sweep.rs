@@ -29,6 +29,8 @@ pub(super) struct Sweeper {
     swept_at: Option<Instant>,
     /// `None` at first, and after a sweep that has not succeeded.
     position: Option<Position>,
+    /// Number of sweeps that have begun since the last successful one.
+    pub(super) unfinished: u32,
 }
 
 impl Sweeper {
@@ -47,13 +49,14 @@ impl Sweeper {
             return None;
         }
         self.swept_at = Some(Instant::now());
+        self.unfinished = self.unfinished.saturating_add(1);
         let position = self.position.take().or_else(random_position)?;
         Some((position, std::mem::take(&mut self.debt).max(FEWEST_ROWS)))
     }
 
     /// `None` stands for the end of the table.
     pub(super) fn continue_after(&mut self, last: Option<Position>) {
-        self.position = Some(last.unwrap_or_default());
+        (self.position, self.unfinished) = (Some(last.unwrap_or_default()), 0);
     }
 }
 
