@@ -117,6 +117,20 @@ def test_nodes_start_beside_the_one_that_the_variable_names(made: Agents, tmp_pa
     )
 
 
+def test_status_names_a_seed_that_has_never_responded(made: Agents, tmp_path: Path) -> None:
+    hosts = tmp_path / "hosts"
+    seed = f"file:{hosts}"
+    for name, defaults, code, state in (("north", "0.5", 0, "ok"), ("south", "0.6", 1, "warning")):
+        made.start(name, f"--initial-hosts={seed}", SEAFOAM_DEFAULTS=defaults)
+        made.await_output(f"The seed {seed} has never responded", "status", node=name)
+        result = made.ask("status", node=name)
+        assert (result[0], result[1].partition(":")[0]) == (code, state)
+        address = made.addresses.pop(name)
+    hosts.write_text(address)
+    until("it responds", lambda: made.ask("status")[1].startswith("ok: All 2 members are healthy"))
+    until("the mention ends", lambda: "seed" not in made.ask("status")[1])
+
+
 def test_nodes_are_found_in_a_range_of_ports(tmp_path: Path) -> None:
     # No other program uses this address, so the following ports are free.
     port = free_port()

@@ -1,4 +1,4 @@
-//! What a node finds wrong with the voters, the arbiter, its tables, links, maps and jobs. `seafoam status`, `seafoam doctor`
+//! What a node finds wrong with the voters, the arbiter, its seeds, tables, links, maps and jobs. `seafoam status`, `seafoam doctor`
 //! and the live page all show these texts.
 
 use std::sync::{Arc, Weak};
@@ -8,7 +8,7 @@ use seafoam_proto::unstable::{
     VoteState, VoterReport, VoterStatus,
 };
 
-use super::health::Headline;
+use super::health::{Headline, HealthState};
 use super::value::{ToJson, fields};
 use super::wording::{count, list, sentence};
 use super::{failures, voters};
@@ -96,6 +96,27 @@ pub(super) fn login_failure(cluster: &Cluster) -> Result<Option<String>> {
     let store = cluster.shared.store.get().and_then(Weak::upgrade);
     let Some(failure) = store.and_then(|store| store.login_failure()) else { return Ok(None) };
     Ok((cluster.all_stats()?.arbiter_failing == 0).then_some(failure))
+}
+
+/// Names the entries of `initial_hosts` that have never responded.
+pub(super) fn of_seeds(cluster: &Cluster) -> Result<Option<Headline>> {
+    let (settings, shared) = (cluster.all_settings()?, &cluster.shared);
+    if shared.name_wait().is_some() {
+        return Ok(None); // the seeds respond, but this node adds no members
+    }
+    let members = shared.healthy_addresses();
+    let hosts = settings.initial_hosts.iter();
+    let silent = hosts.filter_map(|seed| Some((seed, shared.seeds.silence(seed, &members)?)));
+    let (seeds, causes): (Vec<_>, Vec<_>) = silent.unzip();
+    let Some((first, cause)) = seeds.first().zip(causes.first()) else { return Ok(None) };
+    let (noun, verb) = if seeds.len() == 1 { ("seed", "has") } else { ("seeds", "have") };
+    let title = format!("The {noun} {} {verb} never responded", list(&seeds, NAMED));
+    // With older defaults, a health check may wait for this node before the seed is started.
+    let is_warning = settings.policy().warn_of_unreached_seeds
+        && shared.seeds.first_contact.is_open()
+        && cluster.healthy_nodes()?.len() == 1;
+    let state = if is_warning { HealthState::Warning } else { HealthState::Ok };
+    Ok(Some(Headline::new("seeds", state, &title, &format!("{first}: {cause}."))))
 }
 
 fn of_login(failure: &str) -> Problem {

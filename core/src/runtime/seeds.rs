@@ -128,6 +128,7 @@ async fn follow_seed(search: PortSearch, text: String, mut is_first: bool) {
                 shared.place_seed(&text, &all, addresses.unresolved.is_none());
                 if Box::pin(contact(&search, &text, addresses)).await {
                     log.answered();
+                    shared.seeds.note_answered(&text);
                     pause = LONGEST_PAUSE;
                 } else if shared.name_wait().is_none() {
                     log.unanswered(&shared.seeds, &all);

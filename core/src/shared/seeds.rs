@@ -37,6 +37,8 @@ pub(crate) struct Seeds {
     /// Addresses that have accepted the connection of an exchange that is still in progress, with
     /// its failure if nothing else follows.
     connected: Mutex<SortedMap<SocketAddr, Failure>>,
+    /// The seeds that have been a member or this node, by their text.
+    answered: Mutex<BTreeSet<String>>,
     /// Added nodes that have not answered yet, by their text.
     pub(crate) added: Mutex<BTreeSet<String>>,
     /// Calls of `join` that wait for the outcome of an exchange. They are as many as the addresses
@@ -304,7 +306,32 @@ impl Seeds {
     pub(crate) fn remove(&self, seed: &str) {
         self.addresses.lock().remove(seed);
         self.unresolved.lock().remove(seed);
+        self.answered.lock().remove(seed);
         self.evidence_changed.notify_one();
+    }
+
+    pub(crate) fn note_answered(&self, seed: &str) {
+        self.answered.lock().insert(seed.to_owned());
+    }
+
+    /// Returns why a seed has never responded, or `None` if it has, or if no attempt has failed yet. `members` has the
+    /// addresses of healthy members.
+    pub(crate) fn silence(&self, seed: &str, members: &BTreeSet<SocketAddr>) -> Option<String> {
+        if self.answered.lock().contains(seed) {
+            return None;
+        }
+        let addresses = self.addresses.lock().get(seed).cloned().unwrap_or_default();
+        let mut failures = Vec::new();
+        for address in &addresses {
+            match self.finding(address, members) {
+                Finding::Member => return None,
+                Finding::Failed(failure) => failures.push(failure),
+                Finding::Own | Finding::Pending => {}
+            }
+        }
+        let unresolved =
+            self.unresolved.lock().get(seed).map(|why| format!("it does not resolve: {why}"));
+        unresolved.or_else(|| failures.into_iter().min().map(|failure| failure.to_string()))
     }
 
     /// Stores why a seed has no addresses.
