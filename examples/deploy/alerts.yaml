@@ -24,6 +24,12 @@ groups:
         annotations:
           summary: "the requests of {{ $labels.instance }} to the arbiter fail"
           description: "`seafoam status` and the log give the store's reason."
+      - alert: SeafoamArbiterLoginFailing
+        expr: seafoam_arbiter_login_failing > 0
+        for: 2m
+        annotations:
+          summary: "{{ $labels.instance }} cannot log in to the arbiter again, and works only until its connection ends"
+          description: "`seafoam status` and the log give the reason, such as an outdated password or certificate."
       - alert: SeafoamVoterCannotVote
         expr: max by (job, voter, state) (seafoam_voter_unable) > 0
         for: 2m

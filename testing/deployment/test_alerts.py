@@ -33,6 +33,7 @@ FAULTS = {
     "NoQuorum": ("valid", "0x15"),
     "NoLeader": ("leader", "0x15"),
     "ArbiterFailing": ("arbiter_failing", "1x15"),
+    "ArbiterLoginFailing": ("arbiter_login_failing", "1x15"),
     "VoterCannotVote": ("voter_unable", "1x15"),
     "VoterListsDiffer": ("voter_list_differs", "1x15"),
     "TableNearlyFull": ("table_fill_ratio", "0.8x15"),

@@ -206,8 +206,11 @@ impl StoreRegisters {
         basis: Time,
         interval: Duration,
     ) -> Time {
-        let period = (interval.as_micros() as u64).max(1);
-        let index = if self.moved.contains(index_of(key)) { 0 } else { index_of(key) };
+        let is_row = self.moved.contains(index_of(key));
+        // With slow commits, a renewal that is due just after a request has left waits for three of them.
+        let is_slow = is_row && self.rows.lane.ended.since(basis) > interval / 2;
+        let period = (interval.as_micros() as u64 / if is_slow { 2 } else { 1 }).max(1);
+        let index = if is_row { 0 } else { index_of(key) };
         let phase = period * u64::from(index) / u64::from(SHELVES) + u64::from(ctx.short_id());
         basis + Duration::from_micros(period - (basis.0 + phase) % period)
     }
