@@ -65,6 +65,7 @@ class Cluster {
     this.#native = handle
     this.#listeners = listeners
     this.#log = log
+    listeners.ownLog = log
     listeners.begin((kinds) => handle.events({ kinds }))
     // A structured clone would have no methods. Node refuses to clone the object if it supports
     // that.
@@ -356,8 +357,10 @@ class Cluster {
   setLogger(logger) {
     const before = this.#log
     this.#log = null
+    this.#listeners.ownLog = null
     before?.close() // the old logger receives the earlier lines
     this.#log = reading(this.#native, logger, this.setLogger)
+    this.#listeners.ownLog = this.#log
   }
 
   map(name, options) {

@@ -39,6 +39,8 @@ class Listeners {
   #onEnd = null
   #finished = null
   #onError
+  /** Reads the log of the cluster for its own logger, or null. It outlasts the cluster's `close`. */
+  ownLog = null
 
   /**
    * Takes a function that opens a subscription for some kinds of events, or for all if it gets none,
@@ -225,12 +227,21 @@ class Listeners {
     const isUnexpected = event.type === 'closed' && entry.selected?.includes('closed') === false
     if (isUnexpected && error instanceof TypeError && error.message.includes('undefined')) return
     if (this.#onError === null) {
-      const text = String(error?.stack ?? error)
-      this.#log.logError(`a callback threw on a ${event.type} event: ${text}`)
+      this.#logError(`a callback threw on a ${event.type} event: ${String(error?.stack ?? error)}`)
       return
     }
     // What the function throws is an uncaught exception of the process, and other callbacks go on.
     process.nextTick(this.#onError, error, event)
+  }
+
+  #logError(text) {
+    if (this.ownLog === null) {
+      this.#log.logError(text)
+      return
+    }
+    // The log in the addon ends when the cluster closes, but callbacks can fail later.
+    const line = this.#log.errorLine(text)
+    if (line) this.ownLog.write(line)
   }
 
   #ended() {

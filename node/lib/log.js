@@ -64,14 +64,22 @@ class LogReader {
    */
   deliver() {
     const batch = this.#lines.drain(BATCH)
-    for (const line of batch) {
-      try {
-        this.#take(line)
-      } catch {
-        // If the logger throws, the line is lost. There is no place to report that.
-      }
-    }
+    for (const line of batch) this.#pass(line)
     return batch.length > 0
+  }
+
+  /** Passes a line on that follows the waiting ones. This also works after `close`. */
+  write(line) {
+    this.deliver()
+    this.#pass(line)
+  }
+
+  #pass(line) {
+    try {
+      this.#take(line)
+    } catch {
+      // If the logger throws, the line is lost. There is no place to report that.
+    }
   }
 }
 

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use napi::bindgen_prelude::{Buffer, BufferSlice, Either};
 use napi_derive::napi;
-use seafoam::{AnyEvent, AnyEvents, EventKind, EventKinds, EventOptions, limits};
+use seafoam::{AnyEvent, AnyEvents, EventKind, EventKinds, EventOptions, LogRecord, limits};
 
 use crate::error::{Result, guard};
+use crate::log::NativeLogRecord;
 use crate::wake::{Bell, Source};
 use crate::{pack, parse};
 
@@ -42,6 +43,7 @@ fn kinds(words: Option<&[String]>) -> seafoam::Result<EventKinds> {
 }
 
 type ErrorLog = Box<dyn Fn(&str) + Send>;
+type ErrorLine = Box<dyn Fn(&str) -> Option<LogRecord> + Send>;
 
 /// One subscription. Dropping it ends it.
 #[napi(js_name = "Events")]
@@ -50,7 +52,7 @@ pub struct NativeEvents {
     source: Arc<Source>,
     batch: Vec<AnyEvent>,
     /// Set for the subscription of callbacks, which can still fail after it has ended.
-    error_log: Option<ErrorLog>,
+    errors: Option<(ErrorLog, ErrorLine)>,
 }
 
 impl NativeEvents {
@@ -59,7 +61,7 @@ impl NativeEvents {
         let source = bell.source();
         let (bell, marked) = (Arc::clone(bell), Arc::clone(&source));
         events.set_wake(Some(Box::new(move || bell.mark(&marked))));
-        Self { events: Some(events), source, batch: Vec::new(), error_log: None }
+        Self { events: Some(events), source, batch: Vec::new(), errors: None }
     }
 
     pub fn of_cluster(&self) -> Option<&seafoam::Events> {
@@ -107,7 +109,7 @@ impl NativeEvents {
             if let Some(events) = self.of_cluster() {
                 events.feed_callbacks(false);
                 events.set_kinds(kinds);
-                self.error_log = Some(Box::new(events.error_log()));
+                self.errors = Some((Box::new(events.error_log()), Box::new(events.error_line())));
             }
             Ok(())
         })
@@ -117,9 +119,15 @@ impl NativeEvents {
     #[napi]
     pub fn log_error(&self, text: String) -> Result<()> {
         guard(|| {
-            self.error_log.iter().for_each(|log| log(&text));
+            self.errors.iter().for_each(|(log, _)| log(&text));
             Ok(())
         })
+    }
+
+    /// Returns the log line for the error of a callback, if errors are logged.
+    #[napi]
+    pub fn error_line(&self, text: String) -> Result<Option<NativeLogRecord>> {
+        guard(|| Ok(self.errors.as_ref().and_then(|(_, line)| line(&text)).map(Into::into)))
     }
 
     /// Whether nothing will follow.

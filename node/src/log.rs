@@ -103,6 +103,17 @@ pub struct NativeLogRecord {
     pub node: String,
 }
 
+impl From<seafoam::LogRecord> for NativeLogRecord {
+    fn from(line: seafoam::LogRecord) -> Self {
+        Self {
+            level: line.level.to_string(),
+            text: line.text,
+            cluster: line.cluster.to_string(),
+            node: line.node.to_string(),
+        }
+    }
+}
+
 impl NativeClusterLogLines {
     pub fn new(lines: Arc<LogLines>, bell: &Arc<Bell>) -> Self {
         let source = bell.source();
@@ -125,13 +136,7 @@ impl NativeClusterLogLines {
     #[napi]
     pub fn drain(&self, most: u32) -> Vec<NativeLogRecord> {
         let lines = self.lines.drain_records(most as usize, Duration::ZERO);
-        let record = |line: seafoam::LogRecord| NativeLogRecord {
-            level: line.level.to_string(),
-            text: line.text,
-            cluster: line.cluster.to_string(),
-            node: line.node.to_string(),
-        };
-        lines.into_iter().map(record).collect()
+        lines.into_iter().map(Into::into).collect()
     }
 
     /// Gives later lines back to the logger of the process.

@@ -442,6 +442,25 @@ test('the errors of callbacks reach the logger of the cluster', async (t) => {
   ])
 })
 
+test('so do errors during and after close', async (t) => {
+  const logged = recorder(2)
+  const logger = ({ level, text, node }) => level === 'error' && logged.callback(text.split('\n')[0], node)
+  const one = await Cluster.start({ ...ALONE, logLevel: 'error', logger })
+  t.after(() => setLogLevel('off'))
+  let reject
+  one.on('closed', () => new Promise((_, fail) => (reject = fail)))
+  one.on('closed', () => {
+    throw new Error('during')
+  })
+  await one.close()
+  reject(new Error('after'))
+  await logged.reached()
+  assert.deepEqual(logged.calls, [
+    ['a callback threw on a closed event: Error: during', 'alone'],
+    ['a callback threw on a closed event: Error: after', 'alone'],
+  ])
+})
+
 test('a filtered callback need not expect the closed event', async () => {
   const errors = []
   const one = await Cluster.start({ ...ALONE, onCallbackError: (error) => errors.push(error.message) })

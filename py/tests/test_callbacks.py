@@ -410,6 +410,26 @@ def test_exceptions_reach_the_logger_of_the_cluster(caplog):
 
 
 @in_loop
+@pytest.mark.parametrize("is_blocking", [False, True])
+async def test_exceptions_of_handlers_reach_the_logger_of_the_cluster(caplog, is_blocking):
+    config = own()
+    async with seafoam.Cluster(**config, logger=logging.getLogger("shop")) as cluster:
+        group = cluster.group("orders")
+        handlers = {"member": lambda *_: 1 / 0, "stop_on_error": True}
+        serving = (
+            asyncio.to_thread(group.blocking.serve, **handlers)
+            if is_blocking
+            else group.serve(**handlers)
+        )
+        address = cluster.local_node().address
+        async with seafoam.Cluster(**config, initial_hosts=address) as other, other.group("orders"):
+            with pytest.raises(ZeroDivisionError):
+                await asyncio.wait_for(serving, SECONDS)
+    raised = [(record.name, record.exc_info[0]) for record in caplog.records if record.exc_info]
+    assert raised == [("shop", ZeroDivisionError)]
+
+
+@in_loop
 async def test_a_busy_loop_does_not_change_the_order_of_callbacks():
     async with seafoam.Cluster(**own()) as cluster:
         seen = []

@@ -297,6 +297,15 @@ impl Events {
         move |text| log.mark(|| Self::log_callback_error(text))
     }
 
+    /// Returns a function that creates the log line for the error of a callback, if errors are logged.
+    ///
+    /// A binding passes that line to the cluster's logger itself, because callbacks can fail after the log has ended.
+    #[doc(hidden)]
+    pub fn error_line(&self) -> impl Fn(&str) -> Option<crate::LogRecord> + Send + use<> {
+        let (log, level) = (Arc::clone(&self.hub.log), crate::LogLevel::Error);
+        move |text| crate::log::is_logged(level).then(|| log.line(level, text.to_owned()))
+    }
+
     /// Writes the error of a callback to the log of the cluster whose thread calls it.
     #[doc(hidden)]
     pub fn log_callback_error(text: &str) {

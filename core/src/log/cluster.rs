@@ -47,6 +47,13 @@ struct Names {
     node: Arc<str>,
 }
 
+impl Names {
+    fn line(self, level: LogLevel, text: String) -> LogRecord {
+        let Self { cluster, node } = self;
+        LogRecord { level, text: printable(text), cluster, node, time: SystemTime::now() }
+    }
+}
+
 impl Default for ClusterLog {
     fn default() -> Self {
         let lines = Arc::new(Lines::new(|line| process().add(line.clone())));
@@ -90,6 +97,11 @@ impl ClusterLog {
         poll_fn(move |context| log.mark(|| task.as_mut().poll(context)))
     }
 
+    /// Returns a line of this cluster, without writing it.
+    pub(crate) fn line(&self, level: LogLevel, text: String) -> LogRecord {
+        self.names.lock().clone().line(level, text)
+    }
+
     /// Announces that no more lines follow.
     pub(crate) fn end(&self) {
         self.lines.end();
@@ -118,16 +130,9 @@ pub(crate) fn carried<T>(run: impl FnOnce() -> T) -> impl FnOnce() -> T {
 /// that of the process.
 pub(crate) fn write(level: LogLevel, text: String) {
     let log = current();
-    let Names { cluster, node } =
-        log.as_ref().map(|log| log.names.lock().clone()).unwrap_or_default();
+    let names = log.as_ref().map(|log| log.names.lock().clone()).unwrap_or_default();
     let lines = log.as_ref().map(|log| &log.lines).filter(|lines| lines.is_taken());
-    lines.unwrap_or_else(|| process()).add(LogRecord {
-        level,
-        text: printable(text),
-        cluster,
-        node,
-        time: SystemTime::now(),
-    });
+    lines.unwrap_or_else(|| process()).add(names.line(level, text));
 }
 
 /// Escapes control characters and indents further lines. A text can contain the error of an application or a server,

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import logging
-import weakref
 from collections.abc import Callable, Collection, Iterator
 from enum import Enum, auto
 from operator import length_hint
@@ -11,14 +9,13 @@ from time import monotonic
 from typing import TYPE_CHECKING, TypeVar
 
 from seafoam import _native
-from seafoam._log import OwnLogger, records
+from seafoam._log import ErrorLog, OwnLogger
 from seafoam._native import BroadcastEvent, ClosedEvent, Node, StatusEvent, Subscription
 from seafoam._words import EventKind, NodeStatus
 
 if TYPE_CHECKING:
     from seafoam import Event
     from seafoam._arguments import Kinds
-    from seafoam._log import ClusterLogger
 
 # Time that closing a cluster waits for callbacks that still have events to process.
 JOIN_SECONDS = 1.0
@@ -76,37 +73,23 @@ class ErrorReport:
         *,
         is_filtered: bool,
     ) -> None:
-        """Refer to the cluster weakly, because its callbacks must not keep it alive."""
-        owner = None if cluster is None else cluster._original or cluster
+        """Prepare the report for one callback."""
         self._on_error = on_error
         self._is_filtered = is_filtered
-        self._owner = None if owner is None else weakref.ref(owner)
-        self._logger: ClusterLogger | None = None if owner is None else owner._own_logger()
+        self._log = ErrorLog(cluster)
 
     def report(self, event: Event, error: BaseException, caught: type[BaseException]) -> None:
         """Report an exception. One of type `caught` that the report raises is logged."""
         if self._is_filtered and _expected_other_kind(event, error):
             return
         if self._on_error is None:
-            self._log("a callback raised on a %s event; it stays installed", event, error)
+            text = "a callback raised on a %s event; it stays installed"
+            self._log.write(error, text, event.kind)
             return
         try:
             self._on_error(error)
         except caught as failure:
-            self._log("on_callback_error raised on a %s event", event, failure)
-
-    def _log(self, text: str, event: Event, error: BaseException) -> None:
-        owner = None if self._owner is None else self._owner()
-        logger = self._logger if owner is None else owner._own_logger()
-        if logger is not None:
-            try:
-                origin = {"cluster": "", "node": ""}
-                logger.log(logging.ERROR, text, event.kind, exc_info=error, extra=origin)
-            except Exception:  # noqa: BLE001 - the logger can raise anything
-                records.exception("the logger failed on a line; it stays installed")
-            else:
-                return
-        records.error(text, event.kind, exc_info=error)
+            self._log.write(failure, "on_callback_error raised on a %s event", event.kind)
 
 
 class CallbackHandle:

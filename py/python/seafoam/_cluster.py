@@ -26,7 +26,7 @@ from seafoam._keyring_asyncio import Keyring
 from seafoam._leadership import Leadership
 from seafoam._locks import HoldTimes
 from seafoam._locks_asyncio import Lock, Locking, acquire
-from seafoam._log import OwnLogger, records
+from seafoam._log import ErrorLog, OwnLogger, records
 from seafoam._loop import result, running_hub
 from seafoam._map_asyncio import Map
 from seafoam._native import Joined, NativeMap, NativeRunner, Node, Receipt, list_tasks
@@ -407,7 +407,7 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `invalid_config` for a name that is not accepted; `conflict` if this node is already
         in the group; `busy` if this node is in too many groups.
         """
-        return Group(name, self._group(name, shares_state, reads), self._work)
+        return Group(name, self._group(name, shares_state, reads), self._work, ErrorLog(self))
 
     def map(
         self,

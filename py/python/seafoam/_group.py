@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from seafoam._arguments import Payload
+from seafoam._log import ErrorLog
 from seafoam._native import Node
 
 if TYPE_CHECKING:
@@ -18,11 +19,14 @@ Receivers = Iterable[Node | str] | Node | str
 class GroupCalls:
     """The calls that do not wait for other members."""
 
-    def __init__(self, name: str, native: NativeGroup, work: RunningWork | None) -> None:
+    def __init__(
+        self, name: str, native: NativeGroup, work: RunningWork | None, log: ErrorLog | None
+    ) -> None:
         self.name = name
         """Name of the group."""
         self._native = native
         self._work = work
+        self._log = log or ErrorLog()
         if work is not None:
             work.add(self)
 

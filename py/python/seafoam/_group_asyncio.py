@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
     from seafoam import Event
+    from seafoam._log import ErrorLog
     from seafoam._native import NativeGroup
     from seafoam._work import RunningWork
 
@@ -39,9 +40,15 @@ class Group(GroupCalls):
     until `serve` has ended.
     """
 
-    def __init__(self, name: str, native: NativeGroup, work: RunningWork | None = None) -> None:
+    def __init__(
+        self,
+        name: str,
+        native: NativeGroup,
+        work: RunningWork | None = None,
+        log: ErrorLog | None = None,
+    ) -> None:
         """Create a group. Programs call `Cluster.group` instead."""
-        super().__init__(name, native, work)
+        super().__init__(name, native, work, log)
         self._events = Events(native.events())
         self._events._reader.group = native
         self._server: Server | None = None
@@ -63,7 +70,7 @@ class Group(GroupCalls):
     @cached_property
     def blocking(self) -> BlockingGroup:
         """This group with the calls for threads. Read or serve only one of the two forms."""
-        other = BlockingGroup(self.name, self._native, self._work)
+        other = BlockingGroup(self.name, self._native, self._work, self._log)
         other.asyncio = self
         return other
 
@@ -314,6 +321,7 @@ class Group(GroupCalls):
             subject_request,
             presence,
             stop_on_error,
+            self._log,
         )
         server = self._server = Server(self._native, self._events._reader, handlers)
         await server.run()

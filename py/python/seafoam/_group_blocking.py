@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from seafoam import Event
     from seafoam._group_asyncio import Group as AsyncGroup
+    from seafoam._log import ErrorLog
     from seafoam._native import Events, NativeGroup
     from seafoam._work import RunningWork
 
@@ -38,9 +39,15 @@ class Group(GroupCalls):
     `serve` has ended.
     """
 
-    def __init__(self, name: str, native: NativeGroup, work: RunningWork | None = None) -> None:
+    def __init__(
+        self,
+        name: str,
+        native: NativeGroup,
+        work: RunningWork | None = None,
+        log: ErrorLog | None = None,
+    ) -> None:
         """Create a group. Programs call `Cluster.group` instead."""
-        super().__init__(name, native, work)
+        super().__init__(name, native, work, log)
         self._server: Server | None = None
         self._reader: threading.Thread | None = None
 
@@ -60,7 +67,7 @@ class Group(GroupCalls):
         """This group with the calls for asyncio. Read or serve only one of the two forms."""
         from seafoam._group_asyncio import Group as AsyncGroup
 
-        other = AsyncGroup(self.name, self._native, self._work)
+        other = AsyncGroup(self.name, self._native, self._work, self._log)
         other.blocking = self
         return other
 
@@ -142,6 +149,7 @@ class Group(GroupCalls):
             subject_request,
             presence,
             stop_on_error,
+            self._log,
         )
         server = self._server = Server(self._native, self.events(), handlers)
         server.run()

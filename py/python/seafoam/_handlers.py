@@ -6,7 +6,6 @@ from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from seafoam._errors import failure
-from seafoam._log import records
 from seafoam._native import (
     ClosedEvent,
     LaggedEvent,
@@ -21,6 +20,7 @@ from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
     from seafoam import Event
+    from seafoam._log import ErrorLog
     from seafoam._native import NativeGroup
 
 Request = RequestEvent | SubjectRequestEvent
@@ -31,7 +31,7 @@ END_SECONDS = 10.0
 
 
 class Handlers(NamedTuple):
-    """The functions of the program."""
+    """The functions of the program, and what happens with their exceptions."""
 
     message: Callable[..., object] | None
     request: Callable[..., Any] | None
@@ -44,6 +44,7 @@ class Handlers(NamedTuple):
     subject_request: Callable[..., Any] | None
     presence: Callable[..., object] | None
     stop_on_error: bool
+    log: ErrorLog
 
     def call(self, request: Request) -> Any:  # noqa: ANN401 - a payload or an awaitable
         """Return the result of the handler for a request, or `UNHANDLED` if there is no handler."""
@@ -84,14 +85,14 @@ def fail(group: NativeGroup, handlers: Handlers, event: Event, error: BaseExcept
     """Report the exception of a handler that runs in order, and raise it if it ends `serve`."""
     if isinstance(event, ClosedEvent):
         raise error
-    report(group, event, error)
+    report(group, handlers.log, event, error)
     if handlers.stop_on_error:
         raise error
 
 
-def report(group: NativeGroup, event: Event, error: BaseException) -> None:
+def report(group: NativeGroup, log: ErrorLog, event: Event, error: BaseException) -> None:
     """Pass the failure of a handler to the dispatcher, and log it."""
     node = getattr(event, "sender", None) or getattr(event, "node", None)
     origin, reason = "" if node is None else node.name, f"{type(error).__name__}: {error}"
     line = group.fail(str(event.kind), origin, getattr(event, "id", 0), reason)
-    records.error("%s", line, exc_info=error)
+    log.write(error, "%s", line)

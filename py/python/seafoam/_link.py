@@ -14,7 +14,7 @@ from seafoam import _exit, _project, _shared
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._forked import call_in_child
 from seafoam._handlers import report
-from seafoam._log import records
+from seafoam._log import ErrorLog, records
 from seafoam._mailbox import Waiter, wake
 from seafoam._native import (
     ClosedEvent,
@@ -103,7 +103,8 @@ class Link(ABC):
                 link.group.leave()
             _project.mark(cluster)
             if all_rooms:
-                group = Group(name, cluster._group_with_all_subjects(name), cluster._work)
+                native = cluster._group_with_all_subjects(name)
+                group = Group(name, native, cluster._work, ErrorLog(cluster))
             else:
                 group = cluster.group(name, reads=reads)
             link = _links[name] = cls(cluster, group, reads)
@@ -271,7 +272,7 @@ class Link(ABC):
             if event is None:
                 records.exception("group %s: the periodic cleanup failed", self.group.name)
             else:
-                report(self.group._native, event, error)
+                report(self.group._native, self.group._log, event, error)
 
     def _handle(self, event: Event, woken: list[Waiter]) -> None:
         if isinstance(event, (SubjectMessageEvent, MessageEvent)):

@@ -191,6 +191,30 @@ class OwnLogger(ClusterBase):
             _pumps.add(pump)
 
 
+class ErrorLog:
+    """Logs the exceptions of the program's functions, with the logger of their cluster."""
+
+    def __init__(self, cluster: OwnLogger | None = None) -> None:
+        """Refer to the cluster weakly, because its callbacks and groups must not keep it alive."""
+        owner = None if cluster is None else cluster._original or cluster
+        self._owner = None if owner is None else weakref.ref(owner)
+        self._last_logger: ClusterLogger | None = None if owner is None else owner._own_logger()
+
+    def write(self, error: BaseException, text: str, *arguments: object) -> None:
+        """Log an exception. Use the logger `seafoam` if the cluster has none, or that one fails."""
+        owner = None if self._owner is None else self._owner()
+        logger = self._last_logger if owner is None else owner._own_logger()
+        if logger is not None:
+            try:
+                origin = {"cluster": "", "node": ""}
+                logger.log(logging.ERROR, text, *arguments, exc_info=error, extra=origin)
+            except Exception:  # noqa: BLE001 - the logger can raise anything
+                records.exception("the logger failed on a line; it stays installed")
+            else:
+                return
+        records.error(text, *arguments, exc_info=error)
+
+
 def set_logger(logger: Logger | None) -> None:
     """Set the function that receives the log lines of the process.
 

@@ -108,7 +108,7 @@ class Server:
                 self._responses[task] = made
                 task.add_done_callback(self._forget)
         except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - from a handler
-            report(self._group, request, error)
+            report(self._group, self._handlers.log, request, error)
 
     async def _respond(self, request: Request, response: Awaitable[Any]) -> None:
         try:
@@ -117,7 +117,7 @@ class Server:
             self._group.reject(request.id, "the function was cancelled")
             raise
         except Exception as error:  # noqa: BLE001 - a handler can raise anything
-            report(self._group, request, error)
+            report(self._group, self._handlers.log, request, error)
 
     def _forget(self, task: asyncio.Task[None]) -> None:
         response = self._responses.pop(task)

@@ -81,7 +81,7 @@ class Server:
                 try:
                     thread.start()  # a daemon, as this thread is
                 except RuntimeError as error:
-                    report(self._group, event, error)
+                    report(self._group, self._handlers.log, event, error)
         self._is_over = True
         self._over.set()
 
@@ -93,4 +93,4 @@ class Server:
             else:
                 self._group.respond(request.id, response)
         except caught as error:
-            report(self._group, request, error)
+            report(self._group, self._handlers.log, request, error)

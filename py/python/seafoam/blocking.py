@@ -25,7 +25,7 @@ from seafoam._group_blocking import Group
 from seafoam._keyring_blocking import Keyring
 from seafoam._locks import HoldTimes
 from seafoam._locks_blocking import Lock, Locking, acquire
-from seafoam._log import OwnLogger, records
+from seafoam._log import ErrorLog, OwnLogger, records
 from seafoam._map_blocking import Map, MapWatch
 from seafoam._native import (
     ClusterBase,
@@ -643,7 +643,7 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `invalid_config` for a name that is not accepted; `conflict` if this node is already
         in the group; `busy` if this node is in too many groups.
         """
-        return Group(name, self._group(name, shares_state, reads), self._work)
+        return Group(name, self._group(name, shares_state, reads), self._work, ErrorLog(self))
 
     def map(
         self,
