@@ -5,7 +5,10 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import queue
+import subprocess
+import sys
 import threading
 from collections.abc import Iterator
 from datetime import datetime, timedelta, timezone
@@ -245,6 +248,39 @@ def test_only_the_moves_at_startup_are_merged(
         finish([scheduler])
     assert runs == ([0] if is_starting else [0, 1])
     assert ("ran it at its startup" in caplog.text) == is_starting
+
+
+@pytest.mark.parametrize(("defaults", "expected"), [("0.5", [0, 1]), ("0.6", [0])])
+def test_replicas_share_the_first_run_of_a_cron_job(defaults, expected):
+    done = subprocess.run(
+        [sys.executable, "-c", CRON_AT_STARTUP],
+        env=os.environ | {"SEAFOAM_DEFAULTS": defaults, "SEAFOAM_ARBITER": "none"},
+        capture_output=True,
+        text=True,
+        timeout=SECONDS,
+        check=True,
+    )
+    assert done.stdout == f"{expected}\n"
+
+
+CRON_AT_STARTUP = """
+import queue, uuid
+from datetime import datetime
+from apscheduler.schedulers.background import BackgroundScheduler
+from seafoam.apscheduler import ThreadPoolExecutor
+
+runs, name, ended = [], f"sync {uuid.uuid4()}", queue.Queue()
+for replica in range(2):
+    executor = ThreadPoolExecutor()
+    executor._run_job_success = lambda *_: ended.put(None)
+    scheduler = BackgroundScheduler(executors={"default": executor})
+    options = {"next_run_time": datetime.now(), "misfire_grace_time": 60}
+    scheduler.add_job(runs.append, "cron", [replica], day=1, id=name, **options)
+    scheduler.start()
+    ended.get()
+    scheduler.shutdown()
+print(runs)
+"""
 
 
 @pytest.mark.parametrize("kind", [ThreadPoolExecutor, AsyncIOExecutor])

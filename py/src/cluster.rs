@@ -214,6 +214,11 @@ impl ClusterBase {
         Some(Pending::nothing(closing))
     }
 
+    /// Returns whether replicas share the extra run of a cron job that they add at their start.
+    fn _shares_startup_runs(&self) -> PyResult<bool> {
+        self.call(|cluster| Ok(cluster.all_settings()?.policy().share_startup_runs))
+    }
+
     /// Lets the node outlast the next `close` while a function of `to_thread` runs.
     fn _keep_blocking_work(&self) {
         self.running.get().into_iter().for_each(Cluster::keep_blocking_work);

@@ -58,6 +58,8 @@ pub struct Policy {
     pub suit_hosted_servers: bool,
     /// The status of a node that cannot reach any seed is a warning.
     pub warn_of_unreached_seeds: bool,
+    /// Replicas that add a cron job with a `next_run_time` at their start perform that run only once.
+    pub share_startup_runs: bool,
 }
 
 /// The values of `defaults` that differ from the one before.
@@ -108,6 +110,7 @@ impl Policy {
             retry_after_panic: since_0_6,
             suit_hosted_servers: since_0_6,
             warn_of_unreached_seeds: since_0_6,
+            share_startup_runs: since_0_6,
         }
     }
 }
@@ -264,6 +267,7 @@ const CHANGES_OF_0_6: &[&str] = &[
     "a job is retried after a panic in Rust or Go, or any exception in C++",
     "a new cluster in PostgreSQL has rows beside other logins, in tables of the role that its login inherits from",
     "`seafoam status` warns if the node is alone because no seed resolves or responds",
+    "replicas share the `next_run_time` of a cron job that they add to APScheduler at their start",
 ];
 
 const fn has_arbiter(settings: &AllSettings) -> bool {

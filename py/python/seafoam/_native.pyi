@@ -65,6 +65,8 @@ class ClusterBase:
         r"""Returns None if the cluster is not running. If a start is in progress, the cluster closes
         when the start completes.
         """
+    def _shares_startup_runs(self) -> bool:
+        r"""Returns whether replicas share the extra run of a cron job that they add at their start."""
     def _keep_blocking_work(self) -> None:
         r"""Lets the node outlast the next `close` while a function of `to_thread` runs."""
     def _join(self, addresses: Sequence[str], timeout: float | None) -> Pending:

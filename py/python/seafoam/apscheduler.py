@@ -22,6 +22,7 @@ from typing import Any
 from apscheduler.events import EVENT_JOB_ADDED, EVENT_JOB_MODIFIED, EVENT_JOB_REMOVED
 from apscheduler.executors import asyncio as asyncio_executors
 from apscheduler.executors import base, pool
+from apscheduler.triggers.cron import CronTrigger
 from apscheduler.util import iscoroutinefunction_partial
 
 from seafoam import _apscheduler_runs as runs
@@ -113,7 +114,7 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
 
     def start(self, scheduler: Any, alias: str) -> None:  # noqa: ANN401 - untyped
         """Start the shared cluster, so that it has found the others before the first run."""
-        self._cluster()
+        self._shares_startup_runs = self._cluster()._shares_startup_runs()
         self._startup_ends = monotonic() + _STARTUP_SECONDS
         super().start(scheduler, alias)
         events = EVENT_JOB_ADDED | EVENT_JOB_MODIFIED | EVENT_JOB_REMOVED
@@ -176,14 +177,21 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
         elif event.code == EVENT_JOB_ADDED:
             if job.next_run_time and job.next_run_time <= datetime.now(timezone.utc):
                 self._immediate.add(job.id)
+            # The time of an interval job falls into a slot, which the replicas share anyway.
+            if self._shares_startup_runs and isinstance(job.trigger, CronTrigger):
+                self._note_startup_run(job)
         else:
-            last_time = self._last_times.get(job.id)
-            if monotonic() < self._startup_ends and runs.is_off_schedule(job, last_time):
-                earlier = self._at_startup.get(job.id)
-                if earlier is None or last_time is None or last_time < earlier:  # it has not run
-                    self._at_startup[job.id] = job.next_run_time
-            if runs.is_moved(job, last_time):
+            self._note_startup_run(job)
+            if runs.is_moved(job, self._last_times.get(job.id)):
                 self._on_demand[job.id] = job.next_run_time
+
+    def _note_startup_run(self, job: Job) -> None:
+        """Remember the first extra run that the startup requests, as each replica's does."""
+        last_time = self._last_times.get(job.id)
+        if monotonic() < self._startup_ends and runs.is_off_schedule(job, last_time):
+            earlier = self._at_startup.get(job.id)
+            if earlier is None or last_time is None or last_time < earlier:  # it has not run
+                self._at_startup[job.id] = job.next_run_time
 
     def _cluster(self) -> Cluster:
         cluster = _shared.shared(**self._config)
