@@ -21,7 +21,9 @@ from harness import LONG_S, Process, free_port, until
 TOP = Path(__file__).resolve().parents[2]
 PASSWORD = "s3cret/@pass word"
 ENCODED_PASSWORD = "s3cret%2F%40pass%20word"
-POSTGRES = max(Path("/usr/lib/postgresql").glob("*/bin"), default=None)
+_INSTALLED = max(Path("/usr/lib/postgresql").glob("*/bin"), default=None)
+POSTGRES = Path(os.environ["POSTGRES_BIN"]) if "POSTGRES_BIN" in os.environ else _INSTALLED
+"""The directory with the programs of PostgreSQL."""
 SMALL_POOL = "default_pool_size = 2\nserver_reset_query_always = 1\n"
 # No program may fall back to a cluster in which the tests themselves run, or to a proxy.
 ENVIRONMENT = {"PATH": f"{TOP}/.tools/kubernetes/bin:{os.environ['PATH']}:/usr/sbin", "LC_ALL": "C"}
