@@ -1,4 +1,4 @@
-// The receiver in Go. The argument is the number of events. run.py builds it with the module of each tree.
+// The receiver in Go. run.py builds it with the module of each tree.
 package main
 
 import (
@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"strconv"
 	"time"
 
 	"seafoam.internal/seafoam"
@@ -20,17 +19,17 @@ func must[T any](value T, err error) T {
 }
 
 func main() {
-	count, seen, begun := must(strconv.Atoi(os.Args[1])), 0, time.Now()
+	seen, begun := 0, time.Now()
 	cluster := must(seafoam.Start(context.Background()))
 	must(cluster.OnStatus(func(*seafoam.Node, seafoam.NodeStatus) {}))
-	must(cluster.OnBroadcast(func(*seafoam.Node, []byte) {
-		switch seen {
-		case 0:
+	must(cluster.OnBroadcast(func(_ *seafoam.Node, payload []byte) {
+		switch {
+		case seen == 0:
 			fmt.Println("blocked")
 			must(os.Stdin.Read(make([]byte, 1)))
 			begun = time.Now()
-		case count:
-			fmt.Println("seconds", time.Since(begun).Seconds())
+		case len(payload) == 1:
+			fmt.Println("rate", float64(seen)/time.Since(begun).Seconds())
 			seen = -1
 		}
 		seen++

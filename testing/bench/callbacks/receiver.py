@@ -1,4 +1,4 @@
-"""The receiver in Python. The arguments are the number of events, and `asyncio` or `threads`."""
+"""The receiver in Python. The argument is `asyncio` or `threads`."""
 
 import asyncio
 import sys
@@ -8,19 +8,18 @@ import time
 import seafoam
 import seafoam.blocking
 
-COUNT = int(sys.argv[1])
 seen, begun = 0, 0.0
 
 
-def on_broadcast(_origin: seafoam.Node, _payload: bytes) -> None:
+def on_broadcast(_origin: seafoam.Node, payload: bytes) -> None:
     """Block at the first event of a round, and measure the time for the others."""
     global seen, begun
     if seen == 0:
         print("blocked", flush=True)
         sys.stdin.readline()
         begun = time.perf_counter()
-    elif seen == COUNT:
-        print("seconds", time.perf_counter() - begun, flush=True)
+    elif len(payload) == 1:
+        print("rate", seen / (time.perf_counter() - begun), flush=True)
         seen = -1
     seen += 1
 
@@ -38,7 +37,7 @@ async def with_asyncio() -> None:
     await asyncio.Event().wait()
 
 
-if sys.argv[2] == "asyncio":
+if sys.argv[1] == "asyncio":
     asyncio.run(with_asyncio())
 else:
     install(seafoam.blocking.Cluster.start())

@@ -6,7 +6,8 @@ Run this program with `PYTHONPATH=testing/lab`.
 
 One receiver for each tree and language joins a cluster. In each round, its callback blocks at
 the first broadcast, until all others are in its queue. The receivers then empty their queues one
-after the other, so the network and the sender are not measured.
+after the other, so the network and the sender are not measured. A broadcast of one byte ends the
+round. The receivers count their events, because a flood can lose some.
 """
 
 from __future__ import annotations
@@ -31,6 +32,7 @@ from harness import Process
 HERE = Path(__file__).resolve().parent
 LANGUAGES = ("python-asyncio", "python-threads", "node", "go", "java")
 PAYLOAD = bytes(16)
+END = bytes(1)
 # A queue holds 4 MiB of payloads.
 MOST_EVENTS = 200_000
 # Number of broadcasts between two receipts, which keep the sender from outrunning the receivers.
@@ -59,15 +61,15 @@ def build_java(tree: Path, directory: Path) -> list[str | Path]:
     return [jdk / "java", "--enable-native-access=ALL-UNNAMED", "-cp", directory, "Receiver"]
 
 
-def command_of(language: str, tree: Path, count: int, directory: Path) -> list[str | Path]:
+def command_of(language: str, tree: Path, directory: Path) -> list[str | Path]:
     """Build a receiver in `directory`, and return its command."""
     if language == "node":
-        return ["node", HERE / "receiver.mjs", str(count), (tree / "node" / "index.mjs").as_uri()]
+        return ["node", HERE / "receiver.mjs", (tree / "node" / "index.mjs").as_uri()]
     if language == "go":
-        return [build_go(tree, directory), str(count)]
+        return [build_go(tree, directory)]
     if language == "java":
-        return [*build_java(tree, directory), str(count)]
-    return [sys.executable, HERE / "receiver.py", str(count), language.removeprefix("python-")]
+        return build_java(tree, directory)
+    return [sys.executable, HERE / "receiver.py", language.removeprefix("python-")]
 
 
 def fill(sender: Cluster, receivers: list[Process], count: int) -> None:
@@ -90,6 +92,7 @@ def fill(sender: Cluster, receivers: list[Process], count: int) -> None:
                 raise
             time.sleep(0.005)
     time.sleep(1)  # lost broadcasts are retransmitted, and the gossip ends
+    sender.broadcast(END, receipt=True, timeout=TIMEOUT_SECONDS)
 
 
 def compare(language: str, trees: list[Path], count: int, rounds: int) -> list[list[float]]:
@@ -105,7 +108,7 @@ def compare(language: str, trees: list[Path], count: int, rounds: int) -> list[l
             directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
             library = tree / "target" / os.environ.get("PROFILE", "release") / "libseafoam.so"
             own = {"PYTHONPATH": str(tree / "py" / "python"), "SEAFOAM_LIBRARY": str(library)}
-            command = command_of(language, tree, count, directory)
+            command = command_of(language, tree, directory)
             receivers.append(stack.enter_context(Process(command, env=env | own)))
             receivers[-1].read_line("ready")
         sender.ready(len(trees) + 1, timeout=TIMEOUT_SECONDS)
@@ -114,7 +117,7 @@ def compare(language: str, trees: list[Path], count: int, rounds: int) -> list[l
             fill(sender, receivers, count)
             for receiver in reversed(receivers) if number % 2 else receivers:
                 receiver.write_line("")
-                rates[receiver].append(count / float(receiver.read_line("seconds").split()[1]))
+                rates[receiver].append(float(receiver.read_line("rate").split()[1]))
         sender.leave()  # while the receivers still acknowledge its last broadcasts
         return [values[WARM_UP_ROUNDS:] for values in rates.values()]
 
