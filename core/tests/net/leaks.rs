@@ -1,8 +1,9 @@
-//! Starts and closes many clusters, and checks that no thread and no file descriptor remains. This
+//! Starts and closes clusters, and checks that no thread and no file descriptor remains. Each
 //! test runs in a process of its own, because it counts those of the process.
 
 use crate::net_support::{
-    cluster_name, config, eventually, ran_in_own_process, start, threads_and_descriptors,
+    LONG, address, cluster_name, config, eventually, ran_in_own_process, start,
+    threads_and_descriptors,
 };
 
 #[test]
@@ -36,6 +37,27 @@ fn two_hundred_clusters_leave_no_threads_or_descriptors() {
         let (threads, now) = threads_and_descriptors();
         threads.is_empty() && now <= descriptors
     });
+}
+
+#[test]
+fn a_closed_cluster_that_the_program_keeps_has_no_descriptors() {
+    if ran_in_own_process() {
+        return;
+    }
+    one_engine_thread_serves_many();
+    eventually("the first thread ended", || threads_and_descriptors().0.is_empty());
+    let (_, descriptors) = threads_and_descriptors();
+    let name = cluster_name();
+    let first = start(config(&name).name("first"));
+    let second = start(config(&name).initial_hosts([address(&first).as_str()]));
+    let groups = [&first, &second].map(|cluster| cluster.group("news").unwrap());
+    groups[1].ready(2, LONG).wait().unwrap();
+    // It is too long for a datagram, so a connection is open when the clusters close.
+    groups[1].send("first", &[0; 10_000]).wait().unwrap();
+    for closing in [first.close(), second.close()] {
+        closing.wait().unwrap();
+    }
+    eventually("all descriptors are closed", || threads_and_descriptors().1 <= descriptors);
 }
 
 fn one_engine_thread_serves_many() {

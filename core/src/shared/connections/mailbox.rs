@@ -46,6 +46,9 @@ impl Mailbox {
             fn drop(&mut self) {
                 let task = self.0.task.lock().take();
                 drop(task);
+                // A closed cluster can keep its mailboxes, and a waker keeps the runtime's descriptors open.
+                let waker = self.0.state.lock().1.take();
+                drop(waker);
             }
         }
         *self.task.lock() = Some(task);
