@@ -35,7 +35,7 @@ _TOOLCHAINS = ("rustc --version", "cc --version", "node --version", "go version"
 # The variables of compilers and test runners, and those with which our Makefiles and tests choose.
 _VARIABLES = re.compile(
     r"(CARGO_|RUST|PYTEST_|SEAFOAM|NODE_|GO|CGO_|JAVA_|LD_).*|.*FLAGS|CC|CXX"
-    r"|ARGS|LIBRARY_DIR|LONG|MINUTES|NEEDS_ROOT|ONLY|.*SEEDS?|SLOW_TESTS|STORIES|TESTS"
+    r"|ARGS|LIBRARY_DIR|LONG|MINUTES|NEEDS_ROOT|ONLY|POSTGRES_BIN|.*SEEDS?|SLOW_TESTS|STORIES|TESTS"
 )
 # Cargo reads these files even if git ignores them.
 _LOCAL_FILES = (".cargo/config", ".cargo/config.toml")

@@ -786,6 +786,18 @@ _NIGHTLY = (
     ),
     *_part("other-java", *map(_on_java, (21, 25))),
     *_part(
+        "versions",
+        Step(
+            "other versions of postgresql, python and node",
+            "users",
+            "pytest testing/versions",
+            pytest,
+            (*_PYTHON, *_NODE, "testing/versions/*"),
+            (*_BINDINGS, *_PROGRAM),
+            needs=(tool("micromamba"),),
+        ),
+    ),
+    *_part(
         "migrations",
         Step(
             "migration tools",
