@@ -1,9 +1,9 @@
 //! Runs one seed of claims: the nodes of a random cluster claim the same names under faults.
 //!
 //! No name may have a second winner while it is remembered. After the faults, each new name must
-//! have exactly one winner, and every call must be decided.
+//! have exactly one winner, and a call for any earlier name must be decided.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use seafoam_proto::unstable::EngineExt;
@@ -288,7 +288,7 @@ impl Workload for Run {
         self.advance(pause);
     }
 
-    /// Ends all faults. Then all nodes claim a new name, and one claims each name that was won.
+    /// Ends all faults. Then all nodes claim a new name, and one claims each earlier name.
     fn recover(&mut self) {
         self.world.network.calm();
         self.world.wake_all();
@@ -301,7 +301,8 @@ impl Workload for Run {
         self.advance(HEALING);
         let first = self.calls.len();
         (0..self.nodes).for_each(|node| self.claim(node, "last".to_owned(), LONG));
-        for name in self.taken.keys().cloned().collect::<Vec<_>>() {
+        let names = self.calls[..first].iter().map(|call| call.name.clone());
+        for name in BTreeSet::from_iter(names) {
             let node = self.random.place(self.nodes);
             self.claim(node, name, LONG);
         }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use seafoam_proto::{Error, ErrorCode, Result, Time};
 
+use super::checkers::Check;
 use super::drawn::Control;
 use super::platform::{Platform, Role};
 
@@ -115,7 +116,7 @@ impl Platform {
         self.wait_until(limit, |it| it.pods.values().all(|pod| pod.caller.is_done()))
     }
 
-    /// Claims earlier names once more, including all that have no winner, and checks the results.
+    /// Claims earlier names once more, including all that have no winner, and checks that each is decided.
     pub(super) fn finish_claims(&mut self) {
         self.pods.values_mut().for_each(|pod| pod.caller.follows_schedule = false);
         if !self.report.is_stuck() {
@@ -125,6 +126,7 @@ impl Platform {
                 self.claims.without_winner().iter().for_each(|name| self.claim(*node, name));
             }
             self.await_claims(Duration::from_secs(40));
+            self.report.check(self.world.now, Check::Progress, self.claims.undecided());
         }
         self.claims.check_failed_calls(self.world.now, &mut self.report);
     }

@@ -161,6 +161,44 @@ fn a_caller_that_crashes_with_all_votes_keeps_the_claim() {
 }
 
 #[test]
+fn callers_that_crash_with_a_few_votes_each_leave_no_claim_undecided() {
+    let voters = ["a", "b", "c", "d", "e"];
+    // The other voters are a majority only in the second case.
+    for (count, callers, expected) in [(3, 2, false), (5, 2, true), (5, 3, false), (3, 3, false)] {
+        let names = voters[..count].iter().chain(&["x", "y", "z", "later"]).copied();
+        let options = Options::named(names).seed(1).lighthouses(count).disks();
+        let mut cluster = Cluster::start(options).unwrap();
+        assert_eq!(claim(&mut cluster, "later", "first"), Ok(true));
+        cluster.advance(seconds(3));
+        let callers = &["x", "y", "z"][..callers];
+        for (caller, voter) in callers.iter().zip(voters) {
+            let others = Vec::from_iter(voters[..count].iter().copied().filter(|it| *it != voter));
+            cluster.cut(&[caller], &others).unwrap();
+            cluster.claim(caller, "job").unwrap();
+        }
+        cluster.advance(millis(50));
+        callers.iter().for_each(|caller| cluster.crash(caller).unwrap());
+        cluster.heal();
+        assert_eq!(claim(&mut cluster, "later", "job"), Ok(expected), "{callers:?} of {count}");
+    }
+}
+
+#[test]
+fn a_crashed_caller_does_not_decide_for_one_that_can_still_fail() {
+    let mut cluster = after_a_claim(true);
+    cluster.advance(seconds(3));
+    cluster.cut(&["d"], &["b", "c"]).unwrap();
+    cluster.cut(&["e"], &["a", "c"]).unwrap();
+    cluster.claim("d", "job").unwrap();
+    let ticket = cluster.claim("e", "job").unwrap();
+    cluster.advance(millis(50));
+    cluster.crash("d").unwrap();
+    cluster.cut(&["e"], &["b"]).unwrap();
+    assert_eq!(claim(&mut cluster, "c", "job").unwrap_err().code(), ErrorCode::Timeout);
+    assert_eq!(retry_after_timeout(cluster, ticket, "c"), Ok(true));
+}
+
+#[test]
 fn a_caller_that_leaves_returns_its_votes() {
     // The handover waits for 2 s, so the longer cuts end while the node announces its leave.
     for cut in [0, 2100, 2300] {

@@ -1,5 +1,6 @@
 //! A model of one claim: three voters, two callers, and messages that are lost, repeated, late or
-//! reordered. A voter can restart with or without its memory.
+//! reordered. A voter can restart with or without its memory, and a caller can crash. In each state,
+//! the model also asks what a later call would return.
 //!
 //! Unlike the other models, this one restates the rules; the simulator checks the engine's code. It
 //! has no expiry, and one list of voters.
@@ -23,6 +24,10 @@ pub enum BrokenClaimRule {
     OneSource,
     /// Such a voter copies while votes of its previous process still count.
     NoQuiet,
+    /// A call loses only to a single crashed caller, and not to several that share the votes.
+    OneRival,
+    /// A call also loses to callers that still run.
+    Impatient,
 }
 
 /// The limits of one exploration.
@@ -47,6 +52,8 @@ struct Caller {
     /// Voters, as bits, whose votes it has received or can still receive.
     votes: u8,
     has_won: bool,
+    /// Its messages can still arrive.
+    has_crashed: bool,
 }
 
 /// A state of the model.
@@ -71,6 +78,8 @@ pub enum ClaimStep {
     Yield(usize),
     /// A caller has received the votes of a majority.
     Win(usize),
+    /// A caller crashes.
+    Crash(usize),
     /// Voter 0 restarts.
     Restart,
     /// Voter 0 copies the votes of another one.
@@ -92,6 +101,10 @@ impl Model for Claim {
                 steps.extend((1..=caller.attempt).map(|it| ClaimStep::Ask(number, it, voter)));
                 steps.extend((1..caller.attempt).map(|it| ClaimStep::Release(number, it, voter)));
             }
+            if caller.has_crashed {
+                continue;
+            }
+            steps.push(ClaimStep::Crash(number));
             if !caller.has_won && caller.attempt < self.attempts[number] {
                 steps.push(ClaimStep::Yield(number));
             }
@@ -124,6 +137,10 @@ impl Model for Claim {
                 }
             }
             ClaimStep::Win(caller) => state.callers[caller].has_won = true,
+            ClaimStep::Crash(caller) => {
+                let caller = &mut state.callers[caller];
+                (caller.has_crashed, caller.votes) = (true, 0);
+            }
             ClaimStep::Restart => {
                 state.has_restarted = true;
                 state.copied = (!self.disks).then_some(0);
@@ -140,6 +157,15 @@ impl Model for Claim {
         vec![
             Property::always("one caller at most wins", |_, state: &ClaimState| {
                 !state.callers.iter().all(|caller| caller.has_won)
+            }),
+            Property::always("a later call is decided", |model: &Self, state: &ClaimState| {
+                let state = model.after_faults(state);
+                let is_reported = |caller: &Caller| caller.has_won && !caller.has_crashed;
+                state.callers.iter().any(is_reported) || model.later_call(&state).is_some()
+            }),
+            Property::always("no call loses a free name", |model: &Self, state: &ClaimState| {
+                model.later_call(state) != Some(false)
+                    || model.later_call(&model.after_faults(state)) != Some(true)
             }),
             // Without these, a model in which nothing happens would pass.
             Property::sometimes("a later attempt wins", |_, state: &ClaimState| {
@@ -180,6 +206,45 @@ impl Claim {
         let needed = if self.breaks(BrokenClaimRule::OneSource) { 1 } else { 2 };
         let copied = state.copied.map(|copied| copied | 1 << source);
         state.copied = copied.filter(|copied| copied.count_ones() < needed);
+    }
+
+    /// Returns the state after voter 0 has completed its copy, and the calls that can still fail have
+    /// returned their votes.
+    fn after_faults(&self, state: &ClaimState) -> ClaimState {
+        let mut state = state.clone();
+        for source in 1..VOTERS {
+            if state.copied.is_some_and(|copied| copied & 1 << source == 0) {
+                self.copy(&mut state, source);
+            }
+        }
+        for (number, caller) in state.callers.iter().enumerate() {
+            if !caller.has_won && !caller.has_crashed {
+                state.voters.iter_mut().for_each(|votes| votes[number] = 0);
+            }
+        }
+        state
+    }
+
+    /// Returns the result of a third caller that reaches all voters, or `None` if it must wait.
+    fn later_call(&self, state: &ClaimState) -> Option<bool> {
+        let ready = &state.voters[usize::from(state.copied.is_some())..];
+        // A voter that has copied the votes of both callers names only the first one.
+        let rival_of = |votes: &Votes| votes.iter().position(|attempt| *attempt != 0);
+        let count = |rival| ready.iter().filter(|votes| rival_of(votes) == rival).count();
+        let is_gone = |caller: &usize| {
+            state.callers[*caller].has_crashed || self.breaks(BrokenClaimRule::Impatient)
+        };
+        let abandoned = (0..CALLERS).filter(is_gone).map(|caller| count(Some(caller)));
+        let abandoned = match self.breaks(BrokenClaimRule::OneRival) {
+            true => abandoned.max().unwrap_or(0),
+            false => abandoned.sum(),
+        };
+        let is_majority = |voters: usize| voters >= MAJORITY as usize;
+        if is_majority(count(None)) {
+            Some(true)
+        } else {
+            (!is_majority(VOTERS - abandoned)).then_some(false)
+        }
     }
 
     /// Explores all states. Returns their number and the names of the properties that do not hold.

@@ -6,9 +6,9 @@
 //! 3. A caller that finds a vote for a caller with a lower random number returns its votes when it
 //!    cannot win, or after 50 ms. It begins a new attempt 12 to 25 ms later. These times double up
 //!    to 1 s and 0.5 s.
-//! 4. If one attempt of another caller has enough votes for 2 s, and its process has exited, that
-//!    caller counts as the winner. A caller that may still run can fail and return its votes, so the
-//!    others wait for its report.
+//! 4. A caller has also lost if processes that have exited keep so many votes, for 2 s, that the rest
+//!    are no quorum. Nobody returns those votes, and one of their callers may have won. A caller that
+//!    may still run can fail and return its votes, so the others wait for its report.
 //!
 //! A vote counts for 1 s from the question, and only within half of `remember` from the start of
 //! the attempt. The caller asks again to keep it valid.
@@ -42,9 +42,9 @@ const QUICK_RESEND: Duration = Duration::from_millis(20);
 /// Time after which a caller returns its votes in favour of a caller with a lower number. It doubles
 /// each time, so that it soon exceeds any round trip.
 const FIRST_PATIENCE: Duration = Duration::from_millis(50);
-/// Time after which a caller that has exited with enough votes counts as the winner. Its last report
-/// has arrived by then.
-const SILENT_WINNER: Duration = Duration::from_secs(2);
+/// Time after which the vote for a caller that has exited counts as abandoned. Its last report has
+/// arrived by then.
+const ABANDONED_AFTER: Duration = Duration::from_secs(2);
 /// A loser passes on that a claim is taken only if it is remembered for at least this time.
 /// Otherwise keepers could renew each other's records without end.
 const WORTH_REPEATING: Duration = Duration::from_secs(5);
@@ -59,10 +59,11 @@ struct TimedAnswer {
     answer: ClaimAnswer,
 }
 
-/// Another caller that has enough votes.
+/// A keeper's vote for a caller whose process has exited.
 #[derive(Clone, Copy)]
-struct RivalBid {
+struct OrphanedVote {
     bid: Bid,
+    /// When this call first found it so.
     since: Time,
 }
 
@@ -83,7 +84,8 @@ struct ClaimCall {
     answers: SortedMap<u32, Option<TimedAnswer>>,
     resend: Retransmit,
     patience: Duration,
-    rival: Option<RivalBid>,
+    /// By the short id of the keeper. They outlast the attempts of this call.
+    orphans: SortedMap<u32, OrphanedVote>,
 }
 
 #[derive(Default)]
@@ -144,7 +146,7 @@ impl ClaimCalls {
             answers: SortedMap::new(),
             resend: VOTE_RESEND,
             patience: FIRST_PATIENCE,
-            rival: None,
+            orphans: SortedMap::new(),
         };
         io.ctx.timers.arm(call.deadline, CoordinationTimer::Claim(caller));
         self.calls.insert(caller, call);
@@ -404,12 +406,30 @@ impl ClaimCall {
             );
             return Some(Err(Error::busy(text)));
         }
-        let blocks = |rival: &Bid| tally.count(ClaimAnswer::Held(*rival)) >= tally.veto;
-        let rival =
-            tally.rivals().filter(blocks).find(|rival| running_caller(io.ctx, *rival).is_none())?;
-        let since = self.rival.filter(|last| last.bid == rival).map_or(io.now, |last| last.since);
-        self.rival = Some(RivalBid { bid: rival, since });
-        (io.now.since(since) >= SILENT_WINNER).then_some(Ok(false))
+        (self.count_abandoned(io, &tally) >= tally.veto).then_some(Ok(false))
+    }
+
+    /// Returns the number of keepers whose votes nobody will return.
+    fn count_abandoned(&mut self, io: &ClaimIo<'_>, tally: &VoteTally) -> usize {
+        let earlier = std::mem::replace(&mut self.orphans, SortedMap::new());
+        let mut abandoned = 0;
+        for (id, answer) in &tally.keepers {
+            let Some(keeper) = io.ctx.members.short_id_of(*id) else { continue };
+            let last = earlier.get(&keeper).copied();
+            let orphan = match answer.map(|timed| timed.answer) {
+                None => last,
+                Some(ClaimAnswer::Held(bid)) if running_caller(io.ctx, bid).is_none() => {
+                    let since = last.filter(|it| it.bid == bid).map_or(io.now, |it| it.since);
+                    abandoned += usize::from(io.now.since(since) >= ABANDONED_AFTER);
+                    Some(OrphanedVote { bid, since })
+                }
+                Some(_) => None,
+            };
+            if let Some(orphan) = orphan {
+                self.orphans.insert(keeper, orphan);
+            }
+        }
+        abandoned
     }
 
     /// Returns the error of a call that has reached its deadline, with the response of each keeper.

@@ -205,6 +205,15 @@ impl Claims {
         }
     }
 
+    /// Describes a name that has an open call, or only failed ones.
+    pub(crate) fn undecided(&self) -> Option<String> {
+        let is_decided = |state: &Name| state.win.is_some() || state.is_taken;
+        let failed = self.names.iter().filter(|(_, it)| it.failure.is_some() && !is_decided(it));
+        let name =
+            self.calls.values().map(|call| &call.name).chain(failed.map(|it| it.0)).next()?;
+        Some(format!("{name:?} is not decided after the faults: {}", self.last_error(name)))
+    }
+
     /// Returns a random name that was claimed before.
     pub(crate) fn pick(&self, random: &mut Random) -> Option<String> {
         random.pick(&self.order).cloned()
