@@ -101,6 +101,8 @@ pub(super) struct RunCall {
     start: Option<Start>,
     /// Whether the run that is ending has failed, and has retries left.
     is_retried: bool,
+    /// Whether the register may list its occurrence as waiting.
+    is_listed: bool,
     /// Whether it has taken over a [`QueuePlace`], and goes before the other waiters of its node.
     is_heir: bool,
     /// Whether it was told of its turn since it sent its last request.
@@ -134,6 +136,7 @@ impl RunCall {
             expires_at: Time::ZERO,
             start: None,
             is_retried: false,
+            is_listed: false,
             is_heir: false,
             has_turn: false,
             is_interrupted: false,
@@ -409,7 +412,7 @@ impl RunCall {
         self.search.on_response(io.now);
         match verdict {
             Verdict::Held { .. } if io.now < self.valid_until => {
-                self.status = RunStatus::Offered;
+                (self.status, self.is_listed) = (RunStatus::Offered, false);
                 self.due = (io.now + self.short_lease(io) / 4).min(self.valid_until);
             }
             Verdict::Held { .. } => self.send(io, Step::Acquire, true),
@@ -426,7 +429,9 @@ impl RunCall {
                 self.status = RunStatus::Over(Ok(None));
             }
             Verdict::Reserved => self.due = self.search.wait_for_confirmation(io.now),
-            Verdict::Blocked(held) => self.due = io.now + held.min(BLOCKED_POLL),
+            Verdict::Blocked(held) => {
+                (self.is_listed, self.due) = (true, io.now + held.min(BLOCKED_POLL));
+            }
             Verdict::Retriable(held) => {
                 self.search.aim_at(SearchGoal::Retry, io.now);
                 self.due = io.now + held.min(LONGEST_POLL);
@@ -502,7 +507,7 @@ impl RunCall {
             let is_queued =
                 matches!(self.subject, CallTarget::Lock(LockRequest { rank: Some(_), .. }));
             let has_written = self.cancel(io);
-            if has_written || is_offered || is_queued {
+            if has_written || is_offered || is_queued || self.is_listed {
                 self.send(io, Step::Withdraw { is_late: false }, has_written);
             }
         }

@@ -7,26 +7,27 @@
 //! | --- | --- |
 //! | lock | 1 as u8, holder u64, token varint, member text; state u8, and unless it is free: name text, time of the grant, lease in milliseconds varint, number of waiters u8, waiters |
 //! | waiter | caller u64, rank varint |
-//! | task | 2 as u8, holder u64, token varint, name text, reservation, last run, the times of the last success, failure and miss, number of misses varint, latest decided time, number of gaps u8, gaps; 1 as u8 if overdue, and optionally the unconfirmed caller u64 |
+//! | task | 2 as u8, holder u64, token varint, name text, reservation, last run, the times of the last success, failure and miss, number of misses varint, latest decided time, number of gaps u8, gaps; 1 as u8 if overdue, and optionally the unconfirmed caller u64 or 0, followed by the times of waiting occurrences |
 //! | reservation | number of the attempt as varint, or 0 and nothing more; scheduled time, 1 as u8 for an extra run |
 //! | last run | number of the attempt as varint, or 0 and nothing more; outcome u8, scheduled time, start time, duration in milliseconds plus 1 as varint or 0, member text, host text |
 //! | gap | distance of its start from the end of the previous gap as zigzag varint, length varint |
 //!
 //! A reader rejects other kinds, and never overwrites them. Version 0.2.0 ignores the fields after the semicolon of a
-//! lock or task, and drops them when it writes.
+//! lock or task, and drops them when it writes. Versions before 0.6.0 do the same with the waiting occurrences.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::entry::{
     Attempt, HOST_BYTES, LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, TaskEntry, WAITERS,
-    Waiter,
+    WAITING_OCCURRENCES, Waiter,
 };
 use super::undecided::{GAPS, Undecided};
 use crate::api::task::{RunOutcome, RunRecord, TaskRecord};
 use crate::limits;
 use crate::wire::DecodeError;
 use crate::wire::fields::{Reader, Sink};
+use crate::wire::registers::VALUE_BYTES;
 
 const LOCK: u8 = 1;
 const TASK: u8 = 2;
@@ -151,8 +152,17 @@ impl TaskEntry {
         out.put(&[self.undecided.gaps.len() as u8]);
         put_gaps(&mut out, &self.undecided.gaps);
         out.put(&[self.is_overdue.into()]);
-        if let Some(caller) = self.unconfirmed {
-            out.put(&caller.to_le_bytes());
+        if self.unconfirmed.is_some() || !self.waiting.is_empty() {
+            out.put(&self.unconfirmed.unwrap_or(0).to_le_bytes());
+        }
+        // The longest names and many gaps leave no space for all of them.
+        for scheduled in &self.waiting {
+            let length = out.len();
+            out.put_varint(*scheduled);
+            if out.len() > VALUE_BYTES {
+                out.truncate(length);
+                break;
+            }
         }
         out.into()
     }
@@ -180,7 +190,10 @@ impl TaskEntry {
         };
         let undecided = Undecided { latest: fields.varint()?, gaps: take_gaps(&mut fields)? };
         let (is_overdue, unconfirmed) = (fields.u8() == Ok(1), fields.u64().ok());
-        Ok(Self { holder, token, reserved, undecided, record, is_overdue, unconfirmed })
+        let times = std::iter::from_fn(|| unconfirmed.and_then(|_| fields.varint().ok()));
+        let waiting = times.take(WAITING_OCCURRENCES).collect();
+        let unconfirmed = unconfirmed.filter(|caller| *caller != 0);
+        Ok(Self { holder, token, reserved, undecided, record, is_overdue, unconfirmed, waiting })
     }
 }
 
@@ -264,7 +277,6 @@ mod tests {
 
     use super::*;
     use crate::coordination::tasks::undecided::GAPS_BYTES;
-    use crate::wire::registers::VALUE_BYTES;
 
     /// The year 2109.
     const LATE: u64 = (1 << 42) - 1;
@@ -296,6 +308,7 @@ mod tests {
             record,
             is_overdue: true,
             unconfirmed: Some(u64::MAX),
+            waiting: Vec::new(),
         }
     }
 
@@ -307,6 +320,21 @@ mod tests {
         let released_length = value.len() - 9;
         assert!(TaskEntry::decode(&value[..released_length]).is_ok());
         assert!((1..released_length).all(|end| TaskEntry::decode(&value[..end]).is_err()));
+    }
+
+    #[test]
+    fn waiting_occurrences_follow_the_released_fields_as_far_as_they_fit() {
+        let plain = TaskEntry { unconfirmed: None, ..largest() };
+        let mut entry = plain.clone();
+        assert!(entry.set_waiting(LATE, true) && entry.set_waiting(5, true));
+        assert!(entry.encode().starts_with(&[&*plain.encode(), &[0; 8], &[5]].concat()));
+        assert_eq!(TaskEntry::decode(&entry.encode()).as_ref(), Ok(&entry));
+
+        entry.undecided.gaps = (1..=8).map(|gap| (gap << 33, (gap << 33) + (1 << 30))).collect();
+        assert_eq!(gaps_bytes(&entry.undecided.gaps), GAPS_BYTES);
+        assert!(!entry.set_waiting(LATE - 1, true), "a write would change nothing");
+        assert!(entry.encode().len() <= VALUE_BYTES);
+        assert_eq!(TaskEntry::decode(&entry.encode()).map(|it| it.waiting), Ok(vec![5]));
     }
 
     #[test]

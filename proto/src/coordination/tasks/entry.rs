@@ -13,6 +13,10 @@ pub(crate) const HOST_BYTES: usize = 40;
 pub(crate) const LOCK_NAME_BYTES: usize = 100;
 /// Number of waiters that the entry of a lock lists. The others enter when a place is free, with their rank.
 pub(crate) const WAITERS: usize = 8;
+/// Number of waiting occurrences that the entry of a task lists. Later ones enter when a place is free.
+pub(crate) const WAITING_OCCURRENCES: usize = 4;
+/// Time for which a free lock or task is kept for the first waiter, which reads it at least once per second.
+pub(crate) const TURN: Duration = Duration::from_secs(3);
 
 /// What the hold time of a lock means. The numbers are stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -102,6 +106,8 @@ pub(crate) struct TaskEntry {
     pub(crate) is_overdue: bool,
     /// The last call whose reservation of a first attempt has expired, unless that attempt was retried.
     pub(crate) unconfirmed: Option<u64>,
+    /// The sorted scheduled times of the occurrences that wait for a run to end. They only determine the order.
+    pub(crate) waiting: Vec<u64>,
 }
 
 impl TaskEntry {
@@ -109,7 +115,7 @@ impl TaskEntry {
         self.record.last_run.as_ref().map(|run| run.outcome)
     }
 
-    /// Returns whether the hold time is a lease, and not the delay of a retry.
+    /// Returns whether the hold time is a lease, and not the delay of a retry or the turn of a waiter.
     pub(crate) fn has_lease(&self) -> bool {
         self.reserved.is_some() || self.outcome() == Some(RunOutcome::Running)
     }
@@ -122,6 +128,20 @@ impl TaskEntry {
         }
         (self.holder, self.token) = (caller, token);
         (self.reserved, self.is_overdue) = (Some(attempt), false);
+        // The earlier ones have not taken their turn, so their calls may be gone. Any others enter again.
+        self.waiting.retain(|scheduled| *scheduled > attempt.scheduled);
+    }
+
+    /// Lists an occurrence as waiting, or removes it. Returns whether that changes the stored value.
+    pub(crate) fn set_waiting(&mut self, scheduled: u64, is_waiting: bool) -> bool {
+        let before = self.encode();
+        match (self.waiting.binary_search(&scheduled), is_waiting) {
+            (Err(place), true) => self.waiting.insert(place, scheduled),
+            (Ok(place), false) => _ = self.waiting.remove(place),
+            (Ok(_), true) | (Err(_), false) => return false,
+        }
+        self.waiting.truncate(WAITING_OCCURRENCES);
+        self.encode() != before
     }
 
     /// Turns the reservation into the last run.

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::entry::{LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, WAITERS, Waiter, cut};
+use super::entry::{
+    LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, TURN, WAITERS, Waiter, cut,
+};
 use super::operation::{
     Applied, Found, Grant, Start, Step, StoreState, Verdict, has_exited, is_living, member_of,
 };
@@ -11,9 +13,6 @@ use crate::api::task::{LockOptions, LockRecord};
 use crate::context::Context;
 use crate::coordination::register::{Content, LINGER};
 use crate::wire::ClaimKey;
-
-/// Time for which a free lock is kept for the first waiter, which reads it at least once per second.
-const TURN: Duration = Duration::from_secs(3);
 
 /// What the caller of a lock wants.
 #[derive(Clone, Debug)]

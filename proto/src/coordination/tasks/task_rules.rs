@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::entry::{Attempt, TaskEntry};
+use super::entry::{Attempt, TURN, TaskEntry};
 use super::operation::{Applied, Found, Grant, Step, Verdict, is_living};
 use crate::api::task::{Overlap, RunOutcome, RunRecord, TaskOptions, TaskRecord};
 use crate::context::Context;
@@ -60,7 +60,8 @@ impl TaskRequest {
             Step::End(start, at, outcome) if is_own => {
                 entry.end(*outcome, Some(at.since(start.at).as_millis() as u64));
                 let delay = self.retriable_run(&entry).map(|run| retry_delay(run.attempt));
-                (Some(delay.unwrap_or_default()), Verdict::Over(None))
+                let turn = if entry.waiting.is_empty() { Duration::ZERO } else { TURN };
+                (Some(delay.unwrap_or(turn)), Verdict::Over(None))
             }
             Step::End(.., outcome) => {
                 note_earlier_end(&mut entry.record, self.first.scheduled, *outcome);
@@ -84,7 +85,11 @@ impl TaskRequest {
             found.holder_delay = found.holder_delay.max(RETRY_REPRIEVE);
         }
         let was_reserved = entry.holder == self.caller && entry.reserved.take().is_some();
-        let held = if was_reserved { Duration::ZERO } else { review_holder(ctx, found, entry) };
+        let had_lease = entry.has_lease();
+        let mut held = if was_reserved { Duration::ZERO } else { review_holder(ctx, found, entry) };
+        if had_lease && held.is_zero() && self.is_undecided(entry) && self.is_behind(entry) {
+            held = TURN; // a lost run has not begun the waiter's turn
+        }
         let decision = if let Step::Withdraw { is_late } = step {
             Err(if *is_late { self.decide_late(entry, held) } else { Verdict::Over(None) })
         } else if self.is_undecided(entry) {
@@ -107,13 +112,25 @@ impl TaskRequest {
             }
             Err(Verdict::Missed) => {
                 entry.miss(self.first);
+                entry.set_waiting(self.first.scheduled, false);
                 (Some(held), Verdict::Missed)
             }
             Err(verdict) => {
-                let gives_reprieve = held > found.content.held;
-                ((was_reserved || gives_reprieve).then_some(held), verdict)
+                let changes_order = match (step, &verdict) {
+                    (Step::Withdraw { .. }, _) => entry.set_waiting(self.first.scheduled, false),
+                    (_, Verdict::Blocked(_)) => entry.set_waiting(self.first.scheduled, true),
+                    _ => false,
+                };
+                let is_prolonged = held > found.content.held;
+                ((was_reserved || is_prolonged || changes_order).then_some(held), verdict)
             }
         }
+    }
+
+    /// Returns whether an earlier occurrence waits, and this one must let it go first.
+    fn is_behind(&self, entry: &TaskEntry) -> bool {
+        self.options.overlap == Overlap::Wait
+            && entry.waiting.first().is_some_and(|first| *first < self.first.scheduled)
     }
 
     fn is_undecided(&self, entry: &TaskEntry) -> bool {
@@ -154,6 +171,10 @@ impl TaskRequest {
             _ if entry.reserved.is_some() => Err(Verdict::Reserved),
             Overlap::Wait if is_running => Err(Verdict::Blocked(held)),
             Overlap::Wait if awaits_retry => Err(Verdict::Blocked(FIRST_RETRY_DELAY)),
+            // The turn ends with the hold time, so a waiter that is gone delays the others only once.
+            Overlap::Wait if self.is_behind(entry) && !held.is_zero() => {
+                Err(Verdict::Blocked(held))
+            }
             Overlap::Skip if is_running || awaits_retry => Err(Verdict::Missed),
             Overlap::Wait | Overlap::Skip | Overlap::Allow => {
                 // The caller's earlier attempts count even if the store has lost them.
