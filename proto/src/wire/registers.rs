@@ -19,7 +19,8 @@
 //! | 6, 7, 8 | the table is full; the keeper is still copying; it has other voters | |
 //!
 //! Type 7 with round 0 tells the waiter of a lock that its turn has come, and has its number in the place of the time.
-//! Versions before 0.4.0 ignore that as the response to no round.
+//! Versions before 0.4.0 ignore that as the response to no round. Type 5 with round 0 asks the receiver to enter a waiter
+//! into the queue of a lock, and has its rank in the place of the counter. Versions before 0.6.0 ignore it likewise.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -130,6 +131,21 @@ pub struct RegisterRow {
 impl RegisterMessage {
     pub(crate) const fn turn(key: ClaimKey, waiter: u64) -> Self {
         Self { key, round: 0, sent: waiter, body: Body::Response(Vote::Copying) }
+    }
+
+    pub(crate) const fn entry(key: ClaimKey, waiter: u64, rank: u64) -> Self {
+        let vote = Vote::Rejected(Ballot { counter: rank, proposer: 0 });
+        Self { key, round: 0, sent: waiter, body: Body::Response(vote) }
+    }
+
+    /// Returns the rank of the waiter if this is an [`entry`](Self::entry).
+    pub(crate) const fn entry_rank(&self) -> Option<u64> {
+        match &self.body {
+            Body::Response(Vote::Rejected(Ballot { counter, proposer: 0 })) if self.round == 0 => {
+                Some(*counter)
+            }
+            Body::Request { .. } | Body::Response(_) => None,
+        }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {

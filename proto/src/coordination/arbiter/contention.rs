@@ -1,4 +1,4 @@
-//! Lets a distant node renew its lease in a record that nearer nodes write all the time.
+//! Lets a distant node renew its lease, or take its turn at a lock, in a record that nearer nodes write all the time.
 //!
 //! The distant node loses each conditional write, and cannot report that. But the others see that its renewal is
 //! overdue, and then leave gaps between their new calls.
@@ -9,6 +9,7 @@ use super::shelf::Shelf;
 use super::store::ReadTime;
 use crate::context::Context;
 use crate::coordination::tasks::encoding::holder_of;
+use crate::coordination::tasks::lock_rules::is_promised;
 use crate::coordination::tasks::summary::Summary;
 use crate::coordination::times::working_part_of;
 use crate::support::paged::PagedMap;
@@ -44,7 +45,8 @@ impl Contention {
             // A holder renews after a quarter of its lease.
             let from_now = now + lease * 7 / 20..now + working_part_of(lease);
             let overdue = earlier.get(&(*key, row.held_until)).cloned().unwrap_or(from_now);
-            is_overdue |= overdue.contains(&now) && Summary::of(&row.value).has_lease;
+            is_overdue |= overdue.contains(&now)
+                && (Summary::of(&row.value).has_lease || is_promised(&row.value));
             self.overdue.insert((*key, row.held_until), overdue);
         }
         if is_overdue { self.wrote_at + ctx.lease() / 10 } else { Time::ZERO }

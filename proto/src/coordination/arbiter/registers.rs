@@ -484,11 +484,15 @@ impl StoreRegisters {
         writes |= shelf.recover(time, recovery, ctx.wall_micros(now)) || may_be_stale;
         let mut results = PagedMap::new();
         let queue = self.queues.get_mut(&index).filter(|_| self.store.may_decide);
+        let has_conflicts = queue.as_ref().is_some_and(|queue| queue.conflicts > 0);
         for Pending { key, request, delay } in
             queue.into_iter().flat_map(|queue| &mut queue.requests)
         {
             if now < yields_until && request.operation.is_seeking() && !request.has_written {
                 continue;
+            }
+            if let Some(row) = shelf.rows.get(key).filter(|_| has_conflicts) {
+                self.responses.extend(request.conflict_notice(now, &row.value));
             }
             writes |= request.has_written && may_still_write;
             *delay = delay.map(Delay::ended);

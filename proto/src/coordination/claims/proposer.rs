@@ -445,10 +445,13 @@ impl Proposer {
         reading: Reading,
         is_late: bool,
     ) -> bool {
-        let Some(request) = self.first(key).invariant("a round has a request") else {
-            return false;
-        };
+        let queue = self.queues.get(&key);
+        let request = queue.and_then(|queue| queue.requests.front());
+        let Some(request) = request.invariant("a round has a request") else { return false };
         let found = Found::new(&reading.latest, io.now, ballot.counter);
+        if queue.is_some_and(|queue| queue.conflicts > 0) {
+            self.responses.extend(request.conflict_notice(io.now, &reading.latest.value));
+        }
         match request.operation.apply(io.ctx, found) {
             Err(error) => self.complete(io.ctx, key, io.now, Err(error)),
             Ok((None, verdict)) if reading.is_chosen && !request.has_written => {

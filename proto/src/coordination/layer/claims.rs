@@ -108,7 +108,12 @@ impl Coordination {
         if let Some(sender) = sender {
             if message == RegisterMessage::turn(message.key, message.sent) {
                 return self.with_tasks(ctx, now, |tasks, io| {
-                    tasks.on_turn(io, message.sent);
+                    tasks.on_turn(io, message.key, message.sent);
+                });
+            }
+            if let Some(rank) = message.entry_rank() {
+                return self.with_tasks(ctx, now, |tasks, io| {
+                    tasks.on_entry(io, message.key, message.sent, rank);
                 });
             }
             self.with_claims(ctx, now, |it, ctx| {

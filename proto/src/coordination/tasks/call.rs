@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::arguments::check_lock;
+use super::errands::send_to_caller;
 use super::lock_rules::LockRequest;
-use super::operation::{Action, Grant, Operation, Start, Step, Verdict, member_of};
+use super::operation::{Action, Grant, Operation, Start, Step, Verdict};
 use super::registers::{Registers, Request, Response};
 use super::search::{BLOCKED_POLL, LONGEST_POLL, PATIENCE, Search, SearchGoal};
 use super::task_rules::{TaskRequest, retry_delay};
@@ -19,15 +20,16 @@ use crate::api::task::{LockOptions, Overlap, RunOutcome};
 use crate::context::Context;
 use crate::coordination::times::stopping_part_of;
 use crate::limits;
-use crate::membership::members::Member;
 use crate::time::Time;
+use crate::wire::ClaimKey;
 use crate::wire::registers::RegisterMessage;
-use crate::wire::{ClaimKey, Message};
 
 /// Time for which the end of a run, or a withdrawal, is retried in the background.
 const BACKGROUND: Duration = Duration::from_secs(3600);
 /// A shutdown leaves a lease of up to this length to expire. It is the longest default of `leader_lease_millis`.
 const BRIEF_LEASE: Duration = Duration::from_secs(10);
+/// Time for which a waiter tries to enter the queue of a lock before it asks the holder's node, and asks again.
+const ENTRY_PATIENCE: Duration = Duration::from_millis(250);
 /// The rates of two clocks differ by less than one part in this many.
 const RATE_MARGIN: u32 = 500;
 
@@ -103,6 +105,8 @@ pub(super) struct RunCall {
     is_retried: bool,
     /// Whether the register may list its occurrence as waiting.
     is_listed: bool,
+    /// When it last asked another node to enter it into the queue of its lock.
+    asked_at: Time,
     /// Whether it has taken over a [`QueuePlace`], and goes before the other waiters of its node.
     is_heir: bool,
     /// Whether it was told of its turn since it sent its last request.
@@ -137,6 +141,7 @@ impl RunCall {
             start: None,
             is_retried: false,
             is_listed: false,
+            asked_at: Time::ZERO,
             is_heir: false,
             has_turn: false,
             is_interrupted: false,
@@ -356,17 +361,13 @@ impl RunCall {
     }
 
     pub(super) fn on_response(&mut self, io: &mut TaskIo<'_>, response: Response) {
+        if let Ok(Verdict::Contended { holder, token }) = response.result {
+            return self.ask_for_entry(io, holder, token);
+        }
         let Some((step, _)) = self.request.take() else { return };
         if let Ok(Verdict::Held { grant, held }) = response.result {
             self.expires_at = response.basis + held;
             (self.grant, self.valid_until) = (Some(grant), self.expires_at - self.margin(held));
-        } else if let Ok(Verdict::PassedTo(waiter)) = response.result
-            && let Some(to) = member_of(io.ctx, waiter)
-                .map(Member::address)
-                .filter(|_| waiter as u32 != io.ctx.short_id())
-        {
-            let turn = RegisterMessage::turn(self.key, waiter).encode();
-            io.ctx.send_piece(to, &Message::Register { from: io.ctx.short_id() }, turn);
         }
         match (&step, response.result) {
             (Step::Renew(_) | Step::Verify(..), result) => {
@@ -438,12 +439,25 @@ impl RunCall {
             }
             Verdict::Over(holder) => self.status = RunStatus::Over(Ok(holder)),
             Verdict::Missed
+            | Verdict::Contended { .. }
             | Verdict::PassedTo(_)
             | Verdict::Verified
             | Verdict::Revoked
             | Verdict::Inspected(_)
             | Verdict::Map(_)
             | Verdict::Removed => self.status = RunStatus::Over(Ok(None)),
+        }
+    }
+
+    /// Asks the node of `holder`, whose writes succeed, to enter this waiter into the queue.
+    fn ask_for_entry(&mut self, io: &mut TaskIo<'_>, holder: u64, token: u64) {
+        if let (Some((Step::Acquire, since)), CallTarget::Lock(lock)) =
+            (&self.request, &mut self.subject)
+            && io.now >= self.asked_at.max(*since) + ENTRY_PATIENCE
+        {
+            self.asked_at = io.now;
+            let rank = *lock.rank.get_or_insert(token);
+            send_to_caller(io.ctx, holder, &RegisterMessage::entry(self.key, self.caller, rank));
         }
     }
 

@@ -31,6 +31,15 @@ pub(crate) struct LockRequest {
     pub(super) is_job: bool,
 }
 
+/// A change that a node makes for a waiter. It neither grants nor ends a hold, so it is safe at any time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum QueueChange {
+    /// Gives the waiter its place, or its turn if the lock is free.
+    Enter(Waiter),
+    /// Passes on the turn of this caller, which no longer waits.
+    Decline(u64),
+}
+
 /// The register of a lock while an operation changes it.
 #[derive(Clone, PartialEq, Eq)]
 struct Draft {
@@ -64,6 +73,17 @@ impl Draft {
             entry.holder = entry.waiters.remove(0).caller;
             entry.member = cut(ctx.members.name_of(entry.holder as u32), MEMBER_BYTES);
             (entry.state, self.held) = (LockState::Promised, TURN);
+        }
+    }
+
+    /// Does the same, and returns the verdict that tells the next waiter of its turn.
+    fn hand_over(&mut self, ctx: &Context, found: Found<'_>) -> Verdict {
+        // On Kubernetes, waiters poll too slowly to enter between quick turns.
+        let polls = self.is_crowded() || found.policy().is_kubernetes;
+        self.pass_on(ctx);
+        match self.entry.state == LockState::Promised && !polls {
+            true => Verdict::PassedTo(self.entry.holder),
+            false => Verdict::Over(None),
         }
     }
 
@@ -163,14 +183,7 @@ impl LockRequest {
             Step::End(..) if self.is_job && !lock.entry.waiters.is_empty() => {
                 lock.offer_to_waiters();
             }
-            Step::End(..) | Step::Withdraw { .. } => {
-                lock.pass_on(ctx);
-                // On Kubernetes, waiters poll too slowly to enter between quick turns.
-                let polls = before.is_crowded() || found.policy().is_kubernetes;
-                if lock.entry.state == LockState::Promised && !polls {
-                    verdict = Verdict::PassedTo(lock.entry.holder);
-                }
-            }
+            Step::End(..) | Step::Withdraw { .. } => verdict = lock.hand_over(ctx, found),
         }
         let writes = lock != before || matches!(verdict, Verdict::Held { .. });
         (writes.then(|| lock.content()), verdict)
@@ -252,6 +265,35 @@ impl LockRequest {
     }
 }
 
+impl QueueChange {
+    pub(super) fn apply(self, ctx: &Context, found: Found<'_>, entry: LockEntry) -> Applied {
+        let before = Draft { entry, held: found.content.held };
+        let mut lock = before.clone();
+        let LockEntry { holder, token, state, .. } = lock.entry;
+        let verdict = match self {
+            Self::Decline(caller) if caller == holder && state == LockState::Promised => {
+                lock.hand_over(ctx, found)
+            }
+            // The last holder has had its turn since it asked. A lock that seems free may have lost its holder.
+            Self::Enter(waiter)
+                if waiter.caller != holder
+                    && state != LockState::Unknown
+                    && found.recovery.is_zero() =>
+            {
+                lock.entry.enqueue(waiter);
+                if state == LockState::Free {
+                    lock.hand_over(ctx, found)
+                } else {
+                    let holder = lock.holder_name(ctx);
+                    Verdict::Queued { holder, token, ahead: 0, polls_slowly: false }
+                }
+            }
+            Self::Enter(_) | Self::Decline(_) => Verdict::Over(None),
+        };
+        ((lock != before).then(|| lock.content()), verdict)
+    }
+}
+
 /// Revokes the hold with this token. A retry of the operation therefore spares the next holder.
 pub(super) fn revoke(
     ctx: &Context,
@@ -287,6 +329,11 @@ pub(super) fn revoke(
 /// Returns what a register records about its lock, or `None` if it is free or not that of a lock.
 pub(crate) fn lock_record(ctx: &Context, key: ClaimKey, content: &Content) -> Option<LockRecord> {
     Draft { entry: LockEntry::decode(&content.value).ok()?, held: content.held }.record(ctx, key)
+}
+
+/// Returns whether a value is that of a lock which is kept for a waiter.
+pub(crate) fn is_promised(value: &[u8]) -> bool {
+    LockEntry::decode(value).is_ok_and(|entry| entry.state == LockState::Promised)
 }
 
 /// Returns whether a value is that of a lock whose holder is due a reprieve when its lease has expired.

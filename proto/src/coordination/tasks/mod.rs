@@ -7,6 +7,7 @@ mod arguments;
 mod call;
 pub(crate) mod encoding;
 pub(crate) mod entry;
+mod errands;
 pub(crate) mod lock_rules;
 pub(crate) mod operation;
 pub(crate) mod registers;
@@ -37,11 +38,13 @@ use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use crate::wire::ClaimKey;
+use crate::wire::registers::RegisterMessage;
 pub(crate) use call::TaskIo;
 use call::{CallTarget, QueuePlace, RunCall};
-use entry::{Attempt, MEMBER_BYTES, cut, label_of};
-use lock_rules::LockRequest;
-use operation::{Action, Operation};
+use entry::{Attempt, MEMBER_BYTES, Waiter, cut, label_of};
+use errands::{Errands, send_to_caller};
+use lock_rules::{LockRequest, QueueChange};
+use operation::{Action, Operation, Verdict};
 use registers::{Finding, Request, Response};
 use repairs::Repairs;
 use search::{PATIENCE, Search};
@@ -84,6 +87,7 @@ pub(crate) struct Tasks {
     /// Time by which the default lease of a task exceeds that of the leader.
     extra_lease: Duration,
     repairs: Repairs,
+    errands: Errands,
     /// The open requests of shared maps, and their results, with the number of each map.
     map_requests: PagedMap<RunId, u64>,
     map_responses: VecDeque<(u64, Response)>,
@@ -337,12 +341,34 @@ impl Tasks {
     }
 
     /// Handles the message that a lock is kept for this caller. Only the register grants it.
-    pub(crate) fn on_turn(&mut self, io: &mut TaskIo<'_>, caller: u64) {
+    pub(crate) fn on_turn(&mut self, io: &mut TaskIo<'_>, key: ClaimKey, caller: u64) {
         self.update(io, RunId(caller), |call, _| call.has_turn = !call.is_task());
+        self.decline_unwanted_turn(io, key, caller);
+    }
+
+    fn decline_unwanted_turn(&mut self, io: &mut TaskIo<'_>, key: ClaimKey, caller: u64) {
+        if caller as u32 == io.ctx.short_id()
+            && matches!(self.last_status(RunId(caller)), RunStatus::Ending | RunStatus::Over(_))
+        {
+            self.begin_errand(io, key, QueueChange::Decline(caller));
+        }
+    }
+
+    /// Handles the request of another node to enter its waiter into the queue of a lock.
+    pub(crate) fn on_entry(&mut self, io: &mut TaskIo<'_>, key: ClaimKey, caller: u64, rank: u64) {
+        self.begin_errand(io, key, QueueChange::Enter(Waiter { caller, rank }));
+    }
+
+    fn begin_errand(&mut self, io: &mut TaskIo<'_>, key: ClaimKey, change: QueueChange) {
+        if !self.has_left {
+            let id = self.next_id(io);
+            self.errands.begin(io, id, key, change);
+        }
     }
 
     pub(crate) fn on_timer(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         self.repairs.time_out(io, id);
+        self.errands.time_out(io, id);
         self.advance_call(io, id);
     }
 
@@ -355,6 +381,13 @@ impl Tasks {
             } else if self.repairs.contains(id) {
                 self.repairs.on_result(io, id, response.result);
             } else {
+                let key = self.errands.finish(io.ctx, id);
+                if let Ok(Verdict::PassedTo(waiter)) = response.result
+                    && let Some(key) = key.or(self.calls.get(&id).map(|call| call.key))
+                {
+                    send_to_caller(io.ctx, waiter, &RegisterMessage::turn(key, waiter));
+                    self.decline_unwanted_turn(io, key, waiter);
+                }
                 self.update(io, id, |call, io| call.on_response(io, response));
             }
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::encoding::{holder_of, token_of};
 use super::entry::{LockEntry, TaskEntry};
-use super::lock_rules::{self, LockRequest};
+use super::lock_rules::{self, LockRequest, QueueChange};
 use super::task_rules::{self, TaskRequest};
 use crate::api::error::{Error, Result};
 use crate::api::task::{LockRecord, RunOutcome};
@@ -75,6 +75,7 @@ impl Step {
 pub(crate) enum Action {
     Lock(LockRequest, Step),
     Task(TaskRequest, Step),
+    Queue(QueueChange),
     /// An operator revokes the hold with this token. Without a token, the operation only reads the lock.
     Revoke {
         key: ClaimKey,
@@ -150,6 +151,11 @@ pub(crate) enum Verdict {
         ahead: u32,
         /// Whether it can expect a message when its turn has come, or the store has other users.
         polls_slowly: bool,
+    },
+    /// No result yet: a waiter's write has lost to another node, and it has found this hold since.
+    Contended {
+        holder: u64,
+        token: u64,
     },
     /// The caller has left the lock to this waiter.
     PassedTo(u64),
@@ -266,7 +272,7 @@ impl Operation {
     const fn step(&self) -> Option<&Step> {
         match &self.action {
             Action::Lock(_, step) | Action::Task(_, step) => Some(step),
-            Action::Revoke { .. } | Action::Remove | Action::Map(..) => None,
+            Action::Queue(_) | Action::Revoke { .. } | Action::Remove | Action::Map(..) => None,
         }
     }
 
@@ -285,6 +291,15 @@ impl Operation {
     /// Returns whether the caller asks for new work.
     pub(crate) const fn is_seeking(&self) -> bool {
         matches!(self.step(), Some(Step::Acquire | Step::Withdraw { .. }))
+            || matches!(self.action, Action::Queue(_))
+    }
+
+    /// Returns whether the caller wants its turn at a lock.
+    pub(super) const fn seeks_turn(&self) -> bool {
+        matches!(
+            self.action,
+            Action::Lock(LockRequest { waits: true, is_job: false, .. }, Step::Acquire)
+        )
     }
 
     pub(crate) const fn is_for_job(&self) -> bool {
@@ -321,6 +336,7 @@ impl Operation {
         let (mut change, verdict) = match &self.action {
             Action::Lock(request, step) => request.apply(ctx, found, step, lock()?),
             Action::Task(request, step) => request.apply(ctx, found, step, task()?),
+            Action::Queue(change) => change.apply(ctx, found, lock()?),
             Action::Revoke { key, token } => lock_rules::revoke(ctx, found, *key, *token, lock()?),
             Action::Remove => task_rules::remove(ctx, found, self.caller, task()?),
             Action::Map(request, label) => {

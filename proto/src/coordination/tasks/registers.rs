@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::encoding::{holder_of, token_of};
 use super::entry::LockEntry;
 use super::lock_rules::lock_record;
 use super::operation::{Operation, StoreState, Verdict};
@@ -38,6 +39,12 @@ impl Request {
     pub(crate) const fn response(&self, basis: Time, result: Result<Verdict>) -> Response {
         let has_written = self.has_written && result.is_err();
         Response { caller: self.operation.caller, basis, result, has_written }
+    }
+
+    /// Returns the notice for a waiter that has lost a conflict, and then read `value`. The request stays open.
+    pub(crate) fn conflict_notice(&self, now: Time, value: &[u8]) -> Option<Response> {
+        let holder = holder_of(value).filter(|_| self.operation.seeks_turn())?;
+        Some(self.response(now, Ok(Verdict::Contended { holder, token: token_of(value)? })))
     }
 }
 

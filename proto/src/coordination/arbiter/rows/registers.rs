@@ -66,6 +66,8 @@ struct Name {
 struct RowDraft {
     results: PagedMap<u64, Result<Verdict>>,
     write: Option<NewRow>,
+    /// Whether it assumes a vacant row that this node has not read.
+    is_guess: bool,
 }
 
 enum RowsInFlight {
@@ -156,7 +158,8 @@ impl Sample {
             });
             results.insert(operation.caller, result);
         }
-        RowDraft { results, write: writes.then(|| NewRow::of_register(content)) }
+        let write = writes.then(|| NewRow::of_register(content));
+        RowDraft { results, write, is_guess: known.is_none() }
     }
 }
 
@@ -394,14 +397,17 @@ impl RowRegisters {
         let now = self.sample.received;
         let sent = name.sent.take().unwrap_or(0);
         let mut results = match (outcome, name.draft.take()) {
-            (Some(RowOutcome::Written(version)), Some(RowDraft { results, write: Some(new) })) => {
+            (
+                Some(RowOutcome::Written(version)),
+                Some(RowDraft { results, write: Some(new), .. }),
+            ) => {
                 let NewRow { token, content, .. } = new;
                 let row = StoredRow { version, token, content, expired_for: Duration::ZERO };
                 name.known = Some(Known { row: Some(row), received: now });
                 name.is_unsettled = false;
                 results
             }
-            (Some(RowOutcome::Found(row)), _) => {
+            (Some(RowOutcome::Found(row)), tried) => {
                 self.sample.token = self.sample.token.max(row.as_ref().map_or(0, |row| row.token));
                 if self.sample.header.integrity != Integrity::Intact {
                     return;
@@ -413,6 +419,11 @@ impl RowRegisters {
                     self.sample.apply(ctx, store, now, Some(known), requests, name.is_unsettled);
                 if draft.write.is_some() {
                     name.is_overtaken = is_free && !name.is_unsettled;
+                    let has_lost = tried.is_some_and(|tried| !tried.is_guess);
+                    if let Some(row) = known.row.as_ref().filter(|_| has_lost) {
+                        let notice = |it: &Request| it.conflict_notice(now, &row.content.value);
+                        self.responses.extend(requests.iter().filter_map(notice));
+                    }
                     return;
                 }
                 draft.results
