@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use seafoam_proto::Result;
 use seafoam_proto::unstable::RunStatus;
+use seafoam_proto::{Result, Time};
 use seafoam_sim::World;
 
 use crate::arbiter::trouble;
@@ -103,6 +103,36 @@ fn one_request_renews_a_thousand_rows_and_a_lock_takes_at_most_two_round_trips()
         assert!(world.now < began + millis(2 * 70), "{:?}", world.now.since(began));
         call.release(world);
     }
+}
+
+#[test]
+fn callers_that_lock_in_a_loop_need_one_round_trip_each() {
+    let world = &mut with_rows(1);
+    world.store().distances.insert(0, millis(70));
+    let mut callers = [None::<(Call, Time)>; 4];
+    let mut times = Vec::new();
+    for tick in 0..5000 {
+        world.run(millis(1));
+        for (number, caller) in callers.iter_mut().enumerate().filter(|it| tick > 13 * it.0) {
+            match caller.map(|(call, since)| (call, call.status(world), world.now.since(since))) {
+                None | Some((_, RunStatus::Over(_), _)) => {
+                    let call = Call::lock(world, 0, &format!("order {number} {tick}"), timed());
+                    *caller = Some((call, world.now));
+                }
+                Some((call, RunStatus::Offered, took)) => {
+                    call.start(world).unwrap();
+                    times.push(took);
+                    *caller = Some((call, world.now));
+                }
+                Some((call, RunStatus::Running, held)) if held >= millis(20) => {
+                    call.end(world, None);
+                }
+                Some(_) => {}
+            }
+        }
+    }
+    times.sort();
+    assert!(times.len() > 50 && times[times.len() * 9 / 10] < millis(80), "{times:?}");
 }
 
 #[test]

@@ -34,6 +34,7 @@ STORE_CLAIMS = """INSERT INTO seafoam_names SELECT cluster, 'claims-' || to_char
     decode(md5(n::text), 'hex'), kind, 'stored ' || n, holder, token, held_until, kept_until, value
     FROM generate_series(1, {}) n, (SELECT * FROM seafoam_names WHERE kind = 'claim' LIMIT 1) one"""
 POOL_SIZE = 8
+CALLERS = 4
 HOLD_S = 0.02
 LINGER_S = 6
 """Time after which the row of a released lock can be removed."""
@@ -95,6 +96,22 @@ async def median_ms(locked: Locker, rate: float, seconds: float, name_bytes: int
         await asyncio.sleep(due - time.monotonic())
         calls.append(asyncio.create_task(acquire()))
     return statistics.median(await asyncio.gather(*calls))
+
+
+async def looping_ms(locked: Locker, seconds: float) -> float:
+    """Return the median time to acquire, for callers that lock one new name after the other."""
+    end, times = time.monotonic() + seconds, []
+
+    async def keep_locking(number: int) -> None:
+        await asyncio.sleep(number * HOLD_S * 2 / 3)
+        while time.monotonic() < end:
+            began = time.perf_counter()
+            async with locked(secrets.token_hex(10)):
+                times.append((time.perf_counter() - began) * 1000)
+                await asyncio.sleep(HOLD_S)
+
+    await asyncio.gather(*map(keep_locking, range(CALLERS)))
+    return statistics.median(times)
 
 
 async def per_second(locked: Locker, seconds: float) -> float:
@@ -168,6 +185,8 @@ class Bench:
                 self.link.round_trip_s = delay_ms / 1000
                 times = [await median_ms(locked, rate, self.seconds) for locked in (plain, *own)]
                 report(f"median ms to acquire, {delay_ms} ms away, {rate} per second", *times)
+                times = [await looping_ms(locked, self.seconds) for locked in (plain, *own)]
+                report(f"the same for {CALLERS} callers in a loop", *times)
         self.link.round_trip_s = 0.03
         async with plain_row(self.postgres.url(), 1) as plain:
             rates = [await per_second(locked, self.seconds) for locked in (plain, *own)]

@@ -288,6 +288,14 @@ impl Operation {
         matches!(self.step(), Some(Step::Renew(_)))
     }
 
+    pub(crate) const fn is_acquisition(&self) -> bool {
+        matches!(self.step(), Some(Step::Acquire))
+    }
+
+    pub(crate) const fn is_end(&self) -> bool {
+        matches!(self.step(), Some(Step::End(..)))
+    }
+
     /// Returns whether the caller asks for new work.
     pub(crate) const fn is_seeking(&self) -> bool {
         matches!(self.step(), Some(Step::Acquire | Step::Withdraw { .. }))

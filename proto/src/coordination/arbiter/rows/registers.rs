@@ -1,7 +1,8 @@
 //! Registers that are rows. All operations that are ready share one request.
 //!
 //! Only one request is in flight. The server commits those of a connection one after the other, so with slow commits a
-//! renewal would time out behind the others.
+//! renewal would time out behind the others. Callers that have just released a lock get a moment to ask for their next
+//! one, which would otherwise miss the next request and wait for a whole round trip.
 //!
 //! An operation is applied to the row that this node has last seen, or to a vacant one. The store writes the result
 //! only if that guess was right, and otherwise returns the row. A result without a write needs a row that was read
@@ -36,6 +37,8 @@ const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 /// Time for which a renewal waits for the others that are due at the same instant.
 const GATHERING: Duration = Duration::from_millis(1);
+/// Longest time for which a request waits for the next calls of such callers. It is at most an eighth of a round trip.
+const LONGEST_FOLLOW_UP: Duration = Duration::from_millis(4);
 /// Maximum number of names in a request that seek new work, because renewals wait behind them.
 const NEW_NAMES: usize = 500;
 /// The row that shows whether writes work again.
@@ -102,6 +105,9 @@ pub(crate) struct RowRegisters {
     pruned_at: Time,
     /// The duration of the last exchange.
     last_duration: Duration,
+    /// Number of ends in that exchange after which no new call has arrived, and until when the next one waits for them.
+    follow_ups: usize,
+    follow_ups_until: Time,
     pub(crate) responses: VecDeque<Response>,
     /// Requests whose records have not moved.
     pub(crate) returned: Vec<(ClaimKey, Request)>,
@@ -177,6 +183,9 @@ impl RowRegisters {
 
     pub(crate) fn submit(&mut self, now: Time, key: ClaimKey, request: Request) {
         let due = if request.operation.is_renewal() { now + GATHERING } else { now };
+        if request.operation.is_acquisition() {
+            self.follow_ups = self.follow_ups.saturating_sub(1);
+        }
         let name = self.names.get_or_default(key);
         name.requests.push(request);
         if name.sent.is_none() {
@@ -224,7 +233,8 @@ impl RowRegisters {
     /// Sends what is due. Returns the time of the next thing to do.
     pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, store: &StoreState) -> Time {
         self.prune(now, ctx.lease());
-        let wanted = if self.has_waiting_names() { self.due } else { Time::NEVER };
+        let gathered_at = if self.follow_ups > 0 { self.follow_ups_until } else { Time::ZERO };
+        let wanted = if self.has_waiting_names() { self.due.max(gathered_at) } else { Time::NEVER };
         let due =
             wanted.min(self.lane.probe_at()).max(self.lane.ready_at(FIRST_PAUSE, LONGEST_PAUSE));
         if now < due {
@@ -351,6 +361,10 @@ impl RowRegisters {
     ) {
         let RowResponse { clock, header, mut rows, .. } = response;
         self.last_duration = now.since(began);
+        // A near store responds sooner than a timer fires. With a slow one, renewals have no time to spare.
+        let is_distant = (GATHERING * 8..ctx.lease() / 20).contains(&self.last_duration);
+        let pause = (self.last_duration / 8).min(LONGEST_FOLLOW_UP);
+        (self.follow_ups, self.follow_ups_until) = (0, if is_distant { now + pause } else { now });
         let token = self.sample.token.max(header.token);
         self.sample = Sample { received: now, clock, header, token };
         for key in keys {
@@ -434,6 +448,7 @@ impl RowRegisters {
             (Some(RowOutcome::Written(_)) | None, _) => return,
         };
         for request in name.requests.drain(..sent) {
+            self.follow_ups += usize::from(request.operation.is_end());
             let result = results.remove(&request.operation.caller).invariant("it was applied");
             self.responses.extend(result.map(|result| request.response(began, result)));
         }
