@@ -11,11 +11,11 @@ use crate::steps::Steps;
 use crate::support::{millis, seconds};
 use crate::task_calls::{Call, kubernetes, leased, postgres, running, store, timed};
 
-fn record(name: &str) -> u8 {
+pub fn record(name: &str) -> u8 {
     seafoam_proto::hash::claim(name)[0] % 32
 }
 
-fn with_rows(nodes: usize) -> World {
+pub fn with_rows(nodes: usize) -> World {
     let mut world = running(postgres(), nodes);
     world.convert_store(true, 1000).unwrap();
     for node in 0..nodes {

@@ -1,0 +1,174 @@
+//! Waiters get their turn: earlier occurrences of a task, and distant callers of a lock.
+// Safety tests: never retried.
+
+use std::time::Duration;
+
+use seafoam_proto::Time;
+use seafoam_proto::api::task::TaskOptions;
+use seafoam_proto::unstable::{EngineExt, RunStatus};
+use seafoam_sim::{Delay, World};
+
+use crate::store_load::{record, with_rows};
+use crate::support::{millis, seconds};
+use crate::task_calls::{Call, kubernetes, leased, running, store, voters};
+
+const NAME: &str = "stock";
+/// The node that is far from the store and the voters.
+const FAR: usize = 3;
+
+fn worlds() -> [World; 4] {
+    [running(store(), 4), with_rows(4), running(voters(), 4), running(kubernetes(), 4)]
+}
+
+/// Starts a run on node 3. Returns it, and the calls of nodes 0 to 2 for the next occurrences, which wait.
+fn backlog(world: &mut World) -> (Call, [Call; 3]) {
+    let options = TaskOptions::default().grace(seconds(120)).lease(seconds(5));
+    let first = world.wall_millis();
+    let run = Call::report(world, 3, first, options).held(world);
+    let waiters = [0, 1, 2].map(|node| Call::report(world, node, first + 1 + node as u64, options));
+    world.run(seconds(2));
+    (run, waiters)
+}
+
+/// Runs each call as soon as it can start. Returns their nodes in that order.
+fn order_of_runs(world: &mut World, mut calls: Vec<Call>) -> Vec<usize> {
+    let (mut order, deadline) = (Vec::new(), world.now + seconds(30));
+    while !calls.is_empty() {
+        assert!(world.now < deadline, "only {order:?} have run");
+        world.run(millis(10));
+        if let Some(index) = calls.iter().position(|call| call.start(world).is_some()) {
+            let call = calls.remove(index);
+            call.release(world);
+            order.push(call.node);
+        }
+    }
+    order
+}
+
+#[test]
+fn waiting_occurrences_run_in_the_order_of_their_times() {
+    for world in &mut worlds() {
+        let (run, waiters) = backlog(world);
+        // The node of the run learns of its end first.
+        let next = Call::report(world, 3, world.wall_millis(), TaskOptions::default());
+        run.release(world);
+        assert_eq!(order_of_runs(world, [&waiters[..], &[next]].concat()), [0, 1, 2, 3]);
+    }
+}
+
+#[test]
+fn that_order_survives_a_crash_of_the_run() {
+    for delay in [0, 300, 600] {
+        let world = &mut running(store(), 4);
+        let (_, waiters) = backlog(world);
+        world.crash(3);
+        world.run(millis(delay));
+        let options = TaskOptions::default().grace(seconds(60));
+        let next = Call::report(world, 2, world.wall_millis(), options);
+        world.pause(0, seconds(4));
+        world.run(seconds(4));
+        assert_eq!(order_of_runs(world, [&waiters[..], &[next]].concat()), [0, 1, 2, 2]);
+    }
+}
+
+#[test]
+fn an_occurrence_whose_caller_is_gone_delays_the_next_ones_at_most_once() {
+    for (crashes, longest) in [(true, seconds(5)), (false, seconds(2))] {
+        let world = &mut running(store(), 4);
+        let (run, [gone, second, third]) = backlog(world);
+        if crashes {
+            world.crash(gone.node);
+        } else {
+            world.command(gone.node, |engine, now| engine.cancel_run(now, gone.id));
+            world.run(millis(100));
+        }
+        run.release(world);
+        let began = world.now;
+        order_of_runs(world, vec![second, third]);
+        assert!(world.now < began + longest, "{:?}", world.now.since(began));
+    }
+}
+
+/// Nodes 0 and 1, which always want the lock, and hold it for 30 ms.
+struct NearCallers {
+    calls: [Call; 2],
+    /// The node that holds the lock, and since when.
+    holder: Option<(usize, Time)>,
+    released_at: Time,
+    longest_gap: Duration,
+}
+
+impl NearCallers {
+    fn start(world: &mut World) -> Self {
+        world.store().distances.insert(FAR, millis(150));
+        world.network.far_delay = Some(Delay::Uniform(millis(74), millis(76)));
+        world.network.move_far(FAR);
+        let calls = [0, 1].map(|node| Call::waiter(world, node, NAME, None));
+        let mut near =
+            Self { calls, holder: None, released_at: world.now, longest_gap: Duration::ZERO };
+        near.run(world, millis(500));
+        near
+    }
+
+    fn run(&mut self, world: &mut World, span: Duration) {
+        let end = world.now + span;
+        while world.now < end {
+            world.run(millis(5));
+            let is_done = |(_, since): &mut (usize, Time)| world.now >= *since + millis(30);
+            if let Some((node, _)) = self.holder.take_if(is_done) {
+                self.calls[node].release(world);
+                self.calls[node] = Call::waiter(world, node, NAME, None);
+                self.released_at = world.now;
+            }
+            for call in self.calls {
+                if call.start(world).is_some() {
+                    assert!(self.holder.replace((call.node, world.now)).is_none());
+                    self.longest_gap = self.longest_gap.max(world.now.since(self.released_at));
+                }
+            }
+        }
+    }
+}
+
+/// Lets the distant node acquire and release the lock. `disturb` is called every 20 ms until then.
+fn take_turn(world: &mut World, near: &mut NearCallers, disturb: impl Fn(&mut World)) {
+    let (call, deadline) = (Call::waiter(world, FAR, NAME, None), world.now + seconds(5));
+    while call.start(world).is_none() {
+        assert!(world.now < deadline, "the waiter starves");
+        disturb(world);
+        near.run(world, millis(20));
+    }
+    near.run(world, millis(100));
+    assert_eq!(near.holder, None);
+    call.release(world);
+    near.run(world, millis(500));
+}
+
+#[test]
+fn a_distant_waiter_gets_a_lock_that_near_nodes_pass_on_within_its_round_trip() {
+    for world in &mut worlds() {
+        let near = &mut NearCallers::start(world);
+        (0..3).for_each(|_| take_turn(world, near, |_| {}));
+    }
+}
+
+#[test]
+fn it_also_gets_it_while_another_lock_keeps_their_record_busy() {
+    let mut names = (0..1000).map(|account| format!("account {account}"));
+    let other = names.find(|name| record(&format!("lock {name}")) == record("lock stock")).unwrap();
+    let world = &mut running(store(), 4);
+    let near = &mut NearCallers::start(world);
+    take_turn(world, near, |world| _ = Call::lock(world, 2, &other, leased()).run(world));
+}
+
+#[test]
+fn a_waiter_that_is_entered_after_its_timeout_does_not_keep_the_lock_idle() {
+    let world = &mut with_rows(4);
+    let near = &mut NearCallers::start(world);
+    let until = world.now + millis(1500);
+    (0..2).for_each(|node| world.network.clog(FAR, node, until));
+    let call = Call::waiter(world, FAR, NAME, Some(millis(800)));
+    near.run(world, seconds(6));
+    assert!(matches!(call.status(world), RunStatus::Over(Err(_))));
+    assert!((millis(150)..seconds(1)).contains(&near.longest_gap), "{:?}", near.longest_gap);
+}
