@@ -63,6 +63,7 @@ mod subject_faults;
 mod subjects;
 mod swarm;
 mod tasks;
+mod turns;
 mod validity;
 mod watches;
 mod wills;

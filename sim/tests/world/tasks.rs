@@ -102,26 +102,6 @@ fn with_earlier_defaults_a_leave_ends_the_wait_for_a_retry_without_an_error() {
 }
 
 #[test]
-fn an_overtaken_occurrence_finds_a_gap_between_runs_that_start_each_second() {
-    for config in [store(), voters()] {
-        let world = &mut running(config, 3);
-        let (options, mut waiter) = (TaskOptions::default(), None);
-        let has_started = (0..5).any(|_| {
-            let scheduled = world.wall_millis();
-            let run = Call::report(world, 1, scheduled, options).held(world);
-            world.run(millis(300));
-            let waiter =
-                waiter.get_or_insert_with(|| Call::report(world, 0, scheduled - 1000, options));
-            world.run(millis(300));
-            run.release(world);
-            world.run(millis(scheduled + 1000 - world.wall_millis()));
-            waiter.start(world).is_some()
-        });
-        assert!(has_started);
-    }
-}
-
-#[test]
 fn a_restart_of_the_store_does_not_use_up_the_grace_period() {
     let world = &mut running(store(), 2);
     world.store().restart();
