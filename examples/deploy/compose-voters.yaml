@@ -25,9 +25,9 @@ services:
       SEAFOAM_FORGET_DEAD_AFTER_SECONDS: 3600
     depends_on: [a, b, c] # so that the replicas stop first, and can record the end of their work
     stop_grace_period: 30s
-  a: { <<: *voter, environment: { <<: *cluster, SEAFOAM_NAME: a }, volumes: ["a:/var/lib/seafoam"] }
-  b: { <<: *voter, environment: { <<: *cluster, SEAFOAM_NAME: b }, volumes: ["b:/var/lib/seafoam"] }
-  c: { <<: *voter, environment: { <<: *cluster, SEAFOAM_NAME: c }, volumes: ["c:/var/lib/seafoam"] }
+  a: { <<: *voter, environment: { <<: *cluster, SEAFOAM_NAME: a }, volumes: ["state-a:/var/lib/seafoam"] }
+  b: { <<: *voter, environment: { <<: *cluster, SEAFOAM_NAME: b }, volumes: ["state-b:/var/lib/seafoam"] }
+  c: { <<: *voter, environment: { <<: *cluster, SEAFOAM_NAME: c }, volumes: ["state-c:/var/lib/seafoam"] }
 
-volumes: { a: {}, b: {}, c: {} }
+volumes: { state-a: {}, state-b: {}, state-c: {} } # Compose would read a single letter as a drive of Windows
 # end

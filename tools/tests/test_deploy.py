@@ -75,11 +75,12 @@ def test_compose_has_a_service_and_a_volume_for_each_voter() -> None:
     (compose,) = documents("compose-voters.yaml")
     services = compose["services"]
     (voters,) = {each["environment"]["SEAFOAM_LIGHTHOUSES"] for each in services.values()}
-    assert voters.split(",") == [f"{name}={name}:{PORT}" for name in compose["volumes"]]
+    names = [volume.removeprefix("state-") for volume in compose["volumes"]]
+    assert voters.split(",") == [f"{name}={name}:{PORT}" for name in names]
     assert {name for each in services.values() for name in each["environment"]} <= VARIABLES
-    for name in compose["volumes"]:
+    for name in names:
         assert services[name]["environment"]["SEAFOAM_NAME"] == name
-        assert services[name]["volumes"] == [f"{name}:{services[name]['command'][-1]}"]
+        assert services[name]["volumes"] == [f"state-{name}:{services[name]['command'][-1]}"]
 
 
 def test_every_node_of_the_examples_with_voters_has_job_leases() -> None:
