@@ -89,7 +89,7 @@ class Network:
         self._create(name)
         with self.entered(name):
             far = open_tap("eth0")
-        with _entered(self._bridge):
+        with entered(Path("/run/netns", self._bridge)):
             near = open_tap(self._port(name))
         self._lines.append(DelayLine(near, far, round_trip_s))
         self._connect(name)
@@ -129,7 +129,7 @@ class Network:
 
     def entered(self, name: str) -> contextlib.AbstractContextManager[None]:
         """Put the sockets and processes that this thread creates in a block on a node's host."""
-        return _entered(self._space(name))
+        return entered(Path("/run/netns", self._space(name)))
 
     def drop(self, links: Iterable[tuple[str, str]]) -> None:
         """Drop all packets on these links, each of which is a sender and a receiver."""
@@ -198,13 +198,15 @@ class Network:
 
 
 @contextlib.contextmanager
-def _entered(space: str) -> Iterator[None]:
+def entered(space: Path) -> Iterator[None]:
+    """Move this thread into the network namespace of a file for the duration of a block."""
+
     def enter(descriptor: int) -> None:
         # `os.setns` needs Python 3.12.
         if ctypes.CDLL(None, use_errno=True).setns(descriptor, CLONE_NEWNET) != 0:
             raise NetworkError(f"setns: {os.strerror(ctypes.get_errno())}")
 
-    with Path("/proc/thread-self/ns/net").open() as own, Path("/run/netns", space).open() as other:
+    with Path("/proc/thread-self/ns/net").open() as own, space.open() as other:
         enter(other.fileno())
         try:
             yield

@@ -1,16 +1,14 @@
-"""Builds Dockerfiles with buildah and runs their images with bubblewrap, without a registry.
+"""Builds Dockerfiles with buildah, without a registry.
 
 The base image is a substitute: Python from conda-forge, on this machine's C library.
 """
 
-import json
 import re
 import shutil
 import subprocess
 import sys
 import sysconfig
 import zipfile
-from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -41,32 +39,19 @@ def run(*words: str | Path) -> None:
     subprocess.run(words, check=True)
 
 
-@dataclass
-class Image:
-    """An unpacked image."""
-
-    root: Path
-    env: dict[str, str]
-    user: str
-    directory: str
-    default_command: list[str]
-
-    def command(self, words: Sequence[str], mounts: Mapping[str, Path]) -> list[str | Path]:
-        """Return how to run it as process 1, with a read-only root and without capabilities."""
-        options: list[str | Path] = ["--ro-bind", self.root, "/", "--chdir", self.directory]
-        options += ["--unshare-pid", "--as-pid-1", "--proc", "/proc", "--dev", "/dev"]
-        for target, source in mounts.items():
-            options += ["--bind", source, target]
-        user = [f"--reuid={self.user}", f"--regid={self.user}", "--clear-groups"]
-        limits = ["--inh-caps=-all", "--bounding-set=-all", "--pdeathsig=KILL"]
-        return [
-            installed("bwrap"),
-            *options,
-            "setpriv",
-            *user,
-            *limits,
-            *(words or self.default_command),
-        ]
+def conda(prefix: Path, *words: str) -> None:
+    """Install packages of conda-forge."""
+    channel = ("--override-channels", "--channel=conda-forge")
+    run(
+        "micromamba",
+        "create",
+        "--yes",
+        "--quiet",
+        "--no-pyc",
+        f"--prefix={prefix}",
+        *channel,
+        *words,
+    )
 
 
 def installed(name: str) -> str:
@@ -94,16 +79,14 @@ class Builder:
     def build_base(self) -> None:
         """Build the image that the Dockerfiles name, with the packages that they install."""
         root = self.directory / "base"
-        local = root / "usr/local"
         for name in ("bin", "dev", "etc", "proc", "tmp", "usr"):
             (root / name).mkdir(parents=True)
-        channel = ("--override-channels", "--channel=conda-forge")
-        place = (f"--prefix={local}", "--relocate-prefix=/usr/local", "--no-pyc")
-        run("micromamba", "create", "--yes", "--quiet", *place, *channel, f"python={PYTHON}", "pip")
+        conda(root / "usr/local", "--relocate-prefix=/usr/local", f"python={PYTHON}", "pip")
         wheels = (f"--python-version={PYTHON}", "--only-binary=:all:", f"--dest={root}/packages")
         run(sys.executable, "-m", "pip", "download", "--quiet", *wheels, *PACKAGES)
         programs = [
-            shutil.copy(installed(name), root / "bin") for name in ("sh", "install", "setpriv")
+            shutil.copy(installed(name), root / "bin")
+            for name in ("sh", "echo", "install", "sleep")
         ]
         libraries = {
             Path(path) for path in re.findall(r"(/\S+) \(0x", call("ldd", PROGRAM, *programs))
@@ -113,20 +96,17 @@ class Builder:
             target = root / library.relative_to("/")
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(library, target)
-        (root / "etc/hosts").touch()
         (root / "etc/host.conf").write_text("multi on\n")
         (root / "Dockerfile").write_text(BASE)
         self._build(f"python:{PYTHON}-slim", root)
+        shutil.rmtree(root)
 
-    def build(self, tag: str, *arguments: str | Path) -> Image:
-        """Build and unpack an image. The arguments are those of `docker build`."""
-        root = self.directory / tag
-        self._build(tag, f"--output={root}", *arguments)
-        root.chmod(0o755)
-        description = json.loads(call(*self._buildah(), "inspect", "--type=image", tag))
-        config = description["OCIv1"]["config"]
-        env = dict(entry.split("=", 1) for entry in config["Env"])
-        return Image(root, env, config["User"], config.get("WorkingDir", "/"), config["Cmd"])
+    def save(self, tag: str, archive: Path, *arguments: str | Path) -> None:
+        """Build an image, and write it as `docker save` does."""
+        self._build(tag, "--quiet", *arguments)
+        run(*self._buildah(), "push", "--quiet", tag, f"docker-archive:{archive}:{tag}")
+        archive.chmod(0o644)
+        call(*self._buildah(), "rmi", "--prune")
 
 
 def pack_wheel(directory: Path) -> None:
