@@ -56,8 +56,8 @@ impl PortSearch {
         self.ports.start() != self.ports.end()
     }
 
-    /// Searches the ports of a host until a member responds.
-    pub(super) async fn run(&self, host: IpAddr) -> Finding {
+    /// Searches the ports of a host until a member responds. `attempt` is the number of earlier searches.
+    pub(super) async fn run(&self, host: IpAddr, attempt: usize) -> Finding {
         let is_own_host = is_own(&self.shared, self.listen, (host, self.listen.port()).into());
         let own = Some(self.listen.port()).filter(|_| is_own_host);
         let known = {
@@ -69,7 +69,8 @@ impl PortSearch {
             self.shared.feed(|engine, now| engine.contact(now, &[(host, port).into()]));
         }
         let is_first_search = self.shared.seeds.first_contact.is_open();
-        let found = self.search(host, &to_try(&self.ports, known, own, is_first_search)).await;
+        let ports = to_try(&self.ports, known, own, is_first_search);
+        let found = self.search(host, &ports, attempt).await;
         match found {
             _ if known.is_some() => Finding::Member,
             // Other clusters on this host use the same range.
@@ -82,21 +83,29 @@ impl PortSearch {
     /// members that respond to an announcement can be commands that exit meanwhile.
     pub(super) async fn contact_neighbours(self) {
         let ports = to_try(&self.ports, None, Some(self.listen.port()), true);
-        self.search(self.shared.advertised().ip(), &ports).await;
+        self.search(self.shared.advertised().ip(), &ports, 0).await;
     }
 
     /// Tries the lowest port, where a node usually is, and then the others in batches.
-    async fn search(&self, host: IpAddr, ports: &[u16]) -> Finding {
+    ///
+    /// Silence can mean that the host is down, or that it drops packets for closed ports, as Windows does. After
+    /// a silent batch, each attempt therefore tries one more, and they take turns.
+    async fn search(&self, host: IpAddr, ports: &[u16], attempt: usize) -> Finding {
         let (first, others) = ports.split_at(ports.len().min(1));
-        let mut finding = Finding::Failed(Failure::Refused);
+        let batches: Vec<_> = first.chunks(1).chain(others.chunks(BATCH)).collect();
+        let (mut finding, mut was_silent) = (Finding::Failed(Failure::Refused), false);
         let mut visits = JoinSet::new();
-        for batch in std::iter::once(first).chain(others.chunks(BATCH)).filter(|it| !it.is_empty())
-        {
+        for (index, batch) in batches.iter().enumerate() {
+            if was_silent && index != attempt % batches.len() {
+                continue;
+            }
             let Some(open) = self.open_ports(host, batch).await else {
-                if batch == first {
-                    return Finding::Failed(Failure::Silent);
+                // If the lowest port has responded, a firewall blocks these, so no member uses them.
+                if index == 0 {
+                    finding = Finding::Failed(Failure::Silent);
                 }
-                break; // the host is up, and a firewall blocks these ports, so no member uses them
+                was_silent = true;
+                continue;
             };
             for address in open {
                 let shared = Arc::clone(&self.shared);

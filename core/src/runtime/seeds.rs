@@ -115,7 +115,7 @@ async fn follow_seed(search: PortSearch, text: String, mut is_first: bool) {
         return; // the check of the configuration has already rejected it
     };
     let mut log = SeedLog::new(&text, &seed, search.listen.ip());
-    let mut pause = FIRST_PAUSE;
+    let (mut pause, mut attempt) = (FIRST_PAUSE, 0_usize);
     while !shared.waiters.leaves() {
         if !is_first && !is_seed(shared, &text) {
             return shared.seeds.remove(&text);
@@ -126,7 +126,9 @@ async fn follow_seed(search: PortSearch, text: String, mut is_first: bool) {
             Ok(addresses) => {
                 let all = [&*addresses.with_port, &*addresses.without_port].concat();
                 shared.place_seed(&text, &all, addresses.unresolved.is_none());
-                if Box::pin(contact(&search, &text, addresses)).await {
+                let is_found = Box::pin(contact(&search, &text, addresses, attempt)).await;
+                attempt = attempt.wrapping_add(1);
+                if is_found {
                     log.answered();
                     shared.seeds.note_answered(&text);
                     pause = LONGEST_PAUSE;
@@ -164,7 +166,7 @@ fn is_seed(shared: &Shared, text: &str) -> bool {
 
 /// Makes one attempt to reach the addresses of a seed. Returns whether the seed is a member, or
 /// this node itself.
-async fn contact(search: &PortSearch, seed: &str, addresses: Addresses) -> bool {
+async fn contact(search: &PortSearch, seed: &str, addresses: Addresses, attempt: usize) -> bool {
     let PortSearch { shared, listen, .. } = search;
     let Addresses { with_port: mut exact, without_port: mut hosts, unresolved } = addresses;
     if !search.has_range() {
@@ -181,7 +183,7 @@ async fn contact(search: &PortSearch, seed: &str, addresses: Addresses) -> bool 
     let mut searches = JoinSet::new();
     for at in hosts {
         let search = search.clone();
-        searches.spawn(async move { (at, search.run(at.ip()).await) });
+        searches.spawn(async move { (at, search.run(at.ip(), attempt).await) });
     }
     if shared.seeds.first_contact.is_open() && !is_found {
         // These addresses have led back to this node, through NAT or a load balancer.
