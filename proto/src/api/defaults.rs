@@ -60,6 +60,10 @@ pub struct Policy {
     pub warn_of_unreached_seeds: bool,
     /// Replicas that add a cron job with a `next_run_time` at their start perform that run only once.
     pub share_startup_runs: bool,
+    /// Broadcasts and messages to groups fail while the node waits for its name.
+    pub fail_sends_without_name: bool,
+    /// A node decides no claims while only suspended processes of its machine store them.
+    pub await_suspended_keepers: bool,
 }
 
 /// The values of `defaults` that differ from the one before.
@@ -111,6 +115,8 @@ impl Policy {
             suit_hosted_servers: since_0_6,
             warn_of_unreached_seeds: since_0_6,
             share_startup_runs: since_0_6,
+            fail_sends_without_name: since_0_6,
+            await_suspended_keepers: since_0_6,
         }
     }
 }
@@ -268,6 +274,8 @@ const CHANGES_OF_0_6: &[&str] = &[
     "a new cluster in PostgreSQL has rows beside other logins, in tables of the role that its login inherits from",
     "`seafoam status` warns if the node is alone because no seed resolves or responds",
     "replicas share the `next_run_time` of a cron job that they add to APScheduler at their start",
+    "broadcasts and messages to groups fail with `conflict` while the node waits for its name",
+    "without an arbiter or voters, claims, tasks and locks wait for suspended processes of this machine",
 ];
 
 const fn has_arbiter(settings: &AllSettings) -> bool {

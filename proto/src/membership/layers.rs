@@ -69,6 +69,8 @@ pub(crate) enum MembershipEvent<'a> {
     PredecessorSeen,
     /// The result of [`Membership::name_doubt`] has changed.
     NameDoubtChanged,
+    /// This node has waited outside the cluster for its name, and now joins.
+    NameWaitEnded,
     /// This node has left, or has given up its name.
     Withdrawn,
 }

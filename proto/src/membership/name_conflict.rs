@@ -10,6 +10,12 @@
 //!
 //! With `wait_for_name`, a joining node does not give up. It stays outside of the cluster, with an empty
 //! table, and asks the other process until that has ended. If that takes long, it reports the conflict.
+//!
+//! A node commits to its name when it first meets another node. That node must be able to know the name's
+//! holder, so two kinds do not count:
+//!
+//! - A node that waits for its name. It sends no member record, not even its own.
+//! - Another newcomer, for as long as members of a running cluster can still respond.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -20,10 +26,12 @@ use super::layers::{Layers, MembershipEvent};
 use super::members::SELF;
 use super::merge::{UpdateSource, instance_rank, is_usable};
 use super::probe::ProbeKind;
+use crate::api::error::{Error, Result};
 use crate::api::event::Event;
 use crate::context::Context;
+use crate::limits;
 use crate::output::Notice;
-use crate::time::Time;
+use crate::time::{Time, from_millis};
 use crate::timers::MembershipTimer;
 use crate::wire::{Identity, MemberRecord, Record, Status, packets};
 
@@ -47,6 +55,8 @@ const WAIT_INTERVAL: Duration = Duration::from_millis(500);
 const WAIT_PATIENCE: Duration = Duration::from_secs(5);
 /// Number of members by which such a node joins when the name is free.
 const WAITING_SEEDS: usize = 4;
+/// Maximum time after its start for which a node with `wait_for_name` postpones other newcomers.
+const MEMBERS_FIRST: Duration = Duration::from_secs(1);
 
 /// Flag of a SYNC_RESPONSE: the sender has taken a generation above that of the receiver, to keep
 /// the name that both use.
@@ -72,6 +82,8 @@ pub(crate) struct OwnName {
     /// The setting `wait_for_name`.
     pub(super) waits: bool,
     waiting: Option<NameWait>,
+    /// Addresses of the newcomers that this node contacts when it no longer awaits members.
+    postponed: Vec<SocketAddr>,
     /// Instance id of the last process with this name that was seen at another address.
     predecessor: Option<u64>,
     /// Short id of the last process with this name that sent its own record.
@@ -259,6 +271,7 @@ impl Membership {
             self.ctx.info(reason.clone());
             let (reason, report_at) = (reason.into(), Some(now + WAIT_PATIENCE));
             self.own_name.waiting = Some(NameWait { reason, report_at, members: Vec::new() });
+            self.own_name.postponed.clear();
             layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
         }
         self.ctx.timers.arm(now + WAIT_INTERVAL, MembershipTimer::Name);
@@ -269,8 +282,79 @@ impl Membership {
         self.ctx.info(text);
         layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
         self.report_departure(layers, now, now);
+        layers.on_event(self, now, MembershipEvent::NameWaitEnded);
         for address in members {
             self.sync_with(layers.admission(), now, address);
+        }
+    }
+
+    /// Fails if this node waits for its name, because no member would get its message.
+    pub(crate) fn check_may_send(&self) -> Result<()> {
+        match self.own_name.wait_reason() {
+            Some(reason) if self.ctx.policy.fail_sends_without_name => {
+                Err(Error::conflict(format!(
+                    "nothing was sent, because {reason}: give each process a name of its own, or none"
+                )))
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    // Other newcomers.
+
+    /// Returns until when members of a running cluster can be expected to respond, if this node would wait
+    /// for its name and that time has not passed.
+    fn awaits_members_until(&self, now: Time) -> Option<Time> {
+        let me = self.ctx.members.get(SELF).filter(|_| self.own_name.waits && !self.established)?;
+        let settings = &self.ctx.settings;
+        // On loopback, a member responds to an announcement immediately.
+        let awaits_multicast = settings.multicast_enabled && !me.address().ip().is_loopback();
+        let patience = if self.unreached_seeds().is_some() {
+            MEMBERS_FIRST
+        } else if awaits_multicast && self.seed_flag() == 0 {
+            MEMBERS_FIRST.min(from_millis(settings.heartbeat_millis))
+        } else {
+            return None;
+        };
+        Some(me.healthy_since + patience).filter(|until| now < *until)
+    }
+
+    /// Returns whether to apply the record of a node that does not know yet whether its name is free.
+    pub(super) fn admits_newcomer(&mut self, now: Time, newcomer: &MemberRecord) -> bool {
+        if self.own_name.waiting.is_some() {
+            return false;
+        }
+        let Some(until) = self.awaits_members_until(now) else {
+            return !self.is_name_in_use(newcomer);
+        };
+        let (postponed, address) = (&mut self.own_name.postponed, newcomer.address);
+        let has_capacity = postponed.len() < limits::CONNECTING;
+        if has_capacity && is_usable(address) && !postponed.contains(&address) {
+            postponed.push(address);
+        }
+        self.ctx.timers.arm(until, MembershipTimer::Name);
+        false
+    }
+
+    fn contact_postponed(&mut self, layers: &mut impl Layers, now: Time) {
+        let postponed = std::mem::take(&mut self.own_name.postponed);
+        if self.leaving.is_none() {
+            self.contact(layers.admission(), now, &postponed);
+        }
+    }
+
+    /// Handles another node's request for a table exchange, after its records were applied.
+    pub(super) fn note_request(&mut self, layers: &mut impl Layers, now: Time, request: &[u8]) {
+        if self.established {
+            return;
+        }
+        let takes_newcomers = self.awaits_members_until(now).is_none();
+        let packets = packets(request, self.ctx.cluster_tag).map_while(Result::ok);
+        let has_met = packets.flat_map(|packet| packet.records.map_while(Result::ok)).any(|it| {
+            matches!(it, Record::Member(_)) || takes_newcomers && matches!(it, Record::Newcomer(_))
+        });
+        if has_met {
+            self.establish(layers, now, None);
         }
     }
 
@@ -391,7 +475,9 @@ impl Membership {
                 self.rival_is_gone(layers, now); // another process has its address
             }
         }
-        self.establish(layers, now, Some((to, speaker)));
+        if self.ctx.members.len() > 1 {
+            self.establish(layers, now, Some((to, speaker)));
+        }
     }
 
     /// Handles a failed exchange with this address.
@@ -401,7 +487,7 @@ impl Membership {
         }
     }
 
-    /// Handles the timeout of a query to a rival, or of the node that this one joined by.
+    /// Handles the timeout of a query to a rival, of the wait for members, or of the node that this one joined by.
     pub(super) fn name_timer(&mut self, layers: &mut impl Layers, now: Time) {
         if let (Some(_), Some(rival)) = (&self.own_name.waiting, &self.own_name.rival) {
             let address = rival.address;
@@ -409,6 +495,7 @@ impl Membership {
             return self.sync_with(layers.admission(), now, address);
         }
         self.rival_is_gone(layers, now);
+        self.contact_postponed(layers, now);
         let Some((to, short_id)) = self.own_name.joined_by.take() else { return };
         let member = self.ctx.members.with_short_id(short_id);
         if member.is_some_and(|member| member.direct == Time::ZERO) {
@@ -481,7 +568,7 @@ impl Membership {
 
     /// Notes that other nodes know this one from now on, unless it still checks its name. The node
     /// that it joined by is told at once.
-    pub(super) fn establish(
+    fn establish(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
@@ -494,6 +581,7 @@ impl Membership {
         let was_hidden = self.hides_name(now);
         self.established = true;
         layers.on_event(self, now, MembershipEvent::Established);
+        self.contact_postponed(layers, now);
         if was_hidden {
             let Some((to, short_id)) = joined_by else { return self.enqueue_update(now, SELF) };
             self.send_update(layers, now, to, SELF);
@@ -506,7 +594,7 @@ impl Membership {
     }
 
     /// Returns whether another process that may be running has the name of a joining node.
-    pub(super) fn is_name_in_use(&self, newcomer: &MemberRecord) -> bool {
+    fn is_name_in_use(&self, newcomer: &MemberRecord) -> bool {
         self.ctx.members.with_name(&newcomer.identity.name).is_some_and(|member| {
             member.is_healthy()
                 && member.identity != newcomer.identity

@@ -231,7 +231,9 @@ impl Membership {
             }
             if id != SELF || !hides_self {
                 frames.push_member(&member.record());
-            } else if matches!(message, Message::SyncRequest { .. }) {
+            } else if matches!(message, Message::SyncRequest { .. })
+                && self.own_name.wait_reason().is_none()
+            {
                 frames.push(&Record::Newcomer(member.record()));
             }
         }
@@ -279,7 +281,7 @@ impl Membership {
             answer = self.encode_offer(layers.admission(), now, &message, table);
         }
         if asker != Some(self.ctx.short_id()) {
-            self.establish(layers, now, None);
+            self.note_request(layers, now, request);
         }
         if was_hidden && !self.hides_name(now) {
             // It knew nobody else.
@@ -390,7 +392,7 @@ impl Membership {
             for record in packet.records {
                 #[expect(clippy::wildcard_enum_match_arm, reason = "a table has no other records")]
                 match record? {
-                    Record::Newcomer(member) if self.is_name_in_use(&member) => {}
+                    Record::Newcomer(member) if !self.admits_newcomer(now, &member) => {}
                     Record::Member(member) | Record::Newcomer(member) => {
                         if let Some(listed) = &mut listed {
                             listed.insert(member.identity.short_id());

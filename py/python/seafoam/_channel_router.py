@@ -90,7 +90,15 @@ class Router(Link):
         if not self.is_server:
             with self._lock, self._dropping():
                 self.is_server = True
-                self.group.post(self._greeting(False))
+                self._announce(self._greeting(False))
+
+    def _announce(self, frame: bytes) -> None:
+        """Post a change that later members get with the greeting.
+
+        A process without others sends nothing, because that fails while it waits for its name.
+        """
+        if self.others():
+            self.group.post(frame)
 
     def mailbox(self, channel: str) -> Mailbox:
         """Return the mailbox of a channel that the caller is about to read."""
@@ -98,7 +106,7 @@ class Router(Link):
             box = self._box(channel)
             box.read_at = monotonic()
             if "!" not in channel and channel not in self._reading:
-                self.group.post(packb(("reads", channel, True)))
+                self._announce(packb(("reads", channel, True)))
                 self._reading.add(channel)
             return box
 
@@ -328,7 +336,7 @@ class Router(Link):
                 self._route(channel)
 
     def _stop_reading(self, channel: str) -> None:
-        self.group.post(packb(("reads", channel, False)))
+        self._announce(packb(("reads", channel, False)))
         self._reading.discard(channel)
 
     def _clear(self) -> None:

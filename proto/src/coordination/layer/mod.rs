@@ -150,6 +150,7 @@ impl Coordination {
             | MembershipEvent::LinkBroken(_)
             | MembershipEvent::ExitBehindBrokenLink
             | MembershipEvent::Absent
+            | MembershipEvent::NameWaitEnded
             | MembershipEvent::UnseenDeparture(_)
             | MembershipEvent::CutEnded { .. }
             | MembershipEvent::Established => {}

@@ -93,6 +93,14 @@ impl Broadcasts {
         self.tallies.ready.get_or_insert(ready);
     }
 
+    /// Handles the end of a time outside the cluster. A sender that has exited meanwhile sends no tally, so
+    /// an application that was already owed broadcasts gets `lagged`.
+    pub(crate) fn on_late_join(&mut self, ctx: &mut Context, now: Time) {
+        if self.tallies.ready.is_some() || losses::has_joined(ctx, now) {
+            self.report_unknown_loss(ctx, now);
+        }
+    }
+
     /// This node has learned of an instance. Earlier broadcasts were not meant for it.
     pub(crate) fn on_new_member(&mut self, ctx: &mut Context, now: Time, short_id: u32) {
         let recent = self.tallies.recent.back().map(|(_, at, index)| (*at, *index));

@@ -26,6 +26,7 @@ impl Messaging {
         bytes: &[u8],
         receipt: Option<(Ticket, Duration)>,
     ) -> Result<u32> {
+        membership.check_may_send()?;
         self.has_sent = true;
         let fanout = fanout(membership, membership.ctx.settings.datacenter);
         self.broadcasts.broadcast(&mut membership.ctx, now, bytes, fanout, receipt)

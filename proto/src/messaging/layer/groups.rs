@@ -92,6 +92,7 @@ impl Messaging {
         group: GroupId,
         send: impl FnOnce(&mut Group, &mut GroupIo<'_>) -> Result<()>,
     ) -> Result<()> {
+        membership.check_may_send()?;
         self.has_sent = true;
         self.has_sent_to_group = true;
         if self.groups.is_sealed(group) {

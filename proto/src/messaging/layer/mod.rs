@@ -102,6 +102,7 @@ impl Messaging {
                 self.with_groups(ctx, work, now, reach::on_exit_behind_broken_link);
             }
             MembershipEvent::Absent => self.broadcasts.report_unknown_loss(ctx, now),
+            MembershipEvent::NameWaitEnded => self.broadcasts.on_late_join(ctx, now),
             MembershipEvent::UnseenDeparture(at) => {
                 self.with_groups(ctx, work, now, |it, env| {
                     it.each(env, |group, io| losses::on_departure(group, io, at));
