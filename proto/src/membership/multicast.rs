@@ -7,6 +7,7 @@ use super::Membership;
 use super::layers::Admission;
 use crate::hash;
 use crate::output::Transmit;
+use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::{Carrier, MemberRecord, Message, Packet, PacketWriter, Record};
@@ -19,16 +20,71 @@ pub(super) const FIRST_ANNOUNCE_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_ANNOUNCE_PAUSE: Duration = Duration::from_secs(60);
 /// Number of members that answer an announcement.
 const ANSWERERS: usize = 3;
+/// Factor by which that number grows with each further announcement of a node that is still unknown.
+const WIDENING: usize = 8;
+/// Maximum number of such nodes whose announcements are counted.
+const ANNOUNCERS: usize = 256;
+
+/// The unknown nodes whose announcements this node has received, by instance id.
+#[derive(Default)]
+pub(super) struct Announcers(SortedMap<u64, Announcer>);
+
+struct Announcer {
+    /// When its last announcement was counted.
+    counted: Time,
+    /// Number of members that are selected to answer it.
+    answerers: usize,
+    is_answered: bool,
+}
+
+impl Announcers {
+    /// Counts an announcement, and returns the number of members that are selected to answer it.
+    ///
+    /// A node announces itself again if no selected member has heard it, so the selection widens. Each further
+    /// member answers only once, because some nodes can never join.
+    fn count(&mut self, now: Time, instance: u64) -> usize {
+        if self.0.len() >= ANNOUNCERS && !self.0.contains_key(&instance) {
+            self.0.clear();
+        }
+        let new = || Announcer { counted: now, answerers: ANSWERERS, is_answered: false };
+        let announcer = self.0.get_or_insert_with(instance, new);
+        // One announcement can arrive on several interfaces.
+        if now.since(announcer.counted) >= FIRST_ANNOUNCE_PAUSE / 2 {
+            announcer.counted = now;
+            announcer.answerers = announcer.answerers.saturating_mul(WIDENING);
+        }
+        if announcer.is_answered { ANSWERERS } else { announcer.answerers }
+    }
+
+    fn note_answer(&mut self, instance: u64) {
+        if let Some(announcer) = self.0.get_mut(&instance) {
+            announcer.is_answered = true;
+        }
+    }
+}
+
+/// Returns the number of leading bits that two addresses have in common.
+fn common_bits(one: IpAddr, other: IpAddr) -> u32 {
+    match (one, other) {
+        (IpAddr::V4(one), IpAddr::V4(other)) => (one.to_bits() ^ other.to_bits()).leading_zeros(),
+        (IpAddr::V6(one), IpAddr::V6(other)) => (one.to_bits() ^ other.to_bits()).leading_zeros(),
+        (IpAddr::V4(_), IpAddr::V6(_)) | (IpAddr::V6(_), IpAddr::V4(_)) => 0,
+    }
+}
 
 impl Membership {
     /// Sends an announcement if one is due, and schedules the next one.
     ///
     /// Without `multicast_announce_interval_seconds`, only a node that knows no healthy member
     /// repeats its announcement, so a cluster at rest sends none. The timer keeps running, because
-    /// the node may lose all other members later.
+    /// the node may lose all other members later. A node that waits for its name sends none.
     pub(super) fn announce(&mut self, now: Time) {
         if self.leaving.is_some() || !self.ctx.settings.multicast_enabled {
             return;
+        }
+        if self.own_name.wait_reason().is_some() {
+            self.discovery.announce_pause = FIRST_ANNOUNCE_PAUSE;
+            return self.ctx.timers.arm(now + FIRST_ANNOUNCE_PAUSE, MembershipTimer::Announce);
         }
         let interval =
             Duration::from_secs(self.ctx.settings.multicast_announce_interval_seconds.into());
@@ -106,42 +162,60 @@ impl Membership {
         if known.is_some_and(|m| m.identity == record.identity && m.is_healthy()) {
             return;
         }
-        if self.is_first_on_host_of(&record) && self.discovery.local_answers.take(now) {
-            self.answer_announcement(admission, now, record.address);
+        self.answer_if_selected(admission, now, from, &record);
+    }
+
+    /// Only a few members answer, at random times within a probe interval, so that a joining node is not
+    /// flooded: the nearest one, and those that a hash selects. With random selection, one announcement
+    /// in twenty would get no answer.
+    fn answer_if_selected(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        from: SocketAddr,
+        new: &MemberRecord,
+    ) {
+        let (me, instance) = (self.ctx.me(), new.identity.instance);
+        let answerers = self.announcers.count(now, instance);
+        let is_nearest = self.is_nearest_to(new);
+        let is_on_same_host = me.address.ip() == new.address.ip() && me.address != new.address;
+        // One response cannot flood the node, so it needs no delay.
+        let is_immediate = is_nearest && is_on_same_host;
+        if is_immediate && self.discovery.local_answers.take(now) {
+            self.answer_announcement(admission, now, new.address);
         }
-        // Only a few members answer, at random times within a probe interval, so that a joining
-        // node is not flooded. A hash selects them: with random selection, one announcement in
-        // twenty would get no answer.
-        let score = |name: &str| hash::score(&record.identity.instance.to_le_bytes(), name);
+        let score = |name: &str| hash::score(&instance.to_le_bytes(), name);
         let mine = score(&me.identity.name);
-        let others = self.ctx.members.healthy_others();
-        let before = others.filter(|(_, member)| score(&member.identity.name) > mine);
-        if before.take(ANSWERERS).count() < ANSWERERS && self.discovery.answers.take(now) {
+        let scores = self.ctx.members.healthy_others().map(|(_, it)| score(&it.identity.name));
+        let rank = scores.filter(|score| *score > mine).take(answerers).count();
+        let is_selected = rank < answerers || (is_nearest && !is_immediate);
+        if is_selected && self.discovery.answers.take(now) {
+            self.announcers.note_answer(instance);
             let micros = u64::from(self.ctx.settings.heartbeat_millis) * 1000;
             let delay = Duration::from_micros(self.ctx.below(micros));
             // Two hosts behind different NAT devices may advertise the same address. The source
             // address tells them apart.
-            let to = match record.address == me.address {
-                true => SocketAddr::new(from.ip(), record.address.port()),
-                false => record.address,
+            let to = match new.address == me.address {
+                true => SocketAddr::new(from.ip(), new.address.port()),
+                false => new.address,
             };
             self.ctx.timers.arm(now + delay, MembershipTimer::Answer(to));
         }
     }
 
-    /// Returns whether this node has the highest score among the members with the IP address of a
-    /// new node. One response cannot flood that node, so it needs no delay.
-    fn is_first_on_host_of(&self, new: &MemberRecord) -> bool {
+    /// Returns whether no member's IP address has a longer prefix in common with that of a new node. If any
+    /// member is in the subnet of that node, the nearest one is. The score breaks ties.
+    fn is_nearest_to(&self, new: &MemberRecord) -> bool {
+        let nearness = |address: SocketAddr, name: &str| {
+            let score = hash::score(&new.identity.instance.to_le_bytes(), name);
+            (common_bits(address.ip(), new.address.ip()), score)
+        };
         let me = self.ctx.me();
-        let score = |name: &str| hash::score(&new.identity.instance.to_le_bytes(), name);
-        let is_neighbour =
-            |address: SocketAddr| address.ip() == new.address.ip() && address != new.address;
-        let mine = score(&me.identity.name);
-        let mut others = self.ctx.members.healthy_others();
-        is_neighbour(me.address)
-            && !others.any(|(_, other)| {
-                is_neighbour(other.address()) && score(&other.identity.name) > mine
-            })
+        let mine = nearness(me.address, &me.identity.name);
+        // A member at the address of the new node is its predecessor.
+        !self.ctx.members.healthy_others().any(|(_, other)| {
+            other.address() != new.address && nearness(other.address(), &other.identity.name) > mine
+        })
     }
 
     pub(super) fn answer_announcement(
@@ -150,13 +224,14 @@ impl Membership {
         now: Time,
         to: SocketAddr,
     ) {
-        if self.leaving.is_none() {
+        if self.leaving.is_none() && self.own_name.wait_reason().is_none() {
             self.contact(admission, now, &[to]);
         }
     }
 
     /// Returns whether this node can use an announced address: it must have the same family, and be
-    /// a loopback address only if both nodes use loopback.
+    /// a loopback address only if both nodes use loopback. A link-local address must be the source of the
+    /// datagram, unless that comes from this host.
     fn is_reachable(&self, announced: SocketAddr, from: SocketAddr) -> bool {
         let me = self.ctx.me().address.ip();
         let ip = announced.ip();
@@ -169,6 +244,6 @@ impl Membership {
             && !ip.is_multicast()
             && announced.port() != 0
             && ip.is_loopback() == me.is_loopback()
-            && (!link_local || ip == from.ip())
+            && (!link_local || ip == from.ip() || from.ip().is_loopback())
     }
 }

@@ -1,7 +1,7 @@
 //! Joining: seeds, added nodes and announcements.
 
 use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
+use seafoam_proto::wire::{Identity, MemberRecord, Message, Record, Status};
 use seafoam_proto::{Config, Engine, LocalNode, NodeStatus, StreamFailure, Time, Transmit};
 
 use crate::support::{
@@ -115,6 +115,54 @@ fn only_announcements_from_this_host_get_an_immediate_response_at_a_limited_rate
         let responses = sent.filter(|transmit| matches!(transmit, Transmit::Stream { .. })).count();
         assert!(expected.contains(&responses), "{responses} responses to {ip}");
     }
+}
+
+/// Returns the numbers of the members that answer each of these announcements of a node at 10.1.0.200. They are
+/// sent at these milliseconds, and only the members at the first `hearing` addresses receive them.
+fn answerers(instance: u64, ips: &[[u8; 4]], hearing: usize, times: &[u64]) -> Vec<usize> {
+    let settings = Config::new().without_env().heartbeat_millis(60_000_u32).resolve().unwrap();
+    let record = |ip: &[u8; 4]| MemberRecord {
+        address: (*ip, 9999).into(),
+        ..alive(&format!("n{}-{}", ip[1], ip[3]))
+    };
+    let mut new = record(&[10, 1, 0, 200]);
+    new.identity = Identity::new("new", 900, instance).unwrap();
+    let announcement = datagram(&Message::Announce {}, &[Record::Member(new.clone())]);
+    let answers = |own: &MemberRecord, times: &[u64]| {
+        let me = LocalNode { name: own.identity.name.clone(), address: own.address, ..me() };
+        let mut engine = Engine::new(Time::ZERO, 5_000_000, &settings, me);
+        for other in ips.iter().map(record).filter(|it| it.address != own.address) {
+            let gossip = Message::Gossip { from: other.identity.short_id() };
+            let from = other.address;
+            engine.handle_datagram(Time::ZERO, from, &datagram(&gossip, &[Record::Member(other)]));
+        }
+        for millis in times {
+            engine.handle_announcement(Time(millis * 1000), new.address, &announcement);
+        }
+        while engine.next_deadline() <= Time(64_000_000) {
+            engine.handle_timeout(engine.next_deadline().max(Time(3_000_000)));
+        }
+        std::iter::from_fn(|| engine.poll_transmit())
+            .any(|it| matches!(it, Transmit::Stream { to, .. } if to == new.address))
+    };
+    let count = |heard: usize| {
+        ips[..hearing].iter().filter(|ip| answers(&record(ip), &times[..heard])).count()
+    };
+    (1..=times.len()).map(count).collect()
+}
+
+#[test]
+fn the_only_member_in_the_subnet_of_a_newcomer_answers_its_first_announcement() {
+    let ips = Vec::from_iter([[10, 1, 0, 2]].into_iter().chain((1..20).map(|it| [10, 2, 0, it])));
+    for instance in 0..20 {
+        assert_eq!(answerers(instance, &ips, 1, &[0]), [1], "instance {instance}");
+    }
+}
+
+#[test]
+fn more_members_answer_each_further_announcement_but_not_its_copy() {
+    let ips = Vec::from_iter((0..30).map(|number| [10, 2, 0, number]));
+    assert_eq!(answerers(1, &ips, ips.len(), &[0, 50, 1000, 3000]), [3, 3, 24, 30]);
 }
 
 /// Completes a table exchange with `PEER`, where a member responds with these flags. Returns the

@@ -240,6 +240,26 @@ fn nodes_of_one_machine_meet_if_its_firewall_drops_multicast() {
     meet_without_multicast(&net, "0.0.0.0", |role| role);
 }
 
+#[test]
+fn nodes_of_one_machine_with_a_link_local_address_meet_without_multicast() {
+    let Some(net) = Network::new() else { return };
+    link_local_card(&net, "host");
+    let pair = start_pair(&net, &with_multicast_on("::").without_joining());
+    assert!(pair[0].state().address.starts_with("[fe80:"));
+}
+
+#[test]
+fn a_seed_is_found_above_a_port_that_drops_packets() {
+    let Some(net) = Network::new() else { return };
+    connect_two_machines(&net);
+    if !net.filter_input("one", "tcp dport 9999 drop") {
+        return crate::net_support::skip("needs nft");
+    }
+    let seed = net.node("one", &[("listen_port", "10000")]);
+    seed.meets(1);
+    net.node("two", &[("listen_port", "9999-10001"), ("initial_hosts", "10.0.0.1")]).meets(2);
+}
+
 fn with_multicast_on(listen_ip: &str) -> Role {
     Role::node(&[MULTICAST, ("listen_ip", listen_ip), ("listen_port", "0")])
 }
