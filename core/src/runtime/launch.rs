@@ -24,8 +24,8 @@ use super::state::StateDir;
 use super::stream::Acceptor;
 use super::udp::{self, Sockets};
 use super::{
-    aes, arbiter, claims, keys, learned, list, machine, peers, second_port, seeds, spawn, term,
-    will,
+    aes, arbiter, claims, keeper_marks, keys, learned, list, machine, peers, second_port, seeds,
+    spawn, term, will,
 };
 use crate::arbiter::Store;
 use crate::log::{ClusterLog, logged};
@@ -174,6 +174,7 @@ impl Resources {
         spawn(shared, expire_early_events(Arc::clone(shared)));
         if let Some(multicast) = multicast {
             spawn(shared, multicast.listen(Arc::clone(shared)));
+            keeper_marks::start(shared);
         }
         if let Some(dir) = &state {
             peers::load(shared, dir);

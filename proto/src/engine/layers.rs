@@ -100,6 +100,7 @@ impl Layers for UpperLayers<'_> {
     fn on_keys_changed(&mut self, keys: &KeyList) {
         // The kernel lock excludes the nodes that have any of the present keys.
         self.coordination.machine.iter_mut().for_each(|machine| machine.set_keys(keys));
+        self.coordination.claims.are_marks_stale = true;
     }
 
     fn write_first(

@@ -39,6 +39,8 @@ pub(super) struct Voters {
     pub(super) conflict: Option<Arc<str>>,
     /// Why this node cannot know yet whether other members exist.
     pub(super) unreached_seeds: Option<Arc<str>>,
+    /// Why it cannot rule out that a process of this machine stores claims that no member has.
+    pub(super) unseen_keeper: Option<Arc<str>>,
     /// Whether a voter of this node's configured list has a list without this node.
     pub(super) is_unlisted_by_voter: bool,
 }
@@ -155,6 +157,20 @@ impl Voters {
         self.unreached_seeds
             .as_deref()
             .or(is_new.then_some("this node still looks for other members"))
+            .or(self.unseen_keeper.as_deref())
+    }
+
+    /// Returns whether this node is a keeper, and all keepers have started well after a time of the wall
+    /// clock. Without a disk, they then know what happened at that time only if others have passed it on.
+    pub(super) fn have_started_after(&self, ctx: &Context, wall_millis: u64) -> bool {
+        // An earlier process that has started after that time has decided nothing during its search.
+        let search = u64::from(ctx.settings.heartbeat_millis) * u64::from(SEARCH_INTERVALS);
+        let is_later = |it: &Member| it.identity.generation > wall_millis.saturating_add(search);
+        if self.exist() {
+            return self.includes_self && self.records(ctx).all(is_later);
+        }
+        let is_short = ctx.members.get(SELF).is_some_and(is_short_lived);
+        !is_short && healthy(ctx, |member| !is_later(member)).is_empty()
     }
 
     /// Returns whether this node can be a keeper for a caller whose voters have this digest.

@@ -68,6 +68,11 @@ pub(crate) struct Claims {
     calls: ClaimCalls,
     proposer: Proposer,
     surveys: Surveys,
+    /// Whether this node has ever had a call or a row.
+    is_used: bool,
+    /// Whether the driver must review the marks by which other processes see that.
+    pub(crate) are_marks_stale: bool,
+    has_warned_of_repetition: bool,
 }
 
 impl Claims {
@@ -79,6 +84,9 @@ impl Claims {
             calls: ClaimCalls::default(),
             proposer: Proposer::default(),
             surveys: Surveys::default(),
+            is_used: false,
+            are_marks_stale: false,
+            has_warned_of_repetition: false,
         }
     }
 
@@ -96,6 +104,7 @@ impl Claims {
             *voters = Voters {
                 conflict: voters.conflict.take(),
                 unreached_seeds: voters.unreached_seeds.take(),
+                unseen_keeper: voters.unseen_keeper.take(),
                 ..Voters::of(ctx, version, voters.started)
             };
             self.keeper.change_list(version);
@@ -116,6 +125,42 @@ impl Claims {
         self.network.voters.unreached_seeds = reason;
     }
 
+    pub(crate) fn set_unseen_keeper(&mut self, reason: Option<Arc<str>>) {
+        self.network.voters.unseen_keeper = reason;
+    }
+
+    const fn note_use(&mut self) {
+        self.are_marks_stale |= !self.is_used;
+        self.is_used = true;
+    }
+
+    pub(crate) const fn is_used(&self) -> bool {
+        self.is_used
+    }
+
+    /// Returns whether the marks have become stale since the last call.
+    pub(crate) fn take_mark_change(&mut self) -> bool {
+        if !self.table().is_empty() {
+            self.note_use();
+        }
+        std::mem::take(&mut self.are_marks_stale)
+    }
+
+    /// Warns, once, if processes that have exited may already have run the occurrence that starts now.
+    pub(crate) fn warn_of_repetition(&mut self, ctx: &mut Context, task: &str, scheduled: u64) {
+        if !self.has_warned_of_repetition
+            && !self.table().has_disk()
+            && self.network.voters.have_started_after(ctx, scheduled)
+        {
+            self.has_warned_of_repetition = true;
+            ctx.warn(format!(
+                "the task {task:?} may run twice: this occurrence was due before the members that \
+                 record runs had started, and without a state_dir, they do not know whether it has \
+                 run. Set state_dir, or use an arbiter"
+            ));
+        }
+    }
+
     /// Removes expired rows, and offers the others to keepers that may lack them. Call this in each
     /// probe interval.
     pub(crate) fn tick(&mut self, ctx: &mut Context, now: Time) {
@@ -133,6 +178,7 @@ impl Claims {
         remember: Duration,
         timeout: Duration,
     ) -> Result<()> {
+        self.note_use();
         self.calls.enqueue(&mut self.network.io(ctx, now), name, ticket, remember, timeout)
     }
 
@@ -406,6 +452,7 @@ impl Claims {
 
 impl Registers for Claims {
     fn submit(&mut self, ctx: &mut Context, now: Time, key: ClaimKey, request: Request) {
+        self.note_use();
         self.proposer.enqueue(&mut self.network.io(ctx, now), key, request);
     }
 

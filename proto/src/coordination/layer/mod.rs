@@ -138,7 +138,10 @@ impl Coordination {
                 self.candidacy_changed(membership, now);
                 self.update_list_conflict(membership, now);
             }
-            MembershipEvent::Withdrawn => self.candidacy_changed(membership, now),
+            MembershipEvent::Withdrawn => {
+                self.claims.are_marks_stale = true;
+                self.candidacy_changed(membership, now);
+            }
             MembershipEvent::Joining(_)
             | MembershipEvent::Publishing(_)
             | MembershipEvent::BeforeLeaveRecord(_)

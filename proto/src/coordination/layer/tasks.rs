@@ -50,6 +50,13 @@ impl Coordination {
         let grant = self.with_tasks(&mut membership.ctx, now, |tasks, io| {
             tasks.start(io, id, host.unwrap_or_default())
         })?;
+        // A retry shows that the keepers remember the occurrence.
+        if self.arbiter.is_none()
+            && grant.attempt == 1
+            && let Some((task, scheduled)) = self.tasks.occurrence(id)
+        {
+            self.claims.warn_of_repetition(&mut membership.ctx, task, scheduled);
+        }
         if self.work.outputs.leases.is_some() && self.tasks.is_working(id) {
             self.holds.on_run_started(&mut membership.ctx, now, &HoldKey::Run(id), grant.token);
         }

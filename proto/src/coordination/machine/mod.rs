@@ -530,7 +530,7 @@ impl MachineLock {
 }
 
 /// Returns the number that stands for a key in the names of sockets, which all users can see.
-fn digest_of(key: &Key) -> u64 {
+pub(crate) fn digest_of(key: &Key) -> u64 {
     key.derive("seafoam lock 1")
         .iter()
         .take(8)
