@@ -80,6 +80,7 @@ impl BeaconState {
         self.counted.is_some_and(|at| now.since(at) > age)
     }
 
+    /// Returns whether no beacon has arrived for [`SILENT_INTERVALS`], or none at all.
     pub(super) fn is_silent(&self, ctx: &Context, now: Time) -> bool {
         self.counted.is_none_or(|at| now.since(at) > self.span(ctx, SILENT_INTERVALS))
     }
@@ -104,6 +105,7 @@ pub(super) fn propagation_time(ctx: &Context) -> Duration {
     probe_interval(&ctx.settings) / 2 * doublings(ctx)
 }
 
+/// Returns the binary logarithm of the number of healthy members, rounded up.
 pub(super) fn doublings(ctx: &Context) -> u32 {
     usize::BITS - ctx.members.healthy().saturating_sub(1).leading_zeros()
 }
@@ -118,6 +120,12 @@ fn encode_age(age: Duration) -> u32 {
 }
 
 impl Quorum {
+    /// Returns whether this node's own timer is so late that the process must have been paused.
+    fn was_paused(&self, ctx: &Context, now: Time) -> bool {
+        let next_start = self.interval_start + beacon_interval(&ctx.settings);
+        now.since(self.next_watch.unwrap_or(next_start)) > MAX_TICK_DELAY
+    }
+
     /// Handles a probe tick; the next one follows after `next_tick`. At the start of a beacon
     /// interval, counts a beacon if the local node is a lighthouse, and updates the quorum. Returns
     /// `None` within an interval; otherwise the caller also probes the
@@ -239,11 +247,9 @@ impl Quorum {
         self.write_question(ctx, to, packet);
         // A copy to a DEAD member does not count, because nobody may receive it.
         let copies = u16::from(member.is_some());
-        for beacon in self
-            .lighthouses
-            .values_mut()
-            .filter(|beacon| beacon.copies_left > 0 || all && beacon.is_timed)
-        {
+        // A beacon that is not timed would go out with the age of an earlier one.
+        let is_due = |beacon: &BeaconState| beacon.copies_left > 0 || (all && beacon.is_timed);
+        for beacon in self.lighthouses.values_mut().filter(|beacon| is_due(beacon)) {
             let BeaconState { short_id: lighthouse, sequence, interval, .. } = *beacon;
             let max_age = beacon.span(ctx, PASS_ON_INTERVALS);
             let age = beacon.counted.map(|at| now.since(at)).filter(|age| *age <= max_age);
@@ -278,12 +284,13 @@ impl Quorum {
         if member.is_lighthouse && member.status != Status::Left {
             self.learn(ctx, &name);
         }
-        let next_start = self.interval_start + beacon_interval(&ctx.settings);
-        let is_paused = now.since(self.next_watch.unwrap_or(next_start)) > MAX_TICK_DELAY;
+        let was_paused = self.was_paused(ctx, now);
         let Some(beacon) = self.lighthouses.get_mut(&name) else { return QuorumChange::None };
         if beacon.short_id != short_id {
             *beacon = BeaconState::default();
         } else if sequence <= beacon.sequence {
+            // A copy adds nothing, unless the first one came without the interval: released
+            // versions drop that field when they pass a beacon on.
             if beacon.interval.is_some() || interval.is_none() {
                 return QuorumChange::None;
             }
@@ -291,7 +298,9 @@ impl Quorum {
             return self.update(ctx, now, leaving);
         }
         let before = beacon.newest_of(short_id);
-        let (counted, copies_left) = match is_paused {
+        // After a pause, the beacon may be much older than its record states. It must neither
+        // prolong the quorum here, nor be passed on as fresh.
+        let (counted, copies_left) = match was_paused {
             true => (before, 0),
             false => (before.max(Some(now - AGE_UNIT * age)), COPIES),
         };
@@ -300,7 +309,7 @@ impl Quorum {
             short_id,
             sequence,
             counted,
-            is_timed: !is_paused,
+            is_timed: !was_paused,
             copies_left,
             interval,
             ..*beacon

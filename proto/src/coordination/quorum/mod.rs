@@ -33,7 +33,7 @@ const FRESH_INTERVALS: u32 = 5;
 /// again. An unstable link therefore does not make the state flap.
 const HOLD_INTERVALS: u32 = 2;
 
-/// What an update of the quorum changed. The engine passes it on at once.
+/// What an update of the quorum changed. The engine passes it on immediately.
 #[must_use]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum QuorumChange {
@@ -134,7 +134,8 @@ impl Quorum {
         }
         (self.interval_start, self.counted) = (now, now);
         let (count, needed) = (self.len(), self.needed());
-        if self.basis == ValidityBasis::Listed && needed * 2 <= count {
+        let allows_two_quorums = needed * 2 <= count;
+        if self.basis == ValidityBasis::Listed && allows_two_quorums {
             let rule = &ctx.settings.validity_rule;
             ctx.warn(format!(
                 "validity_rule = {rule} needs {needed} of {count} lighthouses: if the network splits, \
@@ -213,7 +214,7 @@ impl Quorum {
         self.rule.needed(self.len())
     }
 
-    /// Schedules an [`update`](Self::update) at once. Called when a member changes, because it may
+    /// Schedules an [`update`](Self::update) immediately. Called when a member changes, because it may
     /// be a lighthouse.
     pub(crate) fn schedule_update(&self, ctx: &mut Context, now: Time) {
         if self.enabled && !self.lighthouses.is_empty() {
@@ -238,15 +239,16 @@ impl Quorum {
             self.enough_since = None;
             Time::NEVER
         };
-        let state = match self.validity.state {
-            _ if self.lighthouses.is_empty() => ValidityState::Fallback,
-            ValidityState::Invalid if is_enough && now < hold_end => ValidityState::Invalid,
-            _ if is_enough => ValidityState::Valid,
+        let state = if self.lighthouses.is_empty() {
             ValidityState::Fallback
-            | ValidityState::Forming
-            | ValidityState::Valid
-            | ValidityState::Invalid => self.state_without_quorum(),
+        } else if !is_enough {
+            self.state_without_quorum()
+        } else if self.validity.state == ValidityState::Invalid && now < hold_end {
+            ValidityState::Invalid
+        } else {
+            ValidityState::Valid
         };
+        // The expiries are sorted latest first, so the quorum ends with the one at rank `needed`.
         let last_needed = needed.checked_sub(1).and_then(|index| count.expiries.get(index));
         self.enough_until = last_needed.copied().unwrap_or(Time::ZERO);
         let next_expiry = count.expiries.last().copied().unwrap_or(Time::NEVER);

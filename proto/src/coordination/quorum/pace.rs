@@ -17,7 +17,8 @@ use crate::wire::{BEACON_INTERVAL_UNIT, PacketWriter, Record};
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 /// Number of probes with which a node asks one instance of a lighthouse for its interval.
 const QUESTIONS: u8 = 8;
-/// Number of the beacon that asks its receiver, a lighthouse, to send its interval from now on.
+/// Sequence number of a beacon that asks its receiver, a lighthouse, to send its interval from now
+/// on. Real beacons are numbered from 1.
 pub(super) const QUESTION: u32 = 0;
 
 /// Returns a beacon record, with the interval if there is one.
@@ -38,20 +39,22 @@ impl BeaconState {
     /// its beacon takes to reach all members.
     pub(super) fn span(&self, ctx: &Context, intervals: u32) -> Duration {
         match self.interval {
+            // A beacon interval has two probe intervals, so this corresponds to `propagation_time`.
             Some(interval) => interval * intervals + interval / 4 * doublings(ctx),
             None => beacon_interval(&ctx.settings) * intervals + propagation_time(ctx),
         }
     }
 
     /// Whether the lighthouse may count its beacons faster than this node assumes.
-    fn is_unclear(&self, ctx: &Context) -> bool {
+    fn has_unknown_interval(&self, ctx: &Context) -> bool {
         self.interval.is_none() && beacon_interval(&ctx.settings) > MIN_INTERVAL
     }
 
     /// Whether the probe ticks of this node are too rare for this lighthouse.
     pub(super) fn needs_watch(&self, ctx: &Context) -> bool {
         let is_faster = self.interval.is_some_and(|it| it < beacon_interval(&ctx.settings));
-        is_faster || self.is_unclear(ctx) && self.questions < QUESTIONS
+        // A lighthouse of a released version never sends its interval, so the questions must end.
+        is_faster || (self.has_unknown_interval(ctx) && self.questions < QUESTIONS)
     }
 }
 
@@ -81,7 +84,7 @@ impl Quorum {
             if !beacon.needs_watch(ctx) || !self.validity.seen.contains(name) {
                 continue;
             }
-            let asks = beacon.is_unclear(ctx);
+            let asks = beacon.has_unknown_interval(ctx);
             beacon.questions += u8::from(asks);
             if asks || beacon.is_silent(ctx, now) {
                 ids.extend(ctx.members.by_short_id(beacon.short_id));
@@ -105,7 +108,7 @@ impl Quorum {
             return;
         };
         let beacon = self.lighthouses.get(&member.identity.name);
-        if beacon.is_some_and(|it| it.short_id == member.short_id && it.is_unclear(ctx)) {
+        if beacon.is_some_and(|it| it.short_id == member.short_id && it.has_unknown_interval(ctx)) {
             packet.push(&record(member.short_id, QUESTION, 0, None));
         }
     }

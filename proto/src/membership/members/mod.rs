@@ -133,30 +133,34 @@ impl Members {
         change: impl FnOnce(&mut Member) -> T,
     ) -> Option<T> {
         let member = Arc::make_mut(self.slots.get_mut(id)?.as_mut()?);
-        let before = (member.digested(), member.status, member.address(), member.short_id);
-        let (place, was_lighthouse) = ((member.datacenter, member.status), member.is_lighthouse);
+        let (old_digested, old_address) = (member.digested(), member.address());
+        let (old_status, old_short_id) = (member.status, member.short_id);
+        let (old_datacenter, was_lighthouse) = (member.datacenter, member.is_lighthouse);
         let outcome = change(member);
-        if before.3 != member.short_id {
+        let Member { status, short_id, datacenter, is_lighthouse, .. } = *member;
+        if short_id != old_short_id {
             member.ring = hash::ring_position(&member.identity);
         }
-        let redigested = !member.is_digested_as(before.0.as_ref());
-        let (moved, is_lighthouse) = ((member.datacenter, member.status), member.is_lighthouse);
-        let same = (before.1, before.3) == (member.status, member.short_id);
-        let changed = redigested || !same || !member.is_at(before.2);
-        self.groups.change(Some(place), Some(moved));
-        self.stamp += u64::from(changed || place != moved);
-        if changed {
-            if redigested {
-                for digested in [before.0, member.digested()].into_iter().flatten() {
+        let has_new_digest = !member.is_digested_as(old_digested.as_ref());
+        let has_changed = has_new_digest
+            || status != old_status
+            || short_id != old_short_id
+            || !member.is_at(old_address);
+        self.groups.change(Some((old_datacenter, old_status)), Some((datacenter, status)));
+        self.stamp += u64::from(has_changed || datacenter != old_datacenter);
+        if has_changed {
+            if has_new_digest {
+                // Toggling removes the old entry from the digest, and adds the new one.
+                for digested in [old_digested, member.digested()].into_iter().flatten() {
                     self.digest.toggle(digested.digest());
                 }
             }
-            self.count(before.1, -1);
-            self.count(moved.1, 1);
-            self.unindex(id, before.2, before.3);
+            self.count(old_status, -1);
+            self.count(status, 1);
+            self.unindex(id, old_address, old_short_id);
             self.index(id);
         }
-        if was_lighthouse != is_lighthouse || before.1 != moved.1 {
+        if is_lighthouse != was_lighthouse || status != old_status {
             self.update_sets(id);
         }
         self.mark(id);
@@ -221,7 +225,8 @@ impl Members {
         );
     }
 
-    /// Whether a tombstone blocks this instance.
+    /// Returns whether a tombstone blocks this instance. It blocks the removed instance and earlier
+    /// ones, so a restarted process can join under the same name.
     pub(crate) fn has_tombstone(&self, identity: &Identity, now: Time) -> bool {
         let instance = (identity.generation, identity.instance);
         let tombstone = self.tombstones.get(&identity.name);
@@ -250,6 +255,7 @@ impl Members {
         self.names.find(&self.slots, name, |member, name| *member.identity.name == *name, |_| ())
     }
 
+    /// Finds a member by its short id. If short ids collide, a healthy member is preferred.
     pub(crate) fn by_short_id(&self, short_id: u32) -> Option<MemberId> {
         let rank = Member::is_healthy;
         self.short_ids.find(&self.slots, &short_id, |member, id| member.short_id == *id, rank)
@@ -296,7 +302,7 @@ impl Members {
         self.iter().filter(|(id, member)| *id != SELF && member.is_healthy())
     }
 
-    /// The same for one datacenter.
+    /// The healthy members of one datacenter, without the local node.
     pub(crate) fn healthy_in(&self, datacenter: u8) -> impl Iterator<Item = (MemberId, &Member)> {
         self.healthy_others().filter(move |(_, member)| member.datacenter == datacenter)
     }
@@ -338,6 +344,7 @@ impl Members {
         self.is_dirty.get_mut(id).is_some_and(|flag| std::mem::replace(flag, is_dirty))
     }
 
+    /// Queues a member for the driver, which copies changed members to the application's view.
     pub(crate) fn mark(&mut self, id: MemberId) {
         if self.get(id).is_some() && !self.replace_dirty(id, true) {
             self.dirty.push_back(id);
@@ -361,7 +368,7 @@ impl Members {
         None
     }
 
-    /// A snapshot of a member for the host program. The reader fills in its age.
+    /// A snapshot of a member for the application. The reader fills in its age.
     pub(crate) fn snapshot(&self, id: MemberId, emit_counter: u16) -> Option<Node> {
         self.get(id).map(|member| snapshot_of(member, emit_counter))
     }
@@ -396,9 +403,10 @@ impl Members {
         self.dead.iter().filter_map(|id| Some((*id, self.get(*id)?)))
     }
 
-    /// Returns the time of the latest death that table exchanges omit, if there are that many.
+    /// Returns the time of the latest death that table exchanges omit, or `None` if they omit none.
+    /// They contain only the latest [`limits::DEATHS_EXCHANGED`] deaths.
     pub(crate) fn omitted_death(&self) -> Option<Time> {
-        let mut deaths = Vec::from_iter(self.dead().map(|(_, member)| member.since));
+        let mut deaths: Vec<_> = self.dead().map(|(_, member)| member.since).collect();
         let place = deaths.len().checked_sub(limits::DEATHS_EXCHANGED + 1)?;
         Some(*deaths.select_nth_unstable(place).1)
     }

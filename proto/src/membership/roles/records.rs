@@ -27,7 +27,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// What this node knows of the roles of one member.
 #[derive(Clone, Default)]
 pub(crate) struct MemberRoles {
-    /// The last record, if the tag is incomplete.
+    /// The last record, if the tag is incomplete. It takes precedence over `tagged`.
     record: Option<Arc<Roles>>,
     /// The roles in the tag, unless the record is as new.
     tagged: Option<Arc<Roles>>,
@@ -89,16 +89,22 @@ impl RoleRecords {
 }
 
 impl Context {
+    /// Returns the roles of a member: those in its tag, completed by its fetched record.
     pub(crate) fn roles_of(&self, id: MemberId) -> MemberRoles {
         let Some(member) = self.members.get(id) else { return MemberRoles::default() };
         let tag = member.tags.groups();
-        let source = self.roles.others.get(&id);
-        let source =
-            source.filter(|it| tag.is_incomplete && it.instance == member.identity.instance);
-        let record = source.and_then(|it| it.record.as_ref()).map(|record| &record.roles);
-        let is_current = id == SELF || source.is_some_and(|source| source.is_current(member));
+        // A record is obsolete once the tag is complete again, or the member has restarted.
+        let fetched = self.roles.others.get(&id);
+        let fetched =
+            fetched.filter(|it| tag.is_incomplete && it.instance == member.identity.instance);
+        let record = if id == SELF {
+            Some(&self.roles.own)
+        } else {
+            fetched.and_then(|it| it.record.as_ref()).map(|record| &record.roles)
+        };
+        let is_current = id == SELF || fetched.is_some_and(|it| it.is_current(member));
         MemberRoles {
-            record: (id == SELF).then_some(&self.roles.own).or(record).cloned(),
+            record: record.cloned(),
             tagged: (!is_current).then(|| Arc::clone(&tag.roles)),
             has_newer_frames: tag.has_newer_frames,
             has_revision_2: tag.has_revision_2,
@@ -113,7 +119,8 @@ impl Context {
         let mut sorted = roles.to_vec();
         sorted.compact_sort_by(|one, other| one.0.cmp(&other.0));
         let own = Arc::new(sorted.into_iter().collect());
-        if std::mem::replace(&mut self.roles.own, own) == self.roles.own {
+        let previous = std::mem::replace(&mut self.roles.own, own);
+        if previous == self.roles.own {
             return None;
         }
         let tag = Tag::of(roles);
@@ -131,7 +138,8 @@ impl Context {
         Some(if has_failures { tag.with_failures(true) } else { tag })
     }
 
-    /// Returns the tag that the caller must publish, if that of this node shows the opposite.
+    /// Returns this node's tag with the mark for failing functions set or cleared, for the caller
+    /// to publish. Returns `None` if the tag needs no change.
     pub(crate) fn own_tag_with_failures(&self, has_failures: bool) -> Option<Tag> {
         let tag = self.members.get(SELF)?.tags.groups();
         (tag.has_failures != has_failures).then(|| tag.with_failures(has_failures))
@@ -183,7 +191,9 @@ impl Context {
             let message = Message::ReportAsk { from: self.short_id(), to: short_id };
             let request = to_stream(self.cluster_tag, &message, &[ROLES_REQUEST]);
             let (token, kind) = (self.next_token(), StreamKind::Message { within: TIMEOUT });
-            self.roles.others.get_mut(&id).into_iter().for_each(|it| it.request = Some(token));
+            if let Some(source) = self.roles.others.get_mut(&id) {
+                source.request = Some(token);
+            }
             self.transmits.push_back(Transmit::Stream { to, token, request, kind });
         }
     }
@@ -201,8 +211,11 @@ impl Context {
     pub(crate) fn on_role_record(&mut self, now: Time, id: MemberId, record: Option<RoleRecord>) {
         if let Some(source) = self.roles.others.get_mut(&id) {
             source.failures = if record.is_some() { 0 } else { DOUBLINGS.min(source.failures + 1) };
-            (source.request, source.next_request) = (None, now + INTERVAL * (1 << source.failures));
-            source.record = record.or_else(|| source.record.take());
+            source.request = None;
+            source.next_request = now + INTERVAL * (1 << source.failures);
+            if record.is_some() {
+                source.record = record;
+            }
         }
         self.request_roles(now);
     }

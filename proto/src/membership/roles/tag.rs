@@ -80,9 +80,12 @@ impl Tag {
     /// Returns this tag with or without the mark for failing functions.
     pub(super) fn with_failures(&self, has_failures: bool) -> Self {
         let others = self.text.split(' ').filter(|entry| !["", REVISION_3].contains(entry));
-        let mut entries = Vec::from_iter(others);
+        let mut entries: Vec<_> = others.collect();
         if has_failures {
-            entries.extend(entries.is_empty().then_some(REVISION_3));
+            // A single `;` is the tag of a member without groups and without failures.
+            if entries.is_empty() {
+                entries.push(REVISION_3);
+            }
             entries.push(REVISION_3);
         } else {
             let groups = entries.iter().take_while(|entry| entry.starts_with(is_allowed)).count();
@@ -106,24 +109,26 @@ impl Tag {
             return Self::parse(REVISION_3);
         }
         let marks = format!("{REVISION_3} {REVISION_2} {NEWER_FRAMES}");
-        let complete = entries(roles.iter().map(|(name, role)| render_entry(name, *role)), &marks);
+        let complete =
+            fitting_entries(roles.iter().map(|(name, role)| render_entry(name, *role)), &marks);
         if complete.len() == roles.len() {
             return Self::parse(&join(complete, &[&*marks]));
         }
+        // The digests, the origins and `?` give way before the name of any group does.
         let short = roles.iter().map(|(name, role)| {
             let state = if role.shares_state() { SharedState::Present } else { role.state };
             render_entry(name, Role { state, origin: None, list: None, ..*role })
         });
-        let short = entries(short, &format!("{REVISION_3} {INCOMPLETE}"));
+        let short = fitting_entries(short, &format!("{REVISION_3} {INCOMPLETE}"));
         let with_both = join(short.clone(), &[REVISION_3, NEWER_FRAMES, INCOMPLETE]);
         let fits = with_both.len() <= GROUP_NAMES_BYTES;
         Self::parse(&if fits { with_both } else { join(short, &[REVISION_3, INCOMPLETE]) })
     }
 }
 
-/// Returns the first entries, as far as they fit together with the entry `last`.
-fn entries(all: impl Iterator<Item = String>, last: &str) -> Vec<String> {
-    let mut length = last.len();
+/// Returns the first entries, as far as they fit into a tag together with `marks`.
+fn fitting_entries(all: impl Iterator<Item = String>, marks: &str) -> Vec<String> {
+    let mut length = marks.len();
     let fits = |entry: &String| {
         length += entry.len() + 1;
         length <= GROUP_NAMES_BYTES
@@ -133,7 +138,8 @@ fn entries(all: impl Iterator<Item = String>, last: &str) -> Vec<String> {
 
 fn join(mut entries: Vec<String>, marks: &[&str]) -> String {
     entries.compact_sort();
-    Vec::from_iter(entries.iter().map(String::as_str).chain(marks.iter().copied())).join(" ")
+    let all = entries.iter().map(String::as_str).chain(marks.iter().copied());
+    all.collect::<Vec<_>>().join(" ")
 }
 
 fn render_entry(name: &str, role: Role) -> String {
@@ -157,23 +163,41 @@ fn render_entry(name: &str, role: Role) -> String {
 
 /// Returns `None` for an entry that names no group. Characters of later versions are ignored.
 fn parse_entry(entry: &str) -> Option<(Arc<str>, Role)> {
-    let (name, marks) = entry.split_at(entry.find(|it| !is_allowed(it)).unwrap_or(entry.len()));
-    let (marks, weight) = marks.split_once(['*', '^']).unwrap_or((marks, ""));
-    let weight = weight.parse().unwrap_or(0).min(limits::GROUP_WEIGHT);
-    let has_begun = weight > 0 && entry.contains('*');
-    let list = marks.split_once('=').and_then(|(_, list)| u32::from_str_radix(list, 16).ok());
-    let state = match marks.strip_prefix('+') {
+    let name_end = entry.find(|character| !is_allowed(character)).unwrap_or(entry.len());
+    let (name, after_name) = entry.split_at(name_end);
+    // The weight ends the entry. It is cut off first, so that the digest ends `marks`.
+    let (marks, weight_digits) = after_name.split_once(['*', '^']).unwrap_or((after_name, ""));
+    let weight = weight_digits.parse().unwrap_or(0).min(limits::GROUP_WEIGHT);
+    let shares_work = weight > 0;
+    let is_exclusive = !shares_work && marks.contains('!');
+    let role = Role {
+        state: parse_state(marks),
+        origin: parse_origin(marks),
+        weight,
+        has_begun: shares_work && entry.contains('*'),
+        is_exclusive,
+        list: parse_digest(marks).filter(|_| shares_work || is_exclusive),
+        only_sends: marks.contains('>'),
+    };
+    is_valid_group_name(name).then(|| (name.into(), role))
+}
+
+fn parse_state(marks: &str) -> SharedState {
+    match marks.strip_prefix('+') {
         Some(rest) if rest.starts_with('?') => SharedState::Missing,
         Some(_) => SharedState::Present,
         None => SharedState::None,
-    };
-    let is_exclusive = weight == 0 && marks.contains('!');
-    let list = list.filter(|_| weight > 0 || is_exclusive);
-    let only_sends = marks.contains('>');
-    let origin = marks.split_once('(').and_then(|(_, rest)| rest.get(..4));
-    let origin = origin.and_then(|digits| u16::from_str_radix(digits, 16).ok());
-    let role = Role { state, origin, weight, has_begun, is_exclusive, list, only_sends };
-    is_valid_group_name(name).then(|| (name.into(), role))
+    }
+}
+
+fn parse_origin(marks: &str) -> Option<u16> {
+    let (_, rest) = marks.split_once('(')?;
+    u16::from_str_radix(rest.get(..4)?, 16).ok()
+}
+
+fn parse_digest(marks: &str) -> Option<u32> {
+    let (_, digits) = marks.split_once('=')?;
+    u32::from_str_radix(digits, 16).ok()
 }
 
 #[cfg(test)]
@@ -231,7 +255,7 @@ mod tests {
     #[test]
     fn the_mark_for_failures_takes_no_space_and_changes_nothing_else() {
         let sorted = |tag: &Tag| {
-            let mut entries = Vec::from_iter(tag.text.split(' ').map(str::to_owned));
+            let mut entries: Vec<_> = tag.text.split(' ').map(str::to_owned).collect();
             entries.compact_sort();
             entries
         };

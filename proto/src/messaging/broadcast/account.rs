@@ -11,6 +11,14 @@ use crate::support::window::{Seen, Window, is_newer};
 use crate::time::Time;
 use crate::wire::{Identity, IndexSet};
 
+/// An index that is known to exist.
+#[derive(Clone, Copy)]
+struct KnownIndex {
+    index: u32,
+    /// The latest time at which the origin can have sent it.
+    sent: Time,
+}
+
 pub(super) struct Account {
     pub(super) received: Window,
     /// The index before the first one that this node is owed, as far as it knows.
@@ -20,12 +28,15 @@ pub(super) struct Account {
     /// Each index from `start` up to this one has arrived, is counted in `lost`, or has been reported. All later
     /// ones that have arrived are in the window.
     settled: u32,
-    /// The newest index that is known to exist, and a time by which it was sent.
-    known: (u32, Time),
-    /// The value of `known` when the oldest open gap was noticed.
-    awaited: Option<(u32, Time)>,
-    /// Number of lost broadcasts that have not been reported, and an index that none of them follows.
-    lost: (u64, u32),
+    /// The newest index that is known to exist.
+    known: KnownIndex,
+    /// The value of `known` when the oldest open gap was noticed. A gap is timed from this copy,
+    /// because `known` keeps advancing while the origin broadcasts.
+    awaited: Option<KnownIndex>,
+    /// Number of lost broadcasts that have not been reported.
+    lost: u64,
+    /// Upper bound of the indexes that `lost` counts.
+    lost_up_to: u32,
     /// When the first and the last copy arrived.
     pub(super) first_copy: Time,
     pub(super) last_copy: Option<Time>,
@@ -38,9 +49,10 @@ impl Account {
             start,
             has_tally: false,
             settled: start,
-            known: (start, Time::ZERO),
+            known: KnownIndex { index: start, sent: Time::ZERO },
             awaited: None,
-            lost: (0, start),
+            lost: 0,
+            lost_up_to: start,
             first_copy: Time::NEVER,
             last_copy: None,
         }
@@ -53,26 +65,31 @@ impl Account {
         if !self.received.has(index) {
             self.owe_after(index.wrapping_sub(1));
             self.learn(index, now);
-            self.settle(index.wrapping_sub(NUMBER_WINDOW)); // these leave the window
+            // The window is about to forget these indexes, and would then show them as received.
+            self.settle(index.wrapping_sub(NUMBER_WINDOW));
         }
         self.received.take(index)
     }
 
     /// Notes that the origin had sent this index by the time `sent`.
     pub(super) const fn learn(&mut self, index: u32, sent: Time) {
-        if is_newer(index, self.known.0) {
-            self.known = (index, sent);
+        if is_newer(index, self.known.index) {
+            self.known = KnownIndex { index, sent };
         }
     }
 
-    /// Moves the start back, unless the origin has stated it.
+    /// Notes that this node is owed all indexes after `start`. This only moves the start back, and
+    /// only until the origin has stated it in a tally.
     pub(super) fn owe_after(&mut self, start: u32) {
         if self.has_tally || !is_newer(self.start, start) {
             return;
         }
-        // None of the added indexes has arrived, so the window has the first one only if it is too old.
-        if self.received.has(start.wrapping_add(1)) {
-            self.lost = (self.lost.0 + u64::from(self.start.wrapping_sub(start)), self.settled);
+        // None of the added indexes has arrived, so the window has the first one only if it is too
+        // old. `settle` would then mistake it for received, so the loss is counted here.
+        let is_below_window = self.received.has(start.wrapping_add(1));
+        if is_below_window {
+            self.lost += u64::from(self.start.wrapping_sub(start));
+            self.lost_up_to = self.settled;
         } else {
             self.settled = start;
         }
@@ -81,57 +98,64 @@ impl Account {
 
     /// Counts the missing indexes up to `last` as lost, and advances over those that have arrived after it.
     fn settle(&mut self, last: u32) {
-        let has = |base: u32, ahead: &u32| self.received.has(base.wrapping_add(*ahead));
+        let has_arrived = |base: u32, ahead: &u32| self.received.has(base.wrapping_add(*ahead));
         if is_newer(last, self.settled) {
             let count = last.wrapping_sub(self.settled);
-            let arrived = (1..=count.min(NUMBER_WINDOW)).filter(|it| has(self.settled, it)).count();
+            // `take` keeps `settled` within one window of the newest index that has arrived.
+            let searched = 1..=count.min(NUMBER_WINDOW);
+            let arrived = searched.filter(|ahead| has_arrived(self.settled, ahead)).count();
             if arrived < count as usize {
-                self.lost = (self.lost.0 + u64::from(count) - arrived as u64, last);
+                self.lost += u64::from(count) - arrived as u64;
+                self.lost_up_to = last;
             }
             self.settled = last;
         }
-        let next = (1..=NUMBER_WINDOW).take_while(|it| has(self.settled, it)).last();
-        self.settled = self.settled.wrapping_add(next.unwrap_or(0));
+        let without_gap = (1..=NUMBER_WINDOW).take_while(|ahead| has_arrived(self.settled, ahead));
+        self.settled = self.settled.wrapping_add(without_gap.last().unwrap_or(0));
     }
 
     /// Gives up the indexes up to `last` without a report: they were not owed, or a report has covered them.
     pub(super) fn write_off(&mut self, last: u32) {
         self.settle(last);
-        if !is_newer(self.lost.1, last) {
-            self.lost.0 = 0;
+        // The count cannot be split by index. If it may include a later loss, all of it remains.
+        if !is_newer(self.lost_up_to, last) {
+            self.lost = 0;
         }
     }
 
     /// Returns whether an index up to `last` is missing and has not been reported.
     pub(super) fn lacks(&mut self, last: u32) -> bool {
-        self.settle(self.settled);
-        self.lost.0 > 0 || is_newer(last, self.settled)
+        self.settle(self.settled); // only advances over the indexes that have arrived
+        self.lost > 0 || is_newer(last, self.settled)
     }
 
     /// Returns the oldest missing indexes that fit into one set, as of the last review.
     pub(super) fn oldest_missing(&self, origin: &Identity) -> Option<IndexSet> {
-        let count = self.awaited?.0.wrapping_sub(self.settled).min(SET_REACH);
+        let count = self.awaited?.index.wrapping_sub(self.settled).min(SET_REACH);
         let indexes = (1..=count).rev().map(|ahead| self.settled.wrapping_add(ahead));
         IndexSet::of(origin.short_id(), indexes.filter(|index| !self.received.has(*index)))
     }
 
-    /// Returns the number of broadcasts that have been missing for `patience`, and `None` if none is missing.
-    /// Those that were sent before `reported` do not count.
+    /// Examines the oldest open gap. Returns `None` if there is none, and otherwise the number of
+    /// losses to report now. That is 0 until the gap is `patience` old.
+    ///
+    /// `reported` is the time of the last report without a number, which has covered all broadcasts
+    /// that were sent by then.
     pub(super) fn review(
         &mut self,
         now: Time,
         patience: Duration,
         reported: Option<Time>,
     ) -> Option<u64> {
-        let awaited = self.awaited.take().filter(|(last, _)| self.lacks(*last));
-        let (last, sent) = awaited.or_else(|| self.lacks(self.known.0).then_some(self.known))?;
-        if reported >= Some(sent) {
-            self.write_off(last);
-        } else if now.since(sent) >= patience {
-            self.settle(last);
-            return Some(std::mem::take(&mut self.lost.0));
+        let awaited = self.awaited.take().filter(|last| self.lacks(last.index));
+        let last = awaited.or_else(|| self.lacks(self.known.index).then_some(self.known))?;
+        if reported >= Some(last.sent) {
+            self.write_off(last.index);
+        } else if now.since(last.sent) >= patience {
+            self.settle(last.index);
+            return Some(std::mem::take(&mut self.lost));
         } else {
-            self.awaited = Some((last, sent));
+            self.awaited = Some(last);
         }
         Some(0)
     }

@@ -1,7 +1,8 @@
 //! A node that leaves delivers its recent broadcasts to each member, and a tally of the earlier ones.
 //!
 //! It offers them as in a repair, the oldest first, and sends what the member requests. Each offer also names an
-//! index that does not exist. Every version requests that one, so a request for nothing else is an acknowledgement.
+//! index that does not exist, the *mark*. Every version requests that one, so a request for nothing
+//! else is an acknowledgement.
 
 use std::mem;
 use std::sync::Arc;
@@ -23,9 +24,9 @@ use crate::wire::{BroadcastRecord, IndexSet, Record, Status};
 /// Distance from the existing indexes to those that mark offers.
 const MARK_DISTANCE: u32 = 1 << 30;
 /// Number of consecutive indexes in one offer. The mark takes the last set.
-const OFFERED: u32 = (SETS as u32 - 1) * (SET_REACH + 1);
+const INDEXES_PER_OFFER: u32 = (SETS as u32 - 1) * (SET_REACH + 1);
 /// Maximum number of offers in one step.
-const OFFERS: usize = 64;
+const OFFERS_PER_STEP: usize = 64;
 /// Maximum number of datagrams for one request. More would overflow the queue of a slow link.
 const BURST: usize = 8;
 /// Time that these datagrams have before the next offer.
@@ -37,7 +38,9 @@ const LAST_RECEIVERS: usize = 5;
 /// The next position of a member that has exited, so that it is owed nothing.
 const EXITED: u32 = u32::MAX;
 
-/// Returns whether `set` only marks these offers, and names no broadcast.
+/// Returns whether `set` is the mark of these offers, which names no broadcast and must not count
+/// as a loss. A mark is recognised by its distance from the first set, which is about
+/// [`MARK_DISTANCE`].
 pub(super) fn is_mark(offers: &[IndexSet], set: IndexSet) -> bool {
     offers.first().filter(|first| first.origin == set.origin).is_some_and(|first| {
         set.highest.wrapping_sub(first.highest).abs_diff(MARK_DISTANCE) < MARK_DISTANCE / 2
@@ -53,6 +56,7 @@ struct MemberDelivery {
     /// The last position of the offer that waits for a response.
     offered: Option<u32>,
     resend: Retransmit,
+    /// Whether the leave has stopped waiting for this member, until it responds again.
     is_abandoned: bool,
 }
 
@@ -78,18 +82,21 @@ impl BroadcastHandover {
         records.filter(|(at, _)| *at >= member.joined()).map(|(_, record)| record)
     }
 
-    /// Returns whether the offer is a retransmission.
+    /// Offers a member the oldest broadcasts that it is owed. Returns whether the offer is a
+    /// retransmission, or `None` if the member is owed nothing.
     fn offer(&mut self, ctx: &mut Context, now: Time, id: MemberId) -> Option<bool> {
         let member = ctx.members.get(id)?;
         let mut indexes: Vec<_> =
-            self.owed(member).take(OFFERED as usize).map(|it| it.index).collect();
+            self.owed(member).take(INDEXES_PER_OFFER as usize).map(|it| it.index).collect();
         let position = |index: &u32| index.wrapping_sub(self.base);
         let first = *indexes.first()?;
         let (next, mark) = (position(&first), first.wrapping_add(MARK_DISTANCE));
         let new = MemberDelivery { next, mark, offered: None, resend: RESEND, is_abandoned: false };
         let progress = self.members.get_or_insert_with(member.short_id, || new);
-        // An offer ends at the wrap, because its sets cannot span that.
-        let last = progress.offered.unwrap_or(next + OFFERED - 1);
+        // A retransmission has the same range, because a response does not show which copy of the
+        // offer it acknowledges.
+        let last = progress.offered.unwrap_or(next + INDEXES_PER_OFFER - 1);
+        // An offer ends where the indexes wrap around, because its sets cannot span that.
         indexes.retain(|index| *index >= first && position(index) <= last);
         indexes.reverse();
         let is_retransmission =
@@ -142,6 +149,7 @@ impl Broadcasts {
         if mem::replace(&mut self.handed_over, self.last_index) == self.last_index {
             return;
         }
+        // This leaves room for the positions of both earlier and later broadcasts.
         if records.is_empty() {
             *base = self.last_index.wrapping_sub(MARK_DISTANCE);
         }
@@ -170,7 +178,8 @@ impl Broadcasts {
         let mut lacking: Vec<_> =
             lacking.map(|(id, member)| (due_at(member.short_id), id)).collect();
         lacking.compact_sort();
-        let due = lacking.iter().take(OFFERS).filter(|(at, _)| *at <= now).map(|(_, id)| *id);
+        let due =
+            lacking.iter().take(OFFERS_PER_STEP).filter(|(at, _)| *at <= now).map(|(_, id)| *id);
         let silent = due.filter(|id| handover.offer(ctx, now, *id) == Some(true)).collect();
         if let Some((next, _)) = lacking.iter().find(|(at, _)| *at > now) {
             ctx.timers.arm_by(*next, Timer::LeaveGroups);
@@ -178,7 +187,8 @@ impl Broadcasts {
         (!lacking.is_empty()).then_some(silent)
     }
 
-    /// Handles the requests in a datagram of a member. Returns `None` unless they respond to an offer.
+    /// Handles the requests in a datagram of a member: those for the broadcasts that it lacks,
+    /// followed by the one for the mark. Returns `None` unless they respond to the current offer.
     pub(crate) fn on_handover_response(
         &mut self,
         ctx: &mut Context,
@@ -189,10 +199,11 @@ impl Broadcasts {
         let progress = self.handover.members.get_mut(&ctx.members.get(id)?.short_id)?;
         let (mark, missing) = wanted.split_last().filter(|_| wanted.len() <= SETS)?;
         let is_current = (mark.origin, mark.highest) == (ctx.short_id(), progress.mark);
-        let after = progress.offered.take_if(|_| is_current)?.saturating_add(1);
+        let after_offer = progress.offered.take_if(|_| is_current)?.saturating_add(1);
         let missing: Vec<_> = missing.iter().flat_map(|set| set.iter()).collect();
-        progress.next =
-            missing.iter().map(|it| it.wrapping_sub(self.handover.base)).fold(after, u32::min);
+        // The next offer begins at the first missing broadcast, which the burst may not deliver.
+        let missing_positions = missing.iter().map(|index| index.wrapping_sub(self.handover.base));
+        progress.next = missing_positions.fold(after_offer, u32::min);
         progress.mark = progress.mark.wrapping_add(1);
         progress.is_abandoned = false;
         progress.resend =
@@ -208,27 +219,34 @@ impl Broadcasts {
         let BroadcastHandover { records, has_unsent, members, .. } = &mut self.handover;
         let has_all =
             |it: &MemberDelivery| it.next != EXITED && records.range(it.next..).next().is_none();
-        let is_spread = !*has_unsent || members.values().any(has_all);
+        let can_others_repair = !*has_unsent || members.values().any(has_all);
         if let Some(progress) = members.get_mut(&member) {
-            progress.is_abandoned |= is_spread;
+            progress.is_abandoned |= can_others_repair;
             if has_exited {
                 progress.next = EXITED;
             }
         }
     }
 
+    /// Ends the handover, and returns how many broadcasts each healthy member has not acknowledged.
     pub(crate) fn end_handover(&mut self, ctx: &mut Context, now: Time) -> Undelivered {
         let handover = mem::take(&mut self.handover);
         handover.warn_of_silent_members(ctx);
-        let counts = ctx.members.healthy_others().map(|(id, member)| {
-            (id, (Arc::clone(&member.identity.name), handover.owed(member).count() as u64))
-        });
-        let (ids, counts): (Vec<_>, _) = counts.filter(|(_, (_, count))| *count > 0).unzip();
-        ids.into_iter().take(LAST_RECEIVERS).for_each(|id| handover.send_burst(ctx, id, |_| true));
+        let (mut lacking, mut undelivered) = (Vec::new(), Undelivered::new());
+        for (id, member) in ctx.members.healthy_others() {
+            let count = handover.owed(member).count() as u64;
+            if count > 0 {
+                lacking.push(id);
+                undelivered.push((Arc::clone(&member.identity.name), count));
+            }
+        }
+        for id in lacking.into_iter().take(LAST_RECEIVERS) {
+            handover.send_burst(ctx, id, |_| true);
+        }
         // The last tally covers what the handover could not: broadcasts that had expired, or made room for others.
         let first = handover.records.values().next().map_or(now, |(at, _)| *at);
         self.tallies.settle_before(first.max(now - limits::BROADCAST_KEPT));
         self.send_tallies(ctx, now);
-        counts
+        undelivered
     }
 }

@@ -20,7 +20,8 @@ use crate::wire::{Identity, IndexSet, Status};
 /// Interval between two reviews of the accounts while a broadcast is missing.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Returns whether this node has run for longer than members offer a broadcast.
+/// Returns whether this node has run for longer than members offer a broadcast, so that no offer
+/// can name one from before its start.
 fn is_owed_all_offers(ctx: &Context, now: Time) -> bool {
     ctx.members.get(SELF).is_some_and(|me| now.since(me.healthy_since) >= tally::SETTLED)
 }
@@ -64,13 +65,17 @@ impl Broadcasts {
     /// Notes offered broadcasts that this node lacks, unless they may be from before its start.
     pub(super) fn note_offer(&mut self, ctx: &mut Context, now: Time, set: IndexSet) {
         let Some(origin) = self.identity_of(ctx, set.origin).cloned() else {
-            if is_owed_all_offers(ctx, now) && self.strangers.len() < limits::BROADCAST_ORIGINS {
-                self.strangers.get_or_insert_with(set.origin, || now);
+            if is_owed_all_offers(ctx, now)
+                && self.unknown_origins.len() < limits::BROADCAST_ORIGINS
+            {
+                self.unknown_origins.get_or_insert_with(set.origin, || now);
             }
             return schedule_review(ctx, now);
         };
-        if let Some(first) = set.iter().filter(|it| self.has_lost(ctx, now, &origin, *it)).last() {
-            let start = first.wrapping_sub(1);
+        // A set iterates from its highest index down.
+        let oldest = set.iter().filter(|index| self.has_lost(ctx, now, &origin, *index)).last();
+        if let Some(oldest) = oldest {
+            let start = oldest.wrapping_sub(1);
             let account = self.account(ctx, &origin, start);
             account.owe_after(start);
             account.learn(set.highest, now);
@@ -88,30 +93,34 @@ impl Broadcasts {
 
     /// Reports missing broadcasts as lost once they have expired from all members' buffers.
     pub(crate) fn missing_timer(&mut self, ctx: &mut Context, now: Time) {
-        let mut strangers = std::mem::take(&mut self.strangers);
-        strangers
+        // An unknown origin has no account, so its losses cannot be counted. It is watched until it
+        // becomes known, or until a report has covered its offer.
+        let mut unknown_origins = std::mem::take(&mut self.unknown_origins);
+        unknown_origins
             .retain(|id, at| self.reported < Some(*at) && self.identity_of(ctx, *id).is_none());
-        if strangers.values().any(|at| now.since(*at) >= BROADCAST_KEPT) {
+        if unknown_origins.values().any(|at| now.since(*at) >= BROADCAST_KEPT) {
             self.report_unknown_loss(ctx, now);
         }
-        // The tallies that follow a report show which gaps it has covered.
+        // The tallies that follow a report show which gaps it has covered. Without waiting for
+        // them, these gaps would be reported a second time.
         let awaits_tallies = self.reported.is_some_and(|at| now.since(at) < tally::LATEST);
         let patience = if awaits_tallies { Duration::MAX } else { BROADCAST_KEPT };
         let open =
             self.accounts.values_mut().filter_map(|it| it.review(now, patience, self.reported));
-        let missed = open.reduce(|sum, missed| sum + missed);
+        let missed = open.reduce(|sum, missed| sum + missed); // `None` if no account has a gap
         let wanted = self.accounts.iter().filter_map(|(origin, it)| it.oldest_missing(origin));
         self.wanted = wanted.take(SETS).collect();
-        if missed.is_some() || !strangers.is_empty() {
+        if missed.is_some() || !unknown_origins.is_empty() {
             schedule_review(ctx, now);
         }
-        self.strangers = strangers;
+        self.unknown_origins = unknown_origins;
         if let Some(missed @ 1..) = missed {
             ctx.emit(Event::Lagged { missed });
         }
     }
 
-    /// Schedules a report if a member that was broadcasting has gone without completing its account.
+    /// Schedules a report if a member that was broadcasting has gone without completing its
+    /// account. The result has no meaning.
     pub(crate) fn check_departure(&self, ctx: &mut Context, now: Time, id: MemberId) -> Option<()> {
         let member = ctx.members.get(id).filter(|it| !it.is_healthy())?;
         let account = self.accounts.get(&member.identity)?;
@@ -123,6 +132,7 @@ impl Broadcasts {
             && has_joined(ctx, account.first_copy);
         // No tally will prove which broadcast of a dead member was its last.
         let lacks_end = member.status == Status::Dead;
+        // Older broadcasts have had their time to appear in a tally.
         if (lacks_start || lacks_end) && now.since(account.last_copy?) < tally::SETTLED {
             ctx.timers.arm(now + BROADCAST_KEPT, MessagingTimer::LostOrigin(member.short_id));
         }

@@ -74,7 +74,7 @@ pub(crate) struct Broadcasts {
     /// Missing broadcasts that the next probe requests. In a busy cluster, they can expire before any offer names them.
     wanted: Vec<IndexSet>,
     /// By short id: origins that this node knows only from offers, and the time of the first one.
-    strangers: SortedMap<u32, Time>,
+    unknown_origins: SortedMap<u32, Time>,
     pub(crate) receipts: Receipts,
     tallies: Tallies,
     handover: handover::BroadcastHandover,

@@ -18,7 +18,7 @@ const MAX_MISFITS: usize = 16;
 /// Where a broadcast came from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Source {
-    /// The program of this node.
+    /// The application of this node.
     Own,
     /// Another member with this short id.
     Other(u32),
@@ -113,8 +113,10 @@ impl BroadcastQueue {
     /// Returns the most transmitted broadcast of the origin that uses most of the queue.
     fn most_transmitted(&self) -> Option<usize> {
         let largest = Source::Other(self.shares.largest()?);
-        let is_one = |key: &usize| self.payloads.get(key).is_some_and(|one| one.source == largest);
-        self.near.keys().rev().find(is_one).or_else(|| self.far.keys().rev().find(is_one))
+        let is_of_largest =
+            |key: &usize| self.payloads.get(key).is_some_and(|queued| queued.source == largest);
+        let near = self.near.keys().rev().find(is_of_largest);
+        near.or_else(|| self.far.keys().rev().find(is_of_largest))
     }
 
     pub(super) fn push(
@@ -192,12 +194,13 @@ impl BroadcastQueue {
         chosen.sort_unstable();
         let mut finished = Vec::new();
         for key in chosen {
-            let payload = self.payloads.get(&key);
-            let is_finished = payload
-                .is_some_and(|one| one.at < since || packet.push_broadcast(&one.record))
-                && queue.sent(key)
-                && other.left(key) == 0;
-            if is_finished {
+            let Some(Queued { at, record, .. }) = self.payloads.get(&key) else { continue };
+            let is_transmitted = *at < since || packet.push_broadcast(record);
+            if !is_transmitted {
+                continue;
+            }
+            let was_last_transmission = queue.sent(key);
+            if was_last_transmission && other.left(key) == 0 {
                 finished.push(key);
             }
         }

@@ -59,6 +59,8 @@ impl RepairBuffer {
         self.stored.len()
     }
 
+    /// Stores a broadcast. If the buffer is full, the origin with the largest share loses its
+    /// lowest index.
     pub(super) fn keep(&mut self, now: Time, record: &BroadcastRecord) {
         self.drop_expired(now);
         let key = (record.origin.short_id(), record.index);
@@ -71,8 +73,9 @@ impl RepairBuffer {
             || self.bytes > limits::BROADCAST_KEPT_BYTES
         {
             let Some(origin) = self.shares.largest() else { break };
-            let first = self.stored.range((origin, 0)..).next().map(|(key, _)| *key);
-            first.into_iter().for_each(|key| self.remove(key));
+            if let Some((&lowest, _)) = self.stored.range((origin, 0)..).next() {
+                self.remove(lowest);
+            }
         }
     }
 
@@ -108,6 +111,7 @@ impl RepairBuffer {
             return sets;
         }
         while sets.len() < SETS {
+            // The search wraps around, and must not offer its first set again.
             let Some((origin, highest)) = self.next_offered(now).filter(|key| first != Some(*key))
             else {
                 break;
@@ -144,8 +148,9 @@ impl RepairBuffer {
             if let Some(key) = older.rev().find_map(offered) {
                 return Some(key);
             }
-            let next = self.stored.range((origin.saturating_add(1), 0)..).next();
-            origin = next.or_else(|| self.stored.iter().next())?.0.0;
+            let following = self.stored.range((origin.saturating_add(1), 0)..).next();
+            let (&(next_origin, _), _) = following.or_else(|| self.stored.iter().next())?;
+            origin = next_origin;
             older = self.stored.range((origin, 0)..=(origin, u32::MAX));
             // Stops after one search through all origins.
             if first == Some(origin) {
@@ -217,6 +222,7 @@ impl Broadcasts {
         IndexSet::of(offered.origin, missing)
     }
 
+    /// Returns the identity for a short id, from the member table or else from the accounts.
     pub(super) fn identity_of<'a>(&'a self, ctx: &'a Context, origin: u32) -> Option<&'a Identity> {
         match ctx.members.with_short_id(origin) {
             Some(member) => Some(&member.identity),
