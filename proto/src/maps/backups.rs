@@ -17,9 +17,11 @@ const PROBATION: Duration = Duration::from_secs(10);
 #[derive(Default)]
 pub(super) struct Backups {
     pub(super) wanted: Vec<ListedCopy>,
+    /// By short id: the end of each [`PROBATION`].
     probation_until: PagedMap<u32, Time>,
 }
 
+/// Returns whether a member is healthy, and has acknowledged something new within [`PATIENCE`].
 pub(super) fn responds(io: &MapIo<'_>, id: u32, feed: &Feed) -> bool {
     io.now < feed.progress_at + PATIENCE && is_healthy(io.ctx, id)
 }
@@ -40,6 +42,8 @@ impl Backups {
     ) {
         self.probation_until.retain(|_, until| io.now < *until);
         let mut candidates = Vec::new();
+        // A feed without a session belongs to a backup of the previous primary that has not
+        // reported yet. It counts as suitable in each respect until it does.
         let is_server = |feed: &Feed| feed.report.is_server || !feed.has_session();
         for (&id, feed) in feeds.iter().filter(|(_, feed)| !only_servers || is_server(feed)) {
             if !responds(io, id, feed) {
@@ -59,17 +63,20 @@ impl Backups {
             let is_trusted = |id| {
                 !self.probation_until.contains_key(&id) && feeds.get(&id).is_some_and(is_lasting)
             };
+            // Any first backup is better than none, but the second one must be trusted.
             candidates.retain(|member| self.wanted.is_empty() || is_trusted(member.short_id));
             candidates.compact_sort_by_key(|member| {
                 let has_own_machine = !machines.contains(&peers.machine_of(member.short_id));
                 let has_own_ip = !ips.contains(&member.address().ip());
+                // The youngest process for the first backup, and the oldest for the second.
                 let started = member.identity.generation;
+                let age_rank = if self.wanted.is_empty() { started } else { u64::MAX - started };
                 (
                     is_trusted(member.short_id),
                     has_own_machine,
                     feeds.get(&member.short_id).is_some_and(is_server),
                     has_own_ip,
-                    if self.wanted.is_empty() { started } else { u64::MAX - started },
+                    age_rank,
                 )
             });
             let Some(best) = candidates.pop() else { return };

@@ -21,6 +21,7 @@ struct OpenCall {
     is_write: bool,
     /// Whether the caller wants no result, but a local copy that is as recent as this read.
     awaits_copy: bool,
+    /// Whether any session has sent the call. A write may have taken effect from then on.
     was_sent: bool,
 }
 
@@ -81,7 +82,8 @@ impl OpenCalls {
         self.open.len()
     }
 
-    /// Without an operation, the call waits for the local copy.
+    /// Queues a call. Without an operation, it only waits until the local copy has all completed
+    /// writes.
     pub(super) fn add_call(
         &mut self,
         ticket: u64,
@@ -169,7 +171,8 @@ impl OpenCalls {
         self.next_timeout = next.unwrap_or(Time::NEVER).max(now + TIMEOUT_INTERVAL);
     }
 
-    /// Their results were lost with the map, so a retry could apply them twice.
+    /// Fails the writes that were sent before a reset. Their results were lost with the map, so a
+    /// retry could apply them twice.
     pub(super) fn fail_sent_writes(&mut self, io: &mut MapIo<'_>, why: &str) {
         self.fail_selected(io, ErrorCode::Timeout, why, |call| call.is_write && call.was_sent);
     }

@@ -178,10 +178,17 @@ impl LoggedChange {
 
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         out.put_u64(self.epoch);
-        out.push(self.effect.as_ref().map_or(0, |effect| 1 + u8::from(effect.is_removal)));
-        self.effect.iter().for_each(|effect| effect.row.encode(out));
+        match &self.effect {
+            None => out.push(0),
+            Some(EntryChange { row, is_removal }) => {
+                out.push(if *is_removal { 2 } else { 1 });
+                row.encode(out);
+            }
+        }
         out.push(self.result.is_some().into());
-        self.result.iter().for_each(|result| result.encode(out));
+        if let Some(result) = &self.result {
+            result.encode(out);
+        }
     }
 
     pub(super) fn decode(fields: &mut Reader<'_>) -> Result<Self, DecodeError> {

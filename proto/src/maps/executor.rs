@@ -18,7 +18,8 @@ pub(super) struct Uncommitted {
     effects: PagedMap<Row, EntryChange>,
     /// The cost of all entries after these effects, if there are any.
     total_cost: Option<u64>,
-    /// For each [`RemovalOrder`], a row before which all have an effect.
+    /// For each [`RemovalOrder`], the row at which the search for a victim continues. All earlier
+    /// rows have an uncommitted effect, but stay in the table until that is committed.
     next_victim: [Option<Row>; 3],
 }
 
@@ -48,7 +49,18 @@ impl Executor<'_> {
         self.work < SLICE && self.replica.uncommitted_bytes() < UNCOMMITTED_BYTES
     }
 
-    /// Returns `None` if the call must wait for a later step, which evicts more.
+    /// Returns the outcome of a call that was executed before, which a retry must not apply again.
+    fn earlier_outcome(&self, call: CallHead) -> Option<CallOutcome> {
+        let (results, id) = (&self.replica.results, (call.caller, call.number));
+        let (_, latest) = results.range(id..=(call.caller, u64::MAX)).next_back()?;
+        if let Some(result) = results.get(&id) {
+            return Some(result.outcome.clone());
+        }
+        // A relay can deliver a call after its retry has ended, and the result is forgotten.
+        (call.number < latest.call.oldest_open).then_some(CallOutcome::Nothing)
+    }
+
+    /// Executes a call. Returns `None` if it must wait for a later step, which evicts more.
     pub(super) fn execute(
         &mut self,
         call: CallHead,
@@ -56,23 +68,18 @@ impl Executor<'_> {
         operation: MapOperation<'_>,
     ) -> Option<CallOutcome> {
         self.work += 1;
-        let (results, id) = (&self.replica.results, (call.caller, call.number));
-        if let Some((_, latest)) = results.range(id..=(call.caller, u64::MAX)).next_back() {
-            if let Some(result) = results.get(&id) {
-                return Some(result.outcome.clone());
-            }
-            // A relay can deliver a call after its retry has ended, and the result is forgotten.
-            if call.number < latest.call.oldest_open {
-                return Some(CallOutcome::Nothing);
-            }
+        if let Some(outcome) = self.earlier_outcome(call) {
+            return Some(outcome);
         }
         let (clock, stored) = (self.clock, self.stored(key).cloned());
         if self.is_cache && stored.is_some() {
             let version = self.replica.last_version();
             self.replica.table.note_use(key, version);
+            // The row has moved to the end of its order, so a search from it would skip the others.
             self.uncommitted.next_victim[RemovalOrder::Use as usize]
                 .take_if(|row| row.key() == key);
         }
+        // An expired entry is absent for the call, but takes capacity until it is removed.
         let replaced = stored.as_ref().map_or(0, Row::cost);
         let present = stored.filter(|row| clock < row.expires());
         let version = present.as_ref().map_or(0, Row::version);
@@ -140,7 +147,8 @@ impl Executor<'_> {
         self.uncommitted.total_cost.unwrap_or(self.replica.table.total_cost())
     }
 
-    /// Frees the capacity for an entry that replaces one of the cost `replaced`, and returns its effect and outcome.
+    /// Frees the capacity for an entry that replaces one of the cost `replaced`, and returns its
+    /// effect and outcome. Returns `None` if the rest of the evictions must wait for a later step.
     fn write(
         &mut self,
         key: &[u8],
@@ -156,12 +164,12 @@ impl Executor<'_> {
         while cost > replaced
             && self.total_cost() + (cost - replaced) as u64 > self.options.max_bytes
         {
-            match self
-                .expired(key)
-                .or_else(|| self.least_recent(key).filter(|_| self.options.evict))
-            {
+            let victim =
+                self.expired(key).or_else(|| self.least_recent(key).filter(|_| self.options.evict));
+            match victim {
                 Some(row) if self.can_continue() => self.evict(&row),
                 None if !self.options.evict => return Some((None, CallOutcome::Full)),
+                // The step has used up its work, or all other entries are still uncommitted.
                 Some(_) | None => return None,
             }
         }
@@ -190,7 +198,7 @@ impl Executor<'_> {
 
     fn evict(&mut self, row: &Row) {
         self.work += 1;
-        *self.evictions += u64::from(self.clock < row.expires());
+        *self.evictions += u64::from(self.clock < row.expires()); // an expiry is no eviction
         self.append(Some(self.removal(row.key())), row.cost(), None);
     }
 

@@ -52,7 +52,7 @@ pub(super) struct Feed {
     sent_version: u64,
     sent_commit: u64,
     sent_bytes: u64,
-    sent_standing: PrimaryReport,
+    sent_state: PrimaryReport,
     pub(super) has_sent_end: bool,
     /// The round and `sent_bytes` when the member was last asked for an acknowledgement.
     asked_round: u64,
@@ -100,14 +100,14 @@ impl Feed {
     ) {
         let mut wants_ack = due.occasion == Occasion::Heartbeat
             || (due.is_required && self.asked_round < head.round);
-        let mut must_send = wants_ack || head.standing != self.sent_standing;
+        let mut must_send = wants_ack || head.state != self.sent_state;
+        // Without the round, a primary that has been replaced could respond with stale data.
         let is_certain = |response: &PendingResponse| {
             response.version <= replica.committed() && response.round <= due.confirmed_round
         };
         let is_awaited = self.responses.front().is_some_and(is_certain);
-        if !self.has_session()
-            || !(must_send || is_awaited || self.is_behind || due.occasion == Occasion::Changes)
-        {
+        let is_due = must_send || is_awaited || self.is_behind || due.occasion == Occasion::Changes;
+        if !self.has_session() || !is_due {
             return;
         }
         loop {
@@ -121,7 +121,7 @@ impl Feed {
                     is_certain(response) && response.version <= known
                 });
                 wants_ack |= self.put_snapshot(&mut items, replica);
-                if head.standing.has_resigned {
+                if head.state.has_resigned {
                     self.put_log_end(&mut items, replica);
                 }
             }
@@ -130,17 +130,19 @@ impl Feed {
             }
             let offset = self.sent_bytes;
             self.sent_bytes += items.len() as u64;
+            // Only an acknowledgement moves the window on.
             wants_ack |= self.sent_bytes >= self.asked_bytes + PACKET_BYTES as u64;
             if wants_ack {
                 (self.asked_round, self.asked_bytes) = (head.round, self.sent_bytes);
             }
             let head = FromPrimary { session: self.report.session, offset, wants_ack, ..head };
             io.send_packet(to, &MapPacket::FromPrimary(head, &items));
-            (self.sent_standing, wants_ack, must_send) = (head.standing, false, false);
+            (self.sent_state, wants_ack, must_send) = (head.state, false, false);
         }
     }
 
-    /// Returns whether it has added a change.
+    /// Adds the next changes and the commit. Begins a snapshot first if the log no longer has the
+    /// next change. Returns whether it has added a change.
     fn put_changes(&mut self, items: &mut Vec<u8>, replica: &Replica) -> bool {
         if !self.report.wants_copy {
             return false;
@@ -168,6 +170,8 @@ impl Feed {
         self.sent_version > before
     }
 
+    /// Marks the end of the log once, when the member has been sent all of it. The member may then
+    /// take over, which would lose committed changes if it had only a part.
     fn put_log_end(&mut self, items: &mut Vec<u8>, replica: &Replica) {
         let has_all = self.sent_version == replica.last_version() && self.snapshot.is_none();
         if has_all && !std::mem::replace(&mut self.has_sent_end, true) {

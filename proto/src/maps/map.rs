@@ -39,9 +39,11 @@ pub(crate) enum MapDecider {
     ArbiterOrVoters,
     /// The members on one machine.
     Members,
-    /// The same, but no member holds the machine's lock, so this node may not have found the others.
+    /// The members on one machine, while none of them holds its lock. This node may then not have
+    /// found the others.
     MembersWithoutLeader,
-    /// The same, but a process that takes part in that lock is no member, or has never responded to its holder.
+    /// The members on one machine, while a process that takes part in its lock is no member, or has
+    /// never responded to the holder.
     SomeMembers,
 }
 
@@ -154,7 +156,8 @@ impl OpenMap {
         }
     }
 
-    /// Fails during an outage, in which each request of the application would occupy a worker for the whole timeout.
+    /// Rejects a call immediately during an outage. Each request of the application would otherwise
+    /// occupy a worker for the whole timeout.
     fn check_available(&mut self, io: &MapIo<'_>, timeout: Duration) -> Result<()> {
         if io.now <= self.worked_at + timeout.max(OUTAGE) {
             return Ok(());
@@ -171,9 +174,13 @@ impl OpenMap {
 
     /// Handles a change of the members. Those in `met` may not know that this node has opened the map.
     pub(super) fn review_members(&mut self, io: &mut MapIo<'_>, met: &[u32]) {
-        met.iter().for_each(|id| self.peers.send_status(io, *id, &self.register.record, true));
+        for id in met {
+            self.peers.send_status(io, *id, &self.register.record, true);
+        }
         self.peers.forget_departed(io);
-        self.primary.iter_mut().for_each(|primary| primary.needs_review = true);
+        if let Some(primary) = &mut self.primary {
+            primary.needs_review = true;
+        }
     }
 
     pub(super) fn on_map_packet(
@@ -182,8 +189,8 @@ impl OpenMap {
         from: u32,
         packet: MapPacket<'_>,
     ) -> Result<(), DecodeError> {
-        let (epoch, is_of_primary) =
-            (self.register.record.epoch, self.register.record.primary() == Some(from));
+        let epoch = self.register.record.epoch;
+        let is_of_primary = self.register.record.primary() == Some(from);
         match packet {
             MapPacket::Status { is_request, abilities, machine, record } => {
                 let final_log = abilities.has_final_log.then_some(record.epoch);
@@ -199,42 +206,38 @@ impl OpenMap {
                     self.session.probe_primary();
                 }
             }
-            MapPacket::ToPrimary(report, calls) => match self
-                .primary
-                .as_mut()
-                .zip(self.session.replica.as_ref())
-            {
-                Some((primary, replica)) if report.epoch == epoch => {
+            MapPacket::ToPrimary(report, calls) => {
+                let record = &self.register.record;
+                if let (Some(primary), Some(replica)) = (&mut self.primary, &self.session.replica)
+                    && report.epoch == epoch
+                {
                     // The member may have missed the record that lists it.
                     if report.index == 0 && !is_of_primary {
-                        self.peers.send_status(
-                            io,
-                            from,
-                            &self.register.record,
-                            self.peers.machine_of(from).is_none(),
-                        );
+                        let is_unknown = self.peers.machine_of(from).is_none();
+                        self.peers.send_status(io, from, record, is_unknown);
                     }
                     primary.on_report(io, from, report, calls, replica)?;
+                } else if from != io.ctx.short_id() {
+                    // One of the two has an old record. If it is this node, it asks for the new
+                    // one.
+                    self.peers.send_status(io, from, record, report.epoch > epoch);
                 }
-                Some(_) | None if from == io.ctx.short_id() => {}
-                Some(_) | None => {
-                    self.peers.send_status(io, from, &self.register.record, report.epoch > epoch);
-                }
-            },
+            }
             MapPacket::FromPrimary(head, items) if is_of_primary => {
-                if head.standing.has_diverged && self.session.is_first_packet(&head) {
+                if head.state.has_diverged && self.session.is_first_packet(&head) {
                     let what = "has lost writes: the store had lost its record, and an outdated copy took over";
                     self.reset(io, what);
                 }
                 self.check_capacity(io, &head);
                 self.session.on_items(io, head, items)?;
-                if head.standing.is_serving {
+                if head.state.is_serving {
                     self.worked_at = io.now;
                 }
             }
             MapPacket::UnknownSession(session) if is_of_primary => {
                 self.session.on_unknown_session(io, session);
             }
+            // An earlier primary gets no acknowledgement, so it can complete no call.
             MapPacket::FromPrimary(..)
             | MapPacket::UnknownSession(_)
             | MapPacket::Relayed { .. } => {}
@@ -249,6 +252,7 @@ impl OpenMap {
         self.has_rejected_call = false;
         self.adopt(io, reading.record.clone());
         let (record, me) = (&self.register.record, io.ctx.short_id());
+        // The rest of the lease says nothing about a newer record that a member has passed on.
         if reading.record.serial != record.serial {
             return;
         }
@@ -256,11 +260,15 @@ impl OpenMap {
         if let Some(primary) = self.primary.as_mut().filter(|_| reading.is_written) {
             primary.on_renewal(io, basis);
         }
+        // After a pause, a read counts only if it began afterwards, and another listed copy is
+        // healthy. This node could otherwise have read only its own, outdated part of the register.
         let has_witness =
             record.copies.iter().any(|copy| copy.id != me && is_healthy(io.ctx, copy.id));
         self.doubtful_since.take_if(|since| *since <= began && has_witness);
     }
 
+    /// Adopts a record if it is newer than the known one, and takes the role that it gives this
+    /// node.
     fn adopt(&mut self, io: &mut MapIo<'_>, record: MapRecord) {
         if !record.is_newer_than(&self.register.record) {
             return;
@@ -283,11 +291,14 @@ impl OpenMap {
             );
             io.ctx.warn(text);
         }
+        // Members learn the record from the new or the old primary, without reading the register.
         if leads || self.primary.is_some() {
             self.peers.send_status_to_all(io, record, false);
         }
         if record.epoch != before.epoch {
             io.out.relays.retain(|(map, _), _| *map != io.map);
+            // An earlier takeover can succeed after the resignation. The others have stopped
+            // waiting for this copy by then, so it may lack committed changes.
             let leads = leads && self.stage != LeaveStage::Resigned;
             let clock = self.session.map_clock(io.now).unwrap_or(Time::ZERO);
             self.primary = leads.then(|| {
@@ -297,6 +308,7 @@ impl OpenMap {
                     .replica
                     .get_or_insert_with(|| Replica::empty_at(record.generation, 0));
                 let mut primary = Primary::promote(io.now, clock, record, self.options, replica);
+                // A handover keeps the serial, because it has not passed the register.
                 if record.serial == before.serial {
                     primary.inherit_lease(self.session.latest.lease_end);
                 }
@@ -312,6 +324,7 @@ impl OpenMap {
         self.review_members(io, &[]);
     }
 
+    /// Warns once for each session if a failover to this node would change the capacity of the map.
     fn check_capacity(&self, io: &mut MapIo<'_>, head: &FromPrimary) {
         let (own, other, name) = (self.options.max_bytes, head.max_bytes, &self.register.name);
         if own != other && self.session.is_first_packet(head) && self.can_be_listed() {
@@ -361,28 +374,26 @@ impl OpenMap {
         if self.register.accepts_request(io)
             && let Some(intent) = self.intent(io)
         {
-            self.register.propose(
-                io,
-                intent,
-                self.session.replica.as_ref().map_or(0, Replica::last_version),
-                self.primary.as_ref().is_some_and(|primary| primary.leaves_as_last(io.now)),
-            );
+            let last_version = self.session.replica.as_ref().map_or(0, Replica::last_version);
+            let ignores_recovery =
+                self.primary.as_ref().is_some_and(|primary| primary.leaves_as_last(io.now));
+            self.register.propose(io, intent, last_version, ignores_recovery);
         }
         if let Some((replica, clock)) =
             self.session.replica.as_ref().zip(self.session.map_clock(io.now))
         {
-            self.watches.report_changes(
-                io,
-                replica,
-                self.register.record.generation + self.resets,
-                clock,
-            );
+            // A copy that has diverged is reset within one generation, and watches must notice
+            // that.
+            let generation = self.register.record.generation + self.resets;
+            self.watches.report_changes(io, replica, generation, clock);
         }
         if !self.ready_calls.is_empty() {
             self.complete_ready_calls(io);
         }
     }
 
+    /// Gives up this node's place without the register: a primary names its successor, and a backup
+    /// reports that commits need not wait for it.
     fn resign(&mut self, io: &mut MapIo<'_>) {
         let handover =
             self.primary.as_mut().and_then(|primary| primary.resign_from(io, &self.register));
@@ -396,9 +407,8 @@ impl OpenMap {
     }
 
     fn complete_ready_calls(&mut self, io: &mut MapIo<'_>) {
-        let is_ready = self.works(io.now)
-            && self.session.latest.standing.is_ready
-            && !self.session.is_loading();
+        let is_ready =
+            self.works(io.now) && self.session.latest.state.is_ready && !self.session.is_loading();
         for (ticket, deadline) in mem::take(&mut self.ready_calls) {
             if is_ready {
                 io.complete_call(ticket, Ok(MapReply::Ready));
@@ -410,18 +420,24 @@ impl OpenMap {
         }
     }
 
+    /// Notices a pause of this process by a late tick. The pause must not count as silence of the
+    /// others, or as an outage of the map.
     fn check_for_pause(&mut self, io: &MapIo<'_>) {
         if io.now <= self.next_tick + TICK {
             return;
         }
-        if self.decider != MapDecider::ArbiterOrVoters
-            && io.now + TICK >= self.next_tick + io.ctx.settings.hung_patience() * 9 / 10
-        {
+        // On one machine, the members can change the register without a process that they have
+        // declared dead. This node's record may then be outdated without any sign of that.
+        let may_have_been_dead =
+            io.now + TICK >= self.next_tick + io.ctx.settings.hung_patience() * 9 / 10;
+        if self.decider != MapDecider::ArbiterOrVoters && may_have_been_dead {
             (self.doubtful_since, self.succession.next_read) = (Some(io.now), io.now);
             self.session.has_final_log = false;
         }
         (self.next_tick, self.worked_at, self.session.silent_since) = (io.now, io.now, io.now);
-        self.primary.iter_mut().for_each(|primary| primary.excuse_silence(io.now));
+        if let Some(primary) = &mut self.primary {
+            primary.excuse_silence(io.now);
+        }
         self.peers.end_poll();
     }
 
@@ -435,7 +451,9 @@ impl OpenMap {
         }
         self.register.check_open_request(io);
         self.review_routes(io);
-        self.primary.iter_mut().for_each(|primary| primary.begin_heartbeat(io.now, &self.register));
+        if let Some(primary) = &mut self.primary {
+            primary.begin_heartbeat(io.now, &self.register);
+        }
         if let Some((clock, replica)) =
             self.session.map_clock(io.now).zip(self.session.replica.as_mut())
         {
@@ -451,11 +469,14 @@ impl OpenMap {
         }
     }
 
+    /// Returns the request to the register that is due for this node's role: primary, backup, or
+    /// neither.
     fn intent(&mut self, io: &mut MapIo<'_>) -> Option<MapIntent> {
         let (record, is_idle) = (&self.register.record, self.session.calls.len() == 0);
         let is_listed = record.lists(io.ctx.short_id());
         // Nobody can succeed the only listed copy.
         self.doubtful_since.take_if(|_| !is_listed || record.copies.len() == 1);
+        // Any other copy may lack committed changes.
         let may_lead = (is_listed || self.session.has_final_log) && self.doubtful_since.is_none();
         if let Some(replica) = self.session.replica.as_ref().filter(|_| may_lead) {
             let may_release = self.stage >= LeaveStage::Closing && is_idle;
@@ -471,6 +492,18 @@ impl OpenMap {
                 None => self.succession.takeover(io, record, &self.session, &mut self.peers),
             };
         }
+        self.intent_without_role(io, is_listed, is_idle)
+    }
+
+    /// Returns the request of a node that may not continue this generation. While it needs the map
+    /// and reaches no primary, it reads the register, and starts the map empty once that is safe.
+    fn intent_without_role(
+        &mut self,
+        io: &mut MapIo<'_>,
+        is_listed: bool,
+        is_idle: bool,
+    ) -> Option<MapIntent> {
+        let record = &self.register.record;
         let has_primary = io.now < self.session.silent_since + SILENCE
             && record.primary().is_some_and(|id| is_healthy(io.ctx, id));
         let needs_map = !is_idle
@@ -492,12 +525,11 @@ impl OpenMap {
         let may_restart = self.can_be_listed()
             && !is_searching
             && !self.peers.include_successor(io, record.epoch);
-        let restart = may_restart.then(|| {
-            self.succession.restart(io, record, self.decider != MapDecider::ArbiterOrVoters)
-        });
-        restart
-            .flatten()
-            .or_else(|| io.has_come(self.succession.next_read).then_some(MapIntent::Read))
+        let is_one_machine = self.decider != MapDecider::ArbiterOrVoters;
+        if may_restart && let Some(restart) = self.succession.restart(io, record, is_one_machine) {
+            return Some(restart);
+        }
+        io.has_come(self.succession.next_read).then_some(MapIntent::Read)
     }
 
     /// Returns whether a paused process of this machine may have both the map and its only record.
@@ -513,6 +545,7 @@ impl OpenMap {
             self.stage = stage;
             self.session.announce_leave();
         }
+        // A restart that is under way would list this node, which must then release the map.
         self.register.record.lists(io.ctx.short_id())
             || self.has_handed_over
             || self.register.is_restarting()

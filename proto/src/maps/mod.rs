@@ -111,6 +111,7 @@ impl Maps {
     ) -> Result<MapId> {
         let id = MapId(hash::checksum(name.as_bytes()));
         if let Some(map) = self.open.get(&id) {
+            // Only the timeout may differ from the options of the first call.
             if map.options.timeout(options.timeout) == options {
                 return Ok(id);
             }
@@ -216,13 +217,17 @@ impl Maps {
         self.with_each(ctx, now, |map, _| map.succession.note_refusal(token));
     }
 
+    /// Steps each map that has had an input, or all of them if the timer is due, and sets the
+    /// timer.
     fn advance_all(&mut self, ctx: &mut Context, now: Time, decider: MapDecider) {
         if self.out.wake_at <= now {
             self.out.wake_at = Time::NEVER;
-            self.with_each(ctx, now, |_, _| ());
+            self.with_each(ctx, now, |_, _| ()); // marks all maps as due
             if let Some(mut table) = self.out.discarded.pop() {
                 table.free_slice();
-                self.out.discarded.extend((table.len() > 0).then_some(table));
+                if table.len() > 0 {
+                    self.out.discarded.push(table);
+                }
                 self.out.continue_soon(now);
             }
         }
@@ -242,7 +247,8 @@ impl Maps {
                 self.out.continue_soon(now);
             }
         }
-        if std::mem::replace(&mut self.armed, self.out.wake_at) != self.armed {
+        if self.armed != self.out.wake_at {
+            self.armed = self.out.wake_at;
             ctx.timers.arm(self.armed, Timer::Maps);
         }
     }

@@ -97,7 +97,7 @@ pub(super) struct FromPrimary {
     /// By the map's clock.
     pub(super) lease_end: Time,
     pub(super) wants_ack: bool,
-    pub(super) standing: PrimaryReport,
+    pub(super) state: PrimaryReport,
 }
 
 pub(super) enum MapPacket<'a> {
@@ -163,7 +163,7 @@ impl<'a> MapPacket<'a> {
                     wants_successor,
                     has_diverged,
                     has_resigned,
-                } = head.standing;
+                } = head.state;
                 let numbers =
                     [session, offset, clock.0, round, entries, bytes, max_bytes, head.lease_end.0];
                 put_fields(
@@ -231,7 +231,7 @@ impl<'a> MapPacket<'a> {
                     take_numbers(fields)?;
                 let [wants_ack, is_serving, is_ready, wants_successor, has_diverged, has_resigned] =
                     fields.flags()?;
-                let (clock, standing) = (
+                let (clock, state) = (
                     Time(clock),
                     PrimaryReport {
                         is_serving,
@@ -251,7 +251,7 @@ impl<'a> MapPacket<'a> {
                     max_bytes,
                     lease_end: Time(lease_end),
                     wants_ack,
-                    standing,
+                    state,
                 };
                 Self::FromPrimary(head, fields.rest())
             }

@@ -107,6 +107,7 @@ impl MapPeers {
         }
         let polled_at = *self.polled_at.get_or_insert(io.now);
         let this_side = 1 + self.peers.values().filter(|peer| peer.has_responded).count();
+        // `peers` lacks this node, so exactly half of all members is enough too.
         2 * this_side > self.peers.len() || io.has_come(polled_at + HEAD_START)
     }
 

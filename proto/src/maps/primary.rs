@@ -61,7 +61,10 @@ pub(super) struct Primary {
     has_all_backups: bool,
     queue: VecDeque<QueuedCall>,
     uncommitted: Uncommitted,
+    /// Rises after each step that the backups must confirm. Their acknowledgement of a round proves
+    /// that none of them had taken over when it began.
     round: u64,
+    /// The highest round that all required members have acknowledged.
     confirmed_round: u64,
     may_have_expired: bool,
     owes_heartbeat: bool,
@@ -69,6 +72,8 @@ pub(super) struct Primary {
 }
 
 impl Primary {
+    /// Begins an epoch with an empty change. Its commit also commits all changes of earlier epochs
+    /// in the log, which no call may see before.
     pub(super) fn promote(
         now: Time,
         clock: Time,
@@ -98,7 +103,9 @@ impl Primary {
         self.first_clock + now.since(self.since)
     }
 
-    /// The register holds the record for at least the lease from `basis` on.
+    /// Handles a successful write of the record. The register holds it for at least the lease from
+    /// `basis` on. The primary stops earlier, because a newcomer may start the map empty after
+    /// that.
     pub(super) fn on_renewal(&mut self, io: &MapIo<'_>, basis: Time) {
         self.lease_until = basis + self.options.lease * 4 / 5;
         // A store that has lost the record must get it back within a lease of the leader.
@@ -118,9 +125,11 @@ impl Primary {
         io: &MapIo<'_>,
         register: &MapRegister,
     ) -> Option<MapRecord> {
+        // An undecided change could still replace the handover's record with other copies.
         if mem::replace(&mut self.has_resigned, true) || !register.keeps_running_copies(io.ctx) {
             return None;
         }
+        // The other backup stays listed, so the successor must wait for it too.
         let mut copies = register.record.copies.clone();
         copies.retain(|copy| {
             let has_resigned =
@@ -144,7 +153,8 @@ impl Primary {
         now < self.lease_until && !self.has_released && !self.has_resigned
     }
 
-    /// What this process has not read during its own pause is no silence of the members.
+    /// Restarts the members' timeouts after a pause of this process, in which it could not read
+    /// their acknowledgements.
     pub(super) fn excuse_silence(&mut self, now: Time) {
         self.feeds.values_mut().for_each(|feed| feed.progress_at = now);
     }
@@ -152,12 +162,15 @@ impl Primary {
     pub(super) fn begin_heartbeat(&mut self, now: Time, register: &MapRegister) {
         let clock = self.clock(now);
         self.queue.retain(|call| clock < call.head.deadline);
+        // A member that may be listed keeps its feed, or commits would stop waiting for it.
         self.feeds
             .retain(|id, feed| now < feed.progress_at + SESSION_TIMEOUT || register.may_list(*id));
         self.round += 1;
         (self.owes_heartbeat, self.may_have_expired, self.needs_review) = (true, true, true);
     }
 
+    /// Handles a packet of a member, and queues its calls. The packet continues the member's
+    /// session or begins a new one. After a gap, the member is told to begin anew.
     pub(super) fn on_report(
         &mut self,
         io: &mut MapIo<'_>,
@@ -180,6 +193,7 @@ impl Primary {
                     before != (feed.has_copy(), report.is_leaving, report.is_lasting);
             }
             feed if report.index == 0 => {
+                // A new session is no progress: only an acknowledgement is.
                 let progress_at = feed.map_or(io.now, |feed| feed.progress_at);
                 let has_diverged = replica.contradicts(report.matched, report.first_epoch);
                 let matched = if has_diverged || replica.has_gap_after(report.matched) {
@@ -190,6 +204,8 @@ impl Primary {
                 let mut feed = Feed::starting_with(ToPrimary { matched, ..report }, progress_at);
                 feed.has_diverged = has_diverged;
                 self.feeds.insert(from, feed);
+                // The member sends its open calls again. The results of those that were executed
+                // can be found only once they are committed.
                 self.queue.retain(|call| call.head.caller != from);
                 (self.barrier, self.needs_review) = (replica.last_version(), true);
             }
@@ -219,30 +235,43 @@ impl Primary {
     ) {
         self.needs_review |= mem::replace(&mut self.is_leaving, is_leaving) != is_leaving;
         if mem::take(&mut self.needs_review) {
-            let before = self.backups.wanted.clone();
-            // There, a paused backup also blocks the register that would replace it. A server would
-            // rather lose its cache in a crash than wait for a suspended shell.
-            let own = self.feeds.get(&io.ctx.short_id());
-            let only_servers = self.is_on_one_machine
-                && self.is_cache
-                && !is_leaving
-                && own.is_some_and(|feed| feed.report.is_server);
-            self.backups.choose_among(io, &self.feeds, peers, only_servers);
-            self.round += u64::from(self.backups.wanted != before);
-            self.has_all_backups = self
-                .feeds
-                .iter()
-                .all(|(id, feed)| !self.requires(register, *id, feed) || responds(io, *id, feed));
+            self.review_backups(io, register, peers);
         }
         self.commit(io.now, replica, register);
         if self.execute_queue(io, replica) {
             self.round += 1;
             self.commit(io.now, replica, register);
         }
-        let occasion = match self.flush_at.take_if(|time| io.has_come(*time)) {
-            _ if mem::take(&mut self.owes_heartbeat) => Occasion::Heartbeat,
-            Some(_) => Occasion::Changes,
-            None => Occasion::Calls,
+        self.send_to_members(io, replica, register);
+    }
+
+    /// Chooses the backups again, and checks whether all required members respond.
+    fn review_backups(&mut self, io: &MapIo<'_>, register: &MapRegister, peers: &MapPeers) {
+        let before = self.backups.wanted.clone();
+        // On one machine, a paused backup also blocks the register that would replace it. A server
+        // would rather lose its cache in a crash than wait for a suspended shell.
+        let own = self.feeds.get(&io.ctx.short_id());
+        let only_servers = self.is_on_one_machine
+            && self.is_cache
+            && !self.is_leaving
+            && own.is_some_and(|feed| feed.report.is_server);
+        self.backups.choose_among(io, &self.feeds, peers, only_servers);
+        self.round += u64::from(self.backups.wanted != before);
+        self.has_all_backups = self
+            .feeds
+            .iter()
+            .all(|(id, feed)| !self.requires(register, *id, feed) || responds(io, *id, feed));
+    }
+
+    /// Sends each member what is due for it, with the state of this primary.
+    fn send_to_members(&mut self, io: &mut MapIo<'_>, replica: &Replica, register: &MapRegister) {
+        let is_flush_due = self.flush_at.take_if(|time| io.has_come(*time)).is_some();
+        let occasion = if mem::take(&mut self.owes_heartbeat) {
+            Occasion::Heartbeat
+        } else if is_flush_due {
+            Occasion::Changes
+        } else {
+            Occasion::Calls
         };
         let head = FromPrimary {
             clock: self.clock(io.now),
@@ -259,33 +288,38 @@ impl Primary {
             .is_some_and(|since| io.now >= since + REGISTER_PATIENCE.min(self.options.lease / 4));
         let mut feeds = mem::take(&mut self.feeds);
         for (&id, feed) in feeds.iter_mut() {
+            // `ready` returns in a wanted backup only once it is listed, so that it can take over.
             let is_placed = feed.has_copy()
                 && feed.report.is_lasting
                 && (register.record.lists(id) || !self.backups.includes(id));
-            let standing = PrimaryReport {
+            let state = PrimaryReport {
                 has_diverged: feed.has_diverged,
                 has_resigned: self.has_resigned,
                 is_serving,
                 is_ready: is_serving && (is_placed || !feed.report.wants_copy),
-                wants_successor: (is_leaving || is_cut_off) && self.backups.includes(id),
+                wants_successor: (self.is_leaving || is_cut_off) && self.backups.includes(id),
             };
             let due = Due {
                 occasion,
                 is_required: self.requires(register, id, feed),
                 confirmed_round: self.confirmed_round,
             };
-            feed.send_due(io, id, replica, FromPrimary { standing, ..head }, due);
+            feed.send_due(io, id, replica, FromPrimary { state, ..head }, due);
         }
         self.feeds = feeds;
     }
 
     /// Returns whether a commit needs the acknowledgement of a member. Each such member has a feed.
+    ///
+    /// Every copy that the register lists must have every committed change. So a member counts as
+    /// soon as it is wanted, and for as long as an undecided proposal could list it.
     fn requires(&self, register: &MapRegister, id: u32, feed: &Feed) -> bool {
         register.record.primary() != Some(id)
             && !feed.report.has_resigned
             && (register.may_list(id) || self.backups.includes(id))
     }
 
+    /// Commits the changes, and confirms the rounds, that all required members have acknowledged.
     fn commit(&mut self, now: Time, replica: &mut Replica, register: &MapRegister) {
         let (mut version, mut round) = (replica.last_version(), self.round);
         for (_, feed) in self.feeds.iter().filter(|(id, feed)| self.requires(register, **id, feed))
@@ -329,6 +363,8 @@ impl Primary {
                 && let Ok((key, operation)) = MapOperation::decode(&call.operation)
             {
                 let Some(outcome) = executor.execute(call.head, key, operation) else { break };
+                // Even a read waits: for the commit of all that it may have seen, and for a round
+                // that begins after it.
                 let (version, round) = (executor.replica.last_version(), self.round + 1);
                 feed.responses.push_back(PendingResponse {
                     version,
@@ -359,6 +395,8 @@ impl Primary {
         committed: u64,
         may_release: bool,
     ) -> Option<MapIntent> {
+        // Calls stop with the request for the release: a newcomer can start the map empty before
+        // this node learns that it has succeeded.
         if self.has_released
             || (may_release && record.copies.len() == 1 && !self.expects_successor(io, peers))
         {
@@ -380,8 +418,9 @@ impl Primary {
         let drops_successor = self.is_leaving
             && wanted.is_empty()
             && record.backups().any(|id| self.may_keep_copy(io, id));
+        let is_outdated = record.copies.len() != 1 + wanted.len() || !wanted.iter().all(is_listed);
         if !drops_successor
-            && (record.copies.len() != 1 + wanted.len() || !wanted.iter().all(is_listed))
+            && is_outdated
             && (self.has_all_backups || peers.permit_exclusion(io, record))
             && wanted.iter().all(|copy| is_listed(copy) || is_complete(copy))
         {

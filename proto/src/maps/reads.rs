@@ -119,16 +119,15 @@ impl OpenMap {
     /// the store has worked, and no other copy is a healthy member.
     fn may_be_held(&self, ctx: &Context, follows_outage: bool) -> bool {
         let (record, silence) = (&self.register.record, ctx.lease() / 2);
+        let is_renewed = |held| !record.copies.is_empty() && record.lease < held + silence;
         follows_outage
-            || self
-                .succession
-                .held
-                .is_none_or(|held| !record.copies.is_empty() && record.lease < held + silence)
+            || self.succession.held.is_none_or(is_renewed)
             || record.copies.iter().any(|copy| is_healthy(ctx, copy.id))
     }
 
+    /// Returns whether the primary has recently reported that it serves calls.
     pub(super) fn works(&self, now: Time) -> bool {
-        self.session.latest.standing.is_serving && now < self.session.silent_since + SILENCE
+        self.session.latest.state.is_serving && now < self.session.silent_since + SILENCE
     }
 
     /// Returns a sentence with the state of the map and its reason.
@@ -136,18 +135,19 @@ impl OpenMap {
         format!("the map {:?} {state}: {}", self.register.name, self.obstacle(io.ctx, io.now))
     }
 
+    /// Returns the most likely reason why calls do not complete, for errors and the log.
     fn obstacle(&self, ctx: &Context, now: Time) -> String {
         let (session, copies) = (&self.session, &self.register.record.copies);
         let primary = copies.first().map(|copy| name_of(ctx, copy)).unwrap_or_default();
         if self.works(now) {
-            match session.awaits_listing() {
-                _ if session.is_loading() => {
-                    format!("this process is loading its {} bytes", session.latest.bytes)
-                }
-                true => format!(
+            if session.is_loading() {
+                format!("this process is loading its {} bytes", session.latest.bytes)
+            } else if session.awaits_listing() {
+                format!(
                     "its primary {primary} waits for the arbiter or the voters to list this copy"
-                ),
-                false => format!("its primary {primary} or a backup is slow, or has just failed"),
+                )
+            } else {
+                format!("its primary {primary} or a backup is slow, or has just failed")
             }
         } else if self.register.record.serial == 0
             && self.succession.held.is_some()

@@ -96,6 +96,8 @@ impl MapRegister {
         self.open = Some(OpenRequest { request, since: io.now, needs_retry: false });
     }
 
+    /// Submits the open request again if it has failed after a write, or else asks why it takes
+    /// long.
     pub(super) fn check_open_request(&mut self, io: &mut MapIo<'_>) {
         let Some(open) =
             self.open.as_mut().filter(|open| io.now >= self.not_before.max(open.since + TICK))
@@ -131,6 +133,7 @@ impl MapRegister {
         };
         let is_change =
             matches!(open.request.intent, MapIntent::Change(_) | MapIntent::Restart { .. });
+        // The register has neither accepted the change nor got a newer record, so it is recovering.
         if is_change && reading.record.serial == open.request.known.serial {
             self.not_before = now + TICK;
             self.trouble =

@@ -28,6 +28,8 @@ impl OpenMap {
             | MapPacket::FromPrimary(..)
             | MapPacket::UnknownSession(_) => (sender, packet),
         };
+        // A direct packet ends a relayed route. The primary responds on the route of the last
+        // report.
         let is_report = matches!(packet, MapPacket::ToPrimary(..));
         if from == sender && (is_report || self.register.record.primary() == Some(from)) {
             io.out.relays.remove(&(io.map, from));
@@ -37,6 +39,7 @@ impl OpenMap {
         self.on_map_packet(io, from, packet)
     }
 
+    /// Returns whether this node has a direct, working session with another member as the primary.
     pub(super) fn can_relay(&self, io: &MapIo<'_>) -> bool {
         let is_direct = |primary| !io.out.relays.contains_key(&(io.map, primary));
         !self.is_primary()
@@ -69,6 +72,7 @@ impl OpenMap {
         }
     }
 
+    /// Returns the primary if it is a healthy member but silent, which suggests a broken link.
     fn silent_primary(&self, io: &MapIo<'_>) -> Option<u32> {
         let primary = self.register.record.primary().filter(|id| is_healthy(io.ctx, *id));
         primary.filter(|_| io.now >= self.session.silent_since + SILENCE)

@@ -97,7 +97,9 @@ impl Replica {
                 Some(EntryChange { row, is_removal: false }) => self.table.put_row(row),
                 None => {}
             }
-            change.result.into_iter().for_each(|result| self.store_result(result));
+            if let Some(result) = change.result {
+                self.store_result(result);
+            }
         }
         while self.backlog_bytes > BACKLOG_BYTES
             && let Some(oldest) = self.log.pop_front()
@@ -107,6 +109,7 @@ impl Replica {
         }
     }
 
+    /// Stores the result of a write, and drops those of the calls that its caller will not retry.
     pub(super) fn store_result(&mut self, result: WriteResult) {
         let call = result.call;
         while let Some((&ended, _)) =

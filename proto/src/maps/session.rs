@@ -55,6 +55,7 @@ impl Session {
         self.loading.is_some()
     }
 
+    /// Returns whether the primary has responded in the present session.
     pub(super) const fn is_confirmed(&self) -> bool {
         self.latest.session == self.report.session
     }
@@ -83,15 +84,18 @@ impl Session {
         self.begin_anew(io);
     }
 
+    /// Begins a new session with the same primary, and sends all open calls again.
     fn begin_anew(&mut self, io: &mut MapIo<'_>) {
         discard(io, self.loading.take());
         let session = self.report.session + 1;
         self.report = ToPrimary { session, index: 0, received_bytes: 0, round: 0, ..self.report };
+        // Uncommitted changes may differ from those of this primary, so it sends them again. They
+        // stay in the log meanwhile, because an earlier primary may have committed them.
         self.position =
             self.replica.as_ref().filter(|_| self.report.wants_copy).map_or(0, Replica::committed);
         self.report.first_epoch =
             self.replica.as_ref().map_or(0, |replica| replica.epoch_at(self.position));
-        (self.owes_report, self.latest.standing) = (true, PrimaryReport::default());
+        (self.owes_report, self.latest.state) = (true, PrimaryReport::default());
         self.postponed.clear();
         self.calls.send_all_again();
     }
@@ -114,7 +118,7 @@ impl Session {
     }
 
     pub(super) const fn awaits_listing(&self) -> bool {
-        self.report.is_lasting && !self.latest.standing.is_ready
+        self.report.is_lasting && !self.latest.state.is_ready
     }
 
     pub(super) const fn announce_leave(&mut self) {
@@ -127,11 +131,14 @@ impl Session {
 
     pub(super) fn send_report(&mut self, io: &mut MapIo<'_>) {
         let Some(primary) = self.primary else { return };
-        let calls = self
-            .map_clock(io.now)
-            .map(|clock| self.calls.take_unsent(io, clock))
-            .unwrap_or_default();
+        // The deadlines of calls are in the map's clock, so they wait for the primary's first
+        // packet.
+        let calls = match self.map_clock(io.now) {
+            Some(clock) => self.calls.take_unsent(io, clock),
+            None => Vec::new(),
+        };
         if mem::take(&mut self.owes_report) || !calls.is_empty() {
+            // A copy with half a snapshot could not take over, so it acknowledges no change.
             self.report.matched = if self.is_loading() { 0 } else { self.position };
             io.send_packet(primary, &MapPacket::ToPrimary(self.report, &calls));
             (self.report.index, self.report.first_epoch) = (self.report.index + 1, 0);
@@ -147,10 +154,12 @@ impl Session {
         if head.session != self.report.session {
             return Ok(());
         }
+        // A packet was lost, or overtaken on another route.
         if head.offset != self.report.received_bytes {
             self.begin_anew(io);
             return Ok(());
         }
+        // A delayed packet must not set the clock back.
         if self.map_clock(io.now).is_none_or(|estimate| estimate < head.clock) {
             self.sample = Some(ClockSample { clock: head.clock, at: io.now });
         }
@@ -165,6 +174,8 @@ impl Session {
         Ok(())
     }
 
+    /// Completes a call. One that waits for the local copy is postponed until the snapshot has
+    /// ended.
     fn on_response(&mut self, io: &mut MapIo<'_>, number: u64, outcome: CallOutcome) {
         if self.is_loading() && self.calls.awaits_copy(number) {
             self.postponed.retain(|earlier| self.calls.awaits_copy(*earlier));
@@ -191,14 +202,14 @@ impl Session {
                 self.position += 1;
             }
             (item::COMMIT, Some(replica)) => {
+                // Changes after `position` were not compared with the primary's, and may differ.
                 replica.commit_up_to(fields.varint()?.min(self.position));
             }
             (item::SNAPSHOT, _) => {
                 self.position = fields.counter()?;
-                discard(
-                    io,
-                    self.loading.replace(Replica::empty_at(self.position, fields.counter()?)),
-                );
+                // The old copy stays until the snapshot has ended, because this node may be listed.
+                let empty = Replica::empty_at(self.position, fields.counter()?);
+                discard(io, self.loading.replace(empty));
             }
             (item::SNAPSHOT_ROW, Some(replica)) if is_loading => {
                 replica.table.put_row(Row::decode(fields)?);

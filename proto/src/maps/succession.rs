@@ -41,9 +41,12 @@ pub(super) struct MapSuccession {
 }
 
 impl MapSuccession {
-    /// `silence` is the time since the last packet of the primary.
+    /// Notes how much of the record's lease remains. If the store has lost the record, that is
+    /// estimated from `silence`, the time since the last packet of the primary.
     pub(super) fn note_reading(&mut self, now: Time, reading: &MapReading, silence: Duration) {
         let held = reading.held.unwrap_or(reading.record.lease.saturating_sub(silence));
+        // An expired lease counts only while the reads succeed regularly. During an outage of the
+        // register, the copies could not have renewed it.
         let gap = self
             .expired_at
             .map(|at| now.since(at))
@@ -72,7 +75,7 @@ impl MapSuccession {
             !is_healthy(io.ctx, primary) || io.has_come(session.silent_since + SILENCE);
         if !has_failed {
             peers.end_poll();
-            if !session.latest.standing.wants_successor {
+            if !session.latest.state.wants_successor {
                 self.due_since = None;
                 return None;
             }
@@ -83,6 +86,7 @@ impl MapSuccession {
         if (has_failed && !peers.permit_exclusion(io, record)) || !io.has_come(turn) {
             return None;
         }
+        // Only listed copies are known to have all committed changes, so no other one is added.
         let stays = |copy: &&ListedCopy| {
             copy.id != me && is_healthy(io.ctx, copy.id) && !(has_failed && copy.id == primary)
         };

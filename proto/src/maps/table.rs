@@ -12,11 +12,12 @@ use crate::time::Time;
 /// An order in which entries are removed.
 #[derive(Clone, Copy)]
 pub(super) enum RemovalOrder {
-    /// It leaves out those that never expire.
+    /// By expiry, without the entries that never expire.
     Expiry = 0,
-    /// It leaves out those of the next order.
+    /// By version, without the entries that are in `Use`.
     Age = 1,
-    /// Those that were used since they were written. Only the primary of a cache has any.
+    /// By last use, for the entries that were used since they were written. Only the primary of a
+    /// cache has any.
     Use = 2,
 }
 
@@ -76,7 +77,7 @@ impl Table {
         self.cost
     }
 
-    /// Includes an entry that has expired, but was not removed yet. So do the other reads.
+    /// Returns an entry, even if it has expired but was not removed yet. So do the other reads.
     pub(super) fn get(&self, key: &[u8]) -> Option<&Row> {
         self.by_key.get(key)
     }

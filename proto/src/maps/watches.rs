@@ -37,7 +37,9 @@ impl Cursor {
         let mut out = Vec::new();
         out.put_u64(self.generation);
         out.put_u64(self.version);
-        self.listed.iter().for_each(|key| out.put_prefixed(key));
+        if let Some(key) = &self.listed {
+            out.put_prefixed(key);
+        }
         out
     }
 
@@ -86,6 +88,8 @@ impl OpenWatch {
         self.cursor.generation == generation && !replica.has_gap_after(self.cursor.version)
     }
 
+    /// Lists all entries again: for a new watch, after the backlog has passed its cursor, or after
+    /// a reset of the map.
     fn start_over(&mut self, replica: &Replica, generation: u64) {
         self.batch = Batch::default();
         match self.cursor.generation {
@@ -96,6 +100,8 @@ impl OpenWatch {
         self.cursor = Cursor { generation, version: replica.committed(), listed: Some(Vec::new()) };
     }
 
+    /// Adds the committed changes after the cursor. A key that the listing has not reached is
+    /// skipped, because the listing will report its latest state.
     fn read_log(&mut self, replica: &Replica, work: &mut usize) {
         let Self { prefix, cursor, batch, .. } = self;
         while cursor.version < replica.committed() && !batch.is_full() && *work < STEP {
@@ -113,6 +119,8 @@ impl OpenWatch {
         }
     }
 
+    /// Continues the listing. It waits until the cursor has reached the version of the table, or an
+    /// older change could follow a newer entry.
     fn read_existing_entries(&mut self, replica: &Replica) {
         let Self { prefix, cursor, batch, .. } = self;
         if let Some(listed) =
@@ -191,9 +199,11 @@ impl Watches {
         generation: u64,
         clock: Time,
     ) {
-        if self.reached.replace((generation, replica.committed())) == self.reached {
+        let latest = Some((generation, replica.committed()));
+        if self.reached == latest {
             return;
         }
+        self.reached = latest;
         let (mut work, mut completed) = (0, Vec::new());
         for (&ticket, watch) in self.waiting.iter_mut() {
             if work >= STEP {
