@@ -14,7 +14,9 @@ pub(crate) struct Ready {
 /// Returns whether the application was owed a message that `sender` sent before it knew this node.
 /// `has_joined` says whether that is so even without a call of `ready`.
 ///
-/// `sent` is too late by the time that its report was in transit, so a recent confirmation overrides it.
+/// `sent` is computed from an age in the sender's report, so it is later than the true time by the
+/// delay of that report. A recent confirmation therefore overrides it: a sender that knew this node
+/// at `ready` must have sent the message before.
 pub(super) fn is_owed(
     ready: Option<&Ready>,
     has_joined: bool,

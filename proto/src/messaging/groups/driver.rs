@@ -94,9 +94,9 @@ impl Groups {
             "Connections open, so the path may drop only long packets: check the MTU";
         peer.on_acknowledged(io, done);
         peer.channel.recover_responses(io.ctx, io.now);
-        group_of(&mut self.joined, at)
-            .into_iter()
-            .for_each(|it| it.router().advance(io, Some(at.member)));
+        if let Some(group) = group_of(&mut self.joined, at) {
+            group.router().advance(io, Some(at.member));
+        }
         true
     }
 
@@ -143,7 +143,9 @@ impl Groups {
 
     /// The driver has written all frames of a connection.
     pub(crate) fn written(&mut self, id: ConnectionId) {
-        self.shared.transport.connections.get_mut(id).into_iter().for_each(|it| it.note_written());
+        if let Some(connection) = self.shared.transport.connections.get_mut(id) {
+            connection.note_written();
+        }
     }
 
     /// The driver is receiving a frame that takes long. The sender of a message learns this from a
@@ -209,7 +211,8 @@ impl Groups {
     }
 
     pub(crate) fn on_copied(&mut self, env: Env<'_>, sender: MemberId, copied: Copied) {
-        let has_epoch = |peer: &Peer| peer.channel.sending.progress().0 == copied.epoch;
+        // The datagram names no group, but each channel of this node has an epoch of its own.
+        let has_epoch = |peer: &Peer| peer.channel.sending.epoch() == copied.epoch;
         let mut groups = self.joined.values_mut();
         if let Some(group) = groups.find(|group| group.peers.get(&sender).is_some_and(has_epoch)) {
             group.on_copied(&mut self.shared.io(env), sender, copied);

@@ -36,9 +36,11 @@ pub(super) const SECOND_DELAY: Duration = Duration::from_secs(1);
 
 /// Time for which newcomers look for a member with the state before the oldest one begins without.
 const SEARCH: Duration = Duration::from_millis(200);
-/// The same for a node that knows no other member of the cluster, or waits for the answer of a seed.
+/// Replaces [`SEARCH`] in a node that knows no other member of the cluster, or waits for the
+/// response of a seed.
 const LONG_SEARCH: Duration = Duration::from_secs(2);
-/// The same after the last member with the state has gone. Another newcomer may have got it.
+/// Replaces [`SEARCH`] after the last member with the state has gone, because another newcomer may
+/// have got the state from it.
 const LOST_SEARCH: Duration = Duration::from_secs(10);
 /// Additional delay for each older newcomer, in case that one does not begin.
 const TURN: Duration = Duration::from_millis(500);
@@ -145,14 +147,14 @@ impl StateExchanges {
         self.attempts.iter().any(|attempt| attempt.progress == ExchangeProgress::Sent(ticket))
     }
 
-    /// Returns the next step of a program that lacks the state of the others. `is_lost` says whether
-    /// the node may not have found them yet.
+    /// Returns the next step of an application that lacks the state and has no member to ask. With
+    /// `may_miss_members`, the node may not have found the others yet.
     fn search(
         &mut self,
         now: Time,
         others: &[Other],
         me: ProcessStart,
-        is_lost: bool,
+        may_miss_members: bool,
     ) -> ExchangeStep {
         if others.iter().any(|other| other.has_state) {
             self.seen = Some(now);
@@ -166,7 +168,7 @@ impl StateExchanges {
             None if others.is_empty() => self.joined + SEARCH,
             None => *self.met.get_or_insert(now) + SEARCH,
         };
-        let begin = if is_lost { begin.max(self.joined + LONG_SEARCH) } else { begin };
+        let begin = if may_miss_members { begin.max(self.joined + LONG_SEARCH) } else { begin };
         let older = others.iter().filter(|other| other.began < me).count();
         let turn = begin + TURN * older as u32;
         if now >= turn { ExchangeStep::Begin } else { ExchangeStep::Wait(turn) }
@@ -177,6 +179,7 @@ impl StateExchanges {
     fn choose(&mut self, now: Time, others: &[Other], random: u64) -> Option<MemberId> {
         let holders = others.iter().filter(|other| other.has_state);
         let mut holders: Vec<_> = holders.map(|other| (other.began, other.id)).collect();
+        // Once all holders were asked, those that have failed or are overdue get another request.
         if holders.iter().all(|(_, id)| self.has_asked(*id)) {
             self.attempts.retain(|attempt| attempt.progress != ExchangeProgress::Failed);
             let awaited = self.attempts.iter().filter(|attempt| !attempt.is_overdue(now));
@@ -200,20 +203,21 @@ impl StateExchanges {
         now: Time,
         others: &[Other],
         me: ProcessStart,
-        is_lost: bool,
+        may_miss_members: bool,
         random: u64,
     ) -> ExchangeStep {
         self.merged.retain(|origin| others.iter().any(|other| other.origin == Some(*origin)));
         let with = self.with.filter(|id| others.iter().any(|other| other.id == *id));
-        if !self.is_current || self.is_due && with.is_none() {
+        if !self.is_current || (self.is_due && with.is_none()) {
             if let Some(member) = self.choose(now, others, random) {
                 self.seen = Some(now);
                 return ExchangeStep::Ask(member);
             }
             if !self.is_current {
-                return self.search(now, others, me, is_lost);
+                return self.search(now, others, me, may_miss_members);
             }
         }
+        // A regular exchange prefers the members whose state has another origin.
         let mut holders: Vec<_> = others.iter().filter(|other| other.has_state).collect();
         if holders.iter().any(|other| self.lacks(other.origin)) {
             holders.retain(|other| self.lacks(other.origin));
@@ -269,10 +273,12 @@ impl StateExchanges {
         self.offered == Some(event)
     }
 
-    /// Sets the progress of the last exchange with a member, if there is one.
+    /// Sets the progress of the last exchange with a member. Returns false if there is none.
     pub(super) fn advance(&mut self, member: MemberId, progress: ExchangeProgress) -> bool {
         let attempt = self.attempts.iter_mut().rfind(|attempt| attempt.member == member);
-        attempt.map(|attempt| attempt.progress = progress).is_some()
+        let Some(attempt) = attempt else { return false };
+        attempt.progress = progress;
+        true
     }
 
     /// The program has merged the state of another member. Returns whether it was the first time.

@@ -34,6 +34,8 @@ pub(super) struct Awaited {
     pub(super) confirmations: bool,
 }
 
+/// Returns whether the reply to a poll can be expected. Members without the newer frames never send
+/// one.
 fn can_reply(peer: &Peer, now: Time) -> bool {
     peer.channel.has_newer_frames && peer.suspected_since.is_none() && !peer.has_left_before(now)
 }
@@ -51,7 +53,8 @@ pub(super) fn owes_response(peer: &Peer, io: &GroupIo<'_>) -> bool {
 }
 
 impl Group {
-    /// Polls the members of a group that this node leaves, as far as that is due.
+    /// Polls the members of a group that this node leaves, as far as that is due. Returns what the
+    /// node still waits for.
     pub(super) fn poll_members(&mut self, io: &mut GroupIo<'_>) -> Awaited {
         let (now, mut awaited) = (io.now, Awaited::default());
         let Some(leaving) = &self.leaving else { return awaited };

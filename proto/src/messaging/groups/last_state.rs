@@ -19,31 +19,33 @@ use crate::time::Time;
 /// Time after which another member gets the state too, if the last one has not merged it.
 const PATIENCE: Duration = Duration::from_secs(1);
 /// Number of members after which no further one gets the state, if all have it in their queues.
-const MAX_HEIRS: usize = 3;
+const MAX_RECEIVERS: usize = 3;
 
 /// The state of a program that leaves, until another program has merged it.
 pub(super) struct LastState {
     state: Arc<[u8]>,
     /// The members to which it was sent, each once.
-    heirs: Vec<Heir>,
+    receivers: Vec<StateReceiver>,
 }
 
-struct Heir {
+struct StateReceiver {
     member: MemberId,
     /// Epoch and number of the frame with the state.
-    frame: (u64, u64),
+    epoch: u64,
+    number: u64,
     sent: Time,
 }
 
-impl Heir {
+impl StateReceiver {
     fn has_received(&self, peer: &Peer) -> bool {
         let (epoch, acknowledged) = peer.channel.sending.progress();
-        epoch == self.frame.0 && acknowledged >= self.frame.1
+        epoch == self.epoch && acknowledged >= self.number
     }
 
+    /// The state is a request, to which the member responds once its application has merged it.
     fn has_merged(&self, peer: &Peer) -> bool {
         self.has_received(peer)
-            && peer.channel.sending.unanswered().all(|number| number != self.frame.1)
+            && peer.channel.sending.unanswered().all(|number| number != self.number)
     }
 }
 
@@ -60,7 +62,7 @@ impl Group {
     pub(super) fn on_last_state(&mut self, io: &mut GroupIo<'_>, state: Arc<[u8]>) {
         debug_assert!(self.leaving.is_some(), "only a node that leaves asks for the last state");
         if let Some(leaving) = &mut self.leaving {
-            leaving.last_state = Some(LastState { state, heirs: Vec::new() });
+            leaving.last_state = Some(LastState { state, receivers: Vec::new() });
             self.pass_on_last_state(io);
         }
     }
@@ -70,16 +72,19 @@ impl Group {
         let (now, peers) = (io.now, &mut self.peers);
         let Some(leaving) = &mut self.leaving else { return false };
         let Some(mut last) = leaving.last_state.take() else { return false };
-        let staying = last.heirs.iter().filter_map(|heir| {
-            Some((heir, peers.get(&heir.member).filter(|peer| peer.left.is_none())?))
+        let staying = last.receivers.iter().filter_map(|receiver| {
+            Some((receiver, peers.get(&receiver.member).filter(|peer| peer.left.is_none())?))
         });
-        let received = staying.clone().filter(|(heir, peer)| heir.has_received(peer)).count();
-        if received >= MAX_HEIRS || staying.clone().any(|(heir, peer)| heir.has_merged(peer)) {
+        let received =
+            staying.clone().filter(|(receiver, peer)| receiver.has_received(peer)).count();
+        if received >= MAX_RECEIVERS
+            || staying.clone().any(|(receiver, peer)| receiver.has_merged(peer))
+        {
             return false;
         }
-        let is_due = staying.clone().all(|(heir, _)| now >= heir.sent + PATIENCE);
+        let is_due = staying.clone().all(|(receiver, _)| now >= receiver.sent + PATIENCE);
         let candidates = peers.iter().filter(|(id, peer)| {
-            let is_new = last.heirs.iter().all(|heir| heir.member != **id);
+            let is_new = last.receivers.iter().all(|receiver| receiver.member != **id);
             is_new && peer.role.shares_state() && leaving.waits_for(peer, now)
         });
         // In a rolling update, the youngest process stays longest.
@@ -91,8 +96,10 @@ impl Group {
             let ticket = Ticket::of_engine(io.ctx);
             peer.request(io, GroupFrameKind::State, &last.state, ticket);
             let (member, sending) = (peer.id(), &peer.channel.sending);
-            let frame = sending.unanswered().last().map(|number| (sending.progress().0, number));
-            last.heirs.extend(frame.map(|frame| Heir { member, frame, sent: now }));
+            if let Some(number) = sending.unanswered().last() {
+                let epoch = sending.epoch();
+                last.receivers.push(StateReceiver { member, epoch, number, sent: now });
+            }
         }
         leaving.last_state = Some(last);
         next.is_some()

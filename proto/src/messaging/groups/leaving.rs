@@ -15,6 +15,7 @@ use super::peer::{END_PATIENCE, Peer};
 use super::questions::{GroupQuestion, Purpose};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
+use crate::ids::GroupId;
 use crate::limits;
 use crate::messaging::Undelivered;
 use crate::support::invariant::Invariant;
@@ -41,8 +42,10 @@ pub(super) struct GroupLeave {
     pub(super) is_closed: bool,
     /// Whether the application can send nothing more.
     pub(super) is_sealed: bool,
-    /// When the program last read something, and how often it had read until then.
-    progress: (Time, u64),
+    /// When the application last read something, or got its last event.
+    progress_at: Time,
+    /// How often it had read until then.
+    reads: u64,
     /// Whether the program has read its last event.
     is_read: bool,
     pub(super) last_state: Option<LastState>,
@@ -62,8 +65,8 @@ impl GroupLeave {
     /// Returns whether the node still delivers to a member. It waits for a stuck one only with messages.
     fn delivers_to(&self, peer: &Peer, now: Time) -> bool {
         let is_patient = peer.channel.has_newer_frames && now < self.since + STUCK_PATIENCE;
-        peer.channel.sending.has_queued() && self.waits_for(peer, now)
-            || is_patient && lacks_messages(peer)
+        (peer.channel.sending.has_queued() && self.waits_for(peer, now))
+            || (is_patient && lacks_messages(peer))
     }
 
     /// Returns whether the node waits for the program's reply to a question.
@@ -71,7 +74,7 @@ impl GroupLeave {
         match asked.purpose {
             Purpose::Answer(_) => now < asked.since + ANSWER_PATIENCE,
             // The program first handles all earlier events.
-            Purpose::LastState => !self.is_read || now < self.progress.0 + ANSWER_PATIENCE,
+            Purpose::LastState => !self.is_read || now < self.progress_at + ANSWER_PATIENCE,
             Purpose::State | Purpose::Merged => false,
         }
     }
@@ -80,7 +83,9 @@ impl GroupLeave {
 impl Group {
     /// Takes all keys from the application. The group still carries messages.
     pub(crate) fn stop_work(&mut self, io: &mut GroupIo<'_>) {
-        io.work.of_group(self.id).into_iter().for_each(|work| work.stop(io.ctx, io.now));
+        if let Some(work) = io.work.of_group(self.id) {
+            work.stop(io.ctx, io.now);
+        }
         self.reads_at_stop.get_or_insert(self.inbox.reads);
     }
 
@@ -93,7 +98,8 @@ impl Group {
             last_arrival: io.now,
             is_closed: false,
             is_sealed: false,
-            progress: (io.now, self.inbox.reads),
+            progress_at: io.now,
+            reads: self.inbox.reads,
             is_read: false,
             last_state: None,
         });
@@ -103,7 +109,9 @@ impl Group {
 
     /// The application has read its last event.
     pub(crate) fn read_to_end(&mut self, _: &mut GroupIo<'_>) {
-        self.leaving.iter_mut().for_each(|leaving| leaving.is_read = true);
+        if let Some(leaving) = &mut self.leaving {
+            leaving.is_read = true;
+        }
     }
 
     /// Stops waiting for the application's work, because nothing reads the events. `has_stopped` does not
@@ -111,7 +119,9 @@ impl Group {
     /// confirming it.
     pub(crate) fn end_work_wait(&mut self, io: &mut GroupIo<'_>, has_stopped: bool) {
         let has_read = self.reads_at_stop.is_some_and(|reads| reads != self.inbox.reads);
-        io.work.of_group(self.id).into_iter().for_each(|it| it.end_wait(has_stopped && !has_read));
+        if let Some(work) = io.work.of_group(self.id) {
+            work.end_wait(has_stopped && !has_read);
+        }
     }
 
     /// Ends the wait for the work of an application that has never read an event.
@@ -132,66 +142,80 @@ impl Group {
         is_urgent: bool,
         awaits_holds: bool,
     ) -> bool {
-        let (now, reads, awaited) = (io.now, self.inbox.reads, self.poll_members(io));
-        io.work.of_group(self.id).into_iter().for_each(|it| it.check_stop_deadline(io.ctx, now));
+        let (now, reads) = (io.now, self.inbox.reads);
+        let awaited = self.poll_members(io);
+        if let Some(work) = io.work.of_group(self.id) {
+            work.check_stop_deadline(io.ctx, now);
+        }
         let expects_nothing = self.peers.is_empty() || self.only_sends;
         let Some(leaving) = self.leaving.as_mut().invariant("the group is being left") else {
             return false;
         };
-        if leaving.progress.1 != reads {
-            leaving.progress = (now, reads);
+        if leaving.reads != reads {
+            (leaving.progress_at, leaving.reads) = (now, reads);
         }
         let is_over = now >= leaving.since + limits::GROUP_LEAVE;
-        leaving.is_sealed |= is_over
-            && !awaits_holds
-            && !io.work.of_group(self.id).is_some_and(|work| work.is_stopping());
-        let is_quiet = expects_nothing || now >= leaving.last_arrival + QUIET && !awaited.messages;
+        // Work that is still stopping may send its results even after the time is up.
+        leaving.is_sealed |= is_over && !awaits_holds && !is_work_stopping(io, self.id);
+
+        // The application gets its last event once nothing more arrives.
+        let is_quiet =
+            expects_nothing || (now >= leaving.last_arrival + QUIET && !awaited.messages);
         if !leaving.is_closed {
             if !is_quiet && !is_over {
                 return false;
             }
-            (leaving.is_closed, leaving.progress.0) = (true, now);
+            (leaving.is_closed, leaving.progress_at) = (true, now);
             if !is_over && !leaving.is_read {
                 self.ask_last_state(io);
             }
             self.emit(io.ctx, GroupEvent::Closed { error: None });
         }
+
+        // The application then finishes its events, and members take its responses and its state.
         self.skip_missing_reader(io);
         let is_busy = !is_over
             && (self.pass_on_last_state(io)
                 || awaited.confirmations
                 || self.is_busy(io, is_urgent));
-        // A leave of the cluster has a timeout of its own.
-        let may_deliver = is_urgent || !is_over;
         if is_busy {
             return false;
         }
+
+        // Finally, members take its messages. A leave of the cluster has its own timeout for that.
+        let may_deliver = is_urgent || !is_over;
         let has_backlog = may_deliver && is_delivering(self, now);
         // A member that has everything must not get `lagged` because another one uses up the timeout.
         send_ends(self, io);
-        if has_backlog
-            || awaits_holds
-            || io.work.of_group(self.id).is_some_and(|work| work.is_stopping())
-        {
+        if has_backlog || awaits_holds || is_work_stopping(io, self.id) {
             return false;
         }
-        self.leaving.iter_mut().for_each(|leaving| leaving.is_sealed = true);
-        !(may_deliver && is_delivering(self, now) || is_ending(self, now))
+        if let Some(leaving) = &mut self.leaving {
+            leaving.is_sealed = true;
+        }
+        // `send_ends` may have queued further frames.
+        let awaits_ends = (may_deliver && is_delivering(self, now)) || is_ending(self, now);
+        !awaits_ends
     }
 
     /// Returns whether the application is still handling events, or members lack its responses.
     fn is_busy(&self, io: &GroupIo<'_>, is_urgent: bool) -> bool {
         let Some(leaving) = &self.leaving else { return true };
-        let reads = self.inbox.reads > 0 && io.now < leaving.progress.0 + READ_PATIENCE;
+        let reads = self.inbox.reads > 0 && io.now < leaving.progress_at + READ_PATIENCE;
         let is_handling = reads && !leaving.is_read;
         let can_answer = leaving.is_read || is_handling || !is_urgent;
         let awaits_reply =
             |it: &GroupQuestion| it.peer.group == self.id && leaving.awaits(it, io.now);
-        is_urgent && is_handling
-            || can_answer && io.questions.any(awaits_reply)
+        (is_urgent && is_handling)
+            || (can_answer && io.questions.any(awaits_reply))
             || self.peers.values().any(|peer| peer.channel.has_waiting_responses(io.ctx))
             || io.transport.connections.is_writing_response(self.id)
     }
+}
+
+/// Returns whether the application may still be working on exclusive keys of a group.
+fn is_work_stopping(io: &mut GroupIo<'_>, group: GroupId) -> bool {
+    io.work.of_group(group).is_some_and(|work| work.is_stopping())
 }
 
 fn is_delivering(group: &Group, now: Time) -> bool {

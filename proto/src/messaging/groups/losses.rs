@@ -69,7 +69,8 @@ pub(crate) fn unaware_members(group: &Group) -> impl Iterator<Item = MemberId> {
     group.peers.iter().filter(|(_, peer)| peer.is_unaware).map(|(id, _)| *id)
 }
 
-/// Handles a member's confirmation that it knows this node.
+/// Handles a member's confirmation that it knows this node. If that comes after `ready`, the member
+/// may have published in between, which versions before 0.3.0 do not report.
 pub(crate) fn on_introduced(group: &mut Group, io: &mut GroupIo<'_>, id: MemberId) {
     let is_late = group.peers.get_mut(&id).is_some_and(|peer| std::mem::take(&mut peer.is_unaware));
     if is_late && !io.ctx.roles_of(id).has_revision_3 {
@@ -100,6 +101,7 @@ fn may_return(io: &GroupIo<'_>, id: MemberId, instance: u64) -> bool {
 pub(super) fn on_member_changed(group: &mut Group, io: &mut GroupIo<'_>, id: MemberId) {
     let Some(&(instance, _)) = group.losses.absent.get(&id) else { return };
     match group.peers.get_mut(&id).filter(|peer| peer.channel.instance() == instance) {
+        // The sender has returned, and still owes the mark of its end.
         Some(peer) => peer.lacks_end = true,
         None if may_return(io, id, instance) => return,
         None => suspect_loss(group, io),
@@ -130,7 +132,9 @@ pub(crate) fn on_departure(group: &Group, io: &mut GroupIo<'_>, departure: Time)
     }
 }
 
-/// The same after a cut, in which a member of an earlier version may also have published without a report.
+/// Handles the end of a cut, in which a sender may have departed unseen, at `departure` or earlier.
+/// A member before version 0.3.0 always causes `lagged`, because it may have published without a
+/// report.
 pub(crate) fn after_cut(group: &mut Group, io: &mut GroupIo<'_>, departure: Time) {
     let has_older = group.members().any(|id| !io.ctx.roles_of(id).has_revision_3);
     if has_older || departure > group.losses.reported {
@@ -157,7 +161,7 @@ pub(super) fn on_start(group: &mut Group, io: &mut GroupIo<'_>, member: MemberId
 
 /// Emits `lagged` with an unknown number, as soon as the application's queue has capacity.
 pub(super) fn report_loss(group: &mut Group, io: &mut GroupIo<'_>) {
-    if group.is_leaving() || group.only_sends && !group.routing.observes {
+    if group.is_leaving() || (group.only_sends && !group.routing.observes) {
         return;
     }
     if !group.inbox.has_room() {

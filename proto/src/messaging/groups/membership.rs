@@ -40,6 +40,7 @@ impl MemberNews {
 }
 
 impl Group {
+    /// Adds, updates or removes a peer according to the member table.
     pub(super) fn update_member(&mut self, io: &mut GroupIo<'_>, news: &MemberNews) {
         let (id, role) = (news.id, news.roles.get(&self.name));
         let has_newer_frames = news.roles.has_newer_frames;
@@ -54,18 +55,22 @@ impl Group {
                     let before = std::mem::replace(&mut peer.role, role);
                     self.on_role_changed(io, id, before, role);
                     self.router().advance(io, Some(id));
-                    return self.known_peer(id).into_iter().for_each(|it| it.note_suspicion(io));
+                    if let Some(peer) = self.known_peer(id) {
+                        peer.note_suspicion(io);
+                    }
+                    return;
                 }
+                // The group may only be missing from a tag that is too short for all roles.
                 None if is_same && news.roles.is_outdated && peer.left.is_none() => return,
+                // It has left, unless its messages have overtaken the record of its join.
                 None if is_same => {
                     if news.incarnation.is_some_and(|known| peer.awaits_record(io.now, known)) {
-                        return io
-                            .ctx
-                            .timers
-                            .arm(io.now + LAST_ANSWER_TIME, MessagingTimer::GroupLeft(id));
+                        io.ctx.timers.arm(io.now + LAST_ANSWER_TIME, MessagingTimer::GroupLeft(id));
+                        return;
                     }
                     return self.on_left(io, id, news.incarnation.is_some());
                 }
+                // It is dead, was replaced by another process, or has joined again after a leave.
                 Some(_) | None => self.remove_peer(io, id),
             }
         }
@@ -87,6 +92,8 @@ impl Group {
         self.emit(io.ctx, GroupEvent::Member { node, joined: true });
         self.on_role_changed(io, id, Role::default(), role);
         self.losses.on_new_member(io.now);
+        // The member learns that this node has published before it knew the member. One that
+        // returns needs no such report, because it gets its messages or their number.
         let may_read = !role.only_sends || self.routing.is_active;
         let unsent = self.published.last.filter(|_| missed.is_none() && may_read);
         if let Some(peer) = self.known_peer(id) {
@@ -106,7 +113,9 @@ impl Group {
             let admitted = Some((io.now, member.incarnation));
             // A member without the newer frames sends nothing more when it has left.
             self.add_peer(io, id, Role::default(), true);
-            self.known_peer(id).into_iter().for_each(|peer| peer.admitted = admitted);
+            if let Some(peer) = self.known_peer(id) {
+                peer.admitted = admitted;
+            }
             io.ctx.timers.arm(io.now + LAST_ANSWER_TIME, MessagingTimer::GroupLeft(id));
         }
     }
@@ -129,6 +138,7 @@ impl Group {
         let Some(peer) = self.known_peer(id) else { return };
         peer.channel.stop_delaying_acks(io.transport);
         let before = peer.left;
+        // The time begins again when a member that has left the group also leaves the cluster.
         if before.is_none_or(|left| left.is_running != is_running) {
             let is_reported = before.is_some_and(|left| left.is_reported);
             peer.left = Some(Left { at: io.now, is_running, is_reported });

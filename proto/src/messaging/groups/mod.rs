@@ -225,6 +225,7 @@ impl Groups {
         Some((group.name, undelivered))
     }
 
+    /// Continues the work on a group's subjects, or frees a slice of them if this node has left it.
     pub(crate) fn subjects_timer(&mut self, env: Env<'_>, id: GroupId) {
         let Some(subjects) = self.discarded.get_mut(&id) else {
             self.with(env, id, |group, io| group.router().on_timer(io));
@@ -259,7 +260,9 @@ impl Groups {
     /// Applies a change of a member to all groups.
     pub(crate) fn update_member(&mut self, env: Env<'_>, id: MemberId) {
         if !self.joined.is_empty() && id != SELF {
-            self.shared.map_inbox.iter_mut().for_each(|inbox| inbox.has_member_change = true);
+            if let Some(inbox) = &mut self.shared.map_inbox {
+                inbox.has_member_change = true;
+            }
             let news = MemberNews::of(env.ctx, id);
             self.each(env, |group, io| group.update_member(io, &news));
         }
@@ -361,7 +364,7 @@ impl Groups {
     /// Returns the members whose applications do not read, each with the name of that group.
     pub(crate) fn stuck(&self) -> impl Iterator<Item = (MemberId, &Arc<str>)> {
         self.iter().flat_map(|group| {
-            let stuck = group.peers.iter().filter(|(_, peer)| peer.is_reported);
+            let stuck = group.peers.iter().filter(|(_, peer)| peer.is_logged_as_stuck);
             stuck.map(|(id, _)| (*id, &group.name))
         })
     }

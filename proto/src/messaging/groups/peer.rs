@@ -56,8 +56,8 @@ pub(super) struct Peer {
     pub(super) admitted: Option<(Time, u32)>,
     /// Since when the member has been suspected.
     pub(super) suspected_since: Option<Time>,
-    /// Whether the log says that the member's program does not read.
-    pub(super) is_reported: bool,
+    /// Whether the log has a warning that the member's application does not read.
+    pub(super) is_logged_as_stuck: bool,
     /// The warning that `publish` did not wait for the member.
     pub(super) slow_warning: WarningLimit,
     /// While this node leaves: whether the member has nothing more to send, and when to ask it next.
@@ -89,7 +89,7 @@ impl Peer {
             unsent: None,
             admitted: None,
             suspected_since: None,
-            is_reported: false,
+            is_logged_as_stuck: false,
             slow_warning: WarningLimit::default(),
             is_drained: false,
             next_poll: Time::ZERO,
@@ -175,8 +175,9 @@ impl Peer {
             // A member whose application hangs marks the end only when its time is up.
             let deadline = left.at + limits::GROUP_LEAVE;
             let may_end = now < deadline + END_PATIENCE || self.channel.is_receiving();
-            return now < deadline || self.lacks_end && may_end;
+            return now < deadline || (self.lacks_end && may_end);
         }
+        // Any other member sends no more messages, so only its responses are still expected.
         let is_open = self.channel.sending.is_connected();
         let patience = if is_open { LAST_LONG_ANSWER_TIME } else { LAST_ANSWER_TIME };
         self.channel.sending.unanswered().next().is_some() && now < left.at + patience
@@ -197,9 +198,11 @@ impl Peer {
         !self.channel.is_receiving() && (self.left.is_none() || self.has_left_before(now))
     }
 
+    /// Whether the member has been silent for [`reach::PATIENCE`]. An acknowledgement since the
+    /// last check ends that immediately.
     pub(super) fn is_unreachable(&self) -> bool {
         self.reach.silence >= reach::PATIENCE
-            && self.reach.acknowledged == self.channel.sending.progress().1
+            && self.reach.acknowledged == self.channel.sending.acknowledged()
     }
 
     /// Whether calls do not wait for the member, because it has taken nothing for a second or is unreachable.

@@ -17,10 +17,11 @@ use crate::timers::MessagingTimer;
 /// Time without progress after which a member is unreachable, whatever becomes of its connection. It begins at
 /// the first check, and gives the replacement of a stalled connection one more.
 pub(super) const PATIENCE: Duration = Duration::from_millis(3500);
-/// The same time after which requests and `send` fail with `defaults = "0.3"`.
+/// Time without progress after which requests and `send` fail with `defaults = "0.3"`.
 /// They outlast a short cut, because a retry would arrive twice.
 const REQUEST_PATIENCE: Duration = Duration::from_secs(10);
-/// The same time after which a datagram informs the member, and the interval at which that is repeated.
+/// Time without progress after which a datagram informs the member, and the interval between
+/// further ones.
 const FIRST_NOTICE: Duration = Duration::from_secs(5);
 const NOTICE_INTERVAL: Duration = Duration::from_secs(10);
 /// Time for which the report of a broken link counts. The link monitor repeats it earlier.
@@ -35,7 +36,7 @@ pub(super) struct Reach {
     pub(super) acknowledged: u64,
     /// Time without progress.
     waited: Duration,
-    /// The same, without the time that a long message needs.
+    /// `waited`, without the time that a long message needs.
     pub(super) silence: Duration,
     /// The likely cause, by what has happened in that time.
     pub(super) advice: &'static str,
@@ -75,7 +76,8 @@ impl Peer {
             // The oldest members do not report that their application is full.
             return owes_ack && self.channel.has_newer_frames;
         }
-        owes_ack || sending.is_busy() && now < self.reach.broken_until
+        // A missing response alone can be a slow handler, unless the link is known to be broken.
+        owes_ack || (sending.is_busy() && now < self.reach.broken_until)
     }
 
     /// Whether requests and `send` fail. Version 0.2.0 has promised that they wait for a healthy member.
@@ -85,10 +87,12 @@ impl Peer {
             && self.reach.silence >= REQUEST_PATIENCE
     }
 
+    /// Adds the time since the last check to the member's silence, or resets that after progress.
+    /// Schedules the next check while the member owes something.
     fn measure_silence(&mut self, io: &mut GroupIo<'_>) {
         let is_cut_off = self.left.is_none() && self.is_cut_off(io.now);
         let (sending, reach) = (&self.channel.sending, &mut self.reach);
-        let (_, acknowledged) = sending.progress();
+        let acknowledged = sending.acknowledged();
         if !is_cut_off || acknowledged != reach.acknowledged {
             reach.acknowledged = acknowledged;
             reach.note_progress();

@@ -37,11 +37,13 @@ impl Group {
             }
             return Some(GroupFlow::Continue);
         }
+        // The mark of the end adds no event, so it is accepted even if the queue is full.
         match channel.arrival(frame.number, has_room || frame.kind.is_end(&frame.payload)) {
             Arrival::Gap => return None,
             _ if is_closed => return Some(GroupFlow::Close),
             Arrival::NoRoom => {
                 channel.report_full(io.transport, connection);
+                // Updates of the member's subscriptions may now wait behind this frame.
                 self.routing.subjects.stop_filtering(member);
                 self.inbox.held.push(connection);
                 return Some(GroupFlow::Full(frame));
@@ -111,7 +113,9 @@ impl Group {
         }
         if copies.frames.iter().any(|frame| frame.kind.is_extension(&frame.payload)) {
             // The application may know the member before its tag has arrived, and send to its subjects.
-            self.known_peer(member).into_iter().for_each(|it| it.channel.has_revision_2 = true);
+            if let Some(peer) = self.known_peer(member) {
+                peer.channel.has_revision_2 = true;
+            }
             self.router().advance(io, Some(member));
         }
         let mut reply = CopyReply::default();
@@ -165,8 +169,10 @@ impl Group {
         }
         if self.only_sends && !(self.routing.observes && kind == GroupFrameKind::Missed) {
             // From a member of an earlier version, or one that has an old record of this node.
-            let refusal = Err("it has joined the group only to send");
-            return id.map_or(Some(()), |id| self.reply(io, id, refusal).ok());
+            if let Some(id) = id {
+                self.reply(io, id, Err("it has joined the group only to send")).ok()?;
+            }
+            return Some(());
         }
         let missed = if kind == GroupFrameKind::Missed { Some(read_missed(&bytes)?) } else { None };
         let sender = self.count_unread(io.ctx, member, 1, cost(bytes.len()))?;
@@ -190,7 +196,8 @@ impl Group {
         Some(())
     }
 
-    /// `id` is set if the frame is a request.
+    /// Delivers an [`Extension`] as [`deliver`](Self::deliver) does. `id` is set if it is a
+    /// request.
     fn deliver_extension(
         &mut self,
         io: &mut GroupIo<'_>,
@@ -201,9 +208,9 @@ impl Group {
         let (subject, bytes) = match Extension::decode(payload)? {
             Extension::Map(_) => {
                 let sender = io.ctx.members.get(member)?.short_id;
-                io.map_inbox
-                    .iter_mut()
-                    .for_each(|inbox| inbox.frames.push_back((sender, Arc::clone(payload))));
+                if let Some(inbox) = io.map_inbox.as_mut() {
+                    inbox.frames.push_back((sender, Arc::clone(payload)));
+                }
                 return Some(());
             }
             Extension::Update(update) => return self.router().on_update(io, member, update),
@@ -211,16 +218,24 @@ impl Group {
                 losses::on_start(self, io, member, age);
                 return Some(());
             }
-            Extension::End => return self.known_peer(member).map(|peer| peer.lacks_end = false),
+            Extension::End => {
+                self.known_peer(member)?.lacks_end = false;
+                return Some(());
+            }
             Extension::Message { subject, bytes } | Extension::Request { subject, bytes } => {
                 (subject, bytes)
             }
         };
         if !self.routing.subjects.is_subscribed(subject) {
-            return id.map_or(Some(()), |id| self.reply(io, id, Err("it has unsubscribed")).ok());
+            if let Some(id) = id {
+                self.reply(io, id, Err("it has unsubscribed")).ok()?;
+            }
+            return Some(());
         }
         let sender = self.count_unread(io.ctx, member, 1, cost(bytes.len()))?;
-        self.leaving.iter_mut().for_each(|leaving| leaving.last_arrival = io.now);
+        if let Some(leaving) = &mut self.leaving {
+            leaving.last_arrival = io.now;
+        }
         let (subject, bytes) = (subject.into(), bytes.into());
         let event = match id {
             Some(id) => GroupEvent::SubjectRequest { sender, id, subject, bytes },

@@ -41,7 +41,11 @@ impl Group {
                 self.inbox.reads += 1; // a newcomer may have read nothing else when it leaves
                 self.send_state(io, peer.member, reply.ok());
             }
-            Purpose::LastState => reply.into_iter().for_each(|state| self.on_last_state(io, state)),
+            Purpose::LastState => {
+                if let Ok(state) = reply {
+                    self.on_last_state(io, state);
+                }
+            }
             Purpose::Merged => state::on_merged(self, io, peer.member, reply.is_ok()),
         }
         io.questions.remove(id);

@@ -100,6 +100,7 @@ impl Routing {
         }
     }
 
+    /// Sends a member the updates of subscriptions and presence that are due, a few in each step.
     fn send_update(&mut self, io: &mut GroupIo<'_>, peer: &mut Peer) {
         if peer.left.is_some() || !peer.channel.has_revision_2 {
             return;
@@ -107,7 +108,7 @@ impl Routing {
         self.subjects.add_member(io.now, peer.id(), peer.channel.instance());
         for _ in 0..UPDATES_PER_STEP {
             let sending = &peer.channel.sending;
-            let (acknowledged, number) = (sending.progress().1, sending.next_number());
+            let (acknowledged, number) = (sending.acknowledged(), sending.next_number());
             let Some(update) = self.subjects.next_update(io.now, peer.id(), acknowledged, number)
             else {
                 return;
@@ -215,7 +216,11 @@ impl Router<'_> {
         }
         let Self { routing, sender: Sender { peers, .. }, .. } = self;
         match only {
-            Some(id) => peers.get_mut(&id).into_iter().for_each(|it| routing.send_update(io, it)),
+            Some(id) => {
+                if let Some(peer) = peers.get_mut(&id) {
+                    routing.send_update(io, peer);
+                }
+            }
             None => peers.values_mut().for_each(|it| routing.send_update(io, it)),
         }
         self.complete_changes(io);
@@ -257,13 +262,14 @@ impl Router<'_> {
         let slice = &mut Slice::new();
         for mut query in std::mem::take(&mut self.routing.queries) {
             let must_wait = query.request.is_none() && slice.is_used_up();
-            if must_wait
-                || self.try_query(io, &mut query, slice).map_err(|error| query.fail(io.ctx, error))
-                    == Ok(false)
-            {
-                self.routing.queries.push(query);
-            } else {
-                self.routing.query_cost -= query.cost();
+            let outcome = if must_wait { Ok(false) } else { self.try_query(io, &mut query, slice) };
+            match outcome {
+                Ok(false) => self.routing.queries.push(query),
+                Ok(true) => self.routing.query_cost -= query.cost(),
+                Err(error) => {
+                    query.fail(io.ctx, error);
+                    self.routing.query_cost -= query.cost();
+                }
             }
         }
     }
@@ -293,6 +299,7 @@ impl Router<'_> {
                 .ask(io, Audience::One(id), Extension::KIND, payload, *ticket, timeout)
                 .map(|()| true);
         }
+        // A member whose snapshot is still loading may have the subscription, or further entries.
         let is_awaited = |(id, since): (MemberId, Time)| {
             io.now < since + PATIENCE
                 && self.sender.peers.get(&id).is_some_and(|it| !it.is_stuck(io.now))

@@ -25,7 +25,8 @@ pub(crate) enum Audience<'a> {
     One(MemberId),
     /// These members, each listed once, as far as they belong to the group.
     Part(&'a [MemberId]),
-    /// The same for a message to a subject. `includes_older` applies to absent members.
+    /// The receivers of a message to a subject, each listed once. `includes_older` applies to
+    /// absent members.
     Subscribers {
         members: &'a [MemberId],
         includes_older: bool,
@@ -111,6 +112,8 @@ impl Sender<'_> {
         let kind = if has_subject { Extension::KIND } else { GroupFrameKind::Message };
         let Receivers { ready, full } = self.receivers(io, to, kind, payloads, call.is_some())?;
         let has_timeout = call.is_some_and(|call| call.timeout.is_some());
+        // At the limit, only calls to a member with many waiting calls fail, so that one slow
+        // member does not take all places from the others.
         let is_behind =
             |peer: &&Peer| peer.channel.sending.waiting_calls() >= limits::GROUP_RESERVED_CALLS;
         if has_timeout
@@ -120,7 +123,10 @@ impl Sender<'_> {
             return Err(too_many(io.ctx, "calls with a timeout wait, many of them for", peer.id()));
         }
         self.published.count = self.published.count.wrapping_add(payloads.len() as u32);
-        if !matches!((to, &*ready), (Audience::One(_), _) | (Audience::Part([_]), [_])) {
+        // Members that are met later cannot have missed a message for one known member.
+        let is_for_one =
+            matches!((to, &*ready), (Audience::One(_), _) | (Audience::Part([_]), [_]));
+        if !is_for_one {
             self.published.last = Some(io.now);
         }
         io.ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
@@ -210,11 +216,9 @@ impl Sender<'_> {
         mut call: impl FnMut(&mut Peer),
     ) {
         for id in ids {
-            self.peers
-                .get_mut(&id)
-                .invariant("a receiver is a peer")
-                .into_iter()
-                .for_each(&mut call);
+            if let Some(peer) = self.peers.get_mut(&id).invariant("a receiver is a peer") {
+                call(peer);
+            }
         }
     }
 
@@ -253,6 +257,7 @@ impl Sender<'_> {
                 return Err(Error::not_available(text));
             }
         }
+        // One of the two iterators is empty, depending on the audience.
         let listed = to.listed().unwrap_or_default().iter();
         let all = self.peers.iter().take(if to.listed().is_none() { usize::MAX } else { 0 });
         let chosen = all.chain(listed.filter_map(|id| Some((id, self.peers.get(id)?))));

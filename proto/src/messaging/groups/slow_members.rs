@@ -55,7 +55,9 @@ impl Peer {
     pub(super) fn skip(&mut self, io: &mut GroupIo<'_>, count: usize, ticket: Option<Ticket>) {
         self.channel.send_missed(io.ctx, io.now, count as u64);
         io.ctx.stats.group_messages_missed += count as u64;
-        ticket.into_iter().for_each(|ticket| self.stop_waiting(io, ticket));
+        if let Some(ticket) = ticket {
+            self.stop_waiting(io, ticket);
+        }
     }
 
     /// Completes the calls whose messages the member has taken.
@@ -63,7 +65,7 @@ impl Peer {
         if done.is_empty() {
             return;
         }
-        if std::mem::take(&mut self.is_reported) {
+        if std::mem::take(&mut self.is_logged_as_stuck) {
             self.log(io.ctx, LogLevel::Info, |name, group| {
                 format!("{name} reads from the group {group:?} again")
             });
@@ -98,10 +100,9 @@ impl Peer {
     pub(super) fn slow_timer(&mut self, io: &mut GroupIo<'_>) {
         let (full_since, is_stuck) = (self.channel.sending.full_since(), self.is_stuck(io.now));
         // Once the limit is reached, the member sets the pace of the calls while it reads.
-        let is_patient = !self.channel.sending.has_room(0);
-        if is_stuck
-            || !is_patient && full_since.is_some_and(|since| since + FULL_PATIENCE <= io.now)
-        {
+        let is_at_limit = !self.channel.sending.has_room(0);
+        let is_slow = full_since.is_some_and(|since| since + FULL_PATIENCE <= io.now);
+        if is_stuck || (is_slow && !is_at_limit) {
             let may_heal = self.awaits_link(io);
             self.end_waits(io, |wait| {
                 wait == AwaitedMembers::Readers || (wait == AwaitedMembers::Reader && !may_heal)
@@ -110,9 +111,9 @@ impl Peer {
         if !self.takes_nothing(io.now) && (full_since.is_some() || self.suspected_since.is_some()) {
             io.arm_within(FULL_PATIENCE, MessagingTimer::GroupSlow(self.channel.peer()));
         }
-        let was_reported =
-            std::mem::replace(&mut self.is_reported, full_since.is_some() && is_stuck);
-        if self.is_reported && !was_reported {
+        let was_logged = self.is_logged_as_stuck;
+        self.is_logged_as_stuck = full_since.is_some() && is_stuck;
+        if self.is_logged_as_stuck && !was_logged {
             self.log(io.ctx, LogLevel::Warn, |name, group| {
                 format!(
                     "{name} has read nothing from the group {group:?} for a second, although messages \

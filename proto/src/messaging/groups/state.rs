@@ -29,7 +29,7 @@ const SPREAD: Duration = Duration::from_millis(10);
 const NEW_SOURCE_DELAY: Duration = Duration::from_secs(5);
 /// A process of this age has not just started. If it has the state when this node finds it, it got the
 /// state elsewhere. This guess applies only to members that publish no origin.
-const GROWN_UP_MILLIS: u64 = 10_000;
+const ESTABLISHED_AGE_MILLIS: u64 = 10_000;
 
 impl StateExchanges {
     /// Begins to look for members with the state, after this node has joined.
@@ -81,15 +81,16 @@ impl Group {
         let exchange = &self.exchange;
         let Some(peer) = self.peers.get(&id).filter(|_| exchange.is_wanted) else { return };
         let has_state = peer.role.state == SharedState::Present;
-        // Then the network was cut, and both sides have changes that the other one lacks.
+        // If the member returns, the network was cut, and each side has changes that the other
+        // lacks.
         let returns = io.transport.has_known(peer.channel.instance())
-            || has_state && peer.role.origin.is_none() && is_from_elsewhere(io.ctx, io.now, id);
+            || (has_state && peer.role.origin.is_none() && is_from_elsewhere(io.ctx, io.now, id));
+        let has_other_changes = (has_joined && returns) || exchange.lacks(peer.role.origin);
         let delay = if !exchange.is_current && exchange.has_asked_nobody() {
             FIRST_DELAY
         } else if !exchange.is_current && has_state {
             NEW_SOURCE_DELAY
-        } else if exchange.is_current && (has_joined && returns || exchange.lacks(peer.role.origin))
-        {
+        } else if exchange.is_current && has_other_changes {
             return self.exchange.catch_up(io, id, self.peers.len());
         } else {
             INTERVAL
@@ -132,9 +133,11 @@ impl Group {
             let has_state = peer.role.state == SharedState::Present;
             Other { id: *id, has_state, began: began(*id), origin: peer.role.origin }
         });
-        let (others, me) = (Vec::from_iter(others), began(SELF));
-        let is_lost = is_searching || io.ctx.members.healthy_others().next().is_none();
-        let next = match self.exchange.next(io.now, &others, me, is_lost, io.ctx.below(u64::MAX)) {
+        let others: Vec<_> = others.collect();
+        let me = began(SELF);
+        let may_miss_members = is_searching || io.ctx.members.healthy_others().next().is_none();
+        let random = io.ctx.below(u64::MAX);
+        let next = match self.exchange.next(io.now, &others, me, may_miss_members, random) {
             ExchangeStep::Wait(at) => at,
             ExchangeStep::Begin => {
                 self.exchange.has_state = true;
@@ -192,7 +195,7 @@ fn origin_begun_by(ctx: &Context, id: MemberId) -> u16 {
 fn is_from_elsewhere(ctx: &Context, now: Time, id: MemberId) -> bool {
     ctx.members.get(id).is_some_and(|member| {
         let age = ctx.wall_millis(now).saturating_sub(member.identity.generation);
-        age > GROWN_UP_MILLIS && now.since(member.healthy_since) < Duration::from_secs(5)
+        age > ESTABLISHED_AGE_MILLIS && now.since(member.healthy_since) < Duration::from_secs(5)
     })
 }
 

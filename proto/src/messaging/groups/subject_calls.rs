@@ -112,6 +112,8 @@ impl Router<'_> {
         Ok(())
     }
 
+    /// Rejects a call that would add something while the node leaves, only sends, or is at a limit.
+    /// Calls that remove something are always accepted.
     fn admit(&self, call: SubjectCall<'_>) -> Result<()> {
         use SubjectCall::{Announce, List, Subscribe, Watch};
         let name = &self.sender.name;

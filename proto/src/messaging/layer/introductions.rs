@@ -80,13 +80,13 @@ impl Messaging {
         work: &mut dyn SharedWork,
         now: Time,
     ) -> Vec<MemberId> {
-        let mut strangers = Vec::new();
+        let mut receivers = Vec::new();
         self.introductions
             .outcomes
             .retain(|member, _| membership.ctx.members.by_short_id(*member).is_some());
         for call in std::mem::take(&mut self.introductions.calls) {
             let awaited = self.awaited_members(&membership.ctx, call.group);
-            strangers.extend_from_slice(&awaited);
+            receivers.extend_from_slice(&awaited);
             if awaited.is_empty() || call.until <= now || membership.has_left() {
                 self.mark_ready(membership, work, now, call.group);
                 membership
@@ -100,14 +100,17 @@ impl Messaging {
         }
         let unaware: Vec<_> = self.groups.iter().flat_map(losses::unaware_members).collect();
         if !unaware.is_empty() {
-            strangers.extend(unaware);
+            receivers.extend(unaware);
             membership.ctx.timers.arm_by(now + PATIENCE, Timer::Introductions);
         }
-        strangers
+        receivers
     }
 
-    /// Members outside the group count too: one may have just joined it, or may still send while it leaves. A large
-    /// cluster asks only the group, because a concurrent start would take n² introductions.
+    /// Returns the members whose confirmation a call of `ready` still waits for.
+    ///
+    /// Members outside the group count too: one may have just joined it, or may still send while it
+    /// leaves. A large cluster asks only the group, because a concurrent start would take n²
+    /// introductions.
     fn awaited_members(&self, ctx: &Context, group: Option<GroupId>) -> Vec<MemberId> {
         let members = &ctx.members;
         let mut awaited: Vec<_> = match members.healthy() <= MAX_INTRODUCTIONS {
@@ -148,6 +151,8 @@ impl Messaging {
         self.wake_introductions(ctx, now);
     }
 
+    /// Notes the return of `ready`, of one group or of the cluster. Losses are reported from now
+    /// on.
     fn mark_ready(
         &mut self,
         membership: &mut Membership,

@@ -20,8 +20,11 @@ impl Messaging {
             self.finished_at = has_finished.then_some(now);
             self.broadcasts.extend_handover(ctx, now);
         }
-        let silent = self.broadcasts.hand_over(ctx, now);
-        silent.or_else(|| (!self.unacknowledged_messages(ctx).is_empty()).then(Vec::new))
+        match self.broadcasts.hand_over(ctx, now) {
+            Some(silent) => Some(silent),
+            None if self.unacknowledged_messages(ctx).is_empty() => None,
+            None => Some(Vec::new()),
+        }
     }
 
     fn unacknowledged_messages(&self, ctx: &Context) -> Undelivered {

@@ -68,10 +68,10 @@ impl Messaging {
     pub(super) fn after_leave_record(&mut self, ctx: &mut Context, now: Time, origin: u32) {
         let missing = self.pending_leaves.missing.take();
         if let Some(id) = ctx.members.by_short_id(origin)
-            && let Some(farewell) = self.pending_leaves.waiting.get_mut(&id)
-            && farewell.missing.is_none()
+            && let Some(pending) = self.pending_leaves.waiting.get_mut(&id)
+            && pending.missing.is_none()
         {
-            farewell.missing = missing;
+            pending.missing = missing;
             self.on_last_broadcast(ctx, now, id);
             self.schedule_pending_leaves(ctx);
         }
@@ -103,38 +103,37 @@ impl Messaging {
 
     /// Publishes the postponed event of a member now, because a newer one follows.
     pub(super) fn end_pending_leave(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
-        if let Some(farewell) = self.pending_leaves.waiting.remove(&id) {
+        if let Some(pending) = self.pending_leaves.waiting.remove(&id) {
             // The list cannot be told from the offers in the same datagram, which include earlier broadcasts.
-            let is_lost = |index| self.broadcasts.has_lost(ctx, now, &farewell.origin, index);
-            if farewell.listed().any(is_lost) {
+            let is_lost = |index| self.broadcasts.has_lost(ctx, now, &pending.origin, index);
+            if pending.listed().any(is_lost) {
                 self.broadcasts.report_unknown_loss(ctx, now);
             }
-            ctx.emit(farewell.event);
+            ctx.emit(pending.event);
         }
     }
 
     /// Publishes a postponed event if no listed broadcast is missing any more, and otherwise waits for the next one.
     pub(super) fn on_last_broadcast(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
-        let farewell = self.pending_leaves.waiting.get_mut(&id);
-        let Some(farewell) = farewell.filter(|it| it.missing.is_some()) else { return };
-        farewell.until = now + PATIENCE;
-        let seen = |index| self.broadcasts.has_received(&farewell.origin, index);
-        if farewell.listed().all(seen) {
+        let pending = self.pending_leaves.waiting.get_mut(&id);
+        let Some(pending) = pending.filter(|it| it.missing.is_some()) else { return };
+        pending.until = now + PATIENCE;
+        let seen = |index| self.broadcasts.has_received(&pending.origin, index);
+        if pending.listed().all(seen) {
             self.end_pending_leave(ctx, now, id);
         }
     }
 
     /// Publishes postponed events whose broadcasts did not arrive in time.
     pub(super) fn pending_leave_timer(&mut self, ctx: &mut Context, now: Time) {
-        let due = self.pending_leaves.waiting.iter().filter(|(_, farewell)| farewell.until <= now);
+        let due = self.pending_leaves.waiting.iter().filter(|(_, pending)| pending.until <= now);
         let due: Vec<_> = due.map(|(id, _)| *id).collect();
         due.into_iter().for_each(|id| self.end_pending_leave(ctx, now, id));
         self.schedule_pending_leaves(ctx);
     }
 
     fn schedule_pending_leaves(&mut self, ctx: &mut Context) {
-        if let Some(next) =
-            self.pending_leaves.waiting.values().map(|farewell| farewell.until).min()
+        if let Some(next) = self.pending_leaves.waiting.values().map(|pending| pending.until).min()
         {
             ctx.timers.arm(next, MessagingTimer::PendingLeave);
         }
@@ -142,8 +141,8 @@ impl Messaging {
 
     /// Returns whether a member has left and its list of broadcasts is still missing.
     pub(crate) fn is_leave_pending(&self, id: MemberId) -> bool {
-        let farewell = self.pending_leaves.waiting.get(&id);
-        farewell.is_some_and(|farewell| farewell.missing.is_none())
+        let pending = self.pending_leaves.waiting.get(&id);
+        pending.is_some_and(|pending| pending.missing.is_none())
     }
 
     /// Adds the list of recent broadcasts of a member that has left, including those that this node
@@ -156,8 +155,8 @@ impl Messaging {
         packet: &mut PacketWriter<'_>,
     ) {
         let id = ctx.members.by_short_id(origin);
-        let farewell = id.and_then(|id| self.pending_leaves.waiting.get(&id));
-        let missing = farewell.and_then(|farewell| farewell.missing.as_ref());
+        let pending = id.and_then(|id| self.pending_leaves.waiting.get(&id));
+        let missing = pending.and_then(|pending| pending.missing.as_ref());
         let missing = missing.into_iter().flatten().copied();
         for set in self.broadcasts.recent_of(origin, since).into_iter().chain(missing) {
             packet.push(&Record::Have(set));

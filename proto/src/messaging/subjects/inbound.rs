@@ -65,7 +65,7 @@ impl Inbound {
         !self.is_current() && !std::mem::replace(&mut self.expects_update, true)
     }
 
-    /// Returns `None` if the member exceeds a limit.
+    /// Applies one update of the member. Returns `None` if the member exceeds a limit.
     pub(super) fn apply(
         &mut self,
         tables: &mut Tables,
@@ -103,11 +103,15 @@ impl Inbound {
         }
         self.expects_update = has(flags::RESET) || !has(flags::COMPLETE);
         if !has(flags::COMPLETE) {
+            // An incomplete update can be the first of the two, but filtering resumes only with a
+            // complete one.
             self.updates_needed = self.updates_needed.min(1);
             self.loading_since = self.loading_since.and(Some(now));
             return Some(());
         }
         self.updates_needed = self.updates_needed.saturating_sub(1);
+        // Entries from before the snapshot stay until it has ended, so that watches do not see them
+        // vanish and return.
         if self.loading_since.take().is_some() {
             presence.remove_before(self.member, *snapshot, None);
         }

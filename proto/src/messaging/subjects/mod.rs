@@ -208,7 +208,10 @@ impl Subjects {
                 replica.filtered |= 1;
                 continue;
             }
-            receivers.extend(reads(*id).then_some(*id));
+            // Its subscriptions are uncertain, so it gets the message and filters by itself.
+            if reads(*id) {
+                receivers.push(*id);
+            }
             if replica.inbound.take_poll() {
                 replica.outbound.owe(flags::POLL);
                 polls = true;
@@ -244,7 +247,9 @@ impl Subjects {
 
     /// Must be called before this node reports to a member that its queue is full.
     pub(crate) fn stop_filtering(&mut self, id: MemberId) {
-        self.replicas.get_mut(&id).into_iter().for_each(|it| it.inbound.stop_filtering());
+        if let Some(replica) = self.replicas.get_mut(&id) {
+            replica.inbound.stop_filtering();
+        }
     }
 
     /// Applies an update. Returns whether the member may have missed a message for a subscription that this node
@@ -265,9 +270,14 @@ impl Subjects {
             return None;
         };
         let has = |flag| flags & flag != 0;
-        replica.outbound.owe(if has(flags::NEW) { flags::RESET } else { 0 });
-        replica.outbound.owe(if has(flags::POLL) { flags::COMPLETE } else { 0 });
-        // The call gave up on the previous update, so the one before that was the last in time.
+        if has(flags::NEW) {
+            replica.outbound.owe(flags::RESET);
+        }
+        if has(flags::POLL) {
+            replica.outbound.owe(flags::COMPLETE);
+        }
+        // With LATE, `subscribe` has returned before the previous update was acknowledged.
+        // Filtering by that update, or by the one before it, may thus have withheld a message.
         let has_missed = has(flags::LATE) && replica.filtered & 0b11 != 0;
         if has(flags::COMPLETE) {
             replica.filtered <<= 1;
@@ -308,6 +318,8 @@ impl Subjects {
         if self.replicas.iter().any(is_awaited) {
             return false;
         }
+        // A member that lacks a subscription may now filter out its messages, and must report that.
+        // One whose queue is full does not filter.
         for (id, SubjectExchange { outbound, .. }) in self.replicas.iter_mut() {
             if !outbound.covers(version.min(self.subscribed)) && condition(*id) != Condition::Full {
                 outbound.owe(flags::LATE);

@@ -12,7 +12,8 @@ use crate::time::Time;
 
 /// Length at which an update takes no further change.
 const UPDATE_BYTES: usize = 32 << 10;
-/// The same for the update after a stream. It must hold the changes of a round trip, or another stream begins.
+/// Replaces [`UPDATE_BYTES`] for the update after a stream. That must hold the changes of a round
+/// trip, or another stream begins.
 const LAST_UPDATE_BYTES: usize = 512 << 10;
 /// Maximum number of changes in an update, which the member applies in one step.
 const UPDATE_CHANGES: usize = 4096;
@@ -77,7 +78,8 @@ impl Outbound {
     pub(super) fn acknowledge(&mut self, now: Time, number: u64) {
         while let Some(update) = self.in_flight.front().filter(|update| update.number <= number) {
             self.confirmed = self.confirmed.max(update.version);
-            self.is_loading |= update.flags & (flags::RESET | flags::COMPLETE) == flags::RESET;
+            let begins_snapshot = update.flags & flags::RESET != 0;
+            self.is_loading |= begins_snapshot && update.flags & flags::COMPLETE == 0;
             self.waiting_since = now;
             self.in_flight.pop_front();
         }
@@ -85,6 +87,7 @@ impl Outbound {
 
     /// Returns the update that is due. The caller sends it as the frame with this number.
     pub(super) fn next(&mut self, log: &Log, now: Time, number: u64) -> Option<Vec<u8>> {
+        // A member that lacks a removal which the log has forgotten needs a snapshot.
         let resets =
             self.owed & flags::RESET != 0 || self.sent.max(self.snapshot_start) < log.forgotten();
         // The first update of a snapshot travels alone, because two members that meet both restart theirs.
@@ -108,6 +111,7 @@ impl Outbound {
         if is_at_end && is_alone {
             self.is_loading = false;
         } else {
+            // This update is part of a stream, so these flags wait for the one that ends it.
             self.owed |= flags & (flags::COMPLETE | flags::LATE);
             flags &= !(flags::COMPLETE | flags::LATE);
         }
@@ -127,6 +131,7 @@ impl Outbound {
             if bytes.len() >= most_bytes {
                 break;
             }
+            // A snapshot needs no removal from before its start.
             if change.value.is_some() || version > self.snapshot_start {
                 change.encode(&mut bytes);
             }

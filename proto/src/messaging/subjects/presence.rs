@@ -157,10 +157,14 @@ impl Presence {
         self.position(snapshot, name).is_some_and(|position| self.entries.contains_key(&position))
     }
 
+    /// Sets an entry. Watches see a change only if the value differs, or if it replaces an obsolete
+    /// entry, whose removal they then get first.
     pub(super) fn insert(&mut self, snapshot: SnapshotId, name: EntryName, value: Arc<[u8]>) {
         let Some(position) = self.position(snapshot, name) else { return };
         let (stored, mut has_changed) = (StoredEntry { value, snapshot }, true);
-        self.snapshots.get_mut(&snapshot).into_iter().for_each(|snapshot| snapshot.entries += 1);
+        if let Some(snapshot) = self.snapshots.get_mut(&snapshot) {
+            snapshot.entries += 1;
+        }
         if let Some(before) = self.entries.insert(position.clone(), stored.clone()) {
             if self.is_obsolete(&before) {
                 self.report(&position, &before, false);
@@ -247,7 +251,8 @@ impl Presence {
         (found, rest.next().map(|(position, _)| position.clone()))
     }
 
-    /// Does the same as [`scan`](Self::scan) for the application.
+    /// Returns the result of [`scan`](Self::scan) as the application sees it, without obsolete
+    /// entries.
     pub(super) fn list(
         &self,
         pattern: Pattern<'_>,
@@ -262,6 +267,8 @@ impl Presence {
         (current.collect(), next)
     }
 
+    /// Returns whether a watch applies to an entry. A new watch does so only where its listing has
+    /// passed, and reports the later entries when it reaches them.
     fn is_watched(&self, position: &PresencePosition) -> bool {
         let mut patterns = self.watched.matching(&position.name.subject);
         patterns.any(|pattern| self.new_watches.get(pattern).is_none_or(|end| position < end))

@@ -128,12 +128,10 @@ impl AbsentMembers {
         if now >= absent.until {
             absent.give_up();
         }
-        Some(
-            absent
-                .sending
-                .map(Box::new)
-                .map_or(Returned::Missed(absent.missed), Returned::Complete),
-        )
+        Some(match absent.sending {
+            Some(sending) => Returned::Complete(Box::new(sending)),
+            None => Returned::Missed(absent.missed),
+        })
     }
 
     /// Returns the number of messages for the members that were declared dead at `since` or later.

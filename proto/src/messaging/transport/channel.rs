@@ -165,17 +165,19 @@ impl Channel {
         };
         others.iter().for_each(|payload| push(payload, None));
         push(last, ticket);
-        let goes_ahead = is_first && !matches!(sending.link, SendLink::Open(_));
+        // Without an open connection, a datagram carries the first frame immediately.
+        let copies_now = is_first && !matches!(sending.link, SendLink::Open(_));
         let is_small = is_first && others.is_empty() && is_small(ctx, last);
+        // A datagram is not enough for an update, or for a member that may not know this node.
         let needs_connection =
-            kind.is_update(last) || self.has_revision_2 && now < self.opened + GOSSIP_TIME;
+            kind.is_update(last) || (self.has_revision_2 && now < self.opened + GOSSIP_TIME);
         sending.postpone_connection(now, FIRST_DELAY, is_small && !needs_connection);
-        if goes_ahead {
+        if copies_now {
             sending.copy_at(now);
         }
         let is_earlier = sending.copies_at.is_none_or(|at| resend.deadline() < at);
         self.advance(transport, ctx, now);
-        if is_earlier || goes_ahead {
+        if is_earlier || copies_now {
             self.send_copies(ctx, now);
         }
     }
@@ -269,11 +271,13 @@ impl Channel {
         ctx: &Context,
         frame: &GroupFrame,
     ) -> Option<()> {
-        (frame.kind == GroupFrameKind::Want && frame.number <= 1).then(|| {
-            let is_local = is_on_this_host(ctx, self.peer.member);
-            self.receiving.pace = AckPace::new(frame.number == 1, is_local);
-            self.flush_ack(transport);
-        })
+        if frame.kind != GroupFrameKind::Want || frame.number > 1 {
+            return None;
+        }
+        let may_delay = frame.number == 1;
+        self.receiving.pace = AckPace::new(may_delay, is_on_this_host(ctx, self.peer.member));
+        self.flush_ack(transport);
+        Some(())
     }
 
     /// Acknowledges immediately from now on, because the leave of either member waits for that.

@@ -69,7 +69,9 @@ impl Copies<'_> {
     /// Returns whether the datagram replies to a poll, and removes the frame that says so.
     pub(crate) fn take_poll_reply(&mut self) -> bool {
         let is_reply = self.frames.first() == Some(&GroupFrame::want(0));
-        self.frames.drain(..usize::from(is_reply));
+        if is_reply {
+            self.frames.remove(0);
+        }
         is_reply
     }
 }
@@ -163,8 +165,10 @@ impl Channel {
         reply: &mut CopyReply,
     ) -> Arrival {
         let is_want = frame.kind == GroupFrameKind::Want;
+        // An update waits for the connection, for the reason given at `GroupFrameKind::is_update`.
         let has_room = has_room && (self.is_receiving() || !frame.kind.is_update(&frame.payload));
         let arrival = match self.arrival(frame.number, has_room) {
+            // `Want` only names a request, and must never be delivered in its place.
             Arrival::Next | Arrival::NoRoom if is_want => Arrival::Duplicate,
             arrival @ (Arrival::Gap | Arrival::NoRoom) => return arrival,
             arrival @ (Arrival::Next | Arrival::Duplicate) => arrival,
@@ -230,12 +234,14 @@ impl Channel {
         if !self.sending.has_queued() {
             let most = self.room_for_copies(ctx) / GroupFrameHead::BYTES;
             let numbers = std::iter::once(0).chain(self.sending.unanswered());
-            self.send_copy(ctx, &Vec::from_iter(numbers.take(most).map(GroupFrame::want)));
+            let frames: Vec<_> = numbers.take(most).map(GroupFrame::want).collect();
+            self.send_copy(ctx, &frames);
         }
     }
 
     /// Handles the reply to a poll, which [`Copies::take_poll_reply`] has found.
     pub(crate) fn on_poll_reply(&mut self, copies: &Copies<'_>) {
+        // The reply asks for no response, so the member has those to all acknowledged requests.
         if copies.frames.is_empty() && self.receiving.epoch == Some(copies.epoch) {
             self.receiving.unconfirmed.take_if(|open| open.number <= copies.acknowledged);
         }

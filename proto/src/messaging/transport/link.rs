@@ -24,6 +24,7 @@ impl Channel {
     pub(crate) fn advance(&mut self, transport: &mut Transport, ctx: &mut Context, now: Time) {
         match self.sending.link {
             SendLink::Open(id) if self.sending.has_unwritten() => {
+                // The checks stop while a connection is idle, so they must begin again.
                 if let Some(connection) = transport.connections.write(id)
                     && std::mem::replace(&mut connection.activity, Activity::Sent) == Activity::Idle
                 {
@@ -121,10 +122,14 @@ impl Channel {
         &Opening { epoch, acknowledged, .. }: &Opening,
     ) -> (ConnectionId, Vec<u8>) {
         let id = ConnectionId(ctx.next_token());
+        // If this node has regarded the member as dead, the member retransmits frames that an
+        // earlier channel has delivered. They must not be delivered again.
         let before = transport.closed.delivered(Numbering { instance: self.instance, epoch });
         let replaced = self.receiving.begin(epoch, before.max(acknowledged), id);
         transport.connections.accept(id, Connection::new(ctx, now, self.peer, Direction::Incoming));
-        replaced.into_iter().for_each(|id| transport.connections.close(id));
+        if let Some(replaced) = replaced {
+            transport.connections.close(replaced);
+        }
         (id, opening::answer(ctx, self.receiving.delivered()))
     }
 

@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use crate::time::Time;
 
-/// Far enough below the 40 ms after which a sender retransmits.
+/// Interval between two delayed acknowledgements. It is far enough below the 40 ms after which a
+/// sender retransmits.
 const INTERVAL: Duration = Duration::from_millis(20);
-/// The same for a sender on this host, which retransmits after 400 ms.
+/// Replaces [`INTERVAL`] for a sender on this host, which retransmits after 400 ms.
 const LOCAL_INTERVAL: Duration = Duration::from_millis(100);
 /// Cost of received frames from which they are acknowledged immediately, so that the sender frees them.
 const BYTES: usize = 256 << 10;

@@ -126,6 +126,14 @@ impl Sending {
         (self.epoch, self.acknowledged)
     }
 
+    pub(crate) const fn epoch(&self) -> u64 {
+        self.epoch
+    }
+
+    pub(crate) const fn acknowledged(&self) -> u64 {
+        self.acknowledged
+    }
+
     pub(crate) const fn is_connected(&self) -> bool {
         matches!(self.link, SendLink::Open(_))
     }
@@ -225,6 +233,7 @@ impl Sending {
     /// Tells the member, before the next message, that it has missed `count` messages.
     pub(super) fn push_missed(&mut self, count: u64, resend: Retransmit) {
         let has_unwritten = self.has_unwritten();
+        // Consecutive reports merge, as long as the last one has not been written.
         let last = self.queue.back_mut().filter(|_| has_unwritten);
         if let Some(last) = last.filter(|last| last.kind == GroupFrameKind::Missed) {
             let sum = last.messages().saturating_add(count);
@@ -305,7 +314,8 @@ impl Sending {
         Some(GroupFrame { kind, number, payload: Arc::clone(payload) })
     }
 
-    /// Does the same as [`next_frame`](Self::next_frame), and lends the payload.
+    /// Returns the head and the payload of the next frame for the connection, without cloning the
+    /// payload.
     pub(super) fn next_parts(&mut self) -> Option<(GroupFrameHead, &Arc<[u8]>)> {
         static EMPTY: LazyLock<Arc<[u8]>> = LazyLock::new(Arc::default);
         let UnacknowledgedItem { kind, payload, .. } = self.queue.get(self.written)?;

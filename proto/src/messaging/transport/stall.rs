@@ -13,7 +13,8 @@ use crate::time::Time;
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Time for which a member may send nothing on a connection although it owes an acknowledgement.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// The same for a member whose application may not be reading. Such a member sends nothing either.
+/// Replaces [`PATIENCE`] for a member whose application may not be reading. Such a member sends
+/// nothing either.
 const SLOW_READER_PATIENCE: Duration = Duration::from_secs(30);
 /// Maximum number of times that the patience doubles while new connections do not help.
 const DOUBLINGS: u8 = 8;
