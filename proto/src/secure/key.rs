@@ -181,7 +181,7 @@ impl KeyList {
         let one = |(index, key): (usize, &Key)| {
             format!("key {}: {KEY_BYTES} bytes, id {}", index + 1, key.id())
         };
-        Vec::from_iter(keys.map(one)).join("; ")
+        keys.map(one).collect::<Vec<_>>().join("; ")
     }
 }
 

@@ -67,9 +67,13 @@ impl SessionWindow {
         if counter > highest {
             // The counters up to this one leave `recent`.
             let leaving = counter.saturating_sub(ReplayWindow::SIZE).min(highest);
+            // After a silence, no overtaken packet is expected, so the floor rises to `recent`.
             let settled = if silence >= REORDERING { leaving } else { 0 };
             self.floor = self.floor.max(settled).max(counter.saturating_sub(Self::SIZE));
-            for old in self.floor.max(highest.saturating_sub(ReplayWindow::SIZE)) + 1..=leaving {
+            // Received counters that stay above the floor move to `blocks`, or their packets could
+            // be replayed.
+            let first_leaving = self.floor.max(highest.saturating_sub(ReplayWindow::SIZE)) + 1;
+            for old in first_leaving..=leaving {
                 if !self.recent.is_new(old) {
                     self.store(old);
                 }
@@ -82,7 +86,11 @@ impl SessionWindow {
     fn store(&mut self, counter: u64) {
         let bit = 1 << (counter % BLOCK);
         match self.find(counter) {
-            Ok(index) => self.blocks.get_mut(index).into_iter().for_each(|(_, bits)| *bits |= bit),
+            Ok(index) => {
+                if let Some((_, bits)) = self.blocks.get_mut(index) {
+                    *bits |= bit;
+                }
+            }
             Err(index) => {
                 // These blocks are below the floor, and therefore before `index`.
                 let old =

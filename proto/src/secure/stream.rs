@@ -281,12 +281,14 @@ impl StreamOpener {
         outcome.map(|()| plain)
     }
 
-    /// Does the same, and also returns the end of the authentic bytes in front of an invalid frame.
+    /// Implements [`open_in_place`](Self::open_in_place). After an error, it still returns the end
+    /// of the authentic bytes in front of the invalid frame.
     fn open_frames(
         &mut self,
         bytes: &mut Vec<u8>,
         from: usize,
     ) -> (usize, Result<(), StreamError>) {
+        // `plain` is the end of the decrypted content, and `next` the first byte not yet examined.
         let (mut plain, mut next) = (from, from);
         let outcome = loop {
             let rest = bytes.get_mut(next..).unwrap_or_default();

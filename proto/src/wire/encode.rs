@@ -73,9 +73,9 @@ impl<'a> PacketWriter<'a> {
 
     fn push_body(&mut self, body: Option<CheckedRecord<'_>>) -> bool {
         let room = self.remaining();
-        body.filter(|body| body.record_len() <= room)
-            .inspect(|body| body.put_record(self.out))
-            .is_some()
+        let Some(body) = body.filter(|body| body.record_len() <= room) else { return false };
+        body.put_record(self.out);
+        true
     }
 }
 
@@ -102,6 +102,7 @@ pub fn broadcast_record_len(broadcast: &BroadcastRecord) -> Option<usize> {
 pub(super) fn put_start(out: &mut Vec<u8>, cluster_tag: u32, message: &Message) {
     out.put(&[VERSION, 0, 0]); // without a key id
     out.put_u32(cluster_tag);
+    // The first pass only counts the bytes, because the length precedes the fields.
     let mut length = 0_usize;
     let kind = put_fields(&mut length, message);
     // At most 79 bytes, in a PROMISE.
@@ -282,7 +283,9 @@ impl<'a> CheckedRecord<'a> {
         let is_valid = match record {
             Record::Member(member) => return Self::member(member),
             Record::Broadcast(broadcast) => return Self::broadcast(broadcast),
-            Record::Newcomer(member) => return Self::about(member, RecordContent::Record(record)),
+            Record::Newcomer(member) => {
+                return Self::with_member(member, RecordContent::Record(record));
+            }
             Record::Tombstone(it) => {
                 return Self::identified(RecordContent::Record(record), &it.address, &it.identity);
             }
@@ -308,7 +311,7 @@ impl<'a> CheckedRecord<'a> {
     }
 
     pub fn member(member: &'a MemberRecord) -> Option<Self> {
-        Self::about(member, RecordContent::Member(member))
+        Self::with_member(member, RecordContent::Member(member))
     }
 
     pub fn broadcast(broadcast: &'a BroadcastRecord) -> Option<Self> {
@@ -316,7 +319,7 @@ impl<'a> CheckedRecord<'a> {
             .filter(|_| broadcast.bytes.len() <= MAX_BROADCAST_BYTES)
     }
 
-    fn about(member: &MemberRecord, content: RecordContent<'a>) -> Option<Self> {
+    fn with_member(member: &MemberRecord, content: RecordContent<'a>) -> Option<Self> {
         Self::identified(content, &member.address, &member.identity)
             .filter(|_| member.tags.as_ref().is_none_or(|tags| tags.len() <= MAX_TAGS_BYTES))
     }

@@ -70,7 +70,8 @@ impl<'a> Reader<'a> {
             let byte = self.u8()?;
             let bits = u64::from(byte & 0x7f);
             let shift = 7 * place;
-            if bits << shift >> shift != bits {
+            let overflows = bits << shift >> shift != bits;
+            if overflows {
                 break;
             }
             value |= bits << shift;
@@ -83,9 +84,8 @@ impl<'a> Reader<'a> {
 
     /// Reads a varint that is too low to overflow by counting on.
     pub fn counter(&mut self) -> Result<u64, DecodeError> {
-        Some(self.varint()?)
-            .filter(|value| *value < 1 << 62)
-            .ok_or(DecodeError::BadField("counter"))
+        let value = self.varint()?;
+        if value < 1 << 62 { Ok(value) } else { Err(DecodeError::BadField("counter")) }
     }
 
     pub fn varint_u32(&mut self) -> Result<u32, DecodeError> {

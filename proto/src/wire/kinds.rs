@@ -71,7 +71,7 @@ pub(super) mod record {
     pub const ASK: u8 = 13;
     pub const HEARD: u8 = 14;
     pub const NEWCOMER: u8 = 15;
-    // The same records for names of more than 64 bytes.
+    // MEMBER, BROADCAST and NEWCOMER for names of more than 64 bytes, which version 0.1.0 skips.
     pub const LONG_MEMBER: u8 = 16;
     pub const LONG_BROADCAST: u8 = 17;
     pub const LONG_NEWCOMER: u8 = 18;

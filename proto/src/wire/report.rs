@@ -223,7 +223,9 @@ impl Question {
         out.put_prefixed(name.as_bytes());
         out.put_prefixed(after.as_bytes());
         put_hashes(&mut out, hashes);
-        out.extend((*self == Self::Jobs).then_some(ONLY_JOBS));
+        if *self == Self::Jobs {
+            out.push(ONLY_JOBS);
+        }
         out
     }
 
@@ -244,8 +246,10 @@ impl Question {
 /// full ends after the last fact about a name, with [`Fact::More`], or after any key.
 pub(crate) fn encode_answer(statements: impl IntoIterator<Item = Statement>) -> Vec<u8> {
     let mut out = Vec::new();
-    // The last name whose facts are all in the answer, and their end.
-    let (mut whole, mut current) = (None::<(Arc<str>, usize)>, None::<Arc<str>>);
+    // The last name whose facts are all in the answer, and their end. A full answer is cut there,
+    // because the next question continues after a name.
+    let mut whole: Option<(Arc<str>, usize)> = None;
+    let mut current: Option<Arc<str>> = None;
     for (name, fact) in statements {
         let start = out.len();
         if let Some(last) = current.replace(Arc::clone(&name)).filter(|last| *last != name) {
@@ -280,7 +284,9 @@ fn put_statement(out: &mut Vec<u8>, name: &str, fact: &Fact) {
         }
         Fact::Job(held) => {
             body.push(held.is_some().into());
-            held.iter().for_each(|held| put_held(&mut body, *held));
+            if let Some(held) = held {
+                put_held(&mut body, *held);
+            }
             2
         }
         Fact::Leads => 3,

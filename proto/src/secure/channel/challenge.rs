@@ -80,6 +80,7 @@ impl SecureChannel {
         } else if !self.sessions.add(now, session, counter, to, now) {
             return Err(DropReason::SessionsFull);
         }
+        // The process has responded from another address than the one that got the hello.
         if from != to {
             self.sessions.assign_address(now, from, session, now);
         }
