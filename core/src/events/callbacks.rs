@@ -59,7 +59,7 @@ pub(crate) type InsertInitial<'a> = &'a dyn Fn(&Events, EventKinds) -> (usize, u
 /// The first events of a callback.
 #[derive(Clone, Copy)]
 pub(crate) enum Beginning<'a> {
-    /// Those that follow.
+    /// The events after its installation.
     Later,
     /// The present state.
     Present(InsertInitial<'a>),
@@ -86,12 +86,13 @@ struct Entries {
     all: Vec<Arc<Entry>>,
     /// The subscription that feeds the callbacks. `None` if there are no callbacks.
     feed: Option<Arc<Events>>,
-    /// The next events of the feed that are not for all callbacks: their number, and who gets them.
+    /// The next events of the feed that are not for all callbacks, in runs: the number of events in
+    /// each, and the callbacks that get them.
     runs: VecDeque<(usize, Vec<Arc<Entry>>)>,
     /// The callbacks that begin with the state at the start. They are in `all` too.
     await_start: Vec<Arc<Entry>>,
     /// Whether the cluster has closed, so that no callback will be called any more.
-    over: bool,
+    is_closed: bool,
 }
 
 impl Entries {
@@ -99,6 +100,7 @@ impl Entries {
     fn begin_with_present(&mut self, entry: &Arc<Entry>, insert: InsertInitial<'_>) {
         let Some(feed) = &self.feed else { return };
         let (earlier, initial) = insert(feed, entry.kinds);
+        // Callbacks that began shortly before have runs for some of the earlier events already.
         let assigned: usize = self.runs.iter().map(|(count, _)| count).sum();
         let others = self.all.iter().filter(|other| other.number != entry.number);
         self.runs.push_back((earlier.saturating_sub(assigned), others.cloned().collect()));
@@ -184,7 +186,7 @@ impl Callbacks {
             panic: Mutex::default(),
         });
         let mut entries = self.entries.lock();
-        if entries.over {
+        if entries.is_closed {
             return Err(Error::closed());
         }
         if entries.all.len() >= limits::SUBSCRIPTIONS {
@@ -194,6 +196,7 @@ impl Callbacks {
             )));
         }
         if entries.feed.is_none() {
+            // The feed gets its kinds below, because `feed_callbacks` must come first.
             let none = EventOptions { kinds: EventKinds::of(&[]), ..EventOptions::default() };
             let feed = Arc::new(open(&none)?);
             feed.feed_callbacks(true);
@@ -212,7 +215,9 @@ impl Callbacks {
             Beginning::Start => entries.await_start.push(Arc::clone(&entry)),
             Beginning::Later => {}
         }
-        entries.feed.iter().for_each(|feed| feed.add_kinds(kinds));
+        if let Some(feed) = &entries.feed {
+            feed.add_kinds(kinds);
+        }
         entries.all.push(Arc::clone(&entry));
         drop(entries);
         Ok(CallbackHandle { entry, all: Arc::clone(self), removes: true })
@@ -236,11 +241,13 @@ impl Callbacks {
             match &entries.feed {
                 // All callbacks were removed, and new ones have been installed since.
                 Some(next) if !Arc::ptr_eq(next, &feed) => feed = Arc::clone(next),
+                // The feed has ended by itself, so the cluster has closed.
                 Some(_) => {
-                    entries.over = true;
+                    entries.is_closed = true;
                     entries.feed = None;
                     break std::mem::take(&mut entries.all);
                 }
+                // The last callback was removed.
                 None => return self.end_thread(&entries),
             }
         };
@@ -255,9 +262,11 @@ impl Callbacks {
     /// Calls the callbacks for each event until the feed ends or is replaced.
     fn call_all(&self, feed: &Arc<Events>) {
         let mut batch = Vec::with_capacity(BATCH);
+        // This read of 0 events only waits, without the lock of `entries`.
         while feed.drain_timeout(&mut batch, 0, limits::WAIT).is_ok() {
-            // The read is under the lock, so that no callback is added between it and its receivers.
-            let entries = {
+            // The events and their receivers are taken under one lock. Otherwise a callback that is
+            // added in between would get events from before its initial state.
+            let receivers = {
                 let mut entries = self.entries.lock();
                 if !entries.feed.as_ref().is_some_and(|own| Arc::ptr_eq(own, feed)) {
                     return;
@@ -267,7 +276,7 @@ impl Callbacks {
                 let _ = feed.drain(&mut batch, most); // the next wait reports the end
                 receivers
             };
-            match &*entries {
+            match &*receivers {
                 // A single callback, the usual case, is locked once for the whole batch.
                 [only] => only.call(&batch, &self.detached),
                 // All callbacks receive an event before any of them receives the next one.
@@ -386,6 +395,7 @@ impl CallbackHandle {
 
 impl Drop for CallbackHandle {
     fn drop(&mut self) {
+        // A forked child has no dispatch thread, and may have inherited locks that are held.
         if !self.removes || !self.all.home.is_here() {
             return;
         }
@@ -395,7 +405,9 @@ impl Drop for CallbackHandle {
             let mut entries = self.all.entries.lock();
             entries.all.retain(|entry| entry.number != number);
             let kinds = entries.all.iter().fold(EventKinds::of(&[]), |all, it| all.and(it.kinds));
-            entries.feed.iter().for_each(|feed| feed.set_kinds(kinds));
+            if let Some(feed) = &entries.feed {
+                feed.set_kinds(kinds);
+            }
             if entries.all.is_empty() { entries.feed.take() } else { None }
         };
         if let Some(feed) = unused {

@@ -57,17 +57,20 @@ impl Delivered {
     ) -> Option<Arc<Event>> {
         let Some(node) = member_of(&event) else { return Some(event) };
         let key = |half| (Arc::clone(&node.name), half);
-        let latest = self.0.entry(key(half)).or_insert_with(|| (turn, Arc::clone(node)));
-        if latest.0 < turn {
-            *latest = (turn, Arc::clone(node));
+        let (latest_turn, latest_node) =
+            self.0.entry(key(half)).or_insert_with(|| (turn, Arc::clone(node)));
+        if *latest_turn < turn {
+            (*latest_turn, *latest_node) = (turn, Arc::clone(node));
         }
         let Some((_, newer)) = self.0.get(&key(half.other())).filter(|(other, _)| *other > turn)
         else {
             return Some(event);
         };
+        // The other half has received a later state, which this event must not undo.
         let is_running = newer.is_healthy() && newer.generation == node.generation;
         if half == Half::Node && !is_running {
-            return None; // it would add the process again, whose departure had its last tags
+            // The event would add a departed process again. The departure had its last tags.
+            return None;
         }
         if !is_running || has_more(&node.name) {
             return Some(event); // a later event of the same callback replaces it

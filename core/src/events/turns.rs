@@ -30,6 +30,7 @@ pub(super) struct Reader {
     pub(super) queue: Arc<Queue>,
     /// Whether the callback has a thread of its own, which can block until its turn.
     pub(super) may_block: bool,
+    /// Set if the callback gets only one of the two kinds of events about members.
     half: Option<Half>,
     taken: Option<Taken>,
     wait: Option<Wait>,
@@ -37,6 +38,7 @@ pub(super) struct Reader {
     waited: Duration,
     /// The part of the others' waits in which this callback was running.
     delay: Duration,
+    /// Whether the other callbacks have stopped waiting for this one, until it has caught up.
     is_late: bool,
     /// Whether its own calls have ever made it late.
     is_slow: bool,
@@ -102,6 +104,8 @@ impl Reader {
         self.half == Some(half.other()) && self.taken.as_ref().is_some_and(is_earlier)
     }
 
+    /// Returns whether this callback's running call delays later events about its member. That
+    /// matters only if it is late, because the others otherwise wait for its turn anyway.
     fn blocks_members(&self) -> bool {
         self.is_late && self.taken.as_ref().is_some_and(|taken| !taken.is_overdue)
     }
@@ -131,21 +135,22 @@ impl Turns {
         self.last
     }
 
-    /// Counts the time since the last call. Must precede each change of a callback's state.
+    /// Adds the time since the last call to the callbacks that wait, and charges it to those whose
+    /// running calls they wait for. Must precede each change of a callback's state.
     pub(super) fn advance(&mut self, now: Instant) {
         let before = self.counted_until.replace(now).unwrap_or(now);
         let elapsed = now.saturating_duration_since(before).min(STEP);
-        let mut awaited = 0;
+        let mut latest_awaited = 0;
         for reader in &mut self.readers {
             if let Some(Wait::Turn(turn)) = reader.wait {
                 reader.waited += elapsed;
-                awaited = awaited.max(turn);
+                latest_awaited = latest_awaited.max(turn);
             }
         }
         for reader in &mut self.readers {
             let Some(taken) = &mut reader.taken else { continue };
             taken.is_overdue = now.saturating_duration_since(taken.at) >= MEMBER_PATIENCE;
-            if taken.turn < awaited && !taken.is_paused && !reader.is_late {
+            if taken.turn < latest_awaited && !taken.is_paused && !reader.is_late {
                 reader.delay += elapsed;
             }
         }
@@ -162,11 +167,13 @@ impl Turns {
                     return count;
                 }
                 Next::Single(turn, place) if self.take_single(own, turn, place, now) => return 1,
+                // The event was dropped, and may have been the last one.
                 Next::Single(..) => self.note_idle(own),
                 Next::Wait(Wait::Turn(_)) if self.is_out_of_patience(own) => self.overtake(own),
                 Next::Wait(wait) => {
                     let reader = &mut self.readers[own];
                     reader.wait = Some(wait);
+                    // Otherwise the other callbacks would wait for the late one through this one.
                     reader.is_late |= wait == Wait::Members;
                     return 0;
                 }
@@ -181,6 +188,7 @@ impl Turns {
         others.filter_map(|(_, other)| other.open_turn()).min()
     }
 
+    /// Decides what a callback can read, without changing anything.
     fn next_of(&self, own: usize) -> Next {
         let limit = self.limit(own).unwrap_or(u64::MAX);
         let Reader { queue, half, .. } = &self.readers[own];
@@ -206,6 +214,8 @@ impl Turns {
         }
     }
 
+    /// Notes that a callback reads events from this turn on. An event without a turn delays no
+    /// other callback.
     fn begin(&mut self, own: usize, turn: Option<u64>, member: Option<Arc<str>>, at: Instant) {
         let Some(turn) = turn else { return };
         let (is_paused, is_overdue, is_outdated) = (false, false, false);
@@ -220,7 +230,8 @@ impl Turns {
         };
         let (half, mut inner) = (*half, queue.inner.lock());
         let event = inner.take(place);
-        // Otherwise a status could wait for a call for each earlier change of its member.
+        // A slow callback skips a `node` event if it has a later one about the member, and a status
+        // of that member is queued. The status would otherwise wait for one call for each of them.
         let is_superseded = |event: &Event| {
             let Event::Node { node } = event else { return false };
             let mut statuses = self.readers.iter().filter(|it| it.half == Some(Half::Status));
@@ -273,6 +284,8 @@ impl Turns {
         self.reset_wait(own); // the next callback may only have waited for the same one
     }
 
+    /// Renews the patience of a callback. When no callback has any waiting time left, the delays
+    /// that were charged for it are forgotten too.
     fn reset_wait(&mut self, own: usize) {
         let has_waited = !std::mem::take(&mut self.readers[own].waited).is_zero();
         if has_waited && self.readers.iter().all(|it| it.waited.is_zero()) {

@@ -154,7 +154,8 @@ impl Cluster {
         self.join_group(name, Some(GroupOptions { shares_state: false }), true, Some(">"))
     }
 
-    /// `reader` has the options of an application that reads everything.
+    /// Joins a group. `reader` has the options of an application that reads everything, and is
+    /// `None` for one that only sends. `pattern` is subscribed to in the same step.
     fn join_group(
         &self,
         name: &str,

@@ -1,4 +1,4 @@
-//! `join`: contacts addresses at once and returns who answered, and why others did not.
+//! `join`: contacts addresses concurrently and returns who answered, and why others did not.
 
 use std::net::SocketAddr;
 use std::pin::pin;
@@ -19,15 +19,15 @@ use crate::system::host::is_elsewhere;
 use crate::{Error, JoinFailure, JoinReason, Joined, Node, NodeStatus, Result, limits};
 
 /// Delay before an address is contacted again that gave no answer.
-const PAUSE: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// Time that the other addresses of a host have to answer after the first one. A name often lists
 /// addresses of nodes that are gone.
 const GRACE: Duration = Duration::from_millis(250);
 /// Interval at which a call checks whether the program still waits for it.
-const LOOK: Duration = Duration::from_secs(1);
+const CALLER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Why an address did not join, with the text for people.
-type Why = (JoinReason, String);
+/// The reason why a host could not be joined, and its description.
+type HostFailure = (JoinReason, String);
 
 impl Shared {
     /// Contacts all addresses at the same time. Completes when each has answered or failed, or
@@ -123,7 +123,7 @@ impl Caller {
     async fn deliver(mut self, joined: impl Future<Output = Joined>) {
         let mut joined = pin!(joined);
         while self.promise.as_ref().is_some_and(|promise| !promise.is_abandoned()) {
-            if let Ok(joined) = timeout(LOOK, &mut joined).await
+            if let Ok(joined) = timeout(CALLER_CHECK_INTERVAL, &mut joined).await
                 && let Some(promise) = self.promise.take()
             {
                 promise.deliver(self.shared.check().map(|()| joined));
@@ -195,7 +195,7 @@ async fn reach(
     shared: &Arc<Shared>,
     host: &Host,
     deadline: Instant,
-) -> Result<Vec<Arc<Node>>, Why> {
+) -> Result<Vec<Arc<Node>>, HostFailure> {
     let target = &host.target;
     let unresolved = |why: String| {
         shared.counters.resolve_failures.one();
@@ -219,6 +219,7 @@ async fn reach(
         let shared = Arc::clone(shared);
         attempts.spawn(async move { reach_address(&shared, address, deadline).await });
     }
+    // `members` is set once any address has responded, even if that was this node itself.
     let (mut members, mut failure, mut end) = (None, Failure::Silent, deadline);
     while let Ok(Some(outcome)) = timeout_at(end, attempts.join_next()).await {
         match outcome {
@@ -226,15 +227,17 @@ async fn reach(
                 end = end.min(Instant::now() + GRACE);
                 members.get_or_insert_with(Vec::new).extend(member);
             }
-            Ok(Err(other)) => failure = failure.min(other),
+            Ok(Err(other)) => failure = failure.min(other), // the most informative one
             Err(_) => {}
         }
     }
+    // An attempt that was cut off at the deadline may have got as far as a connection.
     let failure = shared.seeds.failure_so_far(&addresses).map_or(failure, |it| it.min(failure));
     members.ok_or_else(|| (failure.reason(), failure.to_string()))
 }
 
-/// Exchanges tables with an address until there is an answer or a refusal.
+/// Exchanges tables with an address until a member responds, a failure is final, or the deadline
+/// has passed. Returns `None` if the address leads to this node.
 async fn reach_address(
     shared: &Arc<Shared>,
     address: SocketAddr,
@@ -243,20 +246,22 @@ async fn reach_address(
     let mut last = Failure::Silent;
     while Instant::now() < deadline {
         if let Some(outcome) = exchange_with(shared, address) {
-            match timeout_at(deadline, outcome).await {
-                Ok(Ok(None)) => match shared.answers_at(address) {
+            let Ok(outcome) = timeout_at(deadline, outcome).await else { break };
+            match outcome {
+                Ok(None) => match shared.answers_at(address) {
                     Some(node) if node.name == shared.local_name() => return Ok(None),
                     Some(node) => return Ok(Some(node)),
                     // It does not say its name yet, or this node did not accept its table.
                     None => last = Failure::Foreign,
                 },
-                Ok(Ok(Some(it @ (Failure::Silent | Failure::Mute | Failure::Busy)))) => last = it,
-                Ok(Err(_)) => {}
-                Ok(Ok(Some(failure))) => return Err(failure),
-                Err(_) => break,
+                Ok(Some(temporary @ (Failure::Silent | Failure::Mute | Failure::Busy))) => {
+                    last = temporary
+                }
+                Ok(Some(failure)) => return Err(failure),
+                Err(_) => {} // the exchange was dropped without an outcome
             }
         }
-        sleep(PAUSE).await;
+        sleep(RETRY_DELAY).await;
     }
     Err(last)
 }

@@ -174,7 +174,10 @@ impl Hub {
         if open.is_empty() {
             let Some(early) = early else { return }; // no subscription will want the events
             if early.is_expired() {
-                return events.into_iter().for_each(|event| early.miss(event.kind()));
+                for event in events {
+                    early.miss(event.kind());
+                }
+                return;
             }
         }
         let mut has_loss = false;
@@ -212,7 +215,8 @@ impl Hub {
         self.publish([event]);
     }
 
-    /// Keeps events for reuse, up to [`limits::SPENT_EVENTS`].
+    /// Keeps the last events of `read` for reuse, up to [`limits::SPENT_EVENTS`] in all. The caller
+    /// drops the others, outside of the lock.
     pub(crate) fn recycle<T>(&self, read: &mut Vec<T>, event: fn(T) -> Option<Arc<Event>>) {
         let mut recycled = self.recycled.lock();
         let room = limits::SPENT_EVENTS.saturating_sub(recycled.len());

@@ -40,6 +40,8 @@ impl Hub {
         }
     }
 
+    /// Ends the turn of a callback. Reports a loss if its call took so long that another callback
+    /// has received a later event about the same member.
     fn finish<E>(&self, queues: &mut Queues, queue: &Queue<E>, now: Instant) {
         queues.turns.advance(now);
         // Events that were put back belong to the read that continues now.
@@ -71,6 +73,7 @@ impl Hub {
             let now = clock();
             self.finish(&mut queues, queue, now);
             let missed = queue.inner.lock().missed;
+            // A subscription that has been removed takes no turns, and is read to its end.
             let Some(own) = queues.reader(queue) else { break (most, missed) };
             let allowed = self.log.mark(|| queues.turns.allowance(own, now));
             if allowed > 0 || !queues.turns.readers[own].may_block {
@@ -81,7 +84,9 @@ impl Hub {
         };
         let mut inner = queue.inner.lock();
         let count = inner.drain(into, most.min(allowed));
-        let (reported, takes_losses) = (missed - inner.missed, inner.kinds.selects_lagged());
+        // A read that includes the event `lagged` resets the queue's count.
+        let reported = missed - inner.missed;
+        let takes_losses = inner.kinds.selects_lagged();
         drop(inner);
         if reported > 0 && !takes_losses {
             let what = format!("{reported} events, because it was too slow or too late");
@@ -112,7 +117,7 @@ impl Queues {
         // An open subscription may be about to become that of a callback.
         let is_needed = callbacks().chain(self.open.iter().filter(is_behind)).next().is_some();
         if !is_needed || self.turns.delivered.is_full() {
-            callbacks().for_each(|queue| queue.miss(1));
+            callbacks().for_each(|queue| queue.miss(1)); // there are none unless the table is full
             self.turns.delivered.clear();
         }
     }

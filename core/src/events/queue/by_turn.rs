@@ -52,13 +52,15 @@ impl Inner {
         self.ring.len() > self.capacity / 2 || self.ring_bytes > limits::SUBSCRIPTION_BYTES / 2
     }
 
-    /// Returns how many events can be read before one of a later turn than `limit`.
+    /// Returns how many events can be read before one of a later turn than `limit`, or `usize::MAX`
+    /// if no such event is queued.
     pub(crate) fn count_until(&self, limit: u64) -> usize {
         let payloads = self.ring.partition_point(|queued| queued.number <= limit);
         let states = self.states.partition_point(|(number, ..)| *number <= limit);
         if payloads + states == self.ring.len() + self.states.len() {
             return usize::MAX;
         }
+        // The report of an overflow is an additional event before the first payload.
         let lagged = usize::from(self.missed > 0 && payloads > 0);
         self.returned.len() + lagged + payloads + states
     }

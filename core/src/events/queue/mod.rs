@@ -178,12 +178,16 @@ pub(crate) struct Inner<E = Event> {
     compact_at: usize,
     /// The number of the next event. The events of a cluster have their [turn](super::turns) instead.
     next: u64,
+    /// Number of dropped events that no `Lagged` has reported yet.
     pub(super) missed: u64,
+    /// The last event, until it is read. It follows all others.
     closed: Option<Arc<E>>,
+    /// Whether the last event has been read.
     pub(crate) ended: bool,
     /// Whether the last event was reported to `on_read` as read.
     end_reported: bool,
-    /// Whether the next read must call `on_read`, even if it finds no event.
+    /// Whether the engine checks that the application still reads. The next read must then call
+    /// `on_read`, even if it finds no event.
     pub(crate) is_probed: bool,
     /// The tasks that wait for an event.
     wakers: Vec<Waker>,
@@ -272,8 +276,9 @@ impl<E> Inner<E> {
     fn freed(&mut self) -> usize {
         let cost = self.cost();
         let freed = self.unreported.saturating_sub(cost);
-        // While the program leaves the group, the engine wants to know whether it still reads.
-        if cost > 0 && freed < limits::SUBSCRIPTION_BYTES / 4 && self.closed.is_none() {
+        let is_worth_reporting = cost == 0 || freed >= limits::SUBSCRIPTION_BYTES / 4;
+        // While the application leaves the group, the engine needs each read as a sign of progress.
+        if !is_worth_reporting && self.closed.is_none() {
             return 0;
         }
         self.unreported = cost;
@@ -282,6 +287,8 @@ impl<E> Inner<E> {
 }
 
 impl<E: EventType> Inner<E> {
+    /// Takes the next event. Those that were put back come first, then states and payloads in the
+    /// order of their arrival, and `Closed` comes last.
     pub(crate) fn pop(&mut self) -> Option<Arc<E>> {
         if let Some(event) = self.returned.pop_front() {
             self.ended |= event.is_closed();
@@ -331,8 +338,10 @@ impl<E: EventType> Inner<E> {
         if self.ended {
             return Err(Error::closed());
         }
-        let scheduler = self.scheduler.clone().filter(|_| most > 0);
-        let most = scheduler.map_or(most, |scheduler| scheduler.next_batch(self, most));
+        let most = match self.scheduler.clone() {
+            Some(scheduler) if most > 0 => scheduler.next_batch(self, most),
+            Some(_) | None => most,
+        };
         let before = into.len();
         let has_only_payloads =
             self.states.is_empty() && self.missed == 0 && self.returned.is_empty();
@@ -484,7 +493,7 @@ impl<E: EventType> Queue<E> {
         self.push_in_turn(events.into_iter().map(|event| (None, event)));
     }
 
-    /// Does the same as [`push`](Self::push), with the turn of each event if it has one.
+    /// Like [`push`](Self::push), but an event that has a turn is numbered with it.
     pub(super) fn push_in_turn(&self, events: impl IntoIterator<Item = (Option<u64>, Arc<E>)>) {
         let mut inner = self.inner.lock();
         let mut has_added = false;
@@ -511,6 +520,7 @@ impl<E: EventType> Queue<E> {
     }
 
     fn put(&self, inner: &mut Inner<E>, event: Arc<E>) {
+        // Batches are read after the ring and the states, so this event would overtake them.
         if inner.batches.len() > 0 && !event.is_closed() {
             inner.decode_batches();
         }
@@ -583,7 +593,8 @@ impl<E: EventType> Queue<E> {
         }
     }
 
-    /// A thread that is woken under the lock would only block again.
+    /// Wakes the readers. Threads are woken after the lock is released, because they would
+    /// otherwise only block again.
     fn unlock_and_wake(&self, mut inner: MutexGuard<'_, Inner<E>>) {
         if inner.wake_tasks() && self.arrived.has_waiters() {
             drop(inner);

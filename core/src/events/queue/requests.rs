@@ -37,6 +37,7 @@ impl<E: EventType> Inner<E> {
         self.closed.is_some()
     }
 
+    /// Returns whether the ring still has a request, without searching it.
     pub(crate) fn has_requests(&self) -> bool {
         self.ring.front().is_some_and(|first| Some(first.number) <= self.last_request)
     }
@@ -46,15 +47,20 @@ impl<E: EventType> Inner<E> {
     pub(crate) fn count_before_request(&self, started: usize, most: usize) -> usize {
         let searched = if self.has_requests() { most.min(self.ring.len()) } else { 0 };
         let found = (started..searched).find(|index| self.ring[*index].event.is_request());
-        most.min(found.map_or(self.len() + usize::from(self.is_closing()), |index| {
-            let states = self.states.partition_point(|it| it.0 < self.ring[index].number);
-            self.returned.len() + states + index
-        }))
+        let count = match found {
+            Some(index) => {
+                let request = self.ring[index].number;
+                let earlier_states = self.states.partition_point(|(number, ..)| *number < request);
+                self.returned.len() + earlier_states + index
+            }
+            None => self.len() + usize::from(self.is_closing()),
+        };
+        count.min(most)
     }
 
     /// Returns the requests that no other event precedes.
     pub(crate) fn leading_requests(&self) -> impl Iterator<Item = &E> {
-        let first_state = self.states.front().map_or(u64::MAX, |it| it.0);
+        let first_state = self.states.front().map_or(u64::MAX, |(number, ..)| *number);
         let end = if self.returned.is_empty() { first_state } else { 0 };
         let leading = self.ring.iter().take_while(move |it| it.number < end);
         leading.map(|it| &*it.event).take_while(|event| event.is_request())
@@ -71,11 +77,12 @@ impl<E: EventType> Inner<E> {
         let due;
         (due, self.ring) = std::mem::take(&mut self.ring).into_iter().partition(is_due);
         self.last_request.take_if(|last| *last < end);
-        self.woken &= !self.is_empty();
+        self.woken &= !self.is_empty(); // as after a read, so that the next event wakes the reader
         due.into_iter().map(|request| self.hand_over(request)).collect()
     }
 
-    /// The queue that gets the request reports its cost when it is read there.
+    /// Takes a request out of this queue's accounting, without reporting it as read. The queue that
+    /// gets the request reports its cost when it is read there.
     fn hand_over(&mut self, request: Queued<E>) -> Arc<E> {
         self.ring_bytes -= request.bytes;
         self.unreported -= request.bytes + limits::GROUP_ITEM_BYTES;

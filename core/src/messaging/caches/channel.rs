@@ -7,7 +7,7 @@ use super::format::{Entries, Format};
 use super::history::Histories;
 use crate::messaging::group::Group;
 use crate::shared::pending::Pending;
-use crate::{ErrorCode, GroupEvent, NodeStatus, Receipt, Result};
+use crate::{ErrorCode, GroupEvent, Node, NodeStatus, Receipt, Result};
 
 /// Maximum time that a caller waits for a member, which may be paused or dead.
 const CONFIRM_TIME: Duration = Duration::from_millis(500);
@@ -56,6 +56,8 @@ impl Channel {
         }
     }
 
+    /// Tells the receivers to clear their caches, if an invalidation did not fit into the send
+    /// queue.
     pub(super) fn retry(&mut self) -> Result<()> {
         if std::mem::take(&mut self.owes_clear) {
             self.post(None, self.format.everything())?;
@@ -65,6 +67,7 @@ impl Channel {
 
     /// Requests a receipt for the messages since the last call. Returns `None` if there were none.
     pub(super) fn confirm(&mut self) -> Option<Pending<Receipt>> {
+        // Messages arrive in order, so the receipt for one more covers all earlier ones.
         let message =
             if self.owes_clear { self.format.everything() } else { self.format.nothing() };
         std::mem::take(&mut self.has_unconfirmed)
@@ -77,29 +80,37 @@ impl Channel {
         event: &'a GroupEvent,
         histories: &Histories,
     ) -> Result<Option<Entries<'a>>> {
-        let mut may_have_missed = self.reports_losses && matches!(event, GroupEvent::Lagged { .. });
         if let GroupEvent::Message { bytes, .. } = event {
             return Ok(self.format.decode(bytes));
-        } else if let GroupEvent::Member { node, joined } = event {
-            let was_receiver = self.receivers.contains(&node.name);
-            self.receivers.retain(|name| *name != node.name);
-            if *joined {
-                self.meet(&node.name, histories)?;
-                // That version replays no history.
-                may_have_missed = matches!(self.format, Format::Spring);
-            } else {
-                // Neither version 0.1.0 nor the starter waits until its first invalidation has arrived.
-                let is_writer = match self.format {
-                    Format::Common => false, // the death of a sender causes `lagged`
-                    Format::Single(_) => was_receiver,
-                    Format::Spring => true,
-                };
-                may_have_missed = is_writer && node.status == NodeStatus::Dead;
-            }
-        } else if let GroupEvent::Request { id, .. } = event {
+        }
+        if let GroupEvent::Request { id, .. } = event {
             self.group.refuse(*id, "caches respond to no requests")?;
         }
+        let may_have_missed = if let GroupEvent::Member { node, joined } = event {
+            self.update_member(node, *joined, histories)?
+        } else {
+            self.reports_losses && matches!(event, GroupEvent::Lagged { .. })
+        };
         Ok(may_have_missed.then_some(Entries { cache: self.format.cache(), key: None }))
+    }
+
+    /// Handles a member that has joined or is gone. Returns whether this node may have missed its
+    /// invalidations.
+    fn update_member(&mut self, node: &Node, joined: bool, histories: &Histories) -> Result<bool> {
+        let was_receiver = self.receivers.contains(&node.name);
+        self.receivers.retain(|name| *name != node.name);
+        if joined {
+            self.meet(&node.name, histories)?;
+            // The starter of version 0.2.0 replays no history.
+            return Ok(matches!(self.format, Format::Spring));
+        }
+        // Neither version 0.1.0 nor the starter waits until its first invalidation has arrived.
+        let is_writer = match self.format {
+            Format::Common => false, // the death of a sender causes `lagged`
+            Format::Single(_) => was_receiver,
+            Format::Spring => true,
+        };
+        Ok(is_writer && node.status == NodeStatus::Dead)
     }
 
     /// Returns the entries that version 0.2.0 promises to clear whenever a member joins.
@@ -108,6 +119,7 @@ impl Channel {
         matches!(self.format, Format::Spring).then_some(entries)
     }
 
+    /// Adds a receiver, and sends it the earlier invalidations of this process.
     fn meet(&mut self, member: &Arc<str>, histories: &Histories) -> Result<()> {
         self.receivers.push(Arc::clone(member));
         self.reports_losses = true;

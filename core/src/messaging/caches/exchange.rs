@@ -169,6 +169,7 @@ impl Exchange {
         std::iter::once(&mut self.common).chain(self.bridges.values_mut())
     }
 
+    /// Reads the events of all groups, and passes the entries that may be stale to the readers.
     fn read_events(&mut self) -> Result<()> {
         let inboxes = &self.inboxes;
         let deliver = |entries: Option<Entries<'_>>| {
@@ -187,7 +188,7 @@ impl Exchange {
         for bridge in self.bridges.values_mut().filter(|bridge| !bridge.group.events().is_ended()) {
             longest = longest.max(bridge.group.events().drain(&mut events, STEP_EVENTS)?);
             for event in events.drain(..) {
-                // A current process joins the common group first.
+                // A process of a current version joins the common group first, and needs no bridge.
                 if let GroupEvent::Member { node, joined: true } = &*event
                     && self.common.group.members()?.iter().any(|member| member.name == node.name)
                 {
@@ -236,6 +237,8 @@ impl Exchange {
         self.bridges.len() < self.histories.len()
     }
 
+    /// Joins the groups of older versions: for a cache that such a member has, and in advance while
+    /// the names fit into [`EAGER_BYTES`].
     fn open_bridges(&mut self) -> Result<()> {
         self.bridges_checked = Instant::now();
         if !self.lacks_bridges() {

@@ -204,6 +204,7 @@ impl State {
     }
 }
 
+/// The part of the state that the timer depends on. It is woken only if this changes.
 #[derive(PartialEq, Eq)]
 struct Alarms {
     is_checking: bool,
@@ -268,7 +269,8 @@ impl Scheduler<GroupEvent> for Serving {
         });
     }
 
-    /// A handler can run for hours. The loop over the overdue requests then shows that the application lives.
+    /// Lets the loop over the overdue requests show that the application lives, because a handler
+    /// can run for hours. With a large backlog, the application counts as hanging instead.
     fn on_probe(&self, queue: &Inner<GroupEvent>) {
         if queue.len() < HANGING_EVENTS && queue.cost() < limits::SUBSCRIPTION_BYTES {
             self.state.lock().overdue.iter().for_each(|queue| queue.probe());
@@ -308,6 +310,7 @@ impl Timer {
         }
     }
 
+    /// Checks the progress of the handlers while a request or the last event waits behind them.
     fn check(&self) {
         let mut queue = self.queue.inner.lock();
         let is_stuck_at_end = self.serving.update(|state| {
@@ -319,6 +322,7 @@ impl Timer {
             // event loop or a garbage collection would change the order.
             let has_run = !state.is_yielding && !overdue.inner.lock().is_probed;
             let pace = if has_run { state.schedule.check(&mut queue) } else { Pace::Slow };
+            // The next read of the overdue requests shows that the application has run.
             if pace != Pace::Quick {
                 overdue.probe();
             }

@@ -98,10 +98,12 @@ impl Schedule {
         if queue.is_empty() {
             return 0;
         }
-        let most = most.min((BATCH_BYTES.saturating_mul(queue.len()) / queue.cost().max(1)).max(1));
+        let most_by_size = BATCH_BYTES.saturating_mul(queue.len()) / queue.cost().max(1);
+        let most = most.min(most_by_size.max(1));
         let most_requests = if self.concurrency.is_inline { 1 } else { most };
         while !queue.is_empty() {
             let leading = queue.leading_requests().take(most_requests);
+            // Requests start in order, so none may pass those that wait for the limits.
             let requests = leading.take_while(|it| self.due.is_empty() && self.start(it)).count();
             let count = queue.count_before_request(requests, most.min(requests + self.batch_limit));
             if count > 0 {
@@ -109,6 +111,7 @@ impl Schedule {
                 self.progress = self.progress.saturating_add(count);
                 return count;
             }
+            // The first event is a request that cannot start. It must not hold up the others.
             self.due.extend(queue.remove_leading_request());
         }
         0
@@ -118,8 +121,8 @@ impl Schedule {
     fn start(&mut self, request: &GroupEvent) -> bool {
         let Concurrency { requests, bytes, .. } = self.concurrency;
         let fits = self.running.len() < requests && self.running_bytes < bytes;
-        if let (true, GroupEvent::Request { id, .. } | GroupEvent::SubjectRequest { id, .. }) =
-            (fits, request)
+        if fits
+            && let GroupEvent::Request { id, .. } | GroupEvent::SubjectRequest { id, .. } = request
         {
             self.running.insert(*id, request.payload_bytes());
             self.running_bytes += request.payload_bytes();
@@ -135,7 +138,7 @@ impl Schedule {
     /// Returns a request that can start beside the loop over the events.
     pub(super) fn next_overdue(&mut self) -> Option<Arc<GroupEvent>> {
         let request = Arc::clone(self.due.front()?);
-        self.start(&request).then(|| self.due.pop_front())?
+        if self.start(&request) { self.due.pop_front() } else { None }
     }
 
     pub(super) fn has_requests(&self) -> bool {
@@ -158,6 +161,7 @@ impl Schedule {
         if self.slow_checks.len() < SLOW_CHECKS {
             return Pace::Slow;
         }
+        // Only the requests that have waited through all of these checks overtake.
         let end = self.slow_checks.pop_front().unwrap_or_default();
         self.due.extend(queue.remove_requests_before(end));
         Pace::Overtaken

@@ -138,6 +138,8 @@ impl Server {
         true
     }
 
+    /// Runs the handler of an event, and responds. An added key counts from before its handler, and
+    /// a removed one until after it, because the future can be dropped in between.
     async fn handle(&self, event: &GroupEvent) -> Result<()> {
         if let GroupEvent::Work { added, .. } = event {
             self.keys.lock().extend(added.iter().cloned());

@@ -8,7 +8,7 @@ use std::sync::Arc;
 const SHARED_BYTES: usize = 1 << 10;
 /// Length of the copied bytes at which no more frames are added.
 const COPIED_BYTES: usize = 60 << 10;
-/// The same for all bytes.
+/// Length of all bytes, copied or not, at which no more frames are added.
 pub(crate) const TOTAL_BYTES: usize = 256 << 10;
 
 #[derive(Default)]

@@ -108,17 +108,20 @@ impl<'a> Connection<'a> {
             Command::Write(token) => self.streams.write(token),
             Command::Read(token) => self.streams.read(token),
             Command::Close(token) => {
-                if self.streams.close(token) {
+                let has_stalled = self.streams.close(token);
+                if has_stalled {
                     self.check_silence()?;
                 }
             }
-            Command::CheckKey => self.streams.access.feed(|_, _| ())?,
+            Command::CheckKey => self.streams.access.check_key()?,
             Command::Release => return Err(io::Error::other("its file descriptor is needed")),
             Command::Collect => {}
         }
         Ok(())
     }
 
+    /// Fails if nothing has arrived for [`SILENCE`]. If bytes still arrive, only the stalled stream
+    /// is affected, and the other groups keep the connection.
     fn check_silence(&self) -> io::Result<()> {
         if self.received_at.elapsed() < SILENCE { Ok(()) } else { Err(ErrorKind::TimedOut.into()) }
     }
@@ -201,6 +204,7 @@ impl<'a> Connection<'a> {
         Ok(())
     }
 
+    /// Ends the streams whose time is up, and fails if the connection is dead or no longer needed.
     fn tick(&mut self) -> io::Result<()> {
         self.streams.pool = None;
         if self.streams.tick() {
@@ -209,6 +213,7 @@ impl<'a> Connection<'a> {
         if self.streams.is_empty() {
             self.empty += TICK;
         }
+        // A connection that has never had a stream waits longer, for its first one.
         let patience = if self.streams.route.is_some() { LINGER } else { limits::STREAM_TIME };
         let shared = self.streams.access.shared;
         self.is_surplus = self.is_surplus && shared.groups.are_many();

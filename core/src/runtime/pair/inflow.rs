@@ -34,12 +34,19 @@ pub(super) struct Access<'a> {
 }
 
 impl Access<'_> {
+    /// Calls the engine. Fails if the key of the connection was removed, or the engine has
+    /// panicked.
     pub(super) fn feed<T>(&self, input: impl FnOnce(&mut Engine, Time) -> T) -> io::Result<T> {
         let outcome = self.shared.feed(|engine, now| {
             let has = |it: &Arc<Credential>| engine.ring().get(it.key.id()) == Some(&it.key);
             self.credential.as_ref().is_none_or(has).then(|| input(engine, now))
         });
         outcome.flatten().ok_or_else(|| io::Error::other("its key was removed"))
+    }
+
+    /// Fails as [`feed`](Self::feed) does, without an input.
+    pub(super) fn check_key(&self) -> io::Result<()> {
+        self.feed(|_, _| ())
     }
 
     pub(super) fn feed_frames<T>(
@@ -98,9 +105,10 @@ pub(super) struct Inflow<'a> {
     covered: usize,
     /// Bytes that count towards [`BLOCKED_BYTES`].
     counted: usize,
-    /// Time since the last byte arrived, and since `room` last grew.
+    /// Time since the last byte arrived.
     silence: Duration,
-    turn: Duration,
+    /// Time since `room` last grew.
+    since_growth: Duration,
 }
 
 impl<'a> Inflow<'a> {
@@ -116,7 +124,7 @@ impl<'a> Inflow<'a> {
             covered: 0,
             counted: 0,
             silence: Duration::ZERO,
-            turn: Duration::ZERO,
+            since_growth: Duration::ZERO,
         }
     }
 
@@ -161,7 +169,8 @@ impl<'a> Inflow<'a> {
         mem::replace(&mut self.buffer, next)
     }
 
-    /// Removes the first bytes. They keep their memory, unless fewer bytes are copied otherwise.
+    /// Removes the first bytes. If they make up most of the buffer, they take its memory with them,
+    /// and the rest is copied instead.
     fn take(&mut self, length: usize, pool: Option<&Arc<Pool>>) -> Lent {
         let from = self.decoded;
         self.decoded += length;
@@ -194,6 +203,7 @@ impl<'a> Inflow<'a> {
             }
             None => Poll::Pending,
         };
+        // The connection is read even while this stream waits, so these bytes need a limit.
         let blocked = if progress.is_ready() { 0 } else { self.uncovered() };
         let has_grown = blocked > self.counted;
         if blocked != self.counted && self.count(blocked) > BLOCKED_BYTES && has_grown {
@@ -210,6 +220,7 @@ impl<'a> Inflow<'a> {
 
     /// Sets the blocked bytes of this stream, and returns those of the cluster.
     fn count(&mut self, blocked: usize) -> usize {
+        // A decrease wraps around, and so does its addition.
         let change = blocked.wrapping_sub(mem::replace(&mut self.counted, blocked));
         self.shared.groups.blocked.fetch_add(change, Ordering::Relaxed).wrapping_add(change)
     }
@@ -298,7 +309,7 @@ impl<'a> Inflow<'a> {
         while self.buffer.len() >= self.covered + LARGE_BYTES {
             if let Some(Room::Growing(growing)) = &mut self.room {
                 self.room = Some(Room::Taken(ready!(growing.as_mut().poll(context))));
-                (self.covered, self.turn) = (self.covered + LARGE_BYTES, Duration::ZERO);
+                (self.covered, self.since_growth) = (self.covered + LARGE_BYTES, Duration::ZERO);
                 continue;
             }
             let mut share = match self.room.take() {
@@ -324,10 +335,12 @@ impl<'a> Inflow<'a> {
             access.feed(|engine, _| engine.group_frame_arriving(self.token))?;
         }
         if !self.awaits_room() {
-            (self.silence, self.turn) = (self.silence + TICK, self.turn + TICK);
+            (self.silence, self.since_growth) = (self.silence + TICK, self.since_growth + TICK);
         }
-        let has_turn = matches!(&self.room, Some(Room::Taken(share)) if share.is_reserved());
-        if self.silence > limits::GROUP_STALLED || has_turn && self.turn > limits::GROUP_TURN {
+        // Other messages may wait for reserved memory, so its holder must keep growing.
+        let is_reserved = matches!(&self.room, Some(Room::Taken(share)) if share.is_reserved());
+        let is_too_slow = is_reserved && self.since_growth > limits::GROUP_TURN;
+        if self.silence > limits::GROUP_STALLED || is_too_slow {
             return Err(ErrorKind::TimedOut.into());
         }
         Ok(())

@@ -171,6 +171,8 @@ impl Pairs {
         }
     }
 
+    /// Dials a peer. In a large cluster whose members may share processors, it first waits for its
+    /// turn (see [`pacing`]).
     async fn dial_in_turn(&self, route: Route) -> Result<Opened, StreamFailure> {
         let Route { instance, addresses: [own, to], .. } = route;
         // Allocated in its turn, because the future is large.
@@ -183,6 +185,8 @@ impl Pairs {
         dial.await
     }
 
+    /// Dials a peer. Only the first attempt can be declined, so that the dial succeeds even if the
+    /// peer's own connection never arrives.
     async fn dial(&self, route: Route) -> Result<Opened, StreamFailure> {
         let mut may_be_declined =
             route.has_revision_3 && !self.handshaker.is_chooser(route.instance);
@@ -293,7 +297,8 @@ impl<'a> Task<'a> {
         self.with_connection(|it| it.write_stream(context, token)) == Some(true)
     }
 
-    /// Returns false if something has arrived for the task meanwhile.
+    /// Removes this task's entry, so that the next arrival starts a new task. Returns false and
+    /// keeps it if something has arrived meanwhile.
     fn retire(&self) -> bool {
         let mut tasks = self.pairs.tasks.lock();
         let is_done = tasks.get(&self.mailbox.instance).is_none_or(|it| it.arrivals.is_empty());
@@ -328,6 +333,7 @@ impl<'a> Task<'a> {
         }
     }
 
+    /// Opens a stream on the connection, or queues it for a dial.
     fn open(&mut self, connect: Connect, route: Route) {
         let has_moved = |before: Route| before.addresses != route.addresses;
         if self.connection.as_ref().and_then(|it| it.streams.route).is_some_and(has_moved) {
@@ -343,14 +349,17 @@ impl<'a> Task<'a> {
         self.waiting.push(connect);
     }
 
+    /// Decides whether a connection that the peer has opened replaces the one in use.
     fn choose(
         &mut self,
         context: &mut Context<'_>,
         Offer { mut opened, hello }: Offer,
         slot: Slot,
     ) {
-        let current = self.connection.as_ref().map(|it| it.streams.hello.map(|hello| hello.serial));
-        if current.is_none_or(|current| replaces(hello.serial, current)) {
+        let is_preferred = self.connection.as_ref().is_none_or(|current| {
+            replaces(hello.serial, current.streams.hello.map(|hello| hello.serial))
+        });
+        if is_preferred {
             self.adopt(context, opened, Some(slot));
         } else if self.pairs.handshaker.is_chooser(hello.from) {
             let crossed = Hello { from: hello.to, to: hello.from, serial: Hello::CROSSED };

@@ -64,10 +64,11 @@ impl Stream {
 
     /// Adds one segment of data, and returns the next state.
     fn send(&mut self, id: u32, batch: &mut Batch, source: &mut dyn Source) -> State {
+        // The head of a frame is never split, unlike its payload.
         if self.credit < GroupFrameHead::BYTES {
             return State::OutOfCredit;
         }
-        let position = batch.copy(&[0; HEAD_BYTES]);
+        let position = batch.copy(&[0; HEAD_BYTES]); // overwritten once the length is known
         let most = self.credit.min(TURN_BYTES);
         let mut left = most;
         if let Some((payload, from)) = self.begun.take() {
@@ -99,8 +100,9 @@ impl Stream {
 pub(super) struct Mux {
     decoder: Decoder,
     streams: SortedMap<u32, Stream>,
-    /// The last stream that this end has opened, and the same for the other end.
+    /// The last stream that this end has opened.
     own_last: u32,
+    /// The last stream that the other end has opened.
     peer_last: u32,
     /// Streams that may have frames to send.
     turns: VecDeque<u32>,
@@ -161,10 +163,12 @@ impl Mux {
         }
     }
 
-    /// Notes that the received bytes of a stream were processed. Its window grows by at most their number.
+    /// Notes that the received bytes of a stream were processed. Once half of the window is used,
+    /// it grants new credit, and the window grows by at most the used bytes.
     pub(super) fn grant(&mut self, id: u32) {
         if let Some(stream) = self.streams.get_mut(&id).filter(|it| it.granted <= it.window / 2) {
-            stream.window = (2 * stream.window - stream.granted).min(WINDOW_BYTES);
+            let used = stream.window - stream.granted;
+            stream.window = (stream.window + used).min(WINDOW_BYTES);
             let value = stream.window - mem::replace(&mut stream.granted, stream.window);
             self.control.extend(Head { kind: Kind::Credit, stream: id, value }.encode());
         }

@@ -160,7 +160,9 @@ impl Decoder {
             return Ok(None);
         }
         let head = Head::decode(self.head)?;
-        if std::mem::replace(&mut self.has_hello, true) == (head.kind == Kind::Hello) {
+        let is_first = !std::mem::replace(&mut self.has_hello, true);
+        let is_hello = head.kind == Kind::Hello;
+        if is_first != is_hello {
             return Err(violation("a connection must begin with its only hello"));
         }
         Ok(Some(head))

@@ -161,7 +161,9 @@ impl<'a> Streams<'a> {
     }
 
     pub(super) fn write(&mut self, token: u64) {
-        self.ids.get(&token).into_iter().for_each(|id| self.mux.wake(*id));
+        if let Some(&id) = self.ids.get(&token) {
+            self.mux.wake(id);
+        }
     }
 
     pub(super) fn read(&mut self, token: u64) {
@@ -173,7 +175,8 @@ impl<'a> Streams<'a> {
         }
     }
 
-    /// Returns whether the engine has closed the stream because the peer acknowledged nothing.
+    /// Ends a stream for the engine. Returns whether the reason is that the peer acknowledged
+    /// nothing.
     pub(super) fn close(&mut self, token: u64) -> bool {
         let Some(&id) = self.ids.get(&token) else { return false };
         self.end(id);
@@ -222,7 +225,7 @@ impl<'a> Streams<'a> {
                 }
                 Segment::Credit { .. } => {}
                 Segment::Close { stream } => {
-                    self.deliver(context);
+                    self.deliver(context); // the end would discard the frames that precede it
                     self.end(stream);
                 }
             }

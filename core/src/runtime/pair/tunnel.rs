@@ -145,6 +145,7 @@ impl Tunnels {
             Ok(Ok(opened)) => self.carry(id, Some(to), opened).await,
             Ok(Err(_)) | Err(_) => shared.counters.streams_failed.one(),
         }
+        // While the entry exists, `send` dials no further tunnel to this address.
         if !interval.is_elapsed() {
             interval.await;
         }
@@ -195,8 +196,9 @@ struct Tunnel<'a> {
     socket: Socket,
     /// Received plaintext, from the beginning of a frame.
     arrived: Vec<u8>,
-    /// Whether a datagram has arrived since the last write, and the reverse.
+    /// Whether a datagram has arrived since the last write.
     owes_frame: bool,
+    /// Whether a datagram was written since the last bytes arrived.
     awaits_frame: bool,
     silent_ticks: u32,
 }
@@ -216,8 +218,10 @@ impl Tunnel<'_> {
             if can_write { take(&mut entry.queue) } else { Vec::new() }
         })?;
         if !frames.is_empty() {
-            self.access.feed(|_, _| ())?; // fails if the key was removed
+            self.access.check_key()?;
             self.socket.write(context, &mut [IoSlice::new(&frames)])?;
+            // The wait begins with the first unacknowledged datagram. Later ones must not prolong
+            // it.
             if !self.awaits_frame {
                 self.silent_ticks = 0;
             }
@@ -267,7 +271,8 @@ impl Tunnel<'_> {
     fn tick(&mut self, context: &mut Context<'_>) -> io::Result<()> {
         self.silent_ticks += 1;
         let is_waiting = self.awaits_frame || self.peer.is_none();
-        if self.silent_ticks >= if is_waiting { SILENT_TICKS } else { IDLE_TICKS } {
+        let patience = if is_waiting { SILENT_TICKS } else { IDLE_TICKS };
+        if self.silent_ticks >= patience {
             return Err(io::ErrorKind::TimedOut.into());
         }
         if self.own != self.access.shared.advertised() {
