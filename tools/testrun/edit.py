@@ -46,6 +46,7 @@ CLOSEST = {
     "testing/calls/*": ("careless calls",),
     "testing/fuzz/*": ("fuzz",),
     "testing/lab/*": ("lab",),
+    "testing/pods/*": ("history of pods",),
     "testing/scenarios/endings/*": ("each ending of work",),
     "testing/scenarios/listening/*": ("each way of listening",),
     "tools/*": ("tools",),

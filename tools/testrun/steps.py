@@ -192,6 +192,12 @@ def _deployment(subject: str, *programs: str) -> Step:
     return Step(f"{subject} of the guide", "network", command, pytest, covers, after, needs=needs)
 
 
+def _pods(name: str, **env: str) -> Step:
+    covers = (*_PYTHON, *_MANUAL, "examples/*", "testing/pods/*")
+    after, needs = (*_BINDINGS, *_PROGRAM), (ROOT, *map(tool, ("buildah", "bwrap", "micromamba")))
+    return Step(name, "users", "pytest testing/pods", pytest, covers, after, needs=needs, env=env)
+
+
 def _lane(name: str, *steps: Step) -> list[Step]:
     return [replace(step, lane=name) for step in steps]
 
@@ -268,6 +274,10 @@ _LINT = (
     replace(_types("testing/bench/callbacks"), env={"MYPYPATH": "testing/lab"}),
     replace(_types("testing/calls", "--exclude", "/tests/"), env={"MYPYPATH": "testing/calls"}),
     replace(_types("testing/hosts", "--exclude", "/test_"), env={"MYPYPATH": "testing/hosts"}),
+    replace(
+        _types("testing/pods", "--exclude", "/test_"),
+        env={"MYPYPATH": "testing/pods"},
+    ),
     replace(_types(_RIVALS), env={"MYPYPATH": _RIVALS}),
     replace(_lint("benchmark style", _make(_RIVALS, "lint"), f"{_RIVALS}/*"), needs=_GO_NEEDS),
     _lint("generated sources", "python3 tools/generate.py --check", "*"),
@@ -293,6 +303,14 @@ _LINT = (
 _WITHOUT_BUILDS = (
     Step("tools", "unit", "pytest tools/tests", pytest, _TOOLS, _SETUP),
     Step("lab", "unit", "pytest testing/lab", pytest, ("testing/lab/*",), _SETUP),
+    Step(
+        "history of pods",
+        "unit",
+        "pytest testing/pods/test_history.py",
+        pytest,
+        ("testing/pods/*",),
+        _BINDINGS,
+    ),
     Step("page", "unit", f"npm --prefix {_PAGE} test", node, _PAGE_FILES, _SETUP),
 )
 
@@ -493,7 +511,7 @@ _LANES = {
     # Neighbours starve the rigs, nodes with short leases, and a program under valgrind.
     QUIET: (
         "kubernetes default-rig calls endings fencing failures valgrind arbiter rig map-rig "
-        "peerless-rig long-rig long-rig-2 long-arbiter long-map-rig"
+        "peerless-rig long-rig long-rig-2 long-arbiter long-map-rig pods pods-week"
     ),
 }
 
@@ -730,7 +748,6 @@ _RELEASE = (
         _deployment("networks"),
         Step("promtool", "builds", "tools/setup_promtool.sh", after=_SETUP),
         replace(_deployment("alerts"), after=(*_BINDINGS, "promtool")),
-        _deployment("containers", "buildah", "bwrap", "micromamba"),
     ),
     *_part(
         "hosts",
@@ -746,6 +763,7 @@ _RELEASE = (
         ),
     ),
     *_released(_RELEASES[-1]),
+    *_part("pods", _pods("real pods")),
     *_part(
         "default-rig",
         _rig("rig with default leases", "--rigs 3 --faults 45"),
@@ -834,6 +852,7 @@ _NIGHTLY = (
     ),
     *_part("failures", replace(_deployment("failures"), env={"PYTEST_ADDOPTS": "-n 5"})),
     *_part("calls", replace(_slow("careless calls"), env={"FIRST_SEED": "{seed}"})),
+    *_part("pods-week", _pods("a week in real pods", LONG="1")),
     *_part("endings", _slow("each ending of work")),
     *_part(
         "valgrind",
