@@ -64,6 +64,8 @@ pub struct Policy {
     pub fail_sends_without_name: bool,
     /// A node decides no claims while only suspended processes of its machine store them.
     pub await_suspended_keepers: bool,
+    /// The leader of a datacenter needs only a majority of that datacenter's voters, not the cluster's quorum.
+    pub elect_within_datacenter: bool,
 }
 
 /// The values of `defaults` that differ from the one before.
@@ -117,6 +119,7 @@ impl Policy {
             share_startup_runs: since_0_6,
             fail_sends_without_name: since_0_6,
             await_suspended_keepers: since_0_6,
+            elect_within_datacenter: since_0_6,
         }
     }
 }
@@ -341,7 +344,10 @@ pub fn pending_changes(settings: &AllSettings) -> impl Iterator<Item = String> {
         DefaultsEffect::Rejection => Some(format!("the node does not start: {text}")),
         DefaultsEffect::Behaviour => Some((*text).to_owned()),
     });
-    let of_0_6 = CHANGES_OF_0_6.iter().filter(move |_| generation < Generation::V0_6);
+    let by_datacenter = (settings.leader_scope == LeaderScope::Datacenter)
+        .then_some(&"a datacenter that has a majority of its voters keeps its leader during a cut");
+    let of_0_6 = CHANGES_OF_0_6.iter().chain(by_datacenter);
+    let of_0_6 = of_0_6.filter(move |_| generation < Generation::V0_6);
     let of_0_3 = of_0_3.map(|change| format!("with defaults = \"0.3\", {change}"));
     of_0_3.chain(of_0_6.map(|change| format!("with defaults = \"0.6\", {change}")))
 }

@@ -77,6 +77,14 @@ pub struct RecordWrite {
     pub holder: Option<Arc<str>>,
 }
 
+impl RecordWrite {
+    /// Returns a write with these fields, for the tests of a store.
+    #[must_use]
+    pub const fn new(expected: Option<String>, value: String, holder: Option<Arc<str>>) -> Self {
+        Self { expected, value, holder }
+    }
+}
+
 /// A record as the store has it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
