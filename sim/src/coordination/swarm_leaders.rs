@@ -129,6 +129,9 @@ impl Swarm {
             .lighthouses(list.collect::<Vec<_>>());
         if scopes > 1 {
             config = config.leader_scope("datacenter").datacenter(1_u8);
+            if seed % 2 == 1 {
+                config = config.defaults("0.6"); // each datacenter elects without the other
+            }
         }
         let mut world = World::like_runtime(seed, config.clone());
         world.set_age(Age::draw(seed));

@@ -459,3 +459,74 @@ fn the_candidates_of_a_datacenter_that_cannot_receive_do_not_delay_the_others() 
 fn a_leader_that_restarts_far_away_learns_of_its_successor() {
     assert_eq!(swarm_regions::run(9102).violations, [""; 0]);
 }
+
+/// The nodes of two datacenters that elect a leader each. The first three of each are its voters.
+const SIDES: [[usize; 4]; 2] = [[0, 1, 2, 3], [4, 5, 6, 7]];
+
+fn with_two_leaders(seed: u64, defaults: [&str; 2]) -> World {
+    let voters = (1..).zip(SIDES).flat_map(|(number, side)| {
+        side.into_iter().take(3).map(move |node| format!("{}@{number}", name_of(node)))
+    });
+    let config = plain().lighthouses(Vec::from_iter(voters)).leader_scope("datacenter");
+    let mut world = World::like_runtime(seed, config.clone().datacenter(1_u8));
+    world.give_disks();
+    world.watch_election();
+    for (number, defaults) in (1_u8..).zip(defaults) {
+        world.configure(config.clone().datacenter(number).defaults(defaults));
+        world.start_many(4);
+    }
+    world.wait_until(seconds(20), |world| world.leading().count() == 2);
+    world.run(seconds(10 + seed * 7));
+    world
+}
+
+/// Returns the leader of a side, if all its running nodes know it.
+fn leader_of(world: &World, side: &[usize]) -> Option<usize> {
+    let (leader, term) = world.leading().find(|(node, _)| side.contains(node))?;
+    let mut engines = side.iter().filter_map(|node| world.engine(*node));
+    engines.all(|it| it.leader().is_some_and(|known| known.1 == term)).then_some(leader)
+}
+
+#[test]
+fn datacenters_keep_and_replace_their_leaders_during_a_cut_but_decide_no_claims() {
+    for seed in 0..4 {
+        let mut world = with_two_leaders(seed, ["0.6"; 2]);
+        let tenures = world.tenures().len();
+        world.network.partition(&SIDES[0], &SIDES[1]);
+        world.run(seconds(30));
+        world.assert_tenures(tenures);
+        assert_eq!(valid(&world), [0; 0]);
+        for side in SIDES {
+            assert!(world.claim(side[3], "once", seconds(600), seconds(5)).is_err());
+            world.vanish(leader_of(&world, &side).unwrap());
+            world.wait_until(seconds(6), |world| leader_of(world, &side).is_some());
+        }
+        world.network.heal();
+        world.wait_until(seconds(30), |world| valid(world).len() == 6);
+        world.assert_tenures(tenures + 2);
+        world.assert_sound_leaders();
+    }
+}
+
+#[test]
+fn a_datacenter_without_most_of_its_voters_has_no_leader_until_they_return() {
+    let mut world = with_two_leaders(1, ["0.6"; 2]);
+    world.network.partition(&[0, 1], &[2, 3, 4, 5, 6, 7]);
+    world.run(seconds(20));
+    assert_eq!(valid(&world), [2, 3, 4, 5, 6, 7]);
+    assert!(leader_of(&world, &[0, 1]).is_some() && leader_of(&world, &[2, 3]).is_none());
+    world.vanish(0);
+    world.run(seconds(20));
+    assert_eq!(world.leading().count(), 1);
+    world.network.heal();
+    world.wait_until(seconds(30), |world| leader_of(world, &SIDES[0]).is_some());
+    world.assert_sound_leaders();
+}
+
+#[test]
+fn with_earlier_defaults_the_leader_of_a_datacenter_needs_the_quorum_of_the_cluster() {
+    let mut world = with_two_leaders(1, ["0.5", "0.6"]);
+    world.network.partition(&SIDES[0], &SIDES[1]);
+    world.run(seconds(20));
+    assert_eq!(SIDES.map(|side| leader_of(&world, &side).is_some()), [false, true]);
+}

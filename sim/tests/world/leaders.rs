@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{has_leader, listing, millis, name_of, seconds, started, with_disks};
+use crate::support::{has_leader, listing, millis, name_of, plain, seconds, started, with_disks};
 use seafoam_proto::{Event, EventKind, NodeRank};
 use seafoam_sim::{Random, Tenure, World};
 
@@ -415,4 +415,28 @@ fn the_node_with_the_highest_priority_leads_a_new_cluster() {
     });
     let count = first.count();
     assert!(count >= 18, "{count} of 20");
+}
+
+#[test]
+fn a_leader_whose_renewal_fails_logs_one_warning_with_the_reason() {
+    for (defaults, has_voters) in [("0.2", true), ("0.6", true), ("0.2", false), ("0.6", false)] {
+        let config = if has_voters { listing(0..3) } else { plain().arbiter("custom") };
+        let mut world = World::like_runtime(1, config.defaults(defaults));
+        world.start_many(3);
+        let leader = world.wait_for_leader(seconds(20));
+        world.run(seconds(3));
+        world.watch();
+        world.isolate(leader);
+        if !has_voters {
+            world.store().unreachable_from.insert(leader);
+        }
+        world.run(seconds(10));
+        let warnings = world.take_warnings("stopped leading");
+        let reason =
+            if has_voters { "in time; no response from 10." } else { "arbiter has failed" };
+        assert!(
+            matches!(&*warnings, [(node, line)] if *node == leader && line.contains(reason)),
+            "{defaults}: {warnings:?}"
+        );
+    }
 }

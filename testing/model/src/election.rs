@@ -1,4 +1,7 @@
 //! The steps of the model and their effects. Each step calls the actual rules of the election.
+//!
+//! A candidate can start a round at any time, even without a quorum. The results therefore hold whichever voters a
+//! node must reach before it campaigns: a majority of the cluster's, or only of its datacenter's.
 
 use seafoam_proto::election::rules::{
     Accept, AcceptOutcome, Acceptor, Ballot, Candidate, HighestTerm, Next, Prepare, Record,

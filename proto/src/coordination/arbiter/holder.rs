@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::record::{ADDRESSES, LeaderRecord};
 use super::rules::{Stage, Tenure};
-use super::store::RecordWrite;
+use super::store::{Lane, RecordWrite};
 use super::{Arbiter, ArbiterConditions, LEADS, announcement_of};
 use crate::api::error::Result;
 use crate::api::level::LogLevel;
@@ -155,6 +155,11 @@ impl Arbiter {
         self.contender.end();
     }
 
+    /// Gives the lead up, because too little of its lease is left for the application.
+    pub(crate) fn end_unrenewed_lead(&mut self) {
+        self.end(LogLevel::Warn, &why_unrenewed(&self.lane));
+    }
+
     fn on_tenure_ended(
         &mut self,
         ctx: &mut Context,
@@ -162,14 +167,9 @@ impl Arbiter {
         Tenure { term, stage, until, .. }: Tenure,
     ) {
         let (level, why) = self.holder.end.take().unwrap_or_else(|| {
-            let why = match self.lane.failure() {
-                _ if now < until => "the arbiter has another record".to_owned(),
-                Some(failure) => {
-                    format!("its lease has expired. The arbiter has failed: {failure}")
-                }
-                None => {
-                    "its lease has expired, because its process or the arbiter was slow".to_owned()
-                }
+            let why = match now < until {
+                true => "the arbiter has another record".to_owned(),
+                false => why_unrenewed(&self.lane),
             };
             (LogLevel::Warn, why)
         });
@@ -340,5 +340,12 @@ impl Arbiter {
                 ctx.send_records(address, self.announcements.records());
             }
         }
+    }
+}
+
+fn why_unrenewed(lane: &Lane) -> String {
+    match lane.failure() {
+        Some(failure) => format!("its lease has expired. The arbiter has failed: {failure}"),
+        None => "its lease has expired, because its process or the arbiter was slow".to_owned(),
     }
 }

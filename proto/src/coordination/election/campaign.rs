@@ -108,7 +108,7 @@ impl Campaign {
         if let Some(candidate) = &mut self.candidate {
             candidate.step_down();
         }
-        self.end_leadership(io, LeaseReturn::default());
+        self.end_leadership(io, LeaseReturn::default(), LogLevel::Info, "the voter list changes");
         self.leadership.transfer.end_release(io.ctx, true);
     }
 
@@ -177,7 +177,10 @@ impl Campaign {
     fn renew_or_transfer(&mut self, io: &mut ElectionIo<'_>, peers: &Peers) {
         match self.leadership.transfer.choose_waiting(io, peers) {
             None => self.begin_round(io, false),
-            successor => self.end_leadership(io, LeaseReturn { successor, ticket: None }),
+            successor => {
+                let handover = LeaseReturn { successor, ticket: None };
+                self.end_leadership(io, handover, LogLevel::Info, "another application waits");
+            }
         }
     }
 
@@ -210,26 +213,45 @@ impl Campaign {
 
     /// Ends the leadership of this node if its lease has expired, or if it may not lead any more.
     pub(super) fn check_leadership(&mut self, io: &mut ElectionIo<'_>) {
-        let Some(term) = self.leadership.own_term() else { return };
-        let has_lease = self.leased_term(io.now, &io.voters.timing).is_some();
-        if has_lease && io.may_lead() {
+        if !self.leadership.is_leading() {
             return;
         }
-        let (level, why) = match has_lease {
-            true if io.local.is_leaving => (LogLevel::Info, "it leaves the cluster"),
-            true if io.local.name_taken => (LogLevel::Warn, "another process has its name"),
-            true if io.local.is_stopped => (LogLevel::Warn, "the voter lists conflict"),
-            true if !io.local.is_valid => (LogLevel::Warn, "it has lost the quorum of the voters"),
-            true => (LogLevel::Warn, "leader_eligible was set to false"),
-            false => (LogLevel::Warn, "its lease was not renewed in time"),
+        if self.leased_term(io.now, &io.voters.timing).is_none() {
+            return self.end_unrenewed_lead(io);
+        }
+        let (level, why) = match io.local {
+            _ if io.may_lead() => return,
+            local if local.is_leaving => (LogLevel::Info, "it leaves the cluster"),
+            local if local.name_taken => (LogLevel::Warn, "another process has its name"),
+            local if local.is_stopped => (LogLevel::Warn, "the voter lists conflict"),
+            local if !local.has_quorum => (LogLevel::Warn, "it has lost the quorum of the voters"),
+            _ => (LogLevel::Warn, "leader_eligible was set to false"),
         };
-        log_end(io.ctx, level, term, why);
-        self.end_leadership(io, LeaseReturn::default());
+        self.end_leadership(io, LeaseReturn::default(), level, why);
     }
 
-    /// Ends the leadership of this node, if it leads.
-    pub(super) fn end_leadership(&mut self, io: &mut ElectionIo<'_>, resignation: LeaseReturn) {
+    /// Ends the leadership of this node, because its renewal is late.
+    pub(super) fn end_unrenewed_lead(&mut self, io: &mut ElectionIo<'_>) {
+        let open = self.candidate.as_ref().filter(|candidate| candidate.round(io.now).is_some());
+        // The voters have had no time for a round that has just begun, as after a pause of this process.
+        let open = open.filter(|_| io.now.since(self.round_began) >= RESEND);
+        let mut why = "its lease was not renewed in time".to_owned();
+        if let Some(silent) = open.map(Candidate::unanswered).filter(|voters| *voters != 0) {
+            why = format!("{why}; no response from {}", io.voters.names_of(silent));
+        }
+        self.end_leadership(io, LeaseReturn::default(), LogLevel::Warn, &why);
+    }
+
+    /// Ends the leadership of this node, if it leads, and logs the reason.
+    pub(super) fn end_leadership(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        resignation: LeaseReturn,
+        level: LogLevel,
+        why: &str,
+    ) {
         if let Some(term) = self.leadership.own_term() {
+            log_end(io.ctx, level, term, why);
             self.give_back(io, term, resignation);
         }
     }

@@ -9,6 +9,7 @@ use super::term_file::TermFile;
 use super::transfer::LeaseReturn;
 use super::vote_state::VoteState;
 use crate::api::error::Result;
+use crate::api::level::LogLevel;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::coordination::lead::{not_leader, report_resigned};
 use crate::coordination::will::Will;
@@ -170,24 +171,31 @@ impl Participant {
                 return Ok(());
             }
         }
-        self.give_up(io, LeaseReturn { successor, ticket: Some(ticket) })
+        self.give_up(io, LeaseReturn { successor, ticket: Some(ticket) }, "it has resigned")
     }
 
     /// Gives the lease up, so that the next tenure has a new term.
     pub(crate) fn renew_term(&mut self, io: &mut ElectionIo<'_>) {
-        if self.give_up(io, LeaseReturn::default()).is_ok() {
-            io.ctx.info(format!(
-                "{}: resigns, because exclusive work needs a new term",
-                io.ctx.name()
-            ));
-        }
+        let _not_leader =
+            self.give_up(io, LeaseReturn::default(), "exclusive work needs a new term");
     }
 
-    fn give_up(&mut self, io: &mut ElectionIo<'_>, resignation: LeaseReturn) -> Result<()> {
+    /// Gives the lease up, because too little of it is left for the application.
+    pub(crate) fn end_unrenewed_lead(&mut self, io: &mut ElectionIo<'_>) {
+        self.campaign.end_unrenewed_lead(io);
+        io.rearm();
+    }
+
+    fn give_up(
+        &mut self,
+        io: &mut ElectionIo<'_>,
+        resignation: LeaseReturn,
+        why: &str,
+    ) -> Result<()> {
         if !self.campaign.leadership.is_leading() {
             return Err(not_leader());
         }
-        self.campaign.end_leadership(io, resignation);
+        self.campaign.end_leadership(io, resignation, LogLevel::Info, why);
         io.rearm();
         Ok(())
     }

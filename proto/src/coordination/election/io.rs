@@ -23,8 +23,8 @@ pub(super) const RESEND: Duration = Duration::from_millis(100);
 /// The state of the rest of the engine that decides whether this node takes part in the election.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ElectionConditions {
-    /// This side has a quorum of the voters.
-    pub(crate) is_valid: bool,
+    /// This node reaches enough voters to lead. Safety does not depend on this: only the lease keeps two leaders apart.
+    pub(crate) has_quorum: bool,
     /// This node is leaving the cluster.
     pub(crate) is_leaving: bool,
     /// Another running process uses the name of this node, or may use it.
@@ -39,7 +39,7 @@ pub(crate) struct ElectionConditions {
 impl ElectionConditions {
     /// Returns whether this node may campaign, or keep its lease.
     const fn may_lead(self, settings: &Settings) -> bool {
-        settings.leader_eligible && self.is_valid && self.may_vote()
+        settings.leader_eligible && self.has_quorum && self.may_vote()
     }
 
     /// Two processes with one name would vote twice, and the voters of conflicting lists could elect two leaders.

@@ -15,7 +15,7 @@ use crate::timers::MembershipTimer;
 use crate::wire::{Identity, MemberRecord, Status};
 
 const VALID: ElectionConditions = ElectionConditions {
-    is_valid: true,
+    has_quorum: true,
     is_leaving: false,
     name_taken: false,
     is_stopped: false,
@@ -115,7 +115,7 @@ fn a_node_leads_after_the_silence_of_the_lighthouses() {
 
 #[test]
 fn a_node_that_may_not_lead_neither_campaigns_nor_keeps_its_lease() {
-    let no_quorum = ElectionConditions { is_valid: false, ..VALID };
+    let no_quorum = ElectionConditions { has_quorum: false, ..VALID };
     let leaving = ElectionConditions { is_leaving: true, ..VALID };
     let same_name = ElectionConditions { name_taken: true, ..VALID };
     let other_list = ElectionConditions { is_stopped: true, ..VALID };

@@ -17,7 +17,7 @@ pub struct ElectionView {
     pub scope: u8,
     /// Number of lighthouses in the list.
     pub voters: usize,
-    /// Whether the node is VALID and eligible.
+    /// Whether the node has a quorum for its election, and is eligible.
     pub may_lead: bool,
     /// The state as a lighthouse, or `None` if the node is not one.
     pub voter: Option<VoterView>,
@@ -44,7 +44,7 @@ impl Election {
             configuration: self.voters.configuration,
             scope: self.voters.scope,
             voters: self.voters.len(),
-            may_lead: local.is_valid && ctx.settings.leader_eligible,
+            may_lead: local.has_quorum && ctx.settings.leader_eligible,
             voter,
         }
     }

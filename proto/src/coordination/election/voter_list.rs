@@ -142,6 +142,11 @@ impl VoterList {
         majority(self.names.len())
     }
 
+    /// Returns whether these names include enough voters to grant a lease.
+    pub(crate) fn has_majority_in(&self, names: &[Arc<str>]) -> bool {
+        self.names.iter().filter(|voter| names.contains(voter)).count() >= self.quorum()
+    }
+
     /// Returns all voters as bits.
     pub(super) fn all(&self) -> u16 {
         u16::try_from((1_u32 << self.names.len()) - 1).unwrap_or(u16::MAX)

@@ -29,7 +29,7 @@ use crate::timers::CoordinationTimer;
 /// Number of holds from which on unused jobs are forgotten.
 const REMEMBERED: usize = 2 * limits::JOBS;
 
-/// A voluntary end of the lead.
+/// An end of the lead while its lease is still valid.
 #[derive(Default)]
 pub(crate) struct Resignation {
     pub(crate) successor: Option<Arc<str>>,
@@ -37,6 +37,8 @@ pub(crate) struct Resignation {
     pub(crate) ticket: Option<u64>,
     /// Whether `leader_eligible` becomes false with it.
     pub(crate) retires: bool,
+    /// Whether the application has not asked for it: its tenure has expired ahead of the decider's lease.
+    pub(crate) is_expiry: bool,
 }
 
 /// What the engine must do for a hold.
@@ -282,9 +284,9 @@ impl Holds {
                 // A node that shuts down keeps the lead, with which it moves its own jobs and keys.
                 let is_useless =
                     |lease: GrantedLease| now < lease.until && hold.has_ended(lease.token);
-                let unasked =
-                    (!is_leaving && self.lead.is_some_and(is_useless)).then(Resignation::default);
-                orders.extend(self.resignation.take().or(unasked).map(HoldAction::Resign));
+                let expiry = (!is_leaving && self.lead.is_some_and(is_useless))
+                    .then(|| Resignation { is_expiry: true, ..Resignation::default() });
+                orders.extend(self.resignation.take().or(expiry).map(HoldAction::Resign));
             }
             HoldKey::Lead if hold.is_overdue() && ctx.policy.keep_holds_for_work => {
                 // The work may be the caller of `resign`, and then ends only after that call.

@@ -117,9 +117,19 @@ impl Coordination {
         }
     }
 
+    /// Returns the election of this node's datacenter, if that does not depend on the voters of the others.
+    /// Validity and claims always do.
+    pub(super) fn independent_election(&self, ctx: &Context) -> Option<&Election> {
+        let election = self.election.as_deref().filter(|_| ctx.policy.elect_within_datacenter)?;
+        (!election.voters().is_for_cluster()).then_some(election)
+    }
+
     pub(crate) fn local_state(&self, membership: &Membership) -> ElectionConditions {
         ElectionConditions {
-            is_valid: self.quorum.is_valid(),
+            has_quorum: match self.independent_election(&membership.ctx) {
+                Some(election) => election.voters().has_majority_in(&self.quorum.validity().seen),
+                None => self.quorum.is_valid(),
+            },
             is_leaving: membership.has_left(),
             name_taken: membership.may_lack_name(),
             is_stopped: self

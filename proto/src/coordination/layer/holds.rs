@@ -119,7 +119,12 @@ impl Coordination {
         now: Time,
         resignation: Resignation,
     ) {
-        let Resignation { successor, ticket, retires } = resignation;
+        let Resignation { successor, ticket, retires, is_expiry } = resignation;
+        if is_expiry {
+            // These deciders log why the renewal is late. The resignation then finds nothing to do.
+            self.with_election(membership, now, |node, io| node.end_unrenewed_lead(io));
+            self.arbiter.iter_mut().for_each(|arbiter| arbiter.end_unrenewed_lead());
+        }
         if self.resign(membership, now, successor.as_deref(), ticket.unwrap_or(NO_TICKET)).is_err()
         {
             // The lead or the successor was lost while the work stopped. The tenure cannot resume.

@@ -43,7 +43,12 @@ impl Coordination {
 
     /// The election reacts before the program receives the event.
     fn on_quorum_change(&mut self, membership: &mut Membership, now: Time, change: QuorumChange) {
-        if change == QuorumChange::State {
+        let concerns_election = match change {
+            QuorumChange::None => false,
+            QuorumChange::Lighthouses => self.independent_election(&membership.ctx).is_some(),
+            QuorumChange::State => true,
+        };
+        if concerns_election {
             self.candidacy_changed(membership, now);
         }
         if change != QuorumChange::None {
