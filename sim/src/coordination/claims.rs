@@ -67,7 +67,7 @@ impl World {
         }
     }
 
-    /// Sets whether a host's writes of claims fail.
+    /// Sets whether a host's writes of the term and of claims fail.
     #[doc(hidden)]
     pub fn fill_disk(&mut self, node: usize, is_full: bool) {
         if let Some(host) = self.hosts.get_mut(node) {

@@ -77,3 +77,30 @@ fn voters_are_reported_while_a_write_of_the_claims_the_term_or_the_list_hangs() 
         assert_states(&mut world, [VoteState::DiskError; 3]);
     }
 }
+
+#[test]
+fn idle_voters_notice_a_full_disk_and_its_repair_within_a_minute() {
+    let mut world = watched();
+    let tenures = world.tenures().len();
+    for (is_full, state) in [(true, VoteState::DiskError), (false, VoteState::Ready)] {
+        (0..2).for_each(|voter| world.fill_disk(voter, is_full));
+        world.run(seconds(65));
+        assert_states(&mut world, [state, state, VoteState::Ready]);
+    }
+    world.assert_tenures(tenures);
+}
+
+#[test]
+fn idle_voters_notice_a_hanging_disk_and_grant_no_term_until_it_responds() {
+    let mut world = watched();
+    world.slow_disks(seconds(100));
+    world.run(seconds(65));
+    assert_states(&mut world, [VoteState::DiskError; 3]);
+    // A later write would now overtake the one that hangs.
+    world.slow_disks(millis(10));
+    world.call(world.leader(), |engine, now| engine.resign(now, 1));
+    world.run(seconds(10));
+    assert_eq!(world.leading().next(), None);
+    world.wait_for_leader(seconds(100));
+    world.assert_sound_leaders();
+}

@@ -31,6 +31,7 @@ impl Participant {
         }
         if let Some(voter) = &mut self.voter {
             voter.continue_recovery(io, self.list_store.is_written);
+            voter.check_disk(io);
         }
         self.campaign.tick(io, &self.peers);
         self.list_tick(io);

@@ -10,6 +10,7 @@ mod adoption;
 mod campaign;
 mod candidates;
 mod conflict;
+mod disk_check;
 mod ignored;
 mod inputs;
 mod io;

@@ -1,4 +1,4 @@
-//! The file in which a lighthouse stores the highest term. It is written once for each term.
+//! The file in which a lighthouse stores the highest term. It changes once for each term.
 
 use std::str::Lines;
 use std::time::Duration;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::disk_check::DiskCheck;
 use super::io::{ElectionConditions, ElectionIo};
 use super::owners::member_of;
 use super::recovery::{LIST_HAS_DOUBLED, TermRecovery};
@@ -57,6 +58,7 @@ pub(crate) struct Voter {
     /// The highest term that is being written to disk.
     writing: Option<HighestTerm>,
     pub(super) writes: WriteWatch,
+    disk_check: DiskCheck,
     reserved: Option<Reservation>,
     /// Set while this voter does not know the highest term. It does not vote then.
     pub(super) recovery: Option<TermRecovery>,
@@ -81,6 +83,7 @@ impl Voter {
             has_disk: false,
             writing: None,
             writes: WriteWatch::default(),
+            disk_check: DiskCheck::Off,
             reserved: None,
             recovery: None,
             has_list_doubled: false,
@@ -128,6 +131,8 @@ impl Voter {
                 if list_changed && !voters.is_of_present_list(ctx, &file) {
                     let own = voters.is_previous(file.configuration).then_some(file.floor);
                     self.recovery = Some(TermRecovery::after_change(voters.len(), own));
+                } else {
+                    self.disk_check = DiskCheck::after(now, file);
                 }
                 self.has_list_doubled = voters.is_of_minority(ctx, &file);
                 // A lease of the other configuration may not have expired yet.
@@ -191,6 +196,7 @@ impl Voter {
         self.index = index;
         self.recovery = Some(TermRecovery::after_change(voters.len(), own));
         self.writing = None;
+        self.disk_check = DiskCheck::Off;
         self.reserved = None;
     }
 
@@ -289,6 +295,8 @@ impl Voter {
             }
             // A repeated Accept waits for the same write.
             Some(AcceptOutcome::Persist(highest)) if self.writing == Some(highest) => {}
+            // The check's older file must not overtake this one. The candidate retransmits.
+            Some(AcceptOutcome::Persist(_)) if self.disk_check.is_running() => {}
             Some(AcceptOutcome::Persist(highest)) => {
                 self.writing = Some(highest);
                 self.persist_term(io, highest);
@@ -307,6 +315,16 @@ impl Voter {
         io.ctx.transmits.push_back(Transmit::Persist { file });
     }
 
+    /// Writes the stored file again if that is due, and no newer one is being written.
+    pub(super) fn check_disk(&mut self, io: &mut ElectionIo<'_>) {
+        if self.writing.is_none()
+            && let Some(file) = self.disk_check.begin(io.now)
+        {
+            self.writes.begin(io.now);
+            io.ctx.transmits.push_back(Transmit::Persist { file });
+        }
+    }
+
     /// Handles the result of a [`Transmit::Persist`]. Returns whether a grant has waited for it.
     pub(super) fn on_persisted(
         &mut self,
@@ -314,6 +332,10 @@ impl Voter {
         file: &TermFile,
         written: bool,
     ) -> bool {
+        if self.disk_check.end(io.now, file) {
+            self.writes.end(written);
+            return false;
+        }
         self.writes.end_for_term(io.now, self.timing.lease, written);
         if self.writing == Some(file.floor) {
             self.writing = None; // if the write failed, the next Accept repeats it
@@ -327,6 +349,9 @@ impl Voter {
             && self.recovery.take_if(|recovery| recovery.on_written(io.ctx, file.floor)).is_some()
         {
             self.acceptor.recover(file.floor);
+        }
+        if self.recovery.is_none() {
+            self.disk_check = DiskCheck::after(io.now, *file);
         }
         let Some(grant) = self.acceptor.on_persisted(io.now, file.floor) else {
             return false;

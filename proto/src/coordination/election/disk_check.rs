@@ -1,0 +1,47 @@
+//! When an idle voter writes its file `term` again, so that a full or hanging disk shows before an election needs it.
+
+use std::time::Duration;
+
+use super::term_file::TermFile;
+use crate::time::Time;
+
+const INTERVAL: Duration = Duration::from_secs(60);
+
+/// A check writes exactly what the disk holds, so it changes nothing that a restart reads.
+#[derive(Clone, Copy, Default)]
+pub(super) enum DiskCheck {
+    /// The voter has no file of its present list.
+    #[default]
+    Off,
+    Scheduled(TermFile, Time),
+    Running(TermFile),
+}
+
+impl DiskCheck {
+    /// Returns the next check of a file that the disk holds.
+    pub(super) fn after(now: Time, file: TermFile) -> Self {
+        Self::Scheduled(file, now + INTERVAL)
+    }
+
+    /// Returns the file to write if the check is due.
+    pub(super) fn begin(&mut self, now: Time) -> Option<TermFile> {
+        let Self::Scheduled(file, due) = *self else { return None };
+        (now >= due).then(|| {
+            *self = Self::Running(file);
+            file
+        })
+    }
+
+    pub(super) const fn is_running(self) -> bool {
+        matches!(self, Self::Running(_))
+    }
+
+    /// Handles the result of a write. Returns whether that was the check.
+    pub(super) fn end(&mut self, now: Time, file: &TermFile) -> bool {
+        let is_check = matches!(self, Self::Running(checked) if checked == file);
+        if is_check {
+            *self = Self::after(now, *file);
+        }
+        is_check
+    }
+}
