@@ -49,7 +49,7 @@ pub struct Engine {
     /// `None` until the application opens a map.
     maps: Option<Box<Maps>>,
     shutdown: Shutdown,
-    next_fill_check: Time,
+    fill_warnings: sizes::FillWarnings,
 }
 
 impl Engine {
@@ -84,7 +84,7 @@ impl Engine {
             coordination,
             maps: None,
             shutdown: Shutdown::default(),
-            next_fill_check: now,
+            fill_warnings: sizes::FillWarnings::default(),
         }
     }
 

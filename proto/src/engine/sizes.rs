@@ -22,6 +22,14 @@ const FILL_WARNING_INTERVAL: Duration = Duration::from_secs(600);
 /// minute.
 const OTHERS: usize = limits::SURVEYS + limits::LINKS + 10 + 128;
 
+/// Limits the warnings about each table that fills up.
+#[derive(Default)]
+pub(super) struct FillWarnings {
+    next_check: Time,
+    /// The existing tables that were reported, and until when they are not reported again.
+    muted: Vec<(FilledTable, Time)>,
+}
+
 /// One table or queue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Size {
@@ -81,18 +89,25 @@ impl Engine {
     }
 
     pub(super) fn warn_of_full_tables(&mut self, now: Time) {
-        if now < self.next_fill_check {
+        if now < self.fill_warnings.next_check {
             return;
         }
-        self.next_fill_check = now + FILL_CHECK_INTERVAL;
+        self.fill_warnings.next_check = now + FILL_CHECK_INTERVAL;
         // Filters first, so that an idle engine allocates nothing.
-        for fill in Vec::from_iter(self.iter_fills().filter(Fill::is_nearly_full)) {
-            let (_, detail, fix) = fill.explain();
-            self.membership
-                .ctx
-                .warn(format!("the {fill} is {} % full. {detail}: {fix}", fill.percent()));
-            self.next_fill_check = now + FILL_WARNING_INTERVAL;
+        let fills = Vec::from_iter(self.iter_fills().filter(Fill::is_nearly_full));
+        let mut muted = std::mem::take(&mut self.fill_warnings.muted);
+        muted.retain(|(table, until)| {
+            now < *until && self.iter_fills().any(|it| it.table == *table)
+        });
+        for fill in fills {
+            if muted.iter().all(|(table, _)| *table != fill.table) {
+                let (_, detail, fix) = fill.explain();
+                let text = format!("the {fill} is {} % full. {detail}: {fix}", fill.percent());
+                self.membership.ctx.warn(text);
+                muted.push((fill.table, now + FILL_WARNING_INTERVAL));
+            }
         }
+        self.fill_warnings.muted = muted;
     }
 
     /// Returns every table and queue whose size depends on received packets.

@@ -41,9 +41,14 @@ impl Shared {
     }
 
     pub fn open(&mut self, node: usize, options: MapOptions) -> Result<()> {
+        self.open_named(node, "logins", options)
+    }
+
+    /// Opens a map, which the following calls use.
+    pub fn open_named(&mut self, node: usize, name: &str, options: MapOptions) -> Result<()> {
         self.id = Some(
             self.world
-                .command(node, |engine, now| engine.open_map(now, "logins", options, 0))
+                .command(node, |engine, now| engine.open_map(now, name, options, 0))
                 .unwrap()?,
         );
         Ok(())

@@ -9,6 +9,7 @@ use seafoam_proto::api::map::{MapEventKind, MapOptions};
 use seafoam_proto::unstable::{EngineExt, MapOperation, MapReply};
 
 use crate::map_calls::{INCREMENT, Shared, expiring, set};
+use crate::steps::Steps;
 use crate::support::{millis, plain, seconds};
 use crate::task_calls::{kubernetes, running, store, voters};
 
@@ -139,6 +140,22 @@ fn a_map_is_reported_from_80_percent_unless_it_evicts() {
         let fills = map.world.command(1, |engine, _| engine.fills()).unwrap();
         assert_eq!(fills.iter().filter(|fill| fill.is_nearly_full()).count(), reports);
     }
+}
+
+#[test]
+fn each_filling_map_is_logged_once_in_ten_minutes() {
+    let map = &mut Shared::new(store(), 1, MapOptions::default().max_bytes(10_000));
+    map.world.watch();
+    for name in ["carts", "prices"] {
+        map.open_named(0, name, map.options).unwrap();
+        map.ready(0).unwrap();
+        map.call(0, "a", set(&[0; 7900])).unwrap();
+        map.world.run(seconds(10));
+        let warnings = map.world.take_warnings("% full");
+        assert!(matches!(&*warnings, [(0, line)] if line.contains(name)), "{warnings:?}");
+    }
+    map.world.run(seconds(600));
+    assert_eq!(map.world.take_warnings("% full").len(), 2);
 }
 
 #[test]
