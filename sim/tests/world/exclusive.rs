@@ -433,3 +433,29 @@ fn exclusive_work_needs_lighthouses() {
     assert_eq!(error.code(), ErrorCode::NotAvailable);
     assert!(error.to_string().contains("lighthouses"));
 }
+
+#[test]
+fn keys_that_are_used_only_through_their_tokens_move_after_their_permit() {
+    for (defaults, waits) in [("0.5", false), ("0.6", true)] {
+        let mut world = World::like_runtime(1, listing(0..3).defaults(defaults));
+        world.leave_reading_to_caller();
+        world.start_many(NODES);
+        let leader = world.wait_for_leader(seconds(12));
+        let nodes = Vec::from_iter((3..NODES).filter(|node| *node != leader).take(2));
+        let groups = Vec::from_iter(nodes.iter().map(|node| {
+            world.call(*node, |engine, now| {
+                let group = engine.join_group(now, "feeds", false)?;
+                engine.share_work_exclusively(now, group, vec!["news".into()], 1).map(|()| group)
+            })
+        }));
+        let has_token = |world: &World, place: usize| {
+            let engine = world.engine(nodes[place]).unwrap();
+            engine.token(world.now, groups[place], "news").is_some()
+        };
+        world.run(seconds(10));
+        let first = (0..2).find(|place| has_token(&world, *place)).expect("a worker");
+        world.shut_down(nodes[first]);
+        let moved = world.wait_until(seconds(10), |world| has_token(world, 1 - first));
+        assert_eq!(moved > seconds(5), waits, "{defaults}: {moved:?}");
+    }
+}

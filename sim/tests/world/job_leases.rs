@@ -175,20 +175,15 @@ fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
 }
 
 #[test]
-fn a_job_continues_elsewhere_after_its_paused_holder_has_woken() {
-    for seed in 0..8 {
-        let (mut world, follower) = led(seed, false);
+fn a_holder_that_wakes_from_a_pause_does_not_stop_its_successor() {
+    for seed in 0..12 {
+        let (mut world, follower) = led(seed, seed % 3 == 0);
         let old = give(&mut world, follower, JOB);
         world.pause(follower, seconds(9));
         world.run(millis(9001));
-        let (successor, term) = holder(&mut world, JOB).expect("a holder");
-        world.run(seconds(1));
+        assert_kept(&mut world, JOB, seconds(2));
         world.command(follower, |engine, now| engine.resign_job(now, JOB, old));
-        // The successor can be told to stop once.
-        if holder(&mut world, JOB).is_none() {
-            world.command(successor, |engine, now| engine.resign_job(now, JOB, term));
-        }
-        world.run(seconds(3));
+        assert_kept(&mut world, JOB, seconds(3));
         assert_ne!(holder(&mut world, JOB).expect("a holder").0, follower, "seed {seed}");
     }
 }

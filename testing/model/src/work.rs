@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seafoam_proto::Time;
 use seafoam_proto::assignment::{
-    Ask, Assigner, Assignment, KeySet, Offer, TERM_STEP, Tenure, Worker,
+    Ask, Assigner, Assignment, KeySet, Offer, Record, TERM_STEP, Tenure, Worker,
 };
 use stateright::{Model, Property};
 
@@ -54,6 +54,8 @@ pub enum Incident {
     Drop,
     /// Each worker lists only one of the two keys of the slot, and the leader is lost.
     DifferentLists,
+    /// A program confirms its stop at any time after its permit has ended, as after a pause of its process.
+    Pause,
 }
 
 /// The limits of one exploration.
@@ -92,6 +94,8 @@ pub struct WorkState {
     leader: Assigner,
     asks: BTreeSet<(usize, Ask)>,
     answers: BTreeSet<(usize, Assignment)>,
+    /// Whether the leader has taken the key from the worker that has it and should have it.
+    has_interrupted: bool,
 }
 
 /// A step of the model.
@@ -131,6 +135,7 @@ impl Model for Work {
             leader,
             asks: BTreeSet::new(),
             answers: BTreeSet::new(),
+            has_interrupted: false,
         });
         state.into_iter().collect()
     }
@@ -140,7 +145,7 @@ impl Model for Work {
             steps.push(WorkStep::Tick);
         }
         let drops = self.incident == Incident::Drop;
-        if state.term == FIRST_TERM && !drops {
+        if state.term == FIRST_TERM && self.changes_leader() {
             steps.push(WorkStep::NextLeader);
         }
         for (place, side) in state.sides.iter().enumerate() {
@@ -169,7 +174,9 @@ impl Model for Work {
                     // The program has stopped when its permit ends.
                     side.worker.expire(state.now, STOP_ID);
                     if state.now >= side.worker.until() {
-                        side.worker.stopped_all();
+                        if self.incident != Incident::Pause {
+                            side.worker.stopped_all();
+                        }
                         side.busy = KeySet::default();
                     }
                 }
@@ -178,17 +185,7 @@ impl Model for Work {
                 (state.term, state.leader) = (SECOND_TERM, self.successor(last)?);
             }
             WorkStep::Ask(place, term) => self.ask(&mut state, place, term),
-            WorkStep::Question(place, ask) => {
-                // The same leader ignores a repetition, but the next one may get it.
-                if state.term == SECOND_TERM || self.incident == Incident::Drop {
-                    state.asks.remove(&(place, ask.clone()));
-                }
-                let (id, name) = (u32::from(place == 0) + 1, ["b", "a"][place].into());
-                if state.leader.on_ask(state.now, id, &name, &ask) {
-                    let answer = state.leader.answer(state.now, id, &ask, || true);
-                    state.answers.extend(answer.map(|answer| (place, answer)));
-                }
-            }
+            WorkStep::Question(place, ask) => self.answer(&mut state, place, &ask),
             WorkStep::Answer(place, answer) => {
                 state.answers.remove(&(place, answer.clone())); // a repetition is ignored
                 self.receive(&mut state, place, answer);
@@ -219,6 +216,9 @@ impl Model for Work {
             Property::always("one worker at most works on a key", |_, state: &WorkState| {
                 KEYS.iter().all(|key| !state.sides.iter().all(|side| side.busy.contains(*key)))
             }),
+            Property::always("a late stop interrupts no other worker", |_, state: &WorkState| {
+                !state.has_interrupted
+            }),
             // Without these, a model in which nothing happens would pass.
             Property::sometimes(
                 "keys move to the other worker",
@@ -237,6 +237,10 @@ impl Model for Work {
                         Incident::Handover => working.any(is_new) && state.now < Time(1) + HOLD,
                         Incident::Drop => working.any(|side| side.has_dropped),
                         Incident::DifferentLists => working.count() == WORKERS,
+                        Incident::Pause => {
+                            working.count() == 1
+                                && state.leader.holders(state.now).count() == WORKERS
+                        }
                     }
                 },
             ),
@@ -244,7 +248,15 @@ impl Model for Work {
     }
 }
 
+fn record_of(leader: &Assigner, id: u32) -> Option<&Record> {
+    leader.workers().find(|(worker, _)| *worker == id).map(|(_, record)| record)
+}
+
 impl Work {
+    const fn changes_leader(&self) -> bool {
+        !matches!(self.incident, Incident::Drop | Incident::Pause)
+    }
+
     fn leader(&self, term: u64, ready: Time, holders: Vec<(u32, Time)>) -> Option<Assigner> {
         let hold = if self.broken == Some(BrokenRule::ShortHold) { PERMIT / 2 } else { HOLD };
         Assigner::new(Tenure { term, permit: PERMIT, hold, ready }, holders, 1)
@@ -270,6 +282,27 @@ impl Work {
         let ask = Ask { term, ..side.worker.ask(state.now, noted, offer) };
         state.asks.insert((place, ask));
         state.asks_left -= 1;
+    }
+
+    fn answer(&self, state: &mut WorkState, place: usize, ask: &Ask) {
+        // The same leader ignores a repetition, but the next one may get it.
+        if state.term == SECOND_TERM || !self.changes_leader() {
+            state.asks.remove(&(place, ask.clone()));
+        }
+        let (now, id) = (state.now, u32::from(place == 0) + 1);
+        let had_key = record_of(&state.leader, id).is_some_and(|record| {
+            now < record.until
+                && record.told == (ask.version, ask.keys.clone())
+                && !ask.keys.is_empty()
+        });
+        if !state.leader.on_ask(now, id, &["b", "a"][place].into(), ask) {
+            return;
+        }
+        let Some(answer) = state.leader.answer(now, id, ask, || true) else { return };
+        let is_wanted = record_of(&state.leader, id).is_some_and(|it| !it.wanted.is_empty());
+        state.has_interrupted |=
+            self.incident == Incident::Pause && had_key && is_wanted && answer.keys.is_empty();
+        state.answers.insert((place, answer));
     }
 
     fn receive(&self, state: &mut WorkState, place: usize, mut answer: Assignment) {

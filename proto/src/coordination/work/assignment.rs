@@ -261,6 +261,8 @@ pub struct Record {
     pub told: (u64, KeySet),
     /// The keys that it should have.
     pub wanted: KeySet,
+    /// The keys of the last answer, if this leader has found that no other worker held them when it gave them.
+    exclusive: KeySet,
     /// Time of the worker's last question, by its clock.
     asked: Time,
     /// Whether the leader has requested a question since the last one.
@@ -387,6 +389,7 @@ impl Assigner {
             until: now,
             told: (ask.version, ask.keys.clone()),
             wanted: KeySet::default(),
+            exclusive: KeySet::default(),
             asked: Time::ZERO,
             is_woken: false,
         });
@@ -428,6 +431,7 @@ impl Assigner {
             if !added.is_empty() && !may_add() {
                 keys = keys.without(&added).rounded_down();
             }
+            self.workers.get_mut(&id)?.exclusive.clone_from(&keys);
             if keys != ask.keys {
                 self.give(id, keys, ask.version);
             }
@@ -444,13 +448,19 @@ impl Assigner {
     /// Returns the keys that a worker can have now.
     fn keys_for(&mut self, id: u32, ask: &Ask) -> Option<KeySet> {
         self.divide();
-        let others = self.workers().filter(|(other, _)| *other != id);
-        // This applies even to the keys in the question, which can be so late that they have moved meanwhile.
-        let taken = others.fold(KeySet::default(), |all, (_, record)| all.union(&record.held));
+        let record = self.workers.get(&id)?;
+        let others = self.workers().filter(|(other, _)| *other != id).map(|(_, record)| record);
+        let (held, worked) = others.fold(Default::default(), |all: (KeySet, KeySet), other| {
+            (all.0.union(&other.held), all.1.union(&other.told.1))
+        });
+        // Another worker that is only stopping a key of this one has woken after its permit had expired. It takes
+        // nothing away. The keys in the question do not prove that: it can be so late that they have moved meanwhile.
+        let kept = ask.keys.without(&ask.keys.without(&record.exclusive)).without(&worked);
+        let taken = held.without(&kept);
         // Its program must have stopped before it can begin again: another worker may have changed
         // what it read.
         let stopping = ask.stopping.without(&ask.keys);
-        let keys = self.workers.get(&id)?.wanted.without(&taken).without(&stopping);
+        let keys = record.wanted.without(&taken).without(&stopping);
         let is_exact = ask.offer.takes_exceptions && keys.is_small();
         Some(if is_exact { keys } else { keys.rounded_down() })
     }
@@ -627,6 +637,25 @@ mod tests {
         assert!(table.leader.on_ask(table.now, 1, &"worker 1".into(), &late));
         let answer = table.leader.answer(table.now, 1, &late, || true).expect("an answer");
         assert_eq!((late.keys.slot_count(), answer.keys.slot_count()), (SLOTS.into(), 0));
+    }
+
+    #[test]
+    fn a_worker_that_wakes_after_its_keys_have_moved_does_not_stop_their_next_worker() {
+        let mut table = Table::new(&[1, 0]);
+        table.run(8);
+        table.now = table.now + HOLD;
+        (table.workers[0].1, table.workers[1].1) = (offer(0), offer(1));
+        table.ask(1);
+        let version = table.workers[1].0.version;
+        assert!(table.workers[0].0.expire(table.now, 9).is_some());
+        table.run(3);
+        assert_eq!((table.shares(), table.workers[1].0.version), (vec![0, SLOTS.into()], version));
+        // Once that worker has given the keys back, they wait for the work that is still stopping.
+        for (weight, seconds) in [(0, 2), (1, 3)] {
+            table.workers[1].1 = offer(weight);
+            table.run(seconds);
+        }
+        assert_eq!(table.shares(), [0, 0]);
     }
 
     #[test]

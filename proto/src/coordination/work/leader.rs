@@ -281,7 +281,9 @@ impl Leader {
     fn choose_holder(&mut self, ctx: &Context, now: Time, name: &str) {
         let Some(table) = self.tables.get(name).filter(|_| job_of(name).is_some()) else { return };
         let waiting = table.assigner.workers().filter(|(_, record)| record.offer.weight > 0);
-        let holder = waiting.clone().find(|(_, record)| !record.held.is_empty()).map(|(id, _)| id);
+        // A former holder that wakes from a pause is only stopping, and yields to the one that works.
+        let holders = waiting.clone().filter(|(_, record)| !record.held.is_empty());
+        let holder = holders.min_by_key(|(_, record)| record.told.1.is_empty()).map(|(id, _)| id);
         let chosen = holder.or_else(|| {
             let jobs = self.job_holders(ctx, now);
             // A candidate that has missed a question may be gone, and the job would wait for it.
