@@ -345,6 +345,12 @@ impl Watch {
         if self.is_lost || now >= kill_at {
             self.by_guard |= !self.orphaned;
             self.signal(Signal::KILL);
+            if self.kills + 1 == MAX_KILLS {
+                self.written = Some(say(
+                    "SIGKILL has not ended all processes of the command, perhaps because they run as \
+                     another user: they can work beside the next leader",
+                ));
+            }
             self.kills = (self.kills + 1).min(MAX_KILLS);
             return AGAIN * self.kills;
         }

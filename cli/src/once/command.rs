@@ -119,8 +119,13 @@ fn pass_on(child: &Child, number: i32) {
         return;
     }
     let pid = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
-    if let (Some(pid), Some(signal)) = (pid, Signal::from_named_raw(number)) {
-        let _ = kill_process(pid, signal); // fails if the command has changed its user
+    if let (Some(pid), Some(signal)) = (pid, Signal::from_named_raw(number))
+        && let Err(error) = kill_process(pid, signal)
+    {
+        // The command has changed its user.
+        crate::show::complain(&format!(
+            "the signal {number} cannot be passed to the command: {error}"
+        ));
     }
 }
 

@@ -10,6 +10,7 @@ use tokio::sync::Semaphore;
 use super::answer::Failure;
 use super::query::Query;
 use super::source::{File, Member, Reopen};
+use super::tasks::Scrapes;
 use crate::{Cluster, Node, Result};
 
 /// Timeout of calls that ask other members, if the client gives none.
@@ -25,6 +26,7 @@ pub(super) struct Asked {
     pub(super) body: Bytes,
     /// Places for event streams.
     pub(super) streams: Arc<Semaphore>,
+    pub(super) scrapes: Arc<Scrapes>,
     /// Files of the page that only a simulated cluster has.
     pub(super) files: &'static [File],
     /// False if the endpoint has `admin_requires_key`, and the client has not proved that it has a key.

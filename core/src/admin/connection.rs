@@ -27,7 +27,9 @@ use super::places::{Activity, Busy, Place, Places};
 use super::query::Query;
 use super::routes;
 use super::source::{Reopen, Simulation, Source};
+use super::tasks::Scrapes;
 use crate::limits;
+use crate::log::LogLimiter;
 
 /// Time in which a client must send a request, and the time for which a connection may be idle.
 const REQUEST_TIME: Duration = Duration::from_secs(30);
@@ -47,11 +49,13 @@ pub(super) struct State {
     guard: Guard,
     /// Places for event streams.
     streams: Arc<Semaphore>,
+    scrapes: Arc<Scrapes>,
 }
 
 impl State {
     pub(super) fn new(source: Arc<dyn Source>, guard: Guard) -> Arc<Self> {
-        Arc::new(Self { source, guard, streams: Arc::new(Semaphore::new(limits::ADMIN_STREAMS)) })
+        let streams = Arc::new(Semaphore::new(limits::ADMIN_STREAMS));
+        Arc::new(Self { source, guard, streams, scrapes: Arc::default() })
     }
 }
 
@@ -59,12 +63,19 @@ impl State {
 pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: oneshot::Receiver<()>) {
     let mut places = Places::default();
     let mut connections = JoinSet::new();
+    let failing = LogLimiter::default();
     let serve = async {
         loop {
             while connections.try_join_next().is_some() {}
-            let Ok(stream) = listener.accept().await else {
-                sleep(PAUSE).await;
-                continue;
+            let stream = match listener.accept().await {
+                Ok(stream) => stream,
+                Err(error) => {
+                    failing.warn(format_args!(
+                        "the admin endpoint cannot accept a connection: {error}"
+                    ));
+                    sleep(PAUSE).await;
+                    continue;
+                }
             };
             let (place, activity) = (places.make_room(Instant::now()), Activity::new());
             let connection = serve(stream, Arc::clone(&state), place, Arc::clone(&activity));
@@ -155,10 +166,20 @@ async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome
         Method::GET | Method::HEAD => Bytes::new(),
         _ => read(request.into_body()).await?,
     };
-    let streams = Arc::clone(&state.streams);
+    let (streams, scrapes) = (Arc::clone(&state.streams), Arc::clone(&state.scrapes));
     let files = simulation.map_or(&[][..], Simulation::files);
-    (route.run)(Asked { member, reopen, segment, query, body, streams, files, has_key_access })
-        .await
+    (route.run)(Asked {
+        member,
+        reopen,
+        segment,
+        query,
+        body,
+        streams,
+        scrapes,
+        files,
+        has_key_access,
+    })
+    .await
 }
 
 /// Splits `/from/NAME/members` into the name of the member that is asked, and the rest.

@@ -16,7 +16,7 @@ use super::asked::{Asked, USUAL_TIMEOUT};
 use super::events::EventBody;
 use super::query::Parameter;
 use super::source::Leader;
-use super::tasks::{self, RecordRequest};
+use super::tasks::RecordRequest;
 use super::value::{Object, object, read_texts};
 use super::{failures, groups, json, listing, metrics, openapi, page, status, voters};
 use crate::api::config::ALL_CONFIG_KEYS;
@@ -491,7 +491,7 @@ async fn readiness(asked: Asked) -> Outcome {
 
 async fn prometheus(asked: Asked) -> Outcome {
     failures::survey(asked.cluster()?).await?;
-    let records = tasks::for_metrics(asked.cluster()?).await?;
+    let records = asked.scrapes.records(asked.cluster()?).await?;
     Ok(whole(metrics::KIND, metrics::render(asked.cluster()?, &records)?))
 }
 

@@ -1,9 +1,11 @@
 //! Scheduled tasks and locks, as the endpoint shows them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::Engine;
 use seafoam_proto::unstable::EngineExt;
+use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 
 use super::value::{ToJson, object};
@@ -65,20 +67,35 @@ pub(super) struct Records {
     pub(super) locks: Option<Vec<LockRecord>>,
 }
 
-/// Returns the records that this node stores. With an arbiter, only the leader has any, so that the load on
-/// the store does not grow with the number of nodes.
-pub(super) async fn for_metrics(cluster: &Cluster) -> Result<Records> {
-    if cluster.all_settings()?.arbiter.is_none() || !cluster.is_leader() {
-        return cluster.shared.with_engine(|engine, now| {
-            Ok(Records { tasks: engine.kept_tasks(now), locks: Some(engine.kept_locks(now)) })
+/// The last list that a scrape has read from the arbiter, and when it was complete. Concurrent scrapes share one,
+/// because the engine accepts only a few requests for lists at a time.
+#[derive(Default)]
+pub(super) struct Scrapes(Mutex<Option<(Instant, Arc<Records>)>>);
+
+impl Scrapes {
+    /// Returns the records that this node stores. With an arbiter, only the leader has any, so that the load on
+    /// the store does not grow with the number of nodes.
+    pub(super) async fn records(&self, cluster: &Cluster) -> Result<Arc<Records>> {
+        if cluster.all_settings()?.arbiter.is_none() || !cluster.is_leader() {
+            return cluster.shared.with_engine(|engine, now| {
+                let (tasks, locks) = (engine.kept_tasks(now), Some(engine.kept_locks(now)));
+                Ok(Arc::new(Records { tasks, locks }))
+            });
+        }
+        let began = Instant::now();
+        // The lock is fair, so only scrapes with an earlier deadline come first.
+        let mut last = self.0.lock().await;
+        if let Some((_, records)) = last.as_ref().filter(|(completed, _)| *completed > began) {
+            return Ok(Arc::clone(records));
+        }
+        // Both requests start here, and run concurrently. The gauge `arbiter_failing` reports a failure.
+        let tasks = timeout_at(began + SCRAPE_TIME, cluster.tasks());
+        let locks = timeout_at(began + SCRAPE_TIME, list_locks(cluster));
+        let records = Arc::new(Records {
+            tasks: tasks.await.ok().and_then(Result::ok).unwrap_or_default(),
+            locks: locks.await.ok().and_then(Result::ok),
         });
+        *last = Some((Instant::now(), Arc::clone(&records)));
+        Ok(records)
     }
-    let deadline = Instant::now() + SCRAPE_TIME;
-    // Both requests start here, and run concurrently. The gauge `arbiter_failing` reports a failure.
-    let tasks = timeout_at(deadline, cluster.tasks());
-    let locks = timeout_at(deadline, list_locks(cluster));
-    Ok(Records {
-        tasks: tasks.await.ok().and_then(Result::ok).unwrap_or_default(),
-        locks: locks.await.ok().and_then(Result::ok),
-    })
 }

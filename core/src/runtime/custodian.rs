@@ -10,6 +10,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
 use crate::limits;
+use crate::log::LogLimiter;
 use crate::shared::Shared;
 
 /// Time in which a new connection must bring a will.
@@ -25,10 +26,18 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// Accepts connections while the cluster runs.
 pub(super) async fn listen(shared: Arc<Shared>, listener: Listener) {
     let places = Arc::new(Semaphore::new(limits::WILLS));
+    let failing = LogLimiter::default();
     loop {
-        let Ok(connection) = listener.accept().await else {
-            sleep(ACCEPT_PAUSE).await;
-            continue;
+        let connection = match listener.accept().await {
+            Ok(connection) => connection,
+            Err(error) => {
+                failing.warn(format_args!(
+                    "the last will of a member on this host cannot be accepted, so its work would \
+                     wait for its lease after a crash: {error}"
+                ));
+                sleep(ACCEPT_PAUSE).await;
+                continue;
+            }
         };
         let Ok(place) = Arc::clone(&places).try_acquire_owned() else {
             shared.counters.wills_refused.one();

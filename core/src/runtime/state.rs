@@ -259,7 +259,7 @@ pub(super) async fn remember<T: Clone + PartialEq + Display + Send + 'static>(
         let Some(lines) = current().filter(|lines| *lines != written) else { continue };
         let saved = lines.clone();
         match Arc::clone(&dir).write(move |dir| dir.save(file, &saved)).await {
-            Ok(()) => written = lines,
+            Ok(()) => (written, has_failed) = (lines, false),
             Err(_) if has_failed => {}
             Err(error) => {
                 has_failed = true;

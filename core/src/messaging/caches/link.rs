@@ -9,11 +9,12 @@ use tokio::time::timeout;
 use super::exchange::{Exchange, SharedInbox, TICK};
 use super::inbox::Invalidation;
 use crate::cluster::Cluster;
+use crate::log::logged;
 use crate::runtime::spawn;
 use crate::shared::pending::Pending;
 use crate::shared::{Shared, defect};
 use crate::sync::Mutex;
-use crate::{Error, Result};
+use crate::{Error, ErrorCode, Result};
 
 /// Maximum length of the name of a cache. With its prefix, it is also the name of a group.
 const NAME_BYTES: usize = 58;
@@ -44,8 +45,11 @@ impl Task {
     fn step(&self) -> bool {
         let mut exchange = self.0.exchange.lock();
         let result = exchange.as_mut().map_or(Ok(false), Exchange::advance);
-        if result.is_err() {
+        if let Err(error) = &result {
             *exchange = None;
+            if error.code() != ErrorCode::Closed {
+                logged!(Error, "the caches of this node exchange no more invalidations: {error}");
+            }
         }
         result.unwrap_or(false)
     }

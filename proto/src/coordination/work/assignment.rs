@@ -19,7 +19,7 @@ use crate::support::sorted::SortedMap;
 use crate::time::Time;
 
 /// Maximum number of workers of a group. The leader does not answer others.
-const MAX_WORKERS: usize = 1024;
+pub(super) const MAX_WORKERS: usize = 1024;
 /// The versions of a tenure begin above its term times this number.
 const VERSIONS_PER_TERM: u64 = 1 << 18;
 /// Distance between two versions. A double represents its multiples exactly, up to 2^64.
@@ -378,8 +378,7 @@ impl Assigner {
         let present = self.workers.len();
         self.workers.retain(|_, record| record.until > now);
         self.is_divided &= self.workers.len() == present;
-        let is_full = self.workers.len() >= MAX_WORKERS && !self.workers.contains_key(&id);
-        if is_full || ask.version >= self.base + VERSIONS_PER_TENURE {
+        if self.is_full_for(id) || ask.version >= self.base + VERSIONS_PER_TENURE {
             return false;
         }
         let record = self.workers.get_or_insert_with(id, || Record {
@@ -412,6 +411,11 @@ impl Assigner {
         self.unreported.retain(|(holder, until)| now < *until && !(is_final && *holder == id));
         self.has_changed |= self.unreported.len() != unreported;
         true
+    }
+
+    /// Returns whether this worker is one too many.
+    pub(super) fn is_full_for(&self, id: u32) -> bool {
+        self.workers.len() >= MAX_WORKERS && !self.workers.contains_key(&id)
     }
 
     /// Answers the question that [`on_ask`](Self::on_ask) has just noted. The worker gets further keys

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::assignment::{Assigner, SLOTS, Tenure};
+use super::assignment::{Assigner, MAX_WORKERS, SLOTS, Tenure};
 use super::handover::{Holders, Note, UNKNOWN, name_hash};
 use super::jobs::job_of;
 use super::wire::{MAX_EXITED, WorkRequest, WorkResponse};
@@ -49,7 +49,7 @@ pub(crate) struct Leader {
     is_waiting: bool,
     /// Set if jobs need a lease from the voters: when the first holders are nominated. It outlasts tenures.
     nominates_from: Option<Time>,
-    /// For workers that take no leases.
+    /// For workers that get no response.
     warnings: WarningLimit,
     /// Whether the permit for a job counts only with its lock in the arbiter's store.
     requires_locks: bool,
@@ -189,7 +189,10 @@ impl Leader {
         // The last note may lack this worker, if its permit had expired.
         self.revise(now, name);
         let is_noted = !ctx.exited.contains(&id)
-            && self.table(now, name)?.assigner.on_ask(now, id, &worker, &ask);
+            && self.table(now, name).is_some_and(|it| it.assigner.on_ask(now, id, &worker, &ask));
+        if !is_noted {
+            self.warn_of_limit(ctx, now, name, (id, &worker));
+        }
         let assignment = is_noted.then(|| {
             self.choose_holder(ctx, now, name);
             let table = self.tables.get_mut(name)?;
@@ -211,6 +214,31 @@ impl Leader {
             ctx.warn(format!(
                 "{worker} gets no jobs, because job_leases is true at the leader and not there: give all \
                  nodes the same value"
+            ));
+        }
+    }
+
+    /// Warns if a limit is the reason why a worker gets no response.
+    fn warn_of_limit(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        name: &str,
+        (id, worker): (u32, &str),
+    ) {
+        let (limit, what) = match self.tables.get(name) {
+            None if self.tables.len() >= MAX_GROUPS => {
+                (MAX_GROUPS, "jobs and groups with exclusive keys")
+            }
+            Some(table) if table.assigner.is_full_for(id) => {
+                (MAX_WORKERS, "workers of a job or group")
+            }
+            None | Some(_) => return,
+        };
+        if self.warnings.take(now) {
+            let name = job_of(name).unwrap_or(name);
+            ctx.warn(format!(
+                "{worker} gets no work of {name:?}: the leader serves at most {limit} {what}"
             ));
         }
     }
@@ -329,6 +357,7 @@ fn is_shared_otherwise(ctx: &Context, name: &str) -> bool {
 mod tests {
     use super::*;
     use crate::coordination::work::assignment::{Ask, KeySet, Offer};
+    use crate::output::Notice;
 
     const TIMES: PermitTimes =
         PermitTimes { permit: Duration::from_secs(6), hold: Duration::from_secs(7) };
@@ -353,7 +382,12 @@ mod tests {
         for number in 0..MAX_GROUPS {
             assert_eq!(ask(&mut leader, &mut ctx, at(1), &format!("group-{number}")), Some(0));
         }
-        assert_eq!(ask(&mut leader, &mut ctx, at(1), "more"), None, "all groups have a worker");
+        for _ in 0..2 {
+            assert_eq!(ask(&mut leader, &mut ctx, at(1), "more"), None, "all groups have a worker");
+        }
+        let is_warning =
+            |it: &&Notice| matches!(it, Notice::Log(_, line) if line.contains("\"more\""));
+        assert_eq!(ctx.notices.iter().filter(is_warning).count(), 1);
         let first = ask(&mut leader, &mut ctx, at(8), "group-0").expect("an answer");
         assert!(first > 5 << 18, "the worker gets keys");
         assert!(ask(&mut leader, &mut ctx, at(20), "more").is_some(), "there is room again");
