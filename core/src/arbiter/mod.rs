@@ -1,14 +1,14 @@
 //! Stores that decide leaders, jobs and claims: the setting `arbiter`.
 //!
 //! PostgreSQL and Kubernetes need the Cargo features `postgres` and `kubernetes`. For another database,
-//! implement [`Store`]:
+//! implement [`Store`], and test it with [`check_store`]:
 //!
 //! ```
 //! use std::collections::HashMap;
 //! use std::sync::Mutex;
 //! use std::time::{Duration, SystemTime};
 //!
-//! use seafoam::arbiter::{Record, RecordWrite, Snapshot, Store, StoreFuture};
+//! use seafoam::arbiter::{Record, RecordWrite, Snapshot, Store, StoreFuture, check_store};
 //!
 //! #[derive(Default)]
 //! struct Memory(Mutex<HashMap<String, Record>>);
@@ -36,20 +36,26 @@
 //!     }
 //! }
 //!
-//! # fn main() -> seafoam::Result<()> {
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! // In a test. With a database, open two clients.
+//! let (store, runtime) = (Memory::default(), tokio::runtime::Runtime::new()?);
+//! runtime.block_on(check_store(&store, &store))?;
+//!
 //! let config = seafoam::Config::new().listen_ip("127.0.0.1").listen_port(0_u16);
 //! let cluster = seafoam::Cluster::prepare(config).with_store(Memory::default()).start().wait()?;
 //! assert!(cluster.claim("migrate").wait()?);
 //! assert!(!cluster.claim("migrate").wait()?);
-//! # cluster.close().wait()
+//! # Ok(cluster.close().wait()?)
 //! # }
 //! ```
 
+mod conformance;
 mod in_process;
 pub(crate) mod open;
 #[cfg(feature = "postgres")]
 pub(crate) mod postgres;
 
+pub use conformance::check_store;
 #[doc(inline)]
 pub use seafoam_proto::unstable::{ArbiterAddress, ArbiterKind, Record, RecordWrite, Snapshot};
 #[doc(inline)]

@@ -25,7 +25,7 @@ pub(crate) fn clients() -> Clients {
 ///
 /// # Errors
 /// `invalid_config`. The message has no credentials.
-pub(crate) fn open_store(
+pub fn open_store(
     settings: &AllSettings,
     factory: Option<StoreFactory>,
 ) -> Result<Option<Arc<dyn Store>>> {

@@ -5,8 +5,11 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use crate::net_support::{self, LONG, address, cluster_name, config, crash, join, ready, start};
+use crate::stores::{Memory, Quirk};
 use seafoam::limits::ADMIN_CONNECTIONS;
-use seafoam::{Cluster, Config, ErrorCode, Event, EventKind, EventKinds, EventOptions, GroupEvent};
+use seafoam::{
+    Cluster, Config, ErrorCode, Event, EventKind, EventKinds, EventOptions, GroupEvent, LockOptions,
+};
 use serde_json::{Value, json};
 
 /// The answer to a request.
@@ -677,4 +680,22 @@ fn the_documentation_lists_every_request() {
         return;
     }
     assert_eq!(written, table, "run `make bless`");
+}
+
+#[test]
+fn concurrent_scrapes_of_a_slow_store_all_have_the_locks() {
+    let config = config(&cluster_name()).listen_ip("127.0.0.1").admin_address("127.0.0.1:0");
+    let config = config.leader_lease_millis(2000_u32).defaults("0.6");
+    let prepared = Cluster::prepare(config).with_store(Memory::with(Quirk::Slow));
+    let cluster = prepared.start().wait().unwrap();
+    let _lock = cluster.try_lock("import", LockOptions::default().timeout(LONG)).wait().unwrap();
+    let at = endpoint(&cluster);
+    let has_lock = || get(&at, "/metrics").body.contains("\nseafoam_locks_held 1\n");
+    // On a busy machine, the node can lose the lead for a moment. It then lists nothing.
+    net_support::eventually("all scrapes have the lock", || {
+        std::thread::scope(|scope| {
+            let scrapes = Vec::from_iter((0..12).map(|_| scope.spawn(has_lock)));
+            scrapes.into_iter().all(|scrape| scrape.join().unwrap())
+        })
+    });
 }
