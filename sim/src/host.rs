@@ -164,7 +164,7 @@ pub(crate) struct Disk {
     pub(crate) kept: StoredTerm,
     pub(crate) list: Option<ListFile>,
     pub(crate) claims: ClaimFile,
-    /// Whether writes of the claims fail.
+    /// Whether writes of the term and the claims fail.
     pub(crate) is_full: bool,
 }
 

@@ -147,7 +147,9 @@ impl World {
         if let Arrival::AtStore { run, request } = arrival {
             return self.serve_store(node, run, request);
         }
-        if let Arrival::Persisted { file, .. } = &arrival {
+        if let Arrival::Persisted { file, .. } = &arrival
+            && !host.disk.is_full
+        {
             host.disk.kept = StoredTerm::Found(*file); // even if the process has ended
         }
         if let Arrival::ListPersisted { file, .. } = &arrival {
@@ -217,7 +219,7 @@ impl World {
             }
             Arrival::Persisted { run, file } => {
                 if run == runs {
-                    engine.handle_persisted(now, &file, true);
+                    engine.handle_persisted(now, &file, !host.disk.is_full);
                 }
             }
             Arrival::ListPersisted { run, file } => {

@@ -48,6 +48,7 @@ mod serve;
 mod serve_async;
 mod starting;
 mod state;
+mod stores;
 mod tasks;
 #[cfg(feature = "tracing")]
 mod tracing;

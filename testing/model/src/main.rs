@@ -25,7 +25,13 @@ fn main() -> ExitCode {
         println!("model: {name}: {}{found}", if right { "" } else { "NOT AS EXPECTED: " });
     }
     let is_chosen = only.is_empty() || only.iter().any(|it| "exclusive work".contains(it.as_str()));
-    let incidents = [Incident::Crash, Incident::Handover, Incident::Drop, Incident::DifferentLists];
+    let incidents = [
+        Incident::Crash,
+        Incident::Handover,
+        Incident::Drop,
+        Incident::DifferentLists,
+        Incident::Pause,
+    ];
     for incident in incidents.into_iter().filter(|_| is_chosen) {
         let name = format!("exclusive work, {incident:?}");
         println!("model: {name} ...");

@@ -1,13 +1,14 @@
 //! Checks the rules of exclusive work, and that breaking any of them lets two workers work on one key.
 
-use seafoam_model::Incident::{Crash, DifferentLists, Drop, Handover};
+use seafoam_model::Incident::{Crash, DifferentLists, Drop, Handover, Pause};
 use seafoam_model::{BrokenRule, Work};
 
 const EXCLUSIVE: &str = "one worker at most works on a key";
 
 #[test]
 fn one_worker_at_most_works_on_a_key() {
-    let bounds = [(Crash, 3, 3), (Handover, 2, 4), (Drop, 3, 5), (DifferentLists, 3, 3)];
+    let bounds =
+        [(Crash, 3, 3), (Handover, 2, 4), (Drop, 3, 5), (DifferentLists, 3, 3), (Pause, 4, 4)];
     for (incident, ticks, asks) in bounds {
         let (states, violated) = Work { ticks, asks, incident, broken: None }.explore();
         println!("{incident:?}: {states} states");
