@@ -349,7 +349,7 @@ _ON_SOCKETS = (
         "engine on sockets",
         "network",
         "--test net --test os -- --test-threads=8 --skip functions::",
-        (*_RUNTIME, *_MANUAL, "core/*", "examples/deploy/*"),
+        (*_RUNTIME, *_MANUAL, "core/*", "examples/deploy/*", "testing/lab/*"),
     ),
     _rust(
         "operating system",
@@ -741,6 +741,11 @@ _RELEASE = (
             "kubernetes",
             "pytest -m slow cli/tests/test_kubernetes.py cli/tests/test_without_peers.py",
             pytest,
+        ),
+        replace(
+            _rust("conformance of kubernetes", "network", "--test net -- --ignored stores::", ()),
+            covers=(*_RUNTIME, "core/*", "testing/lab/*"),
+            after=_WITH_KUBERNETES,
         ),
     ),
     *_part(
