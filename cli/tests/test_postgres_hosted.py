@@ -209,7 +209,7 @@ def test_slow_commits_are_shared_on_one_connection(
             return count
 
         until("it leads", cluster.is_leader)
-        term = cluster.lease().token
+        term = cluster.lease().term
         with cluster.lock("migrate", timeout=60) as held:
             postgres.ask(SLOW_COMMITS.format(seconds=1.8))
             loops = [pool.submit(repeat, it) for it in (lock, partial(cluster.claim, timeout=60))]
@@ -220,5 +220,5 @@ def test_slow_commits_are_shared_on_one_connection(
                 stopping.set()
             assert all(loop.result() > 1 for loop in loops)
             assert held.held()
-            assert cluster.lease().token == term
+            assert cluster.lease().term == term
     assert "replaced a connection" not in caplog.text
