@@ -140,6 +140,28 @@ def test_both_providers_wait_out_a_restart_with_a_new_password(orders: Orders) -
             assert locks.ask(f"lock {provider} long") == "false"
 
 
+@pytest.mark.parametrize("store_format", ["rows"])
+def test_a_rejected_password_is_reported_and_retried_rarely(orders: Orders) -> None:
+    database = orders.database
+
+    def rejections() -> int:
+        log = (database.servers.directory / "postgres.log").read_text()
+        return log.count("password authentication failed")
+
+    with running(orders, POOLS["hikari"]) as locks:
+        locks.do("lease")
+        database.ask("ALTER ROLE shop PASSWORD 'rotated'")
+        until("the warning", lambda: "cannot log in again" in locks.process.output(), 90)
+        locks.do("is-leased")
+        database.ask(
+            f"SELECT pg_terminate_backend(pid) {SESSIONS} AND application_name = 'seafoam'"
+        )
+        until("the lease ends", lambda: locks.ask("is-leased") == "false")
+        assert rejections() <= 7
+        locks.do("password rotated")
+        until("it recovers", lambda: locks.ask("lock seafoam report") == "true", 90)
+
+
 @pytest.mark.parametrize("has_pooler", [False, True])
 def test_the_server_ends_statements_on_a_blocked_table(orders: Orders, *, has_pooler: bool) -> None:
     database, properties = orders.database, {"seafoam.lock-timeout": "12s"}
