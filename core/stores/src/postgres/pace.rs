@@ -22,20 +22,33 @@ pub(super) struct CommitPace {
     /// The response time from which a commit is slow.
     threshold: Duration,
     slow_at: Option<Instant>,
+    /// The duration of the last slow transaction that has succeeded.
+    slow_commit: Duration,
     gathering: Option<Pin<Box<Sleep>>>,
 }
 
 impl CommitPace {
     pub(super) fn new(round_trip: Duration) -> Self {
         let threshold = round_trip.min(LONGEST_ROUND_TRIP) + SLOW_COMMIT;
-        Self { threshold, slow_at: None, gathering: None }
+        Self { threshold, slow_at: None, slow_commit: Duration::ZERO, gathering: None }
     }
 
-    pub(super) fn on_commit(&mut self, now: Instant, duration: Duration) {
-        if duration >= self.threshold {
+    pub(super) fn on_write(&mut self, now: Instant, duration: Duration, has_committed: bool) {
+        // After a failure, its retry must not miss the transaction of the writes that were rolled back.
+        if duration >= self.threshold || (!has_committed && self.was_slow()) {
+            self.slow_commit = if has_committed { duration } else { self.slow_commit() };
             self.slow_at = Some(now);
             self.gathering = Some(Box::pin(sleep_until(now + GATHERING)));
         }
+    }
+
+    fn was_slow(&self) -> bool {
+        self.slow_at.is_some_and(|at| at.elapsed() < MEMORY)
+    }
+
+    /// Returns how long commits take at present, or zero if they are fast.
+    pub(super) fn slow_commit(&self) -> Duration {
+        if self.was_slow() { self.slow_commit } else { Duration::ZERO }
     }
 
     /// Returns whether writes must wait. The task wakes when the gathering ends, or with the response to the write
@@ -46,7 +59,7 @@ impl CommitPace {
         committing_since: Option<Instant>,
     ) -> bool {
         self.gathering.take_if(|timer| timer.as_mut().poll(context).is_ready());
-        let was_slow = self.slow_at.is_some_and(|at| at.elapsed() < MEMORY);
+        let was_slow = self.was_slow();
         self.gathering.is_some()
             || committing_since.is_some_and(|since| was_slow || since.elapsed() >= self.threshold)
     }

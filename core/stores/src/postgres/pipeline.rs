@@ -61,7 +61,7 @@ pub(super) struct Pipeline {
     waiting: VecDeque<Request>,
     /// The transactions that the server may be running.
     sent: VecDeque<Transaction>,
-    pace: CommitPace,
+    pub(super) pace: CommitPace,
     /// Since when the first of them has waited for its response.
     pub(super) silent_since: Instant,
     pub(super) responded_at: Option<Instant>,
@@ -137,7 +137,7 @@ impl Pipeline {
             }
             let now = Instant::now();
             if first.is_write {
-                self.pace.on_commit(now, now - self.silent_since);
+                self.pace.on_write(now, now - self.silent_since, outcome.failure.is_none());
             }
             let requests = std::mem::take(&mut first.requests);
             self.sent.pop_front();

@@ -126,6 +126,11 @@ impl Pool {
         !self.state.lock().abandoned.is_empty()
     }
 
+    /// Returns how long commits take at present, or zero if they are fast.
+    pub(super) fn slow_commit(&self) -> Duration {
+        self.state.lock().pipeline.as_ref().map_or(Duration::ZERO, |open| open.pace.slow_commit())
+    }
+
     pub(super) fn responded_at(&self) -> Option<Instant> {
         self.state.lock().pipeline.as_ref()?.responded_at
     }

@@ -27,10 +27,10 @@ use sweep::Sweeper;
 const PLANS: &str = "set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), \
     set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)";
 
-/// A request waits for the write of another node.
-const REQUEST_TIMEOUTS: &str = "set_config('lock_timeout', '500ms', true)";
-/// A request that fails sooner has waited for a table, and not for a row.
+/// Time for which a request waits for the write of another node.
 const ROW_WAIT: Duration = Duration::from_millis(500);
+/// The same while commits outlast that time. The wait is then likely to fail, and renewals would be late by it.
+const SHORT_ROW_WAIT: Duration = Duration::from_millis(50);
 /// Its retry waits for no row.
 const RETRY_TIMEOUTS: &str = "set_config('lock_timeout', '50ms', true)";
 /// A sweep locks rows in any order, and must be the one that gives up in a deadlock. Renewals wait behind it, and a
@@ -112,16 +112,19 @@ impl Rows {
             RowRequest::Recover(_) | RowRequest::List(_) => None,
         };
         let (order, began) = (first_record.unwrap_or(HEADER_ORDER), Instant::now());
-        let result = run(records, tables, order, REQUEST_TIMEOUTS, &sql, &values).await;
+        let wait = if records.pool.slow_commit() > ROW_WAIT { SHORT_ROW_WAIT } else { ROW_WAIT };
+        let timeouts = format!("set_config('lock_timeout', '{}ms', true)", wait.as_millis());
+        let result = run(records, tables, order, &timeouts, &sql, &values).await;
         let (Err(failure), RowRequest::Exchange(exchange)) = (&result, request) else {
             return result;
         };
-        if !failure.has_code(LOCK_NOT_AVAILABLE) || began.elapsed() < ROW_WAIT {
+        // A request that fails sooner has waited for a table, and not for a row.
+        if !failure.has_code(LOCK_NOT_AVAILABLE) || began.elapsed() < wait {
             return result;
         }
         let sql = tables.exchange_unlocked(exchange);
         let rows = run(records, tables, order, RETRY_TIMEOUTS, &sql, &values).await?;
-        if self.locked_reminder.lock().is_due(Instant::now()) {
+        if wait == ROW_WAIT && self.locked_reminder.lock().is_due(Instant::now()) {
             logged!(
                 Warn,
                 "arbiter: another transaction has locked seafoam_names or rows of it, so calls wait"
