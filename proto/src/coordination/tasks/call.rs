@@ -589,6 +589,10 @@ impl RunCall {
         if let CallTarget::Task(task) = &mut self.subject {
             task.last_attempt = grant.attempt;
             self.due = io.now; // other callers wait for the confirmation
+        } else if self.has_lease()
+            && self.expires_at + self.short_lease(io) / 8 < io.now + self.lease
+        {
+            self.due = io.now; // the acquisition was slow, so the first renewal will be too
         }
         Some(grant)
     }

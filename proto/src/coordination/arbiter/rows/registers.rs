@@ -304,7 +304,8 @@ impl RowRegisters {
         let tokens = rows.iter().flat_map(|row| &row.write).map(|row| row.token);
         sample.token = tokens.fold(least_token, u64::max);
         let premise = Premise { least_token, is_recovering: !sample.header.recovery.is_zero() };
-        let timeout = self.lane.timeout(ctx.lease());
+        // The estimate of the clock is behind by the last commit.
+        let timeout = self.lane.timeout(ctx.lease()) + self.last_duration;
         let deadline = sample.clock_at(now) + timeout.min(LINGER);
         let keys = rows.iter().map(|row| row.key).collect();
         let request = RowRequest::Exchange(Exchange { rows, deadline, premise: Some(premise) });
