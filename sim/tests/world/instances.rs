@@ -1,10 +1,14 @@
 //! Processes that replace each other at one address or under one name.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{cluster, millis, name_of, plain_or_encrypted, seconds, whole};
-use seafoam_proto::{Event, NodeStatus, Notice};
+use crate::support::{
+    cluster, millis, name_of, plain, plain_or_encrypted, seconds, started, whole,
+};
+use seafoam_proto::unstable::{EngineExt, name_wait};
+use seafoam_proto::{Config, ErrorCode, Event, NodeStatus, Notice};
 use seafoam_sim::World;
 
 const TWIN: &str = "twin";
@@ -164,5 +168,110 @@ fn after_a_partition_the_first_of_two_processes_with_one_name_stays() {
         world.network.heal();
         assert_eq!(run_and_close(&mut world, seconds(60)), [second], "seed {seed}");
         assert!(belongs_to(&world, first), "seed {seed}");
+    }
+}
+
+const REPLICAS: [&str; 4] = ["a", "b", "c", "d"];
+
+/// Starts a replica whose seeds have not responded yet, as the runtime does.
+fn start_replica(world: &mut World, node: usize, seeds: &[usize]) {
+    world.start_as(node, REPLICAS[node % REPLICAS.len()], seeds);
+    world.command(node, |engine, now| engine.set_unreached_seeds(now, Some("untried".into())));
+}
+
+/// Starts the replicas together on the first four of eight hosts.
+fn replicas(seed: u64, config: Config) -> World {
+    let mut world = started(seed, config.wait_for_name(true), 8);
+    (0..8).for_each(|node| world.crash(node));
+    world.run(seconds(1));
+    (0..4).for_each(|node| start_replica(&mut world, node, &[0, 1, 2, 3]));
+    // Sooner than the second retry of the seeds.
+    world.wait_until(millis(1400), |world| (0..4).all(|node| world.healthy(node) == 4));
+    world.run(seconds(10));
+    world.seen.clear();
+    world
+}
+
+fn waits(world: &World, node: usize) -> bool {
+    name_wait(world.engine(node).unwrap()).is_some()
+}
+
+#[test]
+fn successors_that_meet_each_other_first_still_wait_for_their_names() {
+    for seed in 0..12 {
+        let mut world = replicas(seed, plain_or_encrypted(seed));
+        let apart = [0, 0, 300, 4000][seed as usize / 3];
+        for node in 4..8 {
+            start_replica(&mut world, node, &[0, 1, 2, 3, 4, 5, 6, 7]);
+            world.run(millis(apart));
+        }
+        assert_eq!(run_and_close(&mut world, seconds(12)), [], "seed {seed}");
+        assert!((4..8).all(|node| waits(&world, node)), "seed {seed}");
+        assert!(!world.seen.iter().any(|it| it.by < 4 && matches!(it.event, Event::Status { .. })));
+        for node in 0..4 {
+            world.leave_and_exit(node, seconds(5));
+            assert_eq!(run_and_close(&mut world, seconds(2)), [], "seed {seed}");
+        }
+        assert!((4..8).all(|node| world.healthy(node) == 4), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_node_that_waits_for_its_name_is_no_cluster_for_another_newcomer() {
+    for (first_seeds, second_seeds) in [(vec![0], vec![4]), (vec![0, 5], vec![])] {
+        let mut world = replicas(1, plain());
+        start_replica(&mut world, 4, &first_seeds);
+        world.run(seconds(2));
+        world.start_as(5, "b", &second_seeds);
+        world.run(seconds(25));
+        assert_eq!(world.table(5).count(), 1);
+        world.contact(5, &[2]);
+        assert_eq!(run_and_close(&mut world, seconds(6)), []);
+        assert!(waits(&world, 5));
+    }
+}
+
+#[test]
+fn the_end_of_a_wait_for_the_name_causes_lagged_if_broadcasts_were_owed() {
+    for (is_ready, wait, expected) in [(true, 1, true), (false, 1, false), (false, 8, true)] {
+        let mut world = replicas(1, plain());
+        start_replica(&mut world, 4, &[1]);
+        world.run(millis(100));
+        if is_ready {
+            world.command(4, |engine, now| engine.become_ready(now, None, 0, seconds(1)));
+        }
+        world.run(seconds(wait));
+        world.broadcast(0, "missed");
+        world.leave_and_exit(0, seconds(5));
+        world.run(seconds(60));
+        assert_eq!(world.healthy(4), 4);
+        let has_lagged = world.events_at(4).any(|it| matches!(it, Event::Lagged { .. }));
+        assert_eq!(has_lagged, expected, "{is_ready} {wait}");
+    }
+}
+
+#[test]
+fn sends_fail_during_a_wait_for_the_name_with_the_defaults_of_0_6() {
+    for (defaults, expected) in [("0.5", None), ("0.6", Some(ErrorCode::Conflict))] {
+        let mut world = replicas(1, plain().defaults(defaults));
+        start_replica(&mut world, 4, &[1]);
+        let group = world.call(4, |engine, now| engine.join_group(now, "orders", false));
+        let send = |world: &mut World| {
+            let payloads: [Arc<[u8]>; 1] = [b"order".as_slice().into()];
+            let results = world.command(4, |engine, now| {
+                [
+                    engine.broadcast(now, b"news").map(drop),
+                    engine.post_to_group(now, group, &payloads),
+                    engine.send_to_group(now, (group, None), &payloads, 1),
+                    engine.ask_group(now, (group, None), &payloads[0], (2, seconds(1))),
+                ]
+            });
+            results.unwrap().map(|result| result.err().map(|error| error.code()))
+        };
+        world.run(seconds(1));
+        assert_eq!(send(&mut world), [expected; 4], "{defaults}");
+        world.leave_and_exit(0, seconds(5));
+        world.wait_until(seconds(2), |world| world.healthy(4) == 4);
+        assert_eq!(send(&mut world), [None; 4], "{defaults}");
     }
 }
