@@ -25,7 +25,7 @@ from results import LAYOUTS, Table, summary
 PARTS = [*messaging.SYSTEMS, "scale", "coordination", "pauses"]
 MODES = {"plain": "unencrypted", "secure": "with a key or TLS"}
 BRIEF_PARTS = ["asyncio", "blocking", "go"]
-PAGE = TREE / "docs" / "internals" / "measurements.md"
+PAGE = TREE / "testing" / "bench" / "rivals" / "results.md"
 BLOCK = re.compile(r"(?<=<!-- measured: rivals -->\n).*?(?=<!-- end -->)", re.DOTALL)
 SUMMARY = WORK / "summary.md"
 
@@ -35,7 +35,7 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("--brief", action="store_true", help="only the main rows, in Python and Go")
-    add("--docs", action="store_true", help="only copy the last run's tables into the manual")
+    add("--docs", action="store_true", help="only copy the last run's tables into results.md")
     add("--parts", nargs="+", choices=PARTS)
     add("--modes", nargs="+", choices=MODES, default=list(MODES))
     add("--systems", nargs="+", choices=[*messaging.SYSTEMS["asyncio"], "baseline"])
@@ -96,7 +96,7 @@ def run(part: str, mode: str, options: argparse.Namespace) -> Table:
 
 
 def write_summary(tables: dict[tuple[str, str], Table]) -> None:
-    """Store the text for the manual, if a part about messages has run in both modes."""
+    """Store the text for results.md, if a part about messages has run in both modes."""
     parts = {
         part: (tables[part, "plain"], tables[part, "secure"])
         for part in messaging.SYSTEMS
