@@ -120,14 +120,17 @@ fn rollout_obstacle(cluster: &Cluster) -> Result<Option<String>> {
     };
     let Some(own) = report.voters.iter().find(|it| it.name == node.name) else { return Ok(None) };
     let validity = cluster.validity()?;
-    let cause = match own.state {
-        // The silence ends by itself, and hides whether the voter has a term.
-        VoteState::Silent => return own_obstacle(cluster),
-        state if !state.can_vote() => format!("this node {}", state.reason()),
+    if own.state == VoteState::Silent {
+        return own_obstacle(cluster); // the silence ends by itself, and hides whether the voter has a term
+    }
+    let cause = if !own.state.can_vote() {
+        format!("this node {}", own.state.reason())
+    } else if validity.state == ValidityState::Forming {
         // A wrong setting, such as another key, isolates a voter that is otherwise able to vote.
-        _ if validity.state == ValidityState::Forming => validity.to_string(),
+        validity.to_string()
+    } else {
         // A later loss of the quorum does not count: it would take all voters out of service.
-        _ => return Ok(None),
+        return Ok(None);
     };
     // Without a quorum to protect, waiting would block the update that repairs the other voters.
     Ok(may_have_quorum(cluster, &report, own)?.then_some(cause))
@@ -144,10 +147,12 @@ fn may_have_quorum(cluster: &Cluster, report: &VoterReport, own: &VoterStatus) -
     // name of this voter resolves, because a name server can be down, and a list can have wrong names.
     let has_names = host(own).is_some_and(|host| seeds.resolves(host) == Some(true));
     let is_down = |host| seeds.refuses(host) || (has_names && seeds.resolves(host) == Some(false));
-    let may_vote = |voter: &&VoterStatus| match voter.state {
-        VoteState::Unreachable => !host(voter).is_some_and(is_down),
-        VoteState::OtherList | VoteState::OtherSettings => true,
-        state => state.can_vote() || state.is_temporary(),
+    let may_vote = |voter: &&VoterStatus| {
+        if voter.state == VoteState::Unreachable {
+            return !host(voter).is_some_and(is_down);
+        }
+        let differs = matches!(voter.state, VoteState::OtherList | VoteState::OtherSettings);
+        differs || voter.state.can_vote() || voter.state.is_temporary()
     };
     Ok(report.voters.iter().filter(may_vote).count() >= report.needed)
 }

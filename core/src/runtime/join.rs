@@ -255,7 +255,7 @@ async fn reach_address(
                     None => last = Failure::Foreign,
                 },
                 Ok(Some(temporary @ (Failure::Silent | Failure::Mute | Failure::Busy))) => {
-                    last = temporary
+                    last = temporary;
                 }
                 Ok(Some(failure)) => return Err(failure),
                 Err(_) => {} // the exchange was dropped without an outcome
