@@ -232,6 +232,8 @@ pub(crate) struct Host {
     pub(crate) moves: u8,
     /// Tokens of the TCP exchanges and probes that this process started and that have not ended.
     pub(crate) exchanges: BTreeSet<u64>,
+    /// Number of TCP connections that others have opened to this host: exchanges, probes and those of groups.
+    pub(crate) accepted: u64,
     pub(crate) local: LocalSockets,
     /// The name that the kernel holds while the process runs.
     pub(crate) exit_mark: Option<String>,

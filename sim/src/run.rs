@@ -320,6 +320,13 @@ impl World {
     }
 
     pub(crate) fn post(&mut self, at: Time, to: usize, arrival: Arrival) {
+        if let Arrival::Request { .. }
+        | Arrival::TcpProbe { .. }
+        | Arrival::Connection { what: AtEnd::Request(_), .. } = arrival
+            && let Some(host) = self.hosts.get_mut(to)
+        {
+            host.accepted += 1;
+        }
         self.queue_up(at, to, false, arrival);
     }
 

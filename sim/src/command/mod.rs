@@ -53,6 +53,8 @@ Scenarios that measure
   scale       joining, rest, broadcasts and deaths in clusters of growing size; fails if a node at
               rest sends over 10 % more or less than in the first cluster
   large       clusters of thousands of nodes, which know each other from the start
+  events      joins, pauses, returns, cuts and deployments: bytes, connections, false suspicions and
+              seconds until all agree; fails if a cost grows faster than its event needs
   loss        60 s on a lossy network: running nodes reported as DEAD
   join        all nodes start at once: seconds until they know each other
   broadcast   5 % packet loss: nodes that broadcasts miss, and how long broadcasts take
@@ -78,8 +80,8 @@ Options
   --nodes N,N    cluster sizes; swarm and programs take only one, the others that look for errors none
   --trials N     number of trials in each cluster
   --jobs N       number of clusters that run in parallel (default: number of cores)
-  --only TEXT    only cases whose names contain TEXT (pause, partition, failover, tenures), or only these
-                 checkers (members), kinds of deployments (deployments, arbiter, tasks) or cells (matrix)
+  --only TEXT    only cases whose names contain TEXT (pause, partition, events, failover, tenures), or only
+                 these checkers (members), kinds of deployments (deployments, arbiter, tasks) or cells (matrix)
   --record       traces: store the hashes before a change; run without it afterwards to compare
   --insecure     measure without encryption
   --json FILE    write the figures to a file (not for matrix); traces: file of the hashes;

@@ -3,6 +3,7 @@
 
 mod datacenters;
 mod detection;
+mod events;
 #[cfg(feature = "command")]
 mod large;
 mod lead;
@@ -21,6 +22,7 @@ use seafoam_proto::{Config, Event, NodeStatus};
 
 pub use datacenters::{across, apart};
 pub use detection::{crash, pause, silent};
+pub use events::events;
 #[cfg(feature = "command")]
 pub use large::large;
 pub use lead::lead;
