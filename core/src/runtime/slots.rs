@@ -1,14 +1,55 @@
 //! Limits of incoming TCP connections, in total and per address, so that a few hosts cannot block
 //! all others.
+//!
+//! The connections of all nodes in a process also have a share of its file descriptors. Beyond that,
+//! new ones wait in the kernel, where they take none. A connection that a group, a tunnel or a watch takes over
+//! counts against the share of its kind.
 
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use seafoam_os::descriptor_limit;
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
 use crate::limits;
 use crate::sync::Mutex;
+use crate::system::fork::ForkLocal;
 use seafoam_proto::SortedMap;
+
+/// Part of the file descriptors that accepted connections may take: 1/4.
+const DESCRIPTOR_PART: usize = 4;
+
+static ACCEPTED: ForkLocal<Accepted> = ForkLocal::new(Accepted::default);
+
+/// The slots that are taken in this process.
+#[derive(Default)]
+struct Accepted {
+    count: AtomicUsize,
+    released: Notify,
+}
+
+/// Returns the number of file descriptors for accepted connections. An application can change its limit at any time.
+fn descriptor_share() -> usize {
+    descriptor_limit().unwrap_or(usize::MAX) / DESCRIPTOR_PART
+}
+
+/// Waits while accepted connections exceed their share.
+pub(super) async fn wait_for_descriptor() {
+    let Accepted { count, released } = ACCEPTED.get();
+    loop {
+        let released = released.notified(); // before the check, so that no release is missed
+        if count.load(Ordering::SeqCst) <= descriptor_share() {
+            return;
+        }
+        released.await;
+    }
+}
+
+/// Returns whether a connection may stay open while it is idle. Half of the share is reserved for new ones.
+pub(super) fn may_keep_idle() -> bool {
+    ACCEPTED.get().count.load(Ordering::SeqCst) <= descriptor_share() / 2
+}
 
 /// Limits the number of connections, in total and per address.
 pub(super) struct Slots {
@@ -29,13 +70,22 @@ impl Slots {
     }
 
     pub(super) fn take(self: &Arc<Self>, ip: IpAddr) -> Option<Slot> {
+        self.take_within(ip, descriptor_share())
+    }
+
+    /// If the process has only `share` descriptors for these slots, another host gets the same
+    /// fraction of those.
+    fn take_within(self: &Arc<Self>, ip: IpAddr, share: usize) -> Option<Slot> {
+        let usable = if ip.is_loopback() { self.most } else { self.most.min(share) };
+        let most_of_address = (self.most_of_address * usable).div_ceil(self.most);
         let mut taken = self.taken.lock();
         let all: usize = taken.values().sum();
         let of_this = taken.get(&ip).copied().unwrap_or(0);
-        if all >= self.most || of_this >= self.most_of_address {
+        if all >= self.most || of_this >= most_of_address {
             return None;
         }
         taken.insert(ip, of_this + 1);
+        ACCEPTED.get().count.fetch_add(1, Ordering::SeqCst);
         Some(Slot { slots: Arc::clone(self), ip })
     }
 }
@@ -49,6 +99,9 @@ impl Drop for Slot {
                 taken.remove(&self.ip);
             }
         }
+        let Accepted { count, released } = ACCEPTED.get();
+        count.fetch_sub(1, Ordering::SeqCst);
+        released.notify_waiters();
     }
 }
 
@@ -139,16 +192,18 @@ mod tests {
 
     #[test]
     fn silent_connections_of_a_few_addresses_do_not_block_others() {
-        let greetings = Greetings::new();
-        let mut held = Vec::new();
-        for attacker in 1..=7 {
-            while let Some(slot) = greetings.waiting.take(ip(attacker)) {
-                held.push((slot, at_once(greetings.place(ip(attacker)))));
+        for share in [64, 256, limits::GREETINGS_WAITING] {
+            let greetings = Greetings::new();
+            let mut held = Vec::new();
+            for attacker in 1..=7 {
+                while let Some(slot) = greetings.waiting.take_within(ip(attacker), share) {
+                    held.push((slot, at_once(greetings.place(ip(attacker)))));
+                }
             }
+            assert_eq!(held.len(), share / 8 * 7);
+            assert!(greetings.waiting.take_within(ip(100), share).is_some());
+            assert!(at_once(greetings.place(ip(100))).flatten().is_some());
         }
-        assert_eq!(held.len(), 7 * limits::GREETINGS_WAITING_PER_ADDRESS);
-        assert!(greetings.waiting.take(ip(100)).is_some());
-        assert!(at_once(greetings.place(ip(100))).flatten().is_some());
     }
 
     #[test]

@@ -8,12 +8,13 @@ use seafoam_os::is_exhausted;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
+use tokio::task::yield_now;
 use tokio::time::timeout;
 
 use super::channel::{CHECK, Channel, Seal, greeting_of, reject_as_busy};
 use super::pair::{MAGIC, Pairs, is_preface};
 use super::released;
-use super::slots::{Greetings, Slot, Slots};
+use super::slots::{Greetings, Slot, Slots, may_keep_idle, wait_for_descriptor};
 use super::task::first_of;
 use super::udp::{CloseOnFork, HeldPort};
 use super::watch::WatchConnections;
@@ -86,6 +87,9 @@ async fn accept_all(acceptor: Arc<Acceptor>, listener: &TcpListener, is_second_p
     let first = if sealed { &acceptor.greetings.waiting } else { &acceptor.slots };
     let (full, failing) = (LogLimiter::default(), LogLimiter::default());
     loop {
+        // Earlier connections go first. After a pause, most of those that wait are closed already.
+        yield_now().await;
+        wait_for_descriptor().await;
         match listener.accept().await {
             Ok((stream, from)) => {
                 let from = plain(from);
@@ -167,7 +171,9 @@ async fn serve(
         drop(slot); // the engine accepts one connection for each member of a group
         return released::accepted(shared, token, channel).await;
     }
-    let Some(_kept) = acceptor.kept.take(from.ip()) else { return };
+    let Some(_kept) = may_keep_idle().then(|| acceptor.kept.take(from.ip())).flatten() else {
+        return;
+    };
     drop(slot);
     while let Ok(Ok(Some(request))) = timeout(KEPT_IDLE, channel.read(shared)).await {
         if !channel.is_current(shared) {

@@ -1,7 +1,9 @@
-//! A process with fewer file descriptors than its group has members.
+//! A process with fewer file descriptors than others open connections to it.
 #![cfg(unix)]
 
-use std::process::Command;
+use std::fs::File;
+use std::net::TcpStream;
+use std::process::{Child, Command};
 use std::time::Duration;
 
 use seafoam::GroupEvent;
@@ -17,6 +19,51 @@ const SEED: &str = "SEAFOAM_TEST_SEED";
 /// Name of the node in this process.
 const NAME: &str = "few";
 
+/// Runs a test of this file in a process with few descriptors.
+fn spawn_with_limit(test: &str, descriptors: usize, seed: &str) -> Child {
+    let script = format!("ulimit -n {descriptors} && exec \"$@\"");
+    Command::new("sh")
+        .args(["-c", &script, "sh"])
+        .arg(std::env::current_exe().unwrap())
+        .args(["--exact", &format!("descriptors::{test}")])
+        .env(SEED, seed)
+        .spawn()
+        .unwrap()
+}
+
+#[test]
+fn accepted_connections_leave_descriptors_to_the_application() {
+    const LIMIT: usize = 64;
+    const CONNECTIONS: u64 = 100;
+    if let Ok(seed) = std::env::var(SEED) {
+        let (name, seed) = seed.split_once(' ').unwrap();
+        let cluster = start(config(name).name(NAME).initial_hosts([seed]));
+        eventually("all connections have had their turn", || {
+            let files: Result<Vec<_>, _> =
+                (0..LIMIT / 8).map(|_| File::open("/dev/null")).collect();
+            files.expect("the application has descriptors");
+            let accepted = cluster.stats().unwrap().streams_accepted;
+            if accepted > LIMIT as u64 / 4 {
+                cluster.set_meta(b"busy").unwrap();
+            }
+            accepted >= CONNECTIONS
+        });
+        return;
+    }
+    let name = cluster_name();
+    let first = start(config(&name));
+    let test = "accepted_connections_leave_descriptors_to_the_application";
+    let mut child = spawn_with_limit(test, LIMIT, &format!("{name} {}", address(&first)));
+    first.ready(2, false, LONG).wait().unwrap();
+    let node = || first.node(NAME).unwrap().unwrap();
+    let at = node().address.to_string();
+    let idle = Vec::from_iter((0..CONNECTIONS).map(|_| TcpStream::connect(&at).unwrap()));
+    eventually("the process has used its share", || node().meta() == b"busy");
+    drop(idle);
+    let status = child.wait().unwrap();
+    assert!(status.success(), "{status}");
+}
+
 #[test]
 fn unused_connections_make_room_if_descriptors_run_out() {
     if let Ok(seed) = std::env::var(SEED) {
@@ -28,14 +75,8 @@ fn unused_connections_make_room_if_descriptors_run_out() {
     let others = (1..OTHERS).map(|_| start(config(&name).initial_hosts([seed.as_str()])));
     let clusters: Vec<_> = std::iter::once(first).chain(others).collect();
     let groups: Vec<_> = clusters.iter().map(|it| it.group("news").unwrap()).collect();
-    let script = format!("ulimit -n {DESCRIPTORS} && exec \"$@\"");
-    let mut child = Command::new("sh")
-        .args(["-c", &script, "sh"])
-        .arg(std::env::current_exe().unwrap())
-        .args(["--exact", "descriptors::unused_connections_make_room_if_descriptors_run_out"])
-        .env(SEED, format!("{name} {seed}"))
-        .spawn()
-        .unwrap();
+    let test = "unused_connections_make_room_if_descriptors_run_out";
+    let mut child = spawn_with_limit(test, DESCRIPTORS, &format!("{name} {seed}"));
     for group in &groups {
         group.ready(OTHERS + 1, LONG).wait().unwrap();
     }
