@@ -325,6 +325,7 @@ impl Membership {
         let Some(member) = self.ctx.members.get(id).filter(|member| member.lost) else { return };
         let address = member.address();
         self.restore(layers, now, id);
+        self.enqueue_update(now, id);
         // That member knows which others are running there.
         self.sync_with(layers.admission(), now, address);
     }
@@ -503,7 +504,7 @@ impl Membership {
         }
     }
 
-    /// Returns a member of a lost datacenter to ALIVE, as the same instance.
+    /// Returns a lost member to ALIVE, with the same incarnation.
     pub(super) fn restore(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         let Some(member) = self.ctx.members.existing(id) else { return };
         let (before, incarnation) = (public_status(member.status), member.incarnation);
@@ -514,13 +515,13 @@ impl Membership {
         self.note_reconnected(now);
         self.note_return(layers, now, id, separated);
         self.emit_status(layers, now, id, before);
-        self.enqueue_update(now, id);
     }
 
     /// Returns whether a report that a member is alive, no newer than the table, brings it back.
     pub(super) fn is_restored_by_word(&self, id: MemberId) -> bool {
         let member = self.ctx.members.get(id);
-        member.is_some_and(|m| m.lost && !self.datacenters.is_lost(m.datacenter))
+        member
+            .is_some_and(|m| m.lost && !self.is_near(m) && !self.datacenters.is_lost(m.datacenter))
     }
 
     /// Publishes the `datacenter` event when its last healthy member has died or its first one has

@@ -136,7 +136,7 @@ impl Membership {
         cut.noticed = cut.noticed.into_iter().chain(noticed).min();
         if cut.returned.insert(short_id) {
             self.ctx.timers.arm_by(now + REPORT_DELAY, MembershipTimer::Departures);
-            self.sync_with(layers.admission(), now, address);
+            self.request_statement(layers.admission(), now, address);
         }
     }
 

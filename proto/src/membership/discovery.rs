@@ -30,6 +30,8 @@ const NAMED_PAUSE: Duration = Duration::from_secs(10);
 const ANSWERS_PER_SECOND: u32 = 2;
 /// Maximum rate of immediate responses to announcements from this host.
 const LOCAL_ANSWERS_PER_SECOND: u32 = 10;
+/// Expected number of members that contact a seed in one interval, if that only serves to find another part of the cluster.
+const CONTACTING_MEMBERS: u64 = 10;
 /// Flag of SYNC_REQUEST and SYNC_RESPONSE: the sender has seeds, and no longer waits for them.
 const SEEDS_SETTLED: u8 = 4;
 
@@ -99,16 +101,46 @@ impl Discovery {
 }
 
 impl Membership {
+    /// Contacts the addresses of a seed, as every member does again and again. Returns whether one leads to a
+    /// healthy member.
+    ///
+    /// Only a few members contact a load balancer that has led to a member, or a member that is dead
+    /// and may return. One exchange merges two parts of a cluster, and each part makes its own attempts.
+    pub(crate) fn contact_seed(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        addresses: &[SocketAddr],
+    ) -> bool {
+        let members = self.ctx.members.healthy() as u64;
+        let is_chosen = members <= CONTACTING_MEMBERS
+            || !addresses.iter().any(|at| self.is_explored(*at))
+            || self.ctx.below(members) < CONTACTING_MEMBERS;
+        let due = addresses.iter().copied().filter(|at| is_chosen || !self.is_explored(*at));
+        let due = Vec::from_iter(due);
+        self.contact(admission, now, &due);
+        addresses.iter().any(|at| self.knows_at(*at))
+    }
+
+    /// Returns whether an address that no healthy member advertises has led to a member that may still run.
+    fn is_explored(&self, address: SocketAddr) -> bool {
+        let advertiser =
+            self.ctx.members.by_address(address).and_then(|id| self.ctx.members.get(id));
+        match advertiser {
+            Some(member) => !member.is_healthy() && !member.has_exited(),
+            None => self.knows_at(address),
+        }
+    }
+
     /// Starts a table exchange with each address that is neither this node's own nor that of a healthy member.
     pub(crate) fn contact(
         &mut self,
         admission: &mut dyn Admission,
         now: Time,
         addresses: &[SocketAddr],
-    ) -> bool {
-        let (mut known, mut others) = (false, Vec::new());
+    ) {
+        let mut others = Vec::new();
         for address in addresses {
-            known |= self.knows_at(*address);
             // At any other address, a load balancer can choose a node that this one does not know.
             if self.healthy_at(*address).is_none()
                 && self.ctx.members.by_address(*address) != Some(SELF)
@@ -122,7 +154,6 @@ impl Membership {
         for address in others {
             self.sync_up_to(admission, now, address, limits::CONNECTING);
         }
-        known
     }
 
     /// Sets the reason why this node cannot know yet whether other members exist, such as a seed

@@ -93,7 +93,7 @@ impl Membership {
         match instance_rank(&record.identity).cmp(&instance_rank(&member.identity)) {
             Ordering::Less => {
                 // A process whose clock was set back must learn which generation it has to exceed.
-                // For a member that was lost with its datacenter, this node would send nothing.
+                // For a lost member, this node would send nothing.
                 if member.lost && record.status == Status::Alive {
                     self.ctx.members.update(id, |member| member.lost = false);
                 }
@@ -293,6 +293,7 @@ impl Membership {
                     self.accept_alive(layers, now, id, record, *source);
                 } else if self.is_restored_by_word(id) {
                     self.restore(layers, now, id);
+                    self.enqueue_update(now, id);
                 }
             }
             Status::Suspected => {
@@ -326,9 +327,13 @@ impl Membership {
         let Some(member) = self.ctx.members.existing(id) else { return };
         debug_assert_ne!(member.status, Status::Left, "an instance that has left never returns");
         let (before, datacenter) = (public_status(member.status), member.datacenter);
-        let separated = self.separated_since(id);
+        let (since, separated) = (member.since, self.separated_since(id));
         let moved = !self.is_behind(id, record) && self.relocate(id, record.address);
         let changed = moved || datacenter != record.datacenter;
+        if before == NodeStatus::Dead {
+            let is_finder = self.has_found(id);
+            self.exchange_after_return(layers.admission(), now, id, is_finder);
+        }
         self.set_status(layers, now, id, Status::Alive, record.incarnation, 0);
         self.ctx.members.update(id, |member| member.datacenter = record.datacenter);
         self.note_return(layers, now, id, separated);
@@ -340,9 +345,6 @@ impl Membership {
             self.settle_named(id);
             self.probe_soon(id);
             self.note_reconnected(now);
-            // It may know other members that were thought dead with it, after a partition has
-            // healed.
-            self.sync_with(layers.admission(), now, record.address);
         }
         self.emit_status(layers, now, id, before);
         if changed {
@@ -350,6 +352,9 @@ impl Membership {
         }
         if source.gossips {
             self.enqueue_update(now, id);
+        }
+        if before == NodeStatus::Dead {
+            self.ping_stragglers(layers, now, since);
         }
     }
 
@@ -439,6 +444,7 @@ impl Membership {
         });
         if status == Status::Dead {
             self.plan_retry(now, id);
+            self.plan_session_removal(now, id);
         }
         self.follow_member(now, id);
         layers.on_event(self, now, MembershipEvent::StatusChanged(id, status));

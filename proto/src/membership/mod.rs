@@ -10,7 +10,7 @@
 //! | suspicion | `suspicion`, `awareness`, `flap_damping`, `pauses`, `why` |
 //! | gossip | `gossip`, `sync`, `datacenters`, `receive`, `outputs` |
 //! | discovery | `discovery`, `multicast`, `join_wave`, `name_conflict`, `leave` |
-//! | cuts | `links`, `link_probes`, `tunnels`, `blocked_udp`, `absence`, `departures` |
+//! | cuts | `links`, `link_probes`, `tunnels`, `blocked_udp`, `absence`, `departures`, `disputes` |
 //! | keys | `encryption`, `key_rotation`, `key_queries` |
 
 mod absence;
@@ -21,6 +21,7 @@ mod datacenters;
 mod departures;
 pub(crate) mod descriptions;
 mod discovery;
+mod disputes;
 mod encryption;
 pub(crate) mod exit_marks;
 mod flap_damping;
@@ -85,6 +86,7 @@ pub(crate) struct Membership {
     awareness: awareness::Awareness,
     absence: absence::Absence,
     departures: departures::Departures,
+    disputes: disputes::Disputes,
     /// The ping times of each datacenter.
     histories: SortedMap<u8, rtt::PingHistory>,
     probing: probe::Probing,
@@ -158,6 +160,7 @@ impl Membership {
             awareness: Default::default(),
             absence: Default::default(),
             departures: Default::default(),
+            disputes: Default::default(),
             histories: SortedMap::new(),
             probing: Default::default(),
             heartbeats: Default::default(),

@@ -60,7 +60,7 @@ pub(crate) enum ProbeKind {
     CrossDatacenter,
     /// A member is suspected, and this node checks it as well.
     Confirm,
-    /// Checks whether a DEAD member is back, or asks a member for beacons.
+    /// Checks whether a DEAD member is back, settles a dispute, or asks a member for beacons.
     Reconnect,
     /// Delivers this node's own record.
     Introduction,
@@ -271,6 +271,7 @@ impl Membership {
             self.probe_periodically(layers, now, next);
         }
         self.probe_across(layers, now);
+        self.ping_disputed(layers, now);
         self.update_watch_connections(now);
     }
 
@@ -582,6 +583,7 @@ impl Membership {
     /// Drops the probes of an instance that has ended, so that reports of ever newer instances
     /// cannot pile up probes.
     pub(super) fn forget_probes(&mut self, id: MemberId) {
+        self.disputes.remove(id);
         self.probing.flaps.forget(id);
         self.probing.blocked.forget(id);
         self.tcp_probes.refused.remove(&id);
@@ -792,6 +794,7 @@ impl Membership {
         }
         self.probing.blocked.forget(id);
         self.on_response_across(layers, now, id);
+        self.settle_by_response(layers, now, id);
     }
 
     /// Applies the incarnation in an acknowledgement. A higher one than known shows that the member
@@ -1002,7 +1005,12 @@ impl Membership {
                 self.end_detection(layers, now, sequence, probe);
                 self.probe_again(now, probe);
             }
-            ProbeKind::Reconnect | ProbeKind::Indirect { .. } => {}
+            ProbeKind::Reconnect => {
+                if let Some(id) = probe.target {
+                    self.settle_by_silence(layers, now, id);
+                }
+            }
+            ProbeKind::Indirect { .. } => {}
             // A round without any response says nothing about the link, but a late one still can.
             ProbeKind::Link => {
                 if let Some(id) = probe.target {

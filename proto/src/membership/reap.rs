@@ -1,6 +1,7 @@
 //! Removing members that are gone from the table: those that have LEFT, and DEAD ones if the
-//! settings say so.
+//! settings say so. The sessions of exited processes are freed too.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::Membership;
@@ -36,7 +37,23 @@ impl Membership {
         self.descriptions.remove(id);
         self.ctx.roles.remove(id);
         layers.on_event(self, now, MembershipEvent::Removing(id));
-        self.ctx.members.remove(id)
+        let member = self.ctx.members.remove(id)?;
+        self.free_session(now, member.address());
+        Some(member)
+    }
+
+    /// Makes [`reap_tick`](Self::reap_tick) free the session of a DEAD member, if its process has exited.
+    pub(super) fn plan_session_removal(&mut self, now: Time, id: MemberId) {
+        if self.channel.is_some() && self.ctx.members.get(id).is_some_and(Member::has_exited) {
+            self.ctx.timers.arm_once(now + limits::LEFT_LISTED, MembershipTimer::Reap);
+        }
+    }
+
+    /// Frees the session at an address, unless a member may still run there. Returns false if it is too early.
+    fn free_session(&mut self, now: Time, address: SocketAddr) -> bool {
+        let (Some(channel), members) = (&mut self.channel, &self.ctx.members) else { return true };
+        let may_run = |id| members.get(id).is_some_and(|member| !member.has_exited());
+        members.at_address(&address).any(may_run) || channel.free_session(now, address)
     }
 
     /// Removes DEAD members that were forgotten, or have been dead for the configured time. If every
@@ -74,5 +91,11 @@ impl Membership {
             self.ctx.timers.arm_once(first, MembershipTimer::Reap);
         }
         self.ctx.members.forget_tombstones(now);
+        let dead = Vec::from_iter(self.ctx.members.dead().map(|(id, it)| (id, it.address())));
+        for (id, address) in dead {
+            if !self.free_session(now, address) {
+                self.plan_session_removal(now, id);
+            }
+        }
     }
 }

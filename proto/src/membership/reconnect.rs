@@ -1,10 +1,11 @@
-//! Probing dead members again, so that the two sides of a healed partition find each other.
+//! Probing dead and [disputed](super::disputes) members, so that the two sides of a healed partition find each other.
 
 use std::time::Duration;
 
 use super::Membership;
 use super::layers::Layers;
 use super::members::{Member, MemberId};
+use super::merge::UpdateSource;
 use super::probe::ProbeKind;
 use crate::api::event::Event;
 use crate::context::Context;
@@ -28,6 +29,11 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// event.
 const MERGED_DELAY: Duration = Duration::from_millis(500);
 
+/// Time within which the members behind one cut are declared dead.
+const SAME_CUT: Duration = Duration::from_secs(30);
+/// Number of members that must have returned together for each one that a node then pings by itself.
+const RETURNS_PER_STRAGGLER: usize = 8;
+
 /// State of the attempts to reach dead members.
 #[derive(Default)]
 pub(super) struct Reconnection {
@@ -42,6 +48,26 @@ impl Membership {
     pub(super) fn note_reconnected(&mut self, now: Time) {
         self.reconnection.returned = (self.reconnection.returned.0 + 1, now);
         self.ctx.timers.arm(now + MERGED_DELAY, MembershipTimer::Merged);
+    }
+
+    /// Returns whether this node's ping has found a member that returns, before any other one has returned.
+    pub(super) fn has_found(&self, id: MemberId) -> bool {
+        self.reconnection.returned.0 == 0 && self.being_probed(ProbeKind::Reconnect).contains(&id)
+    }
+
+    /// Pings the last members of a cut once most have returned, because gossip is slow to bring the last
+    /// of many updates. `died` is when one of the others was declared dead.
+    pub(super) fn ping_stragglers(&mut self, layers: &mut impl Layers, now: Time, died: Time) {
+        let most = self.reconnection.returned.0 as usize / RETURNS_PER_STRAGGLER;
+        let is_missing =
+            |it: &Member| it.since >= died - SAME_CUT && self.retries(it) && !it.has_exited();
+        let missing = self.ctx.members.dead().filter(|(_, member)| is_missing(member));
+        let missing = Vec::from_iter(missing.map(|(id, _)| id).take(most + 1));
+        if missing.len() <= most {
+            for id in missing {
+                self.probe(layers, now, id, ProbeKind::Reconnect);
+            }
+        }
     }
 
     /// Publishes `merged` if several members returned together: they were not dead, but separated
@@ -120,6 +146,66 @@ impl Membership {
     /// datacenters.
     fn tries_again(&mut self, id: MemberId) -> bool {
         self.far_of(id).is_some() || self.ctx.below(self.near() as u64) < PROBING_MEMBERS
+    }
+}
+
+impl Membership {
+    /// Handles the end of a table. If it lists more of this node's dead members as alive than this node has
+    /// healthy ones, then this node was on the smaller side of a cut.
+    pub(super) fn weigh_disputes(&mut self, layers: &mut impl Layers, now: Time) {
+        let alive = self.disputes.listed_as_alive();
+        if alive.len() > self.ctx.members.healthy() {
+            alive.into_iter().for_each(|id| self.withhold_death(id));
+        }
+        self.ping_disputed(layers, now);
+    }
+
+    /// Keeps the death of a member of this datacenter from all other nodes, and from the member itself.
+    pub(super) fn withhold_death(&mut self, id: MemberId) {
+        if self.ctx.members.status_of(id) == Some(Status::Dead) && self.far_of(id).is_none() {
+            self.ctx.members.update(id, |member| member.lost = true);
+            self.ctx.updates.end(id);
+            self.datacenters.across.end(id);
+        }
+    }
+
+    /// Pings the disputed members that wait for it.
+    pub(super) fn ping_disputed(&mut self, layers: &mut impl Layers, now: Time) {
+        while self.leaving.is_none()
+            && let Some(id) = self.disputes.next_ping(&self.ctx.members)
+        {
+            // An earlier ping may have been lost in the cut, whose failed probes must not lengthen this one.
+            self.ctx.members.update(id, |member| {
+                if !member.is_healthy() {
+                    member.timeouts = 0;
+                }
+            });
+            self.drop_probes(|it| it.kind == ProbeKind::Reconnect && it.target == Some(id));
+            self.probe(layers, now, id, ProbeKind::Reconnect);
+        }
+    }
+
+    /// Handles a member's response to a ping of any kind.
+    pub(super) fn settle_by_response(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
+        if self.ctx.members.get(id).is_some_and(|member| member.lost && self.is_near(member)) {
+            self.exchange_after_return(layers.admission(), now, id, true);
+            self.restore(layers, now, id);
+        }
+        self.disputes.remove(id);
+        self.ping_disputed(layers, now);
+    }
+
+    /// Handles a ping of the kind [`ProbeKind::Reconnect`] that got no response.
+    pub(super) fn settle_by_silence(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
+        let Some(record) = self.disputes.on_silence(&self.ctx.members, id) else { return };
+        if record.status.is_accusation() {
+            self.apply_update(layers, now, &record, UpdateSource::stream(0));
+        } else {
+            // Either the table was outdated, or only others reach the member. It then refutes through them.
+            self.ctx.members.update(id, |member| member.lost = false);
+            self.enqueue_update(now, id);
+        }
+        self.ping_disputed(layers, now);
     }
 }
 

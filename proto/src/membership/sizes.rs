@@ -43,6 +43,7 @@ impl Membership {
             ("members to probe", self.probing.order.len(), members),
             ("probes", self.probing.waiting.len(), probes),
             ("late probes", self.probing.late.len(), probes),
+            ("disputes", self.disputes.len(), members),
             ("knocks", self.tcp_probes.under_way.len(), limits::TCP_PROBES),
             ("links", self.links.len(), limits::LINKS),
             ("tunnels", self.tunnels.len(), members),

@@ -49,6 +49,15 @@ pub(super) fn suspicion_timeout(
     (time.max(floor) * health_factor).min(longest)
 }
 
+/// Returns whether a change of the witnesses is worth another round of gossip. One that replaces an equal
+/// one in a full set changes no timeout. After an exit it still counts: that timeout is so short that the
+/// additional copies speed up the verdict.
+fn is_news(earlier: &WitnessSet, later: &WitnessSet) -> bool {
+    later.len() > earlier.len()
+        || later.count(Evidence::Hung) > earlier.count(Evidence::Hung)
+        || later.count(Evidence::Gone) > 0
+}
+
 /// A node that has heard no other member for this long assumes that it is isolated. The limit is
 /// three probe intervals if that is longer. It must exceed the longest pause between two heartbeats
 /// by the duration of an indirect probe.
@@ -256,7 +265,7 @@ impl Membership {
         }
     }
 
-    /// Adds witnesses to the suspicion of a member, and gossips it if it has new ones.
+    /// Adds witnesses to the suspicion of a member, and gossips it if its evidence has grown.
     fn merge_suspicion(
         &mut self,
         layers: &mut impl Layers,
@@ -275,7 +284,8 @@ impl Membership {
             (Status::Suspected, Some(held)) => held,
             (Status::Suspected | Status::Unknown | Status::Dead | Status::Left, _) => return,
         };
-        let grew = held.witnesses.merge(&witnesses);
+        let earlier = held.witnesses;
+        let grew = held.witnesses.merge(&witnesses) && is_news(&earlier, &held.witnesses);
         held.private = false;
         if before == NodeStatus::Alive {
             self.set_status(layers, now, id, Status::Suspected, incarnation, source);
@@ -369,7 +379,10 @@ impl Membership {
         let before = public_status(member.status);
         let held = match member.status {
             Status::Dead => {
-                self.ctx.members.update(id, |member| member.lost = false); // it died alone meanwhile
+                // A member of a lost datacenter has died alone meanwhile. In this datacenter, the
+                // record can come from a node that was cut off together with this one.
+                let is_near = self.is_near(member);
+                self.ctx.members.update(id, |member| member.lost &= is_near);
                 return;
             }
             Status::Left | Status::Unknown => return,
@@ -430,7 +443,11 @@ impl Membership {
         let outlived = self.is_isolated_except(now, id)
             && self.ctx.members.get(id).is_some_and(|member| member.timeouts > 0);
         if held.own_failed || claimed || outlived || held.witnesses.len() >= wanted {
+            let was_in_doubt = self.may_be_cut_off(now, id, &held);
             self.declare_dead(layers, now, id);
+            if was_in_doubt {
+                self.withhold_death(id);
+            }
         } else if !self.monitors(id) && now < due + LONGEST {
             self.recheck_suspicion(id, due + LONGEST); // those who judge it have not ended yet
         } else {
@@ -476,6 +493,14 @@ impl Membership {
         let deaf = self.is_isolated_except(now, id);
         let outlived = self.ctx.ran_since(now, held.since) >= self.isolation_timeout(id);
         (deaf && !alone && !outlived).then(|| now + RECHECK_INTERVAL)
+    }
+
+    /// Returns whether the only evidence against a member is a silence in which this node has heard
+    /// nobody else either, although there were others.
+    fn may_be_cut_off(&self, now: Time, id: MemberId, held: &Suspicion) -> bool {
+        held.witnesses == WitnessSet::from_iter([(self.ctx.short_id(), Evidence::Silent)])
+            && self.is_isolated_except(now, id)
+            && (held.private || self.running_beside(id) > 2)
     }
 
     /// Returns how long an isolated node waits before it declares a member dead. If another host

@@ -2,11 +2,13 @@
 //! digests of their tables differ.
 //!
 //! A table has all healthy members, but of the dead only the latest and those that the other side lists.
+//! It omits what this node has concluded while it was cut off.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::Membership;
+use super::disputes::SETTLES_DISPUTES;
 use super::layers::{Admission, Layers, MembershipEvent};
 use super::members::{Member, MemberId, SELF};
 use super::merge::UpdateSource;
@@ -36,6 +38,12 @@ const AMID_NEWS_A_MEMBER: Duration = Duration::from_millis(200);
 /// Lower bound of that interval.
 const AMID_NEWS: Duration = Duration::from_secs(10);
 
+/// Expected number of members in a datacenter that exchange tables with a member that returns.
+const EXCHANGES_PER_RETURN: u64 = 3;
+/// Flag of SYNC_REQUEST and SYNC_RESPONSE: only the statement about departures is wanted, or is sent.
+/// Versions before 0.6.0 respond with their table.
+const STATEMENT_ONLY: u8 = 16;
+
 /// Number of members that fit into an exchange even with the longest names and tags.
 const ALWAYS_FIT: usize = 2048;
 
@@ -50,8 +58,16 @@ enum SyncOffer<'a> {
     /// Its table, in response to this request. The bytes are empty if this node begins the exchange.
     Table(&'a [u8]),
     OwnRecord,
+    /// Its own record, in an exchange that is only about departures.
+    Statement,
     /// Only its credential. It joins if it admits the other node.
     Credential,
+}
+
+impl SyncOffer<'_> {
+    const fn flags(self) -> u8 {
+        SETTLES_DISPUTES | if matches!(self, Self::Statement) { STATEMENT_ONLY } else { 0 }
+    }
 }
 
 /// Exchanges that this node started.
@@ -92,6 +108,11 @@ pub(crate) fn first_message(bytes: &[u8], cluster_tag: u32) -> Option<Message> {
     Some(first_packet(bytes, cluster_tag).ok()?.message)
 }
 
+fn asks_for_statement(request: &[u8], cluster_tag: u32) -> bool {
+    let message = first_message(request, cluster_tag);
+    matches!(message, Some(Message::SyncRequest { flags, .. }) if flags & STATEMENT_ONLY != 0)
+}
+
 /// Returns the members for the response to `request`, this node first. If they may not all fit, their order
 /// depends on the time, so that later exchanges bring the rest.
 fn members_for<'a>(ctx: &'a Context, now: Time, request: &[u8]) -> Vec<(MemberId, &'a Member)> {
@@ -106,7 +127,10 @@ fn members_for<'a>(ctx: &'a Context, now: Time, request: &[u8]) -> Vec<(MemberId
         }
     }
     let mut members = Vec::from_iter(ctx.members.iter());
-    members.retain(|(id, it)| !it.lost && (!it.was_dead_at(omitted) || listed.contains(id)));
+    let is_withheld =
+        |it: &Member| it.lost || it.is_healthy() && it.suspicion().is_some_and(|held| held.private);
+    members
+        .retain(|(id, it)| !is_withheld(it) && (!it.was_dead_at(omitted) || listed.contains(id)));
     if members.len() > ALWAYS_FIT {
         let first = now.0 as usize % members.len();
         members[1..].rotate_left(first);
@@ -144,6 +168,38 @@ impl Membership {
         self.begin_sync(admission, now, to, limits::SYNCS, offer);
     }
 
+    /// Starts an exchange in which both nodes state only their departures.
+    pub(super) fn request_statement(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        to: SocketAddr,
+    ) {
+        let offer = if self.hides_name(now) { SyncOffer::Table(&[]) } else { SyncOffer::Statement };
+        self.begin_sync(admission, now, to, limits::SYNCS, offer);
+    }
+
+    /// Decides whether this node exchanges tables with a DEAD member that returns, which may know others
+    /// that were cut off with it. All members learn of the return, so only a few do, and one whose
+    /// ping has found the member.
+    pub(super) fn exchange_after_return(
+        &mut self,
+        admission: &mut dyn Admission,
+        now: Time,
+        id: MemberId,
+        is_finder: bool,
+    ) {
+        // The ping of a dispute follows an exchange.
+        if now >= self.syncs.not_before
+            && !self.disputes.is_pinged(id)
+            && (is_finder || self.ctx.below(self.near() as u64) < EXCHANGES_PER_RETURN)
+            && let Some(to) = self.ctx.members.address_of(id)
+        {
+            // Requests for statements can take all of the usual places.
+            self.sync_up_to(admission, now, to, limits::CONNECTING);
+        }
+    }
+
     /// Asks the node at an address for its credential. A released node would admit any member that it is sent.
     pub(crate) fn query_credential_at(
         &mut self,
@@ -175,10 +231,12 @@ impl Membership {
         let token = self.ctx.next_token();
         syncs.under_way.insert(token, to);
         syncs.queries.extend((offer == SyncOffer::Credential).then_some(token));
-        syncs.not_before = now + syncs.pause;
-        syncs.alike = now;
+        if offer != SyncOffer::Statement {
+            syncs.not_before = now + syncs.pause;
+            syncs.alike = now;
+        }
         self.ctx.stats.syncs_started += 1;
-        let flags = self.room_flag_at(to) | self.seed_flag();
+        let flags = self.room_flag_at(to) | self.seed_flag() | offer.flags();
         let message = Message::SyncRequest { from: self.ctx.short_id(), flags };
         let request = self.encode_offer(admission, now, &message, offer);
         self.ctx.transmits.push_back(Transmit::Stream {
@@ -203,7 +261,9 @@ impl Membership {
             }
             match offer {
                 SyncOffer::Table(request) => self.write_table(now, message, request, frames),
-                SyncOffer::OwnRecord => _ = frames.push_member(&self.ctx.me()),
+                SyncOffer::OwnRecord | SyncOffer::Statement => {
+                    frames.push_member(&self.ctx.me());
+                }
                 SyncOffer::Credential => return,
             }
             self.write_departures(now, frames);
@@ -250,7 +310,10 @@ impl Membership {
     ) -> Option<Vec<u8>> {
         // The answer is this node's table before the request is applied, so that the peer does not
         // get its own records back.
-        let flags = self.flags_for(asker) | self.seed_flag();
+        let was_hidden = self.hides_name(now);
+        let is_brief = !was_hidden && asks_for_statement(request, self.ctx.cluster_tag);
+        let table = if is_brief { SyncOffer::Statement } else { SyncOffer::Table(request) };
+        let flags = self.flags_for(asker) | self.seed_flag() | table.flags();
         let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
         if layers.admission().is_undecided() {
             return None;
@@ -266,8 +329,6 @@ impl Membership {
         if asker.is_some_and(|short_id| self.ctx.members.by_short_id(short_id).is_none()) {
             self.join_wave.note_newcomer(now);
         }
-        let was_hidden = self.hides_name(now);
-        let table = SyncOffer::Table(request);
         let mut answer = self.encode_offer(layers.admission(), now, &message, table);
         let taken = self.take_frames(layers, now, request, true, None);
         let (speaker, said) = taken.map_err(|error| self.refuse_plain(now, from, error)).ok()?;
@@ -348,6 +409,9 @@ impl Membership {
         self.own_name.reads_answer = false;
         let (speaker, flags) = taken.map_err(|error| self.count_refused(error)).ok()?;
         self.ctx.stats.syncs_completed += 1;
+        if flags & STATEMENT_ONLY != 0 {
+            return Some((speaker, flags));
+        }
         let changed = self.ctx.members.digest() != before;
         self.join_wave.note_table(now, speaker, joins, changed);
         if joins {
@@ -397,7 +461,12 @@ impl Membership {
                         if let Some(listed) = &mut listed {
                             listed.insert(member.identity.short_id());
                         }
-                        self.apply_update(layers, now, &member, source);
+                        match self.disputes.note(&self.ctx, &member, said) {
+                            Some(id) if member.status.is_accusation() => {
+                                self.exit_marks.recheck(id)
+                            }
+                            Some(_) | None => self.apply_update(layers, now, &member, source),
+                        }
                         // An unknown sender becomes known by its own record.
                         heard = heard || self.note_stream_sender(layers, now, source.speaker);
                     }
@@ -410,6 +479,7 @@ impl Membership {
                 }
             }
         }
+        self.weigh_disputes(layers, now);
         if was_alone {
             self.end_solitude(layers, now);
         }

@@ -186,6 +186,11 @@ impl SecureChannel {
         self.sessions.remove_at(self.now, address);
     }
 
+    /// Removes the session at the address of a process that is gone. Returns false if it is too early.
+    pub(crate) fn free_session(&mut self, now: Time, address: SocketAddr) -> bool {
+        self.sessions.remove_silent_at(now, address)
+    }
+
     // Outgoing packets.
 
     /// Encrypts a packet of the engine. Returns `None` if the packet waits for a challenge, or if

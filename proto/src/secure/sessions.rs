@@ -15,6 +15,8 @@ use crate::time::Time;
 /// Time without a packet after which a full table may drop a session. Far longer than the life of a
 /// cookie, so that an old cookie cannot add the session again.
 const IDLE: Duration = Duration::from_secs(600);
+/// The same for a session whose process is gone. A cookie lives for a third of this time.
+const SILENT: Duration = Duration::from_secs(30);
 /// Time for which a session at an address counts as new.
 ///
 /// Gossip may report a new process only after the process has proved its session. And packets that
@@ -179,6 +181,19 @@ impl Sessions {
         if let Some(route) = self.routes.remove(&address) {
             self.release_address(route.session, address);
         }
+    }
+
+    /// Removes the session at an address, with all its routes. Returns false if it stays, because
+    /// it was active recently.
+    pub(super) fn remove_silent_at(&mut self, now: Time, address: SocketAddr) -> bool {
+        let Some((session, peer)) = self.at_mut(address) else { return true };
+        if now.since(peer.last_received) < SILENT {
+            return false;
+        }
+        for address in self.peers.remove(&session).into_iter().flat_map(|peer| peer.addresses) {
+            self.routes.remove(&address);
+        }
+        true
     }
 
     /// Removes idle sessions from a full table. Returns false if there is still no room.

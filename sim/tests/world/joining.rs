@@ -140,6 +140,24 @@ fn replicas_whose_seed_is_a_load_balancer_form_one_cluster() {
 }
 
 #[test]
+fn only_a_few_members_contact_a_load_balancer_and_its_parts_still_merge() {
+    let mut world = World::new(1, plain().forget_dead_after_seconds(10_u32));
+    let balancer = world.add_balancer();
+    (0..60).for_each(|_| _ = world.start(&[balancer]));
+    world.wait_until_whole(seconds(30));
+    world.run(seconds(20));
+    let before = world.streams;
+    world.run(seconds(50));
+    assert!((25..=80).contains(&(world.streams - before)), "ten in 10 s are expected");
+
+    let (left, right) = crate::support::split(61, 31);
+    world.network.partition(&left, &right);
+    world.wait_until(seconds(60), |world| (1..=60).all(|by| world.table(by).count() == 30));
+    world.network.heal();
+    world.wait_until_whole(seconds(20));
+}
+
+#[test]
 fn a_seed_that_a_member_advertises_is_not_contacted_again() {
     let mut world = crate::support::cluster(1, 5);
     let before = world.streams;

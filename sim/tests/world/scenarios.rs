@@ -105,6 +105,22 @@ fn traffic_per_node_at_rest_is_the_same_in_clusters_of_10_and_300() {
     }
 }
 
+#[test]
+fn the_cost_of_one_member_grows_no_faster_than_the_cluster() {
+    let only = "plain: one".into();
+    let events = scenario::events(&Plan { nodes: vec![20, 60], only, ..plan(0, 1) });
+    assert_eq!((events.rows.len(), events.broken.len()), (6, 0), "{events:?}");
+}
+
+#[test]
+#[ignore = "long"]
+fn no_cost_grows_faster_than_its_event_needs() {
+    for sealed in [false, true] {
+        let events = scenario::events(&Plan { nodes: vec![50, 150], sealed, ..plan(0, 1) });
+        assert_eq!((events.rows.len(), events.broken.len()), (60, 0), "{events:?}");
+    }
+}
+
 /// A leader that gives up during a renewal must release the records of that renewal. Otherwise the
 /// next leader waits for their end, 3 s. Seed 57 has such a case.
 #[test]

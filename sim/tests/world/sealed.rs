@@ -389,3 +389,20 @@ fn reordering_in_a_burst_to_many_members_drops_nothing() {
     world.run(seconds(1));
     assert_eq!(replayed(&world), before);
 }
+
+#[test]
+fn only_the_sessions_of_exited_processes_are_freed() {
+    let mut world = cluster(1, 6);
+    let sessions = |world: &World| world.stats(0).unwrap().sessions;
+    assert_eq!(sessions(&world), 5);
+    world.leave_and_exit(1, seconds(5));
+    world.run(seconds(45));
+    world.crash(2);
+    world.network.silence(3, true);
+    world.wait_until(seconds(100), |world| sessions(world) == 3);
+    world.run(seconds(100));
+    assert_eq!(sessions(&world), 3, "a silent member may still run");
+    world.network.silence(3, false);
+    world.restart(2, &[0]);
+    world.wait_until_whole(seconds(10));
+}

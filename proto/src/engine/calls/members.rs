@@ -19,8 +19,10 @@ impl Engine {
     /// Starts a table exchange with each address that is neither this node's own nor that of a
     /// healthy member. Returns whether such a member uses any of them, or has responded there. The driver
     /// calls this with the addresses of a seed, repeatedly and with back-off, and resolves the name each time.
+    ///
+    /// Among more than ten members, it usually skips an address that has led to a member before.
     pub fn contact(&mut self, now: Time, addresses: &[SocketAddr]) -> bool {
-        self.membership.contact(&mut self.coordination, now, addresses)
+        self.membership.contact_seed(&mut self.coordination, now, addresses)
     }
 
     pub(crate) fn set_unreached_seeds(&mut self, now: Time, reason: Option<Arc<str>>) {

@@ -55,7 +55,8 @@ pub(crate) struct Member {
     pub(crate) timeouts: u8,
     /// Boxed, because few members need it.
     fault: Option<Box<FaultState>>,
-    /// DEAD because its whole datacenter is lost. There is no evidence against the member alone.
+    /// DEAD without evidence against the member alone: its whole datacenter is lost, or this node was cut off.
+    /// No other node is told, and the member returns without a refutation.
     pub(crate) lost: bool,
     /// Whether this process itself has sent anything.
     pub(crate) spoke: bool,

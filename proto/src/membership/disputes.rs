@@ -1,0 +1,109 @@
+//! The members about which a received table and this node disagree. `reconnect` pings them.
+//!
+//! After a cut, the table of each side lists the other side as dead. If such records became suspicions, the
+//! return of one host would make the whole cluster refute. So a table changes no status by itself:
+//!
+//! | in the table | here | the member responds | it does not |
+//! | --- | --- | --- | --- |
+//! | SUSPECTED or DEAD | ALIVE | nothing happens | the record is applied |
+//! | ALIVE | DEAD | it returns | its death is gossiped again |
+//!
+//! A dead member usually returns by a refutation, which tells all nodes at once. That is wasteful if only a few nodes
+//! list it as dead. These mark it as [`lost`](Member::lost), and each takes it back when it responds.
+
+use super::members::{Member, MemberId, Members, SELF};
+use crate::context::Context;
+use crate::support::paged::PagedMap;
+use crate::wire::{MemberRecord, Status};
+
+/// Flag of SYNC_REQUEST and SYNC_RESPONSE: the sender follows these rules. Versions before 0.6.0 do not. They
+/// depend on the receiver to spread their accusations, so that the members refute them.
+pub(super) const SETTLES_DISPUTES: u8 = 8;
+/// Maximum number of concurrent pings. Their responses must fit into the buffer of the socket.
+const MAX_PINGS: usize = 64;
+
+/// The disputed records, at most one for each member.
+#[derive(Default)]
+pub(super) struct Disputes {
+    waiting: PagedMap<MemberId, MemberRecord>,
+    pinged: PagedMap<MemberId, MemberRecord>,
+}
+
+impl Disputes {
+    /// Examines a record of a table that has these flags. Returns its member if the record is disputed.
+    pub(super) fn note(
+        &mut self,
+        ctx: &Context,
+        record: &MemberRecord,
+        flags: u8,
+    ) -> Option<MemberId> {
+        let can_be_disputed = match record.status.is_accusation() {
+            true => flags & SETTLES_DISPUTES != 0,
+            false => ctx.members.status_count(Status::Dead) > 0,
+        };
+        if !can_be_disputed {
+            return None;
+        }
+        let id = ctx.members.by_name(&record.identity.name).filter(|id| *id != SELF)?;
+        let member = ctx.members.get(id).filter(|member| is_disputed(member, record))?;
+        if member.lost && member.datacenter != ctx.settings.datacenter {
+            return None; // it returns with its datacenter
+        }
+        if !self.is_pinged(id) {
+            self.waiting.insert(id, record.clone());
+        }
+        Some(id)
+    }
+
+    /// Returns the DEAD members that a table lists as ALIVE, and that wait for their ping.
+    pub(super) fn listed_as_alive(&self) -> Vec<MemberId> {
+        let alive = self.waiting.iter().filter(|(_, record)| record.status == Status::Alive);
+        alive.map(|(id, _)| *id).collect()
+    }
+
+    /// Returns the next member to ping, unless too many pings are in progress.
+    pub(super) fn next_ping(&mut self, members: &Members) -> Option<MemberId> {
+        while self.pinged.len() < MAX_PINGS {
+            let (id, record) = self.waiting.pop_first()?;
+            if members.get(id).is_some_and(|member| is_disputed(member, &record)) {
+                self.pinged.insert(id, record);
+                return Some(id);
+            }
+        }
+        None
+    }
+
+    pub(super) fn is_pinged(&self, id: MemberId) -> bool {
+        self.pinged.contains_key(&id)
+    }
+
+    /// Ends a ping without a response. Returns the record unless it has become obsolete.
+    pub(super) fn on_silence(&mut self, members: &Members, id: MemberId) -> Option<MemberRecord> {
+        let record = self.pinged.remove(&id)?;
+        // A member that is suspected meanwhile still needs the witnesses of the record.
+        (record.status.is_accusation() || is_disputed(members.get(id)?, &record)).then_some(record)
+    }
+
+    pub(super) fn remove(&mut self, id: MemberId) {
+        self.waiting.remove(&id);
+        self.pinged.remove(&id);
+    }
+
+    pub(super) const fn len(&self) -> usize {
+        self.waiting.len() + self.pinged.len()
+    }
+}
+
+/// Returns whether two opinions of one instance differ in a way that the order of records must not decide.
+fn is_disputed(member: &Member, record: &MemberRecord) -> bool {
+    member.identity == record.identity
+        && match member.status {
+            Status::Alive => {
+                record.status.is_accusation() && record.incarnation >= member.incarnation
+            }
+            Status::Dead => {
+                record.status == Status::Alive && record.incarnation == member.incarnation
+            }
+            Status::Suspected | Status::Left | Status::Unknown => false,
+        }
+}

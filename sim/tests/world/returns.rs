@@ -1,0 +1,103 @@
+//! Members that return after a cut: only a few exchange tables with them, and their verdicts accuse nobody.
+
+use crate::groups::chat;
+use crate::steps::Steps;
+use crate::support::{
+    cluster, millis, plain_or_encrypted, seconds, split, status_events, total, whole,
+};
+use seafoam_proto::{GroupEvent, NodeStatus};
+use seafoam_sim::World;
+
+/// Cuts the first `away` nodes off until both sides have declared each other dead.
+fn cut_off(world: &mut World, away: usize) {
+    let (few, others) = split(world.nodes(), away);
+    world.network.partition(&few, &others);
+    world.wait_until(seconds(200), |world| {
+        world.healthy(0) <= away && others.iter().all(|by| world.healthy(*by) <= others.len())
+    });
+    world.run(seconds(15));
+    world.seen.clear();
+}
+
+#[test]
+fn the_return_of_a_few_members_makes_no_other_one_suspected() {
+    for (seed, away) in [(0, 1), (1, 1), (2, 4), (3, 4)] {
+        let mut world = whole(seed, plain_or_encrypted(seed), 40);
+        cut_off(&mut world, away);
+        let (refutations, exchanges) =
+            (total(&world, |it| it.refutations), total(&world, |it| it.syncs_started));
+        world.network.heal();
+        world.wait_until_whole(seconds(3));
+        world.run(seconds(5));
+        for of in away..40 {
+            let by = status_events(&world, of, NodeStatus::Suspected);
+            assert!(by.is_empty(), "seed {seed}: {of} is suspected by {by:?}");
+        }
+        let refutations = total(&world, |it| it.refutations) - refutations;
+        assert!(refutations <= 4 * away as u64, "seed {seed}: {refutations} refutations");
+        let exchanges = total(&world, |it| it.syncs_started) - exchanges;
+        assert!(exchanges <= 12 * away as u64, "seed {seed}: {exchanges} exchanges");
+    }
+}
+
+#[test]
+fn all_members_merge_after_each_was_isolated() {
+    for seed in 0..4 {
+        let mut world = whole(seed, plain_or_encrypted(seed), 20);
+        (0..20).for_each(|node| world.network.silence(node, true));
+        world.wait_until(seconds(200), |world| (0..20).all(|by| world.healthy(by) == 1));
+        (0..20).for_each(|node| world.network.silence(node, false));
+        world.wait_until_whole(seconds(4));
+    }
+}
+
+#[test]
+fn an_outdated_table_does_not_revive_dead_members() {
+    let mut world = cluster(1, 8);
+    world.pause(1, seconds(90));
+    (2..8).for_each(|node| world.vanish(node));
+    world.wait_until(seconds(80), |world| world.healthy(0) == 1);
+    world.seen.clear();
+    world.resume(1);
+    world.wait_until_whole(seconds(60));
+    assert!((2..8).all(|of| !status_events(&world, of, NodeStatus::Alive).contains(&0)));
+}
+
+#[test]
+fn a_member_that_returns_learns_of_a_death_from_a_table() {
+    let mut world = cluster(2, 20);
+    world.pause(0, seconds(30));
+    world.run(seconds(15));
+    world.crash(7);
+    world.run(seconds(15));
+    world.wait_until(seconds(4), |world| world.status(7, 0) == Some(NodeStatus::Dead));
+}
+
+#[test]
+fn a_member_that_only_others_reach_is_taken_back_too() {
+    for seed in 0..4 {
+        let mut world = cluster(seed, 12);
+        cut_off(&mut world, 1);
+        world.network.heal();
+        world.network.partition(&[0], &[5]);
+        world.wait_until(seconds(10), |world| world.healthy(0) == 12);
+    }
+}
+
+#[test]
+fn members_of_a_group_ask_one_that_returns_for_no_table() {
+    let (mut world, _) = chat(1, 60);
+    world.run(seconds(10));
+    world.isolate(7);
+    world.wait_until(seconds(5), |world| world.is_dead_everywhere(7));
+    world.run(millis(500));
+    world.seen_in_groups.clear();
+    let (bytes, exchanges) = (world.stream_bytes, world.streams);
+    world.network.heal();
+    world.run(seconds(5));
+    let mean = (world.stream_bytes - bytes) / (world.streams - exchanges);
+    assert!(world.is_whole() && mean < 1500, "{mean} bytes in each exchange");
+    let lagged =
+        world.seen_in_groups.iter().filter(|it| matches!(it.event, GroupEvent::Lagged { .. }));
+    assert_eq!(Vec::from_iter(lagged.map(|it| it.by).filter(|by| *by != 7)), [0; 0]);
+}
