@@ -40,7 +40,7 @@ fn flags_for(bench: &mut Bench, asker: &Identity) -> u8 {
     let from = RIVAL.parse().unwrap();
     let answer = bench.engine.serve_stream(bench.now, from, &request).unwrap();
     match first_message(&answer) {
-        Message::SyncResponse { flags, .. } => flags,
+        Message::SyncResponse { flags, .. } => flags & 1, // the bit about the name
         other => panic!("{other:?}"),
     }
 }

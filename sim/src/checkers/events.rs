@@ -11,14 +11,14 @@ use super::{Checker, Facts, Found};
 use crate::happening::{Happened, Happening};
 use crate::world::World;
 
-/// Status, generation and incarnation.
-type Accept = (NodeStatus, u64, u32);
+/// Status, generation and incarnation, and the time of their event.
+type Accept = (NodeStatus, u64, u32, Time);
 
 /// Checks that each status event starts with the status in which the previous one ended, and that
 /// the last one matches the member table.
 ///
 /// An instance that has LEFT must not come back. One that was DEAD must refute this itself before
-/// it comes back.
+/// it comes back, or have run since then, so that it could respond to a ping.
 ///
 /// The event LEFT waits for the member's last broadcasts, so the table can contain LEFT earlier.
 #[derive(Default)]
@@ -26,6 +26,10 @@ pub(super) struct Order {
     last: BTreeMap<usize, BTreeMap<Arc<str>, Accept>>,
     /// Time at which a node's table first showed an instance as LEFT without an event.
     left: BTreeMap<(usize, Arc<str>, u64), Time>,
+    /// The name of each node's last process.
+    names: BTreeMap<usize, Arc<str>>,
+    /// When a process with each name last exited.
+    exits: BTreeMap<Arc<str>, Time>,
 }
 
 /// Maximum delay of the event LEFT.
@@ -40,25 +44,29 @@ impl Checker for Order {
         let (at, by) = (happened.at, happened.by);
         let last = self.last.entry(by).or_default();
         let event = match &happened.what {
-            Happening::Started { .. } => return last.clear(),
+            Happening::Started { name, .. } => {
+                self.names.insert(by, Arc::clone(name));
+                return last.clear();
+            }
+            Happening::Ended { .. } => {
+                self.exits.extend(self.names.get(&by).map(|name| (Arc::clone(name), at)));
+                return;
+            }
             Happening::Removed(name) => {
                 last.remove(name);
                 return;
             }
             Happening::Told(Notice::Event(event)) => event,
-            Happening::Ended { .. }
-            | Happening::Sent { .. }
-            | Happening::Put(_)
-            | Happening::Told(_) => return,
+            Happening::Sent { .. } | Happening::Put(_) | Happening::Told(_) => return,
         };
         let Event::Status { node, status, previous, .. } = event else { return };
-        let claim = (*status, node.generation, node.incarnation);
+        let claim = (*status, node.generation, node.incarnation, at);
         let before = last.insert(Arc::clone(&node.name), claim);
         let name = &node.name;
         if *status == *previous {
             found.report(at, by, format!("{name} changed from {previous} to {status}"));
         }
-        let Some((stood, generation, incarnation)) = before else { return };
+        let Some((stood, generation, incarnation, since)) = before else { return };
         let same_run = generation == node.generation && !facts.is_shared(name, generation);
         if stood != *previous {
             let text = format!("{name} was {stood}, and changed from {previous} to {status}");
@@ -69,7 +77,10 @@ impl Checker for Order {
         }
         let returns = stood == NodeStatus::Dead && status.is_healthy();
         // Members that were lost with a whole datacenter come back without a refutation.
-        let least = incarnation + u32::from(!facts.is_far(by, node.datacenter));
+        let is_far = facts.is_far(by, node.datacenter);
+        let has_run = facts.named(name).is_some_and(|(_, life)| life.generation == generation)
+            || self.exits.get(name).is_some_and(|exit| *exit >= since);
+        let least = incarnation + u32::from(!is_far && !has_run);
         if same_run && returns && node.incarnation < least {
             found.report(at, by, format!("{name} was DEAD and became {status} without its word"));
         }
