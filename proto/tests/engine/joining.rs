@@ -165,8 +165,11 @@ fn more_members_answer_each_further_announcement_but_not_its_copy() {
     assert_eq!(answerers(1, &ips, ips.len(), &[0, 50, 1000, 3000]), [3, 3, 24, 30]);
 }
 
+/// The flag about seeds in a table exchange.
+const SETTLED: u8 = 4;
+
 /// Completes a table exchange with `PEER`, where a member responds with these flags. Returns the
-/// flags of this node's request.
+/// flag about seeds of this node's request.
 fn exchange(bench: &mut Bench, with: &MemberRecord, flags: u8) -> u8 {
     bench.engine.exchange_with(bench.now, PEER.parse().unwrap());
     let stream = std::iter::from_fn(|| bench.engine.poll_transmit()).find_map(|it| match it {
@@ -176,14 +179,13 @@ fn exchange(bench: &mut Bench, with: &MemberRecord, flags: u8) -> u8 {
     let (token, request) = stream.unwrap();
     bench.respond_with_table(token, &with.identity, flags, std::slice::from_ref(with));
     match first_message(&request) {
-        Message::SyncRequest { flags, .. } => flags,
+        Message::SyncRequest { flags, .. } => flags & SETTLED,
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
 fn only_a_member_that_has_settled_its_own_seeds_ends_the_wait_for_seeds() {
-    const SETTLED: u8 = 4;
     let (mut bench, peer) = (Bench::new(), alive("peer"));
     assert_eq!(exchange(&mut bench, &peer, 0), 0, "a node without seeds proves nothing");
     bench.engine.set_unreached_seeds(bench.now, Some("silent".into()));

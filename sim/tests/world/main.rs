@@ -53,6 +53,7 @@ mod ordering;
 mod reachability;
 mod relist;
 mod requests;
+mod returns;
 mod scenarios;
 mod sealed;
 mod store_budget;
