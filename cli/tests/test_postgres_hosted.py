@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 from fleet import Agents
 from seafoam.blocking import Cluster
-from test_postgres_neighbours import leading, session
+from test_postgres_neighbours import leading, privileges, session
 
 from harness import until
 from stores import PASSWORD, POSTGRES, Postgres, find, servers
@@ -50,7 +50,7 @@ def server() -> Iterator[Postgres]:
     with servers() as made:
         postgres = Postgres(made).create()
         postgres.ask(
-            "CREATE ROLE provider_replica LOGIN REPLICATION; CREATE ROLE app;"
+            "CREATE ROLE provider_replica LOGIN REPLICATION; CREATE ROLE app; CREATE ROLE anon;"
             f"CREATE ROLE shop_clone LOGIN PASSWORD '{PASSWORD}' IN ROLE shop;"
             f"CREATE ROLE leased_1 LOGIN PASSWORD '{PASSWORD}' IN ROLE app;"
             f"CREATE ROLE leased_2 LOGIN PASSWORD '{PASSWORD}' IN ROLE app"
@@ -90,6 +90,13 @@ def metrics(endpoint: str) -> str:
         ("leased_1", "leased_2", "app", "GRANT CREATE ON SCHEMA public TO app"),
         ("leased_1", "leased_1", "leased_1", "GRANT CREATE ON SCHEMA public TO app, leased_1"),
         (
+            "leased_1",
+            "leased_1",
+            "leased_1",
+            "REVOKE ALL ON SCHEMA public FROM PUBLIC; GRANT CREATE ON SCHEMA public TO app;"
+            "GRANT USAGE ON SCHEMA public TO leased_1",
+        ),
+        (
             "shop_clone",
             "shop",
             "shop",
@@ -106,6 +113,34 @@ def test_a_new_cluster_has_rows_that_outlast_its_first_login(
             assert cluster.claim("invoices", timeout=40) == wins
     assert postgres.ask(OWNERS) == owner
     assert postgres.ask("SELECT name FROM seafoam_names WHERE kind = 'claim'") == "invoices"
+
+
+@pytest.mark.parametrize("creator", ["leased_1", "app"])
+def test_a_backup_can_read_by_the_default_privileges_of_the_login_or_the_owner(
+    postgres: Postgres, creator: str
+) -> None:
+    postgres.ask(
+        "GRANT CREATE ON SCHEMA public TO app;"
+        f"ALTER DEFAULT PRIVILEGES FOR ROLE {creator} GRANT ALL ON TABLES TO provider_replica, anon"
+    )
+    with node(postgres.url(user="leased_1")) as cluster:
+        assert cluster.claim("invoices", timeout=40)
+    assert postgres.ask(OWNERS) == "app"
+    for table in ("seafoam_records", "seafoam_names"):
+        assert privileges(postgres, "provider_replica", table) == ["SELECT"]
+        assert privileges(postgres, "anon", table) == []
+
+
+def test_a_missing_password_is_paced_like_a_wrong_one(postgres: Postgres) -> None:
+    url = f"postgres://shop@127.0.0.1:{postgres.port}/shop?passfile=/nonexistent"
+    with node(url) as cluster:
+
+        def is_paced() -> bool:
+            with pytest.raises(TimeoutError) as caught:
+                cluster.claim("invoices", timeout=0.5)
+            return "the next login is due in" in str(caught.value)
+
+        until("the pause", is_paced)
 
 
 def test_with_older_defaults_the_login_owns_the_table_and_the_log_explains_records(

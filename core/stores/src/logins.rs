@@ -91,7 +91,9 @@ impl Backoff {
             Purpose::Check => rejection.latest.max(rejection.retried) + LONGEST_PAUSE,
         };
         if now < retry_at {
-            return Err(io::Error::other(rejection.error.clone()));
+            let seconds = (retry_at - now).as_millis().div_ceil(1000);
+            let text = format!("{}; the next login is due in {seconds} s", rejection.error);
+            return Err(io::Error::other(text));
         }
         rejection.retried = now;
         Ok(())
@@ -217,7 +219,7 @@ mod tests {
         rejected_at(&backoff, began, Purpose::Request);
         let now = began + Duration::from_secs(300);
         let error = backoff.admit(now, OLD, Purpose::Request).unwrap_err();
-        assert_eq!(error.to_string(), "wrong password");
+        assert_eq!(error.to_string(), "wrong password; the next login is due in 4 s");
         assert!(backoff.admit(now, OLD + 1, Purpose::Check).is_ok());
         backoff.on_success();
         assert_eq!(rejected_at(&backoff, now, Purpose::Request)[..4], [0, 1, 2, 4]);

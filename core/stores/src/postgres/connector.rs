@@ -21,7 +21,7 @@ use super::connection::{Connection, Stream, unexpected};
 use super::database::LastLogin;
 use super::driver::Driver;
 use super::liveness::{Liveness, as_rejection, is_full, is_outage};
-use super::login::{Login, LoginFailure, Password};
+use super::login::{Login, LoginFailure, Password, mismatch};
 use super::password;
 use super::session::Session;
 use super::url::{Environment, Host, Need, Options};
@@ -67,6 +67,13 @@ struct HostAttempt<'a> {
     /// Whether the host has rejected an earlier attempt. This one then ends at its first rejected login.
     is_retry: bool,
     is_rejected: AtomicBool,
+}
+
+impl HostAttempt<'_> {
+    fn on_rejection(&self, error: &io::Error) {
+        self.backoff.on_rejection(Instant::now(), self.credentials, error);
+        self.is_rejected.store(true, Ordering::Relaxed);
+    }
 }
 
 pub(crate) struct Connector {
@@ -193,7 +200,7 @@ impl Connector {
     ) -> io::Result<T> {
         self.driver_backoff.admit(Instant::now(), 0, purpose)?;
         login.await.inspect_err(|error| {
-            if is_rejection(&error.to_string()) && !is_outage(error) {
+            if is_rejection(&error.to_string()) {
                 self.driver_backoff.on_rejection(Instant::now(), 0, error);
             }
         })
@@ -244,11 +251,8 @@ impl Connector {
             }
             Err(why) => self.try_transports(&endpoint, Err(why)).await,
         };
-        if login.is_ok() {
-            attempt.backoff.on_success();
-        } else if let Some(error) = login.as_ref().err().and_then(as_rejection) {
-            attempt.backoff.on_rejection(Instant::now(), attempt.credentials, error);
-            attempt.is_rejected.store(true, Ordering::Relaxed);
+        if let Some(error) = login.as_ref().err().and_then(as_rejection) {
+            attempt.on_rejection(error);
         }
         let login = login.map_err(io::Error::from);
         self.liveness.note(!login.as_ref().is_err_and(is_outage));
@@ -256,7 +260,13 @@ impl Connector {
         let process = connection.server_process.to_string();
         // This fails on a replica that awaits its promotion, and behind a pooler without its server.
         let session = self.set_up(Session::Native(Box::new(connection)), &process).await;
-        session.inspect_err(|_| self.liveness.note(false))
+        session.inspect_err(|error| {
+            self.liveness.note(false);
+            // A pooler that checks passwords itself passes the server's rejection on with the first query.
+            if is_rejection(&error.to_string()) {
+                attempt.on_rejection(error);
+            }
+        })
     }
 
     /// Returns one or two spellings of the password.
@@ -316,6 +326,7 @@ impl Connector {
             outcome => return outcome,
         };
         match self.log_in(endpoint, Need::Disable, password).await {
+            Err(LoginFailure::Mismatch(error)) => Err(mismatch(&format!("{with_tls}; without TLS: {error}"))),
             Err(LoginFailure::Other(error)) => {
                 Err(io::Error::other(format!("{with_tls}; without TLS: {error}")).into())
             }
@@ -359,11 +370,11 @@ impl Connector {
         let guard = Some(self.closed.on_connected(&stream)?);
         if encryption == Need::Disable || !accepts_tls(&mut stream).await? {
             if encryption == Need::Require {
-                Err(io::Error::other("the server has no TLS, which sslmode requires"))?;
+                Err(mismatch("the server has no TLS, which sslmode requires"))?;
             }
             return Ok(Transport::plain(stream, guard));
         }
-        let config = self.options.protection.tls.load().await?;
+        let config = self.options.protection.tls.load().await.map_err(LoginFailure::Mismatch)?;
         let stream = handshake(config, name, stream).await.map_err(LoginFailure::Tls)?;
         let binding = server_end_point(&stream);
         Ok(Transport { connection: Connection::new(stream, guard), is_encrypted: true, binding })

@@ -57,14 +57,14 @@ pub(super) fn is_full(error: &io::Error) -> bool {
 
 /// Returns the error if the same login will fail until somebody changes a password, a certificate or a grant.
 pub(super) fn as_rejection(failure: &LoginFailure) -> Option<&io::Error> {
-    let (error, is_lasting) = match failure {
-        LoginFailure::Tls(error) => (error, true),
-        LoginFailure::Password(error) | LoginFailure::Other(error) => {
-            // After a fallback to plain text, the second attempt decides.
-            (error, error.to_string().rsplit("; without TLS: ").next().is_some_and(is_rejection))
-        }
-    };
-    (is_lasting && !is_outage(error)).then_some(error)
+    match failure {
+        LoginFailure::Mismatch(error) => Some(error),
+        LoginFailure::Tls(error) => Some(error).filter(|error| !is_outage(error)),
+        // After a fallback to plain text, the second attempt decides.
+        LoginFailure::Password(error) | LoginFailure::Other(error) => Some(error).filter(|error| {
+            error.to_string().rsplit("; without TLS: ").next().is_some_and(is_rejection)
+        }),
+    }
 }
 
 #[cfg(test)]
@@ -80,7 +80,8 @@ mod tests {
             ("sorry, too many clients already (SQLSTATE 53300)", false),
             ("the database system is starting up (SQLSTATE 57P03)", false),
             ("no more connections allowed (max_client_conn) (SQLSTATE 08P01)", false),
-            ("cached error: password authentication failed (server_login_retry)", false),
+            ("cached error: password authentication failed (server_login_retry)", true),
+            ("server login has been failing, try again later (server_login_retry)", false),
             (
                 "no entry (SQLSTATE 28000); without TLS: too many connections (SQLSTATE 53300)",
                 false,

@@ -25,6 +25,8 @@ pub(super) enum LoginFailure {
     /// The handshake has failed, or the server admits no such connection. No password was sent.
     Tls(io::Error),
     Password(io::Error),
+    /// The settings of this node cannot satisfy the server, or forbid what it offers.
+    Mismatch(io::Error),
     Other(io::Error),
 }
 
@@ -36,10 +38,16 @@ impl From<io::Error> for LoginFailure {
 
 impl From<LoginFailure> for io::Error {
     fn from(failure: LoginFailure) -> Self {
-        let (LoginFailure::Tls(error) | LoginFailure::Password(error) | LoginFailure::Other(error)) =
-            failure;
+        let (LoginFailure::Tls(error)
+        | LoginFailure::Password(error)
+        | LoginFailure::Mismatch(error)
+        | LoginFailure::Other(error)) = failure;
         error
     }
+}
+
+pub(super) fn mismatch(text: &str) -> LoginFailure {
+    LoginFailure::Mismatch(io::Error::other(text.to_owned()))
 }
 
 pub(super) struct Login<'a> {
@@ -95,13 +103,13 @@ impl Login<'_> {
                 (SCRAM_SHA_256_PLUS, ChannelBinding::tls_server_end_point(hash))
             }
             _ if need == Need::Require => {
-                Err(io::Error::other("channel_binding is required, but not available"))?
+                Err(mismatch("channel_binding is required, but not available"))?
             }
             Some(_) => (SCRAM_SHA_256, ChannelBinding::unrequested()),
             None => (SCRAM_SHA_256, ChannelBinding::unsupported()),
         };
         let password = self.password.map(str::as_bytes);
-        let password = password.map_err(|why| io::Error::other(why.to_string()));
+        let password = password.map_err(|why| mismatch(&why.to_string()));
         if mechanisms.contains(&mechanism) {
             self.check_accepted(Method::Scram)?;
             self.scram(mechanism, ScramSha256::new(password?, binding)).await?;
@@ -113,22 +121,20 @@ impl Login<'_> {
             self.check_accepted(Method::Password)?;
             frontend::password_message(password?, &mut self.connection.output)?;
         } else if matches!(request, Message::AuthenticationOk) {
-            return Ok(self.check_accepted(Method::None)?);
+            return self.check_accepted(Method::None);
         } else {
-            Err(io::Error::other("the server demands another method than a password"))?;
+            Err(mismatch("the server demands another method than a password"))?;
         }
         let verdict = self.receive(LoginFailure::Password).await?;
         if matches!(verdict, Message::AuthenticationOk) { Ok(()) } else { Err(unexpected().into()) }
     }
 
-    fn check_accepted(&self, method: Method) -> io::Result<()> {
+    fn check_accepted(&self, method: Method) -> Result<(), LoginFailure> {
         if self.options.protection.methods.contains(&method) {
             return Ok(());
         }
         let word = method.word();
-        Err(io::Error::other(format!(
-            "the server's method is `{word}`, which require_auth excludes"
-        )))
+        Err(mismatch(&format!("the server's method is `{word}`, which require_auth excludes")))
     }
 
     async fn scram(&mut self, mechanism: &str, mut scram: ScramSha256) -> Result<(), LoginFailure> {

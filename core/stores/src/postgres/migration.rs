@@ -130,6 +130,33 @@ END
     format!("DO {}", dollar_quoted(&body))
 }
 
+/// Returns a statement that gives a new table to another role. The table has the default privileges of its creator, so
+/// this adds the readers that those of the owner name, such as the role of a backup. Anonymous roles get nothing.
+pub(super) fn change_owner(table: Table, schema: &str, owner: &str) -> String {
+    let (table, owner) = (table.name_in(Some(schema)), identifier(owner));
+    let grant = literal(&format!("GRANT SELECT ON {table} TO "));
+    let (role, schema) = (literal(&owner), literal(&identifier(schema)));
+    let body = format!(
+        "
+DECLARE other regrole;
+BEGIN
+  ALTER TABLE {table} OWNER TO {owner};
+  FOR other IN SELECT DISTINCT grantee FROM pg_default_acl, aclexplode(defaclacl)
+    WHERE defaclrole = to_regrole({role}) AND defaclnamespace IN (0, to_regnamespace({schema})::oid)
+    AND defaclobjtype = 'r' AND privilege_type = 'SELECT' AND grantee NOT IN (0, defaclrole)
+  LOOP
+    IF EXISTS (SELECT FROM pg_roles WHERE rolcanlogin AND NOT rolsuper
+      AND NOT pg_has_role(oid, to_regrole({role}), 'USAGE') AND pg_has_role(oid, other, 'USAGE'))
+    THEN
+      EXECUTE {grant} || other;
+    END IF;
+  END LOOP;
+END
+"
+    );
+    format!("DO {}", dollar_quoted(&body))
+}
+
 pub(super) fn dollar_quoted(body: &str) -> String {
     let mut quote = "$$".to_owned();
     while body.contains(&quote) {

@@ -10,6 +10,8 @@ use tokio::time::{Instant, Sleep, sleep_until};
 
 /// A commit is slow if it takes this much longer than a round trip.
 const SLOW_COMMIT: Duration = Duration::from_millis(100);
+/// Time for which a request waits for a row that the write of another node has locked.
+pub(super) const ROW_WAIT: Duration = Duration::from_millis(500);
 /// Upper bound for a round trip. A longer measurement includes a wait for a pooler or the processor.
 const LONGEST_ROUND_TRIP: Duration = Duration::from_millis(300);
 /// Time after a slow commit for which the next ones are expected to be slow.
@@ -22,33 +24,32 @@ pub(super) struct CommitPace {
     /// The response time from which a commit is slow.
     threshold: Duration,
     slow_at: Option<Instant>,
-    /// The duration of the last slow transaction that has succeeded.
-    slow_commit: Duration,
+    /// When the last commit has ended that took longer than [`ROW_WAIT`].
+    very_slow_at: Option<Instant>,
     gathering: Option<Pin<Box<Sleep>>>,
 }
 
 impl CommitPace {
     pub(super) fn new(round_trip: Duration) -> Self {
         let threshold = round_trip.min(LONGEST_ROUND_TRIP) + SLOW_COMMIT;
-        Self { threshold, slow_at: None, slow_commit: Duration::ZERO, gathering: None }
+        Self { threshold, slow_at: None, very_slow_at: None, gathering: None }
     }
 
     pub(super) fn on_write(&mut self, now: Instant, duration: Duration, has_committed: bool) {
-        // After a failure, its retry must not miss the transaction of the writes that were rolled back.
-        if duration >= self.threshold || (!has_committed && self.was_slow()) {
-            self.slow_commit = if has_committed { duration } else { self.slow_commit() };
+        if duration >= self.threshold {
             self.slow_at = Some(now);
+        }
+        if has_committed && duration > ROW_WAIT {
+            self.very_slow_at = Some(now);
+        }
+        // A transaction that fails or changes nothing is fast, but its callers must not miss the next one either.
+        if duration >= self.threshold || self.outlasts_row_wait() {
             self.gathering = Some(Box::pin(sleep_until(now + GATHERING)));
         }
     }
 
-    fn was_slow(&self) -> bool {
-        self.slow_at.is_some_and(|at| at.elapsed() < MEMORY)
-    }
-
-    /// Returns how long commits take at present, or zero if they are fast.
-    pub(super) fn slow_commit(&self) -> Duration {
-        if self.was_slow() { self.slow_commit } else { Duration::ZERO }
+    pub(super) fn outlasts_row_wait(&self) -> bool {
+        is_recent(self.very_slow_at)
     }
 
     /// Returns whether writes must wait. The task wakes when the gathering ends, or with the response to the write
@@ -59,8 +60,12 @@ impl CommitPace {
         committing_since: Option<Instant>,
     ) -> bool {
         self.gathering.take_if(|timer| timer.as_mut().poll(context).is_ready());
-        let was_slow = self.was_slow();
+        let was_slow = is_recent(self.slow_at);
         self.gathering.is_some()
             || committing_since.is_some_and(|since| was_slow || since.elapsed() >= self.threshold)
     }
+}
+
+fn is_recent(time: Option<Instant>) -> bool {
+    time.is_some_and(|at| at.elapsed() < MEMORY)
 }

@@ -126,9 +126,9 @@ impl Pool {
         !self.state.lock().abandoned.is_empty()
     }
 
-    /// Returns how long commits take at present, or zero if they are fast.
-    pub(super) fn slow_commit(&self) -> Duration {
-        self.state.lock().pipeline.as_ref().map_or(Duration::ZERO, |open| open.pace.slow_commit())
+    /// Returns whether recent commits have taken longer than [`ROW_WAIT`](super::pace::ROW_WAIT).
+    pub(super) fn outlasts_row_wait(&self) -> bool {
+        self.state.lock().pipeline.as_ref().is_some_and(|open| open.pace.outlasts_row_wait())
     }
 
     pub(super) fn responded_at(&self) -> Option<Instant> {
@@ -193,7 +193,7 @@ impl Pool {
             });
             match result.await.map_err(|_| replaced())? {
                 Err(failure) if failure.has_code(UNKNOWN_STATEMENT) && may_retry => {
-                    may_retry = false
+                    may_retry = false;
                 }
                 Err(Failure::Connection(_)) if may_retry => may_retry = false,
                 result => return result,

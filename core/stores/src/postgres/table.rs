@@ -10,7 +10,7 @@ use std::time::Duration;
 use seafoam_proto::unstable::Policy;
 
 use super::connection::{Failure, Row};
-use super::migration::{Table, Writers, create_table, shortest_migration};
+use super::migration::{Table, Writers, change_owner, create_table, shortest_migration};
 use super::pool::Pool;
 use super::rows::grants;
 use crate::host::logged;
@@ -28,12 +28,11 @@ const LASTING_OWNER: &str = "SELECT rolname FROM pg_roles r, pg_namespace n, pg_
     WHERE nspname = $1 AND datname = current_database() \
     AND current_user = session_user AND current_setting('is_superuser') = 'off' \
     AND NOT rolsuper AND rolname !~ '^pg_' AND has_schema_privilege(r.oid, n.oid, 'CREATE') \
-    AND pg_has_role(r.oid, 'USAGE') AND pg_has_role(r.oid, \
+    AND has_schema_privilege(r.oid, n.oid, 'USAGE') AND pg_has_role(r.oid, 'USAGE') AND pg_has_role(r.oid, \
       CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END) \
     AND (rolname || '_clone' = current_user OR r.oid IN (nspowner, datdba) \
       OR r.oid IN (SELECT grantee FROM aclexplode(nspacl) WHERE privilege_type = 'CREATE')) \
     ORDER BY rolname || '_clone' <> current_user, rolname <> current_user, rolname LIMIT 1";
-const SET_ROLE: &str = "SELECT set_config('role', $1, true)";
 /// The schema in which the search path finds the table, or NULL.
 pub(super) const VISIBLE_SCHEMA: &str = "((pg_identify_object_as_address('pg_class'::regclass, \
     to_regclass('seafoam_records'), 0)).object_names[1])";
@@ -218,14 +217,21 @@ impl TableSetup<'_> {
         let is_first_start = self.table == Table::Records && missing_for.is_none();
         let uses_rows = is_first_start && self.may_add_names(schema).await?;
         let writers = if self.policy.private_tables { Writers::OwnerOnly } else { Writers::Logins };
-        let tables = std::iter::once(self.table).chain(uses_rows.then_some(Table::Names));
-        let mut sql =
-            Vec::from_iter(tables.map(|table| create_table(table, Some(schema), writers)));
-        sql.extend(uses_rows.then(|| grants::create_function(schema)));
-        let mut failure = self.run_as_owner(schema, &sql).await?;
+        let owner = self.lasting_owner(schema).await?;
+        let (mut tables, mut function) = (Vec::new(), Vec::new());
+        for table in std::iter::once(self.table).chain(uses_rows.then_some(Table::Names)) {
+            // The login creates it, because a backup may depend on the default privileges of the login.
+            tables.push(create_table(table, Some(schema), writers));
+            tables.extend(owner.as_ref().map(|owner| change_owner(table, schema, owner)));
+        }
+        if uses_rows {
+            function.push(grants::create_function(schema));
+            function.extend(owner.as_ref().map(|owner| grants::change_owner(schema, owner)));
+        }
+        let all = [&tables[..], &function].concat();
+        let mut failure = self.run_creation(schema, &all).await?;
         if let Some(with_function) = failure.take_if(|_| uses_rows) {
-            sql.pop();
-            failure = self.run_as_owner(schema, &sql).await?;
+            failure = self.run_creation(schema, &tables).await?;
             if failure.is_none() {
                 logged!(
                     Warn,
@@ -256,16 +262,20 @@ impl TableSetup<'_> {
         Ok(false)
     }
 
+    /// Returns the role that should own a new table, unless that is the login.
+    async fn lasting_owner(&self, schema: &str) -> Result<Option<String>, Failure> {
+        if !self.policy.suit_hosted_servers {
+            return Ok(None);
+        }
+        let sql =
+            format!("SELECT rolname FROM ({LASTING_OWNER}) best WHERE rolname <> current_user");
+        Ok(self.pool.read(&[(&sql, &[schema])]).await?.concat().pop())
+    }
+
     /// Runs the statements that create the table. Returns their error, unless another node has been faster.
-    async fn run_as_owner(&self, schema: &str, sql: &[String]) -> Result<Option<Failure>, Failure> {
-        let owner = match self.policy.suit_hosted_servers {
-            true => self.pool.read(&[(LASTING_OWNER, &[schema])]).await?.concat().pop(),
-            false => None,
-        };
-        let owner = owner.as_deref();
-        let set_role = owner.map(|_| (SET_ROLE, owner.as_slice()));
-        let statements = set_role.into_iter().chain(sql.iter().map(|sql| (&**sql, &[][..])));
-        match self.pool.write(&Vec::from_iter(statements)).await {
+    async fn run_creation(&self, schema: &str, sql: &[String]) -> Result<Option<Failure>, Failure> {
+        let statements = Vec::from_iter(sql.iter().map(|sql| (&**sql, &[][..])));
+        match self.pool.write(&statements).await {
             Err(failure @ Failure::Statement(..)) => {
                 Ok(self.needs_creation(schema).await?.then_some(failure))
             }

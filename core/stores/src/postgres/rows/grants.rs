@@ -44,6 +44,10 @@ pub(in crate::postgres) fn create_function(schema: &str) -> String {
     )
 }
 
+pub(in crate::postgres) fn change_owner(schema: &str, owner: &str) -> String {
+    format!("ALTER FUNCTION {} OWNER TO {}", function(schema), identifier(owner))
+}
+
 /// Returns whether the function would give this role the privileges that it lacks. A table from a migration has none.
 pub(in crate::postgres) async fn covers_role(pool: &Pool, schema: &str) -> Result<bool, Failure> {
     let Tables { records, names } = Tables::new(schema);

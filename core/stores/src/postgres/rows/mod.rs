@@ -16,6 +16,7 @@ use tokio::time::Instant;
 
 use super::connection::{Failure, Row};
 use super::migration::Table;
+use super::pace::ROW_WAIT;
 use super::pipeline::INSUFFICIENT_PRIVILEGE;
 use super::records::{LOCK_NOT_AVAILABLE, Records, UNDEFINED_TABLE};
 use super::table::columns;
@@ -27,9 +28,7 @@ use sweep::Sweeper;
 const PLANS: &str = "set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), \
     set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)";
 
-/// Time for which a request waits for the write of another node.
-const ROW_WAIT: Duration = Duration::from_millis(500);
-/// The same while commits outlast that time. The wait is then likely to fail, and renewals would be late by it.
+/// Replaces [`ROW_WAIT`] while commits outlast it. The wait is then likely to fail, and renewals would be late by it.
 const SHORT_ROW_WAIT: Duration = Duration::from_millis(50);
 /// Its retry waits for no row.
 const RETRY_TIMEOUTS: &str = "set_config('lock_timeout', '50ms', true)";
@@ -112,7 +111,7 @@ impl Rows {
             RowRequest::Recover(_) | RowRequest::List(_) => None,
         };
         let (order, began) = (first_record.unwrap_or(HEADER_ORDER), Instant::now());
-        let wait = if records.pool.slow_commit() > ROW_WAIT { SHORT_ROW_WAIT } else { ROW_WAIT };
+        let wait = if records.pool.outlasts_row_wait() { SHORT_ROW_WAIT } else { ROW_WAIT };
         let timeouts = format!("set_config('lock_timeout', '{}ms', true)", wait.as_millis());
         let result = run(records, tables, order, &timeouts, &sql, &values).await;
         let (Err(failure), RowRequest::Exchange(exchange)) = (&result, request) else {
@@ -124,10 +123,12 @@ impl Rows {
         }
         let sql = tables.exchange_unlocked(exchange);
         let rows = run(records, tables, order, RETRY_TIMEOUTS, &sql, &values).await?;
-        if wait == ROW_WAIT && self.locked_reminder.lock().is_due(Instant::now()) {
+        // While commits are slow, it is normal that another node keeps a row locked for that long.
+        if !records.pool.outlasts_row_wait() && self.locked_reminder.lock().is_due(Instant::now()) {
             logged!(
                 Warn,
-                "arbiter: another transaction has locked seafoam_names or rows of it, so calls wait"
+                "arbiter: another transaction has locked seafoam_names or rows of it, so calls wait. \
+                 A slow commit of another node can cause this too"
             );
         }
         Ok(rows)
