@@ -115,7 +115,7 @@ impl Driver {
             terms: Writer::new(
                 StateDir::save_term,
                 Engine::handle_persisted,
-                "the term cannot be written to disk, so this voter grants no new one",
+                "the term is not on disk, so this voter grants no new one",
             ),
             lists: Writer::new(
                 StateDir::save_list,
