@@ -8,6 +8,7 @@ use seafoam_proto::api::task::TaskOptions;
 use seafoam_proto::unstable::{EngineExt, RunStatus};
 use seafoam_sim::{Delay, World};
 
+use crate::steps::Steps;
 use crate::store_load::{record, with_rows};
 use crate::support::{millis, seconds};
 use crate::task_calls::{Call, kubernetes, leased, running, store, voters};
@@ -20,13 +21,13 @@ fn worlds() -> [World; 4] {
     [running(store(), 4), with_rows(4), running(voters(), 4), running(kubernetes(), 4)]
 }
 
-/// Starts a run on node 3. Returns it, and the calls of nodes 0 to 2 for the next occurrences, which wait.
+/// Starts a run on node 3. Returns it, and the calls of nodes 0 to 2 for the next occurrences, which demand their turns.
 fn backlog(world: &mut World) -> (Call, [Call; 3]) {
     let options = TaskOptions::default().grace(seconds(120)).lease(seconds(5));
     let first = world.wall_millis();
     let run = Call::report(world, 3, first, options).held(world);
     let waiters = [0, 1, 2].map(|node| Call::report(world, node, first + 1 + node as u64, options));
-    world.run(seconds(2));
+    world.run(seconds(6));
     (run, waiters)
 }
 
@@ -86,6 +87,69 @@ fn an_occurrence_whose_caller_is_gone_delays_the_next_ones_at_most_once() {
         let began = world.now;
         order_of_runs(world, vec![second, third]);
         assert!(world.now < began + longest, "{:?}", world.now.since(began));
+    }
+}
+
+#[test]
+fn an_overtaken_occurrence_finds_a_gap_between_runs_that_start_each_second() {
+    for config in [store(), voters()] {
+        let world = &mut running(config, 3);
+        let (options, mut waiter) = (TaskOptions::default(), None);
+        let has_started = (0..5).any(|_| {
+            let scheduled = world.wall_millis();
+            let run = Call::report(world, 1, scheduled, options).held(world);
+            world.run(millis(300));
+            let waiter =
+                waiter.get_or_insert_with(|| Call::report(world, 0, scheduled - 1000, options));
+            world.run(millis(300));
+            run.release(world);
+            world.run(millis(scheduled + 1000 - world.wall_millis()));
+            waiter.start(world).is_some()
+        });
+        assert!(has_started);
+    }
+}
+
+/// Returns the time for 30 extra runs of 100 ms, whose calls alternate between `nodes` and have waited for a long run.
+fn time_to_drain(world: &mut World, nodes: [usize; 2], blocked: Duration) -> Duration {
+    let long = Call::task(world, 0, "sync").held(world);
+    let options = TaskOptions::default().grace(seconds(60));
+    let call = |number: usize| {
+        let node = nodes[number % 2];
+        world.run(millis(2));
+        Call { node, id: world.call(node, |it, now| it.begin_task(now, "sync", None, options)) }
+    };
+    let mut calls = Vec::from_iter((0..30).map(call));
+    world.run(blocked);
+    long.release(world);
+    let began = world.now;
+    while !calls.is_empty() {
+        assert!(world.now < began + seconds(20), "{} calls remain", calls.len());
+        world.run(millis(10));
+        // Each node runs its own calls in order.
+        let mut firsts =
+            nodes.iter().filter_map(|node| calls.iter().position(|it| it.node == *node));
+        if let Some(index) = firsts.find(|index| calls[*index].start(world).is_some()) {
+            world.run(millis(100));
+            calls.remove(index).release(world);
+        }
+    }
+    world.now.since(began)
+}
+
+#[test]
+fn a_backlog_drains_about_as_fast_from_two_nodes_as_from_one() {
+    let mut distant = with_rows(2);
+    distant.store().distances.extend([(0, millis(40)), (1, millis(40))]);
+    let mut without_peers = World::new(1, store().peers_enabled(false));
+    (0..2).for_each(|_| _ = without_peers.start(&[]));
+    for world in &mut [running(store(), 2), running(voters(), 3), distant, without_peers] {
+        let alone = time_to_drain(world, [0, 0], seconds(1));
+        // After the longer wait, the first call of each node demands its turn.
+        for blocked in [seconds(1), seconds(7)] {
+            let split = time_to_drain(world, [0, 1], blocked);
+            assert!(split < alone + millis(1500), "{split:?} instead of {alone:?}");
+        }
     }
 }
 

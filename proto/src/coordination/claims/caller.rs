@@ -411,7 +411,7 @@ impl ClaimCall {
 
     /// Returns the number of keepers whose votes nobody will return.
     fn count_abandoned(&mut self, io: &ClaimIo<'_>, tally: &VoteTally) -> usize {
-        let earlier = std::mem::replace(&mut self.orphans, SortedMap::new());
+        let earlier = std::mem::take(&mut self.orphans);
         let mut abandoned = 0;
         for (id, answer) in &tally.keepers {
             let Some(keeper) = io.ctx.members.short_id_of(*id) else { continue };

@@ -12,7 +12,7 @@ use super::errands::send_to_caller;
 use super::lock_rules::LockRequest;
 use super::operation::{Action, Grant, Operation, Start, Step, Verdict};
 use super::registers::{Registers, Request, Response};
-use super::search::{BLOCKED_POLL, LONGEST_POLL, PATIENCE, Search, SearchGoal};
+use super::search::{LONGEST_POLL, PATIENCE, Search, SearchGoal};
 use super::task_rules::{TaskRequest, retry_delay};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::level::LogLevel;
@@ -103,8 +103,6 @@ pub(super) struct RunCall {
     start: Option<Start>,
     /// Whether the run that is ending has failed, and has retries left.
     is_retried: bool,
-    /// Whether the register may list its occurrence as waiting.
-    is_listed: bool,
     /// When it last asked another node to enter it into the queue of its lock.
     asked_at: Time,
     /// Whether it has taken over a [`QueuePlace`], and goes before the other waiters of its node.
@@ -140,7 +138,6 @@ impl RunCall {
             expires_at: Time::ZERO,
             start: None,
             is_retried: false,
-            is_listed: false,
             asked_at: Time::ZERO,
             is_heir: false,
             has_turn: false,
@@ -307,6 +304,9 @@ impl RunCall {
             }
             (RunStatus::Waiting, _) => {
                 self.has_turn = false;
+                if let CallTarget::Task(task) = &mut self.subject {
+                    task.demands_turn = self.search.demands_turn(io.now);
+                }
                 self.search.stalled_since.get_or_insert(io.now);
                 self.send(io, Step::Acquire, false);
             }
@@ -413,7 +413,7 @@ impl RunCall {
         self.search.on_response(io.now);
         match verdict {
             Verdict::Held { .. } if io.now < self.valid_until => {
-                (self.status, self.is_listed) = (RunStatus::Offered, false);
+                self.status = RunStatus::Offered;
                 self.due = (io.now + self.short_lease(io) / 4).min(self.valid_until);
             }
             Verdict::Held { .. } => self.send(io, Step::Acquire, true),
@@ -430,9 +430,8 @@ impl RunCall {
                 self.status = RunStatus::Over(Ok(None));
             }
             Verdict::Reserved => self.due = self.search.wait_for_confirmation(io.now),
-            Verdict::Blocked(held) => {
-                (self.is_listed, self.due) = (true, io.now + held.min(BLOCKED_POLL));
-            }
+            Verdict::Blocked(held) => self.due = self.search.wait_for_run(io.now, held, false),
+            Verdict::GivesWay(held) => self.due = self.search.wait_for_run(io.now, held, true),
             Verdict::Retriable(held) => {
                 self.search.aim_at(SearchGoal::Retry, io.now);
                 self.due = io.now + held.min(LONGEST_POLL);
@@ -518,10 +517,12 @@ impl RunCall {
         }
         self.status = RunStatus::Over(result);
         if matches!(self.request, None | Some((Step::Acquire, _))) {
-            let is_queued =
-                matches!(self.subject, CallTarget::Lock(LockRequest { rank: Some(_), .. }));
+            let is_queued = match &self.subject {
+                CallTarget::Lock(lock) => lock.rank.is_some(),
+                CallTarget::Task(task) => task.demands_turn,
+            };
             let has_written = self.cancel(io);
-            if has_written || is_offered || is_queued || self.is_listed {
+            if has_written || is_offered || is_queued {
                 self.send(io, Step::Withdraw { is_late: false }, has_written);
             }
         }

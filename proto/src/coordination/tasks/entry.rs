@@ -106,7 +106,7 @@ pub(crate) struct TaskEntry {
     pub(crate) is_overdue: bool,
     /// The last call whose reservation of a first attempt has expired, unless that attempt was retried.
     pub(crate) unconfirmed: Option<u64>,
-    /// The sorted scheduled times of the occurrences that wait for a run to end. They only determine the order.
+    /// The sorted scheduled times of the occurrences that demand their turn. They only determine the order.
     pub(crate) waiting: Vec<u64>,
 }
 

@@ -143,6 +143,7 @@ impl Tasks {
             options,
             lease: options.lease.unwrap_or(io.ctx.lease() + self.extra_lease),
             last_attempt: 0,
+            demands_turn: false,
         };
         let search = Search::for_task(io.now, deadline, &options);
         self.begin(io, id, RunCall::new(task_key(name), CallTarget::Task(request), search, due))

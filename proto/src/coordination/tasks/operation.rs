@@ -165,6 +165,8 @@ pub(crate) enum Verdict {
     Reserved,
     /// Another occurrence runs for this time unless it is renewed.
     Blocked(Duration),
+    /// The task is kept for an earlier occurrence, for at most this time.
+    GivesWay(Duration),
     /// This occurrence can be retried after this time, unless its run is renewed.
     Retriable(Duration),
     /// The operation has recorded the occurrence as missed.

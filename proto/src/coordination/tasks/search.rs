@@ -17,7 +17,11 @@ pub(super) const LONGEST_POLL: Duration = Duration::from_secs(1);
 const FIRST_SLOW_POLL: Duration = Duration::from_millis(50);
 /// The interval for an occurrence that waits for another run. Schedules repeat after whole seconds, so a read
 /// each second could miss every gap between their runs.
-pub(super) const BLOCKED_POLL: Duration = Duration::from_millis(790);
+const BLOCKED_POLL: Duration = Duration::from_millis(790);
+/// Bounds of the time after which such an occurrence demands its turn: half of what remains of its grace period. The task
+/// is idle while it moves to another node, so a backlog drains fastest if each node runs several occurrences in a row.
+const EARLIEST_DEMAND: Duration = Duration::from_secs(1);
+const LATEST_DEMAND: Duration = Duration::from_secs(5);
 /// Time for which the application waits until the end of its run, or a missed occurrence, is recorded.
 pub(super) const PATIENCE: Duration = Duration::from_secs(2);
 /// Outage after which a call stops waiting for a retry, unless its grace period is longer.
@@ -59,6 +63,10 @@ pub(super) struct Search {
     /// Why the last attempt has failed.
     pub(super) obstacle: Option<Error>,
     confirmation_poll: Retransmit,
+    /// When an occurrence that another run blocks demands its turn.
+    demands_at: Option<Time>,
+    /// Since when it has demanded a turn, or given way to one.
+    takes_turns_since: Option<Time>,
     /// The token of the hold for which a lock waits, and when the call first read it.
     awaited_token: u64,
     awaited_since: Time,
@@ -80,6 +88,8 @@ impl Search {
             retry_patience: RETRY_PATIENCE,
             obstacle: None,
             confirmation_poll: Retransmit::doubling(FIRST_POLL, LONGEST_POLL / 4),
+            demands_at: None,
+            takes_turns_since: None,
             awaited_token: 0,
             awaited_since: now,
             lasting_from: Duration::MAX,
@@ -138,6 +148,10 @@ impl Search {
         self.deadline.since(now) < (self.duration() / 2).min(LONGEST_POLL)
     }
 
+    pub(super) fn demands_turn(&self, now: Time) -> bool {
+        self.goal == SearchGoal::First && self.demands_at.is_some_and(|at| now >= at)
+    }
+
     pub(super) fn aim_at(&mut self, goal: SearchGoal, now: Time) {
         self.goal = goal;
         self.on_response(now);
@@ -167,6 +181,18 @@ impl Search {
 
     pub(super) fn wait_for_confirmation(&mut self, now: Time) -> Time {
         self.confirmation_poll.on_sent(now)
+    }
+
+    /// Nobody wakes an occurrence, so both sides of a turn read often enough that the task is hardly idle.
+    pub(super) fn wait_for_run(&mut self, now: Time, held: Duration, gives_way: bool) -> Time {
+        let patience = (self.deadline.since(now) / 2).clamp(EARLIEST_DEMAND, LATEST_DEMAND);
+        let demands_at = *self.demands_at.get_or_insert(now + patience);
+        if gives_way || now >= demands_at {
+            self.takes_turns_since.get_or_insert(now);
+        }
+        let interval = self.takes_turns_since.map_or(BLOCKED_POLL, |since| now.since(since) / 16);
+        let next = now + held.min(interval.clamp(FIRST_SLOW_POLL, BLOCKED_POLL));
+        if now < demands_at { next.min(demands_at) } else { next }
     }
 
     pub(super) fn wait_for_capacity(&mut self, now: Time, error: Error) -> Time {

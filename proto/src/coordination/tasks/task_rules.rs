@@ -27,6 +27,8 @@ pub(crate) struct TaskRequest {
     pub(super) lease: Duration,
     /// Number of the last attempt that the call has started, or 0.
     pub(super) last_attempt: u32,
+    /// Whether it has waited for so long that later occurrences must give way.
+    pub(super) demands_turn: bool,
 }
 
 impl TaskRequest {
@@ -118,7 +120,9 @@ impl TaskRequest {
             Err(verdict) => {
                 let changes_order = match (step, &verdict) {
                     (Step::Withdraw { .. }, _) => entry.set_waiting(self.first.scheduled, false),
-                    (_, Verdict::Blocked(_)) => entry.set_waiting(self.first.scheduled, true),
+                    (_, Verdict::Blocked(_) | Verdict::GivesWay(_)) if self.demands_turn => {
+                        entry.set_waiting(self.first.scheduled, true)
+                    }
                     _ => false,
                 };
                 let is_prolonged = held > found.content.held;
@@ -173,7 +177,7 @@ impl TaskRequest {
             Overlap::Wait if awaits_retry => Err(Verdict::Blocked(FIRST_RETRY_DELAY)),
             // The turn ends with the hold time, so a waiter that is gone delays the others only once.
             Overlap::Wait if self.is_behind(entry) && !held.is_zero() => {
-                Err(Verdict::Blocked(held))
+                Err(Verdict::GivesWay(held))
             }
             Overlap::Skip if is_running || awaits_retry => Err(Verdict::Missed),
             Overlap::Wait | Overlap::Skip | Overlap::Allow => {
