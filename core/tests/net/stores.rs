@@ -82,7 +82,7 @@ impl Store for Memory {
             match self.quirk {
                 Quirk::Slow => tokio::time::sleep(Duration::from_millis(20)).await,
                 Quirk::CachesReads => {
-                    record = self.cache.lock().unwrap().get(name).cloned().or(record)
+                    record = self.cache.lock().unwrap().get(name).cloned().or(record);
                 }
                 Quirk::KeepsCancelledResponses => {
                     let earlier = self.unread.lock().unwrap().take();
