@@ -40,6 +40,13 @@ fn set_handler(signal: i32, handler: libc::sighandler_t) {
     unsafe { libc::signal(signal, handler) };
 }
 
+/// Returns the process group of this process, or `None` if its leader is outside of this process namespace.
+/// The function of rustix assumes that it has a number.
+pub fn process_group() -> Option<Pid> {
+    // SAFETY: the call has no arguments, and cannot fail.
+    Pid::from_raw(unsafe { libc::getpgrp() })
+}
+
 /// Returns a child that has ended, without reaping it.
 pub fn ended_child() -> Option<Pid> {
     let options = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT;
