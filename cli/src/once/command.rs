@@ -109,12 +109,13 @@ fn code(status: ExitStatus) -> u8 {
 
 #[cfg(unix)]
 fn pass_on(child: &Child, number: i32) {
-    use rustix::process::{Pid, Signal, getpgrp, kill_process};
+    use rustix::process::{Pid, Signal, kill_process};
 
     use crate::signals::{INT, QUIT};
 
     // The terminal sends these two to its whole foreground group, which includes the command.
-    let has_terminal = rustix::termios::tcgetpgrp(io::stdin()).ok() == Some(getpgrp());
+    let has_terminal = crate::system::process_group()
+        .is_some_and(|group| rustix::termios::tcgetpgrp(io::stdin()).ok() == Some(group));
     if has_terminal && [INT, QUIT].contains(&number) {
         return;
     }
