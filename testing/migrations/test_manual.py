@@ -1,4 +1,4 @@
-"""Runs the blocks of docs/reference/postgres-migrations.md with real tools and a real server.
+"""Runs the blocks of docs/reference/postgres.md with real tools and a real server.
 
 Each test runs twice: the migration creates the tables, or it finds those that a node has created.
 """
@@ -24,7 +24,7 @@ ORDERS = "CREATE TABLE orders (id int PRIMARY KEY);"
 
 def blocks(heading: str) -> list[str]:
     """Return the code blocks of a section of the page."""
-    page = (TOP / "docs/reference/postgres-migrations.md").read_text("utf-8")
+    page = (TOP / "docs/reference/postgres.md").read_text("utf-8")
     section = page.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
     return re.findall(r"(?ms)^```\w+\n(.*?)^```", section)
 

@@ -827,7 +827,7 @@ _NIGHTLY = (
             "users",
             "pytest testing/migrations",
             pytest,
-            (*_COMMAND, "testing/migrations/*", "docs/reference/postgres-migrations.md"),
+            (*_COMMAND, "testing/migrations/*", "docs/reference/postgres.md"),
             (*_SETUP, *_PROGRAM),
             needs=_JAVA_NEEDS,
         ),

@@ -1,4 +1,4 @@
-//! The meaning of a connection string: `docs/reference/postgres-urls.md`.
+//! The meaning of a connection string: `docs/reference/postgres.md#urls`.
 //!
 //! A URL is read twice, as the application's driver and as version 0.2 read it. Nodes of both versions
 //! run side by side during an upgrade, and would elect two leaders in two databases. A URL that can
