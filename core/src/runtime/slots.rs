@@ -46,8 +46,8 @@ pub(super) async fn wait_for_descriptor() {
     }
 }
 
-/// Returns whether a connection may stay open while it is idle. Half of the share is reserved for new ones.
-pub(super) fn may_keep_idle() -> bool {
+/// Returns whether half of the share is free. Otherwise idle connections close, and each host gets fewer slots.
+pub(super) fn has_spare_descriptors() -> bool {
     ACCEPTED.get().count.load(Ordering::SeqCst) <= descriptor_share() / 2
 }
 
@@ -70,7 +70,7 @@ impl Slots {
     }
 
     pub(super) fn take(self: &Arc<Self>, ip: IpAddr) -> Option<Slot> {
-        self.take_within(ip, descriptor_share())
+        self.take_within(ip, if has_spare_descriptors() { usize::MAX } else { descriptor_share() })
     }
 
     /// If the process has only `share` descriptors for these slots, another host gets the same

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::channel::{CHECK, Channel, Seal, greeting_of, reject_as_busy};
 use super::pair::{MAGIC, Pairs, is_preface};
 use super::released;
-use super::slots::{Greetings, Slot, Slots, may_keep_idle, wait_for_descriptor};
+use super::slots::{Greetings, Slot, Slots, has_spare_descriptors, wait_for_descriptor};
 use super::task::first_of;
 use super::udp::{CloseOnFork, HeldPort};
 use super::watch::WatchConnections;
@@ -171,7 +171,8 @@ async fn serve(
         drop(slot); // the engine accepts one connection for each member of a group
         return released::accepted(shared, token, channel).await;
     }
-    let Some(_kept) = may_keep_idle().then(|| acceptor.kept.take(from.ip())).flatten() else {
+    let Some(_kept) = has_spare_descriptors().then(|| acceptor.kept.take(from.ip())).flatten()
+    else {
         return;
     };
     drop(slot);
