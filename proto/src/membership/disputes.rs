@@ -22,11 +22,12 @@ pub(super) const SETTLES_DISPUTES: u8 = 8;
 /// Maximum number of concurrent pings. Their responses must fit into the buffer of the socket.
 const MAX_PINGS: usize = 64;
 
-/// The disputed records, at most one for each member.
+/// The disputed records, at most one for each member. A member without a record is only recalled: this node's
+/// isolation has ended, and the member's silence still proves nothing.
 #[derive(Default)]
 pub(super) struct Disputes {
-    waiting: PagedMap<MemberId, MemberRecord>,
-    pinged: PagedMap<MemberId, MemberRecord>,
+    waiting: PagedMap<MemberId, Option<MemberRecord>>,
+    pinged: PagedMap<MemberId, Option<MemberRecord>>,
 }
 
 impl Disputes {
@@ -49,15 +50,35 @@ impl Disputes {
         if member.lost && member.datacenter != ctx.settings.datacenter {
             return None; // it returns with its datacenter
         }
-        if !self.is_pinged(id) {
-            self.waiting.insert(id, record.clone());
+        match self.pinged.get_mut(&id) {
+            Some(pinged) => *pinged = Some(record.clone()),
+            None => drop(self.waiting.insert(id, Some(record.clone()))),
         }
         Some(id)
     }
 
+    /// Plans a ping of each member of this datacenter that was declared dead in this node's isolation.
+    pub(super) fn recall_lost(&mut self, ctx: &Context) {
+        let dead = || ctx.members.dead().filter(|(_, it)| it.datacenter == ctx.settings.datacenter);
+        let Some(first) = dead().filter(|(_, it)| it.lost).map(|(_, it)| it.since).min() else {
+            return;
+        };
+        // The last of them is not lost, because no third member was left to be heard.
+        for (id, _) in dead().filter(|(_, it)| it.since >= first && !it.has_exited()) {
+            if !self.contains(id) {
+                self.waiting.insert(id, None);
+            }
+        }
+    }
+
+    pub(super) fn contains(&self, id: MemberId) -> bool {
+        self.is_pinged(id) || self.waiting.contains_key(&id)
+    }
+
     /// Returns the DEAD members that a table lists as ALIVE, and that wait for their ping.
     pub(super) fn listed_as_alive(&self) -> Vec<MemberId> {
-        let alive = self.waiting.iter().filter(|(_, record)| record.status == Status::Alive);
+        let is_alive = |record: &MemberRecord| record.status == Status::Alive;
+        let alive = self.waiting.iter().filter(|(_, it)| it.as_ref().is_some_and(is_alive));
         alive.map(|(id, _)| *id).collect()
     }
 
@@ -65,7 +86,11 @@ impl Disputes {
     pub(super) fn next_ping(&mut self, members: &Members) -> Option<MemberId> {
         while self.pinged.len() < MAX_PINGS {
             let (id, record) = self.waiting.pop_first()?;
-            if members.get(id).is_some_and(|member| is_disputed(member, &record)) {
+            let is_open = |member: &Member| match &record {
+                Some(record) => is_disputed(member, record),
+                None => member.status == Status::Dead,
+            };
+            if members.get(id).is_some_and(is_open) {
                 self.pinged.insert(id, record);
                 return Some(id);
             }
@@ -79,7 +104,7 @@ impl Disputes {
 
     /// Ends a ping without a response. Returns the record unless it has become obsolete.
     pub(super) fn on_silence(&mut self, members: &Members, id: MemberId) -> Option<MemberRecord> {
-        let record = self.pinged.remove(&id)?;
+        let record = self.pinged.remove(&id).flatten()?;
         // A member that is suspected meanwhile still needs the witnesses of the record.
         (record.status.is_accusation() || is_disputed(members.get(id)?, &record)).then_some(record)
     }

@@ -124,6 +124,7 @@ impl Membership {
         if known.is_none() && self.ctx.members.by_short_id(sender).is_none() {
             self.ask_unknown_sender(layers.admission(), now, from); // its record was not in the datagram
         }
+        self.ping_disputed(layers, now);
     }
 
     /// Handles a message and its records.
@@ -291,6 +292,11 @@ impl Membership {
         self.heard[0] = (id, now);
         if was_deaf {
             self.end_isolation(layers, now);
+        }
+        // If all members were isolated, no table lists the others, so each must look for them itself.
+        let is_lost = self.ctx.members.get(id).is_some_and(|it| it.lost && self.is_near(it));
+        if was_deaf || is_lost && !self.disputes.contains(id) {
+            self.disputes.recall_lost(&self.ctx);
         }
         if now.since(last_heard) > self.isolation_delay() {
             self.end_silence(now, last_heard);

@@ -197,13 +197,16 @@ impl Membership {
 
     /// Handles a ping of the kind [`ProbeKind::Reconnect`] that got no response.
     pub(super) fn settle_by_silence(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        let Some(record) = self.disputes.on_silence(&self.ctx.members, id) else { return };
-        if record.status.is_accusation() {
-            self.apply_update(layers, now, &record, UpdateSource::stream(0));
-        } else {
+        match self.disputes.on_silence(&self.ctx.members, id) {
+            Some(record) if record.status.is_accusation() => {
+                self.apply_update(layers, now, &record, UpdateSource::stream(0));
+            }
             // Either the table was outdated, or only others reach the member. It then refutes through them.
-            self.ctx.members.update(id, |member| member.lost = false);
-            self.enqueue_update(now, id);
+            Some(_) => {
+                self.ctx.members.update(id, |member| member.lost = false);
+                self.enqueue_update(now, id);
+            }
+            None => {}
         }
         self.ping_disputed(layers, now);
     }

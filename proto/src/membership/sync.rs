@@ -18,7 +18,10 @@ use crate::output::{StreamFailure, StreamKind, Transmit};
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::wire::{DecodeError, FrameWriter, Message, Record, first_packet, packets, write_stream};
+use crate::wire::{
+    DecodeError, FrameWriter, MemberRecord, Message, Record, Status, WitnessSet, first_packet,
+    packets, write_stream,
+};
 
 /// Minimum interval between exchanges caused by different digests, for each member in the table,
 /// because a whole table travels in both directions.
@@ -108,6 +111,20 @@ pub(crate) fn first_message(bytes: &[u8], cluster_tag: u32) -> Option<Message> {
     Some(first_packet(bytes, cluster_tag).ok()?.message)
 }
 
+/// Returns the record of a member without a suspicion that this node has raised in isolation.
+fn public_record(member: &Member) -> MemberRecord {
+    let record = member.record();
+    if member.is_healthy() && member.suspicion().is_some_and(|held| held.private) {
+        return MemberRecord {
+            status: Status::Alive,
+            source: 0,
+            witnesses: WitnessSet::new(),
+            ..record
+        };
+    }
+    record
+}
+
 fn asks_for_statement(request: &[u8], cluster_tag: u32) -> bool {
     let message = first_message(request, cluster_tag);
     matches!(message, Some(Message::SyncRequest { flags, .. }) if flags & STATEMENT_ONLY != 0)
@@ -127,10 +144,7 @@ fn members_for<'a>(ctx: &'a Context, now: Time, request: &[u8]) -> Vec<(MemberId
         }
     }
     let mut members = Vec::from_iter(ctx.members.iter());
-    let is_withheld =
-        |it: &Member| it.lost || it.is_healthy() && it.suspicion().is_some_and(|held| held.private);
-    members
-        .retain(|(id, it)| !is_withheld(it) && (!it.was_dead_at(omitted) || listed.contains(id)));
+    members.retain(|(id, it)| !it.lost && (!it.was_dead_at(omitted) || listed.contains(id)));
     if members.len() > ALWAYS_FIT {
         let first = now.0 as usize % members.len();
         members[1..].rotate_left(first);
@@ -290,7 +304,7 @@ impl Membership {
                 break;
             }
             if id != SELF || !hides_self {
-                frames.push_member(&member.record());
+                frames.push_member(&public_record(member));
             } else if matches!(message, Message::SyncRequest { .. })
                 && self.own_name.wait_reason().is_none()
             {

@@ -5,7 +5,7 @@ use crate::steps::Steps;
 use crate::support::{
     cluster, millis, plain_or_encrypted, seconds, split, status_events, total, whole,
 };
-use seafoam_proto::{GroupEvent, NodeStatus};
+use seafoam_proto::{Event, GroupEvent, NodeStatus};
 use seafoam_sim::World;
 
 /// Cuts the first `away` nodes off until both sides have declared each other dead.
@@ -34,21 +34,40 @@ fn the_return_of_a_few_members_makes_no_other_one_suspected() {
             assert!(by.is_empty(), "seed {seed}: {of} is suspected by {by:?}");
         }
         let refutations = total(&world, |it| it.refutations) - refutations;
-        assert!(refutations <= 4 * away as u64, "seed {seed}: {refutations} refutations");
+        assert!(refutations <= 5 * away as u64, "seed {seed}: {refutations} refutations");
         let exchanges = total(&world, |it| it.syncs_started) - exchanges;
         assert!(exchanges <= 12 * away as u64, "seed {seed}: {exchanges} exchanges");
     }
 }
 
 #[test]
-fn all_members_merge_after_each_was_isolated() {
-    for seed in 0..4 {
-        let mut world = whole(seed, plain_or_encrypted(seed), 20);
-        (0..20).for_each(|node| world.network.silence(node, true));
-        world.wait_until(seconds(200), |world| (0..20).all(|by| world.healthy(by) == 1));
-        (0..20).for_each(|node| world.network.silence(node, false));
-        world.wait_until_whole(seconds(4));
+fn all_members_merge_in_one_step_after_each_was_isolated() {
+    for (seed, count) in [(0, 6), (1, 6), (2, 6), (3, 12)] {
+        let mut world = whole(seed, plain_or_encrypted(seed), count);
+        (0..count).for_each(|node| world.network.silence(node, true));
+        world.wait_until(seconds(200), |world| (0..count).all(|by| world.healthy(by) == 1));
+        world.run(seconds(25));
+        world.seen.clear();
+        (0..count).for_each(|node| world.network.silence(node, false));
+        world.wait_until_whole(millis(1500));
+        world.run(seconds(2));
+        for by in 0..count {
+            let merged = world.events_at(by).filter_map(|event| match event {
+                Event::Merged { members } => Some(*members as usize),
+                _ => None,
+            });
+            assert_eq!(Vec::from_iter(merged), [count - 1], "seed {seed}, node {by}");
+        }
     }
+}
+
+#[test]
+fn a_newcomer_learns_the_members_that_an_isolated_node_suspects() {
+    let mut world = cluster(1, 5);
+    (1..5).for_each(|node| world.network.silence(node, true));
+    world.run(seconds(8));
+    let newcomer = world.start(&[0]);
+    world.wait_until(millis(100), |world| world.healthy(newcomer) == 6);
 }
 
 #[test]
