@@ -132,3 +132,27 @@ def test_older_defaults_only_warn(start):
     second = start(SEAFOAM_DEFAULTS="0.5")
     assert second.ask(CLAIM) == "True"
     second.await_log(f'unless defaults is "0.6": process {first.process.pid} ')
+
+
+def test_a_node_with_older_defaults_does_not_end_the_wait_of_another_one(start):
+    first = winner(start)
+    first.suspend()
+    older = start(SEAFOAM_DEFAULTS="0.5")
+    assert older.ask(CLAIM) == "True"
+    older.await_log("unless defaults")
+    assert f"process {first.process.pid} " in start().ask(f"cluster.ready(2) or {BRIEF_CLAIM}")
+
+
+def test_an_idle_namesake_does_not_stand_for_a_suspended_process(start):
+    first = start(SEAFOAM_NAME="web")
+    assert first.ask(CLAIM) == "True"
+    first.suspend()
+    start(SEAFOAM_NAME="web")
+    assert f"process {first.process.pid} " in start().ask(f"cluster.ready(2) or {BRIEF_CLAIM}")
+
+
+def test_a_node_that_waits_for_its_name_does_not_block_the_owner(start):
+    owner, other = start(SEAFOAM_NAME="web"), start()
+    assert other.ask(f"cluster.ready(2, timeout={LONG_S})") == "None"
+    assert "frees the name" in start(SEAFOAM_NAME="web").ask(BRIEF_CLAIM)
+    assert owner.ask(CLAIM) == "True"

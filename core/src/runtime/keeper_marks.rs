@@ -7,10 +7,10 @@
 //! | name | purpose |
 //! | --- | --- |
 //! | `seafoam/keeper-SCOPE/SLOT` | Newcomers find the process. `SLOT` is the first free number below 256. |
-//! | `seafoam/keeper-SCOPE/member-HASH` | They recognize it among their members, by the hash of its name. |
+//! | `seafoam/keeper-SCOPE/member-INSTANCE` | They recognize it among their members. A namesake has another instance id. |
 //!
 //! `SCOPE` is the hash of the settings that make nodes meet by multicast. Nodes that are not meant to meet
-//! therefore never wait for each other. Both hashes have 16 hexadecimal digits.
+//! therefore never wait for each other. `SCOPE` and `INSTANCE` have 16 hexadecimal digits.
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
@@ -34,6 +34,7 @@ const INTERVAL: Duration = Duration::from_millis(100);
 const BATCH: usize = 256;
 /// Minimum time that a process has to respond before it is reported.
 const PATIENCE: Duration = Duration::from_secs(1);
+const UNCHECKED: &str = "this node still looks for suspended processes";
 
 /// Starts the task of a node that uses multicast, unless an arbiter or voters decide. Call this before the
 /// application can use the cluster.
@@ -46,7 +47,7 @@ pub(super) fn start(shared: &Arc<Shared>) {
         settings.policy().await_suspended_keepers
     };
     if waits {
-        set_obstacle(shared, Some("this node still looks for suspended processes"));
+        set_obstacle(shared, Some(UNCHECKED));
     }
     super::spawn(shared, run(Arc::clone(shared), waits));
 }
@@ -60,25 +61,35 @@ fn state_of(shared: &Shared) -> Option<KeeperState> {
 }
 
 async fn run(shared: Arc<Shared>, waits: bool) {
-    while state_of(&shared).is_none() {
-        shared.machine.keeper_changed.notified().await;
+    loop {
+        while state_of(&shared).is_none() {
+            shared.machine.keeper_changed.notified().await;
+        }
+        // A node takes its marks only afterwards, so two newcomers cannot end each other's wait.
+        await_keepers(&shared, waits).await;
+        hold_marks(&shared).await;
+        if waits && shared.name_wait().is_some() {
+            set_obstacle(&shared, Some(UNCHECKED));
+        }
     }
-    // A node takes its marks only afterwards, so two newcomers cannot end each other's wait.
-    await_keepers(&shared, waits).await;
+}
+
+/// Holds the marks until the node leaves, or begins to wait for its name.
+async fn hold_marks(shared: &Shared) {
     let mut held: Option<(Scope, Option<Marks>)> = None;
-    while let Some(key) = state_of(&shared).and_then(|state| state.keys.first().copied()) {
-        let scope = Scope::of(&shared, key);
+    while let Some(state) = state_of(shared) {
+        let scope = Scope::of(shared, state.keys.first().copied().unwrap_or(0));
         if held.as_ref().is_none_or(|(before, _)| *before != scope) {
-            let marks = Marks::take(&scope, &shared.name).inspect_err(|error| {
+            let marks = Marks::take(&scope, state.instance).inspect_err(|error| {
                 logged!(
                     Warn,
                     "new processes will overlook this one while it is suspended: {error}"
                 );
             });
             held = Some((scope, marks.ok()));
-            set_obstacle(&shared, None);
+            set_obstacle(shared, None);
         }
-        await_change(&shared, held.as_ref().and_then(|(_, marks)| marks.as_ref())).await;
+        await_change(shared, held.as_ref().and_then(|(_, marks)| marks.as_ref())).await;
     }
 }
 
@@ -86,8 +97,7 @@ async fn run(shared: Arc<Shared>, waits: bool) {
 /// `waits`, the node decides meanwhile, and this only warns.
 async fn await_keepers(shared: &Shared, waits: bool) {
     let interval = Duration::from_millis(shared.settings.read().heartbeat_millis.into());
-    let patience = PATIENCE.max(interval * 2);
-    let mut warn_at = Some(Instant::now() + patience);
+    let mut warn_at = Some(Instant::now() + PATIENCE.max(interval * 2));
     let mut found = None;
     while let Some(state) = state_of(shared) {
         let reason = match find_unseen(shared, &state, found.take()) {
@@ -98,19 +108,14 @@ async fn await_keepers(shared: &Shared, waits: bool) {
         if waits {
             set_obstacle(shared, Some(&reason));
         }
-        // Until its name is free, a node has no members, although they respond.
-        if shared.name_wait().is_some() {
-            warn_at = warn_at.map(|_| Instant::now() + patience);
-        }
         if warn_at.take_if(|at| *at <= Instant::now()).is_some() {
-            if !waits {
-                return logged!(
-                    Warn,
-                    "this node can get locks, tasks and claims that another one has, unless \
-                     defaults is \"0.6\": {reason}"
-                );
-            }
-            logged!(Warn, "claims, tasks and locks wait, because {reason}");
+            let consequence = if waits {
+                "claims, tasks and locks wait, because"
+            } else {
+                "this node can get locks, tasks and claims that another one has, unless defaults \
+                 is \"0.6\":"
+            };
+            logged!(Warn, "{consequence} {reason}");
         }
         sleep(INTERVAL).await;
     }
@@ -129,7 +134,7 @@ fn find_unseen(
     let scopes: Vec<_> = state.keys.iter().map(|key| Scope::of(shared, *key)).collect();
     for scope in &scopes {
         for member in &state.local_members {
-            if NamedSocket::is_listening(&scope.member(member))? {
+            if NamedSocket::is_listening(&scope.member(*member))? {
                 return Ok(None);
             }
         }
@@ -181,21 +186,20 @@ impl Scope {
         (0..MACHINE_SLOTS).map(|slot| format!("{}/{slot}", self.0))
     }
 
-    fn member(&self, name: &str) -> String {
-        format!("{}/member-{:016x}", self.0, hash::configuration([name]))
+    fn member(&self, instance: u64) -> String {
+        format!("{}/member-{instance:016x}", self.0)
     }
 }
 
 /// The names that this node holds. The slot is taken last and dropped first, so that it is never unrecognizable.
 struct Marks {
     slot: NamedSocket,
-    /// `None` if a suspended predecessor still has it.
-    _member: Option<NamedSocket>,
+    _member: NamedSocket,
 }
 
 impl Marks {
-    fn take(scope: &Scope, member: &str) -> io::Result<Self> {
-        let member = unless_taken(NamedSocket::mark(&scope.member(member))).transpose()?;
+    fn take(scope: &Scope, instance: u64) -> io::Result<Self> {
+        let member = NamedSocket::mark(&scope.member(instance))?;
         let slot = scope.slots().find_map(|name| unless_taken(NamedSocket::listen(&name)));
         let is_full = || io::Error::other(format!("{MACHINE_SLOTS} nodes have a mark already"));
         Ok(Self { slot: slot.ok_or_else(is_full)??, _member: member })
@@ -223,7 +227,8 @@ impl Keeper {
         let process = id.map_or_else(|| "a process".to_owned(), |id| format!("process {id}"));
         format!(
             "{process} of this machine stores the claims, tasks and locks of this cluster, but does \
-             not respond. If it is suspended, as by Ctrl-Z or a debugger, resume or end it"
+             not respond. If it is suspended, as by Ctrl-Z or a debugger, resume or end it. If it \
+             runs, check that both processes have the same keys"
         )
     }
 }

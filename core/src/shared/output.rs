@@ -135,7 +135,11 @@ impl Shared {
             notice = engine.poll_notice();
         }
         view.refusal = engine.refusal();
-        view.name_wait = name_wait(engine); // the engine logs each change
+        // The engine logs each change.
+        let was_waiting = std::mem::replace(&mut view.name_wait, name_wait(engine)).is_some();
+        if was_waiting && view.name_wait.is_none() {
+            self.seeds.try_again();
+        }
         if output.changed {
             self.inboxes.count_members(|group| engine.group_others(group));
         }

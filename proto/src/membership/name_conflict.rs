@@ -280,9 +280,11 @@ impl Membership {
     fn end_waiting(&mut self, layers: &mut impl Layers, now: Time, members: Vec<SocketAddr>) {
         let text = format!("the name {} is free: this node joins", self.ctx.name());
         self.ctx.info(text);
+        layers.on_event(self, now, MembershipEvent::NameWaitEnded);
         layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
         self.report_departure(layers, now, now);
-        layers.on_event(self, now, MembershipEvent::NameWaitEnded);
+        // The members that this node remembers may all have been replaced too.
+        self.ctx.timers.arm(now, MembershipTimer::Announce);
         for address in members {
             self.sync_with(layers.admission(), now, address);
         }

@@ -47,6 +47,8 @@ _GREETING_SECONDS = 0.2
 """Maximum time that the first call then waits for their greetings."""
 
 _POLL_SECONDS = 0.001
+_UNDELIVERABLE = (ErrorCode.BUSY, ErrorCode.CONFLICT)
+"""The send queue is full, or the node waits for its name."""
 _TICK_SECONDS = 0.5
 
 L = TypeVar("L", bound="Link")
@@ -222,18 +224,18 @@ class Link(ABC):
         try:
             self.group.post(frame, to=to, subject=subject)
         except SeafoamError as error:
-            if error.code is not ErrorCode.BUSY:
+            if error.code not in _UNDELIVERABLE:
                 raise
             return False
         return True
 
     @contextmanager
     def _dropping(self) -> Iterator[None]:
-        """Log a message for which there is no room, instead of failing."""
+        """Log a message that cannot be sent now, instead of failing."""
         try:
             yield
         except SeafoamError as error:
-            if error.code is not ErrorCode.BUSY:
+            if error.code not in _UNDELIVERABLE:
                 raise
             records.warning("group %s: a message was dropped: %s", self.group.name, error)
 

@@ -33,7 +33,8 @@ pub(super) struct Voters {
     pub(super) includes_self: bool,
     /// Whether this node still has the list after a restart.
     pub(super) is_stored: bool,
-    /// When this process started. It knows neither the members nor its own votes from before.
+    /// When this process started. It knows neither the members nor its own votes from before. Without voters,
+    /// the end of a wait for its name counts as a start.
     pub(super) started: Time,
     /// Why this node must not decide with the list now: other voters may decide without it.
     pub(super) conflict: Option<Arc<str>>,
@@ -160,12 +161,10 @@ impl Voters {
             .or(self.unseen_keeper.as_deref())
     }
 
-    /// Returns whether this node is a keeper, and all keepers have started well after a time of the wall
+    /// Returns whether this node is a keeper, and all keepers have started after a time of the wall
     /// clock. Without a disk, they then know what happened at that time only if others have passed it on.
     pub(super) fn have_started_after(&self, ctx: &Context, wall_millis: u64) -> bool {
-        // An earlier process that has started after that time has decided nothing during its search.
-        let search = u64::from(ctx.settings.heartbeat_millis) * u64::from(SEARCH_INTERVALS);
-        let is_later = |it: &Member| it.identity.generation > wall_millis.saturating_add(search);
+        let is_later = |it: &Member| it.identity.generation > wall_millis;
         if self.exist() {
             return self.includes_self && self.records(ctx).all(is_later);
         }

@@ -129,6 +129,14 @@ impl Claims {
         self.network.voters.unseen_keeper = reason;
     }
 
+    /// Without voters, decides nothing for as long as after a start. Members may have been replaced while this
+    /// node waited for its name, and their successors need that time to respond.
+    pub(crate) const fn restart_search(&mut self, now: Time) {
+        if !self.network.voters.exist() {
+            self.network.voters.started = now;
+        }
+    }
+
     const fn note_use(&mut self) {
         self.are_marks_stale |= !self.is_used;
         self.is_used = true;

@@ -131,7 +131,11 @@ impl Coordination {
                 self.update_arbiter(membership, now);
             }
             MembershipEvent::PredecessorSeen => self.restart_silence(now),
+            MembershipEvent::NameWaitEnded => {
+                self.with_claims(ctx, now, |claims, _| claims.restart_search(now));
+            }
             MembershipEvent::NameDoubtChanged => {
+                self.claims.are_marks_stale = true;
                 if membership.name_doubt().is_none() {
                     self.restart_silence(now); // the other process may have voted until now
                 }
@@ -153,7 +157,6 @@ impl Coordination {
             | MembershipEvent::LinkBroken(_)
             | MembershipEvent::ExitBehindBrokenLink
             | MembershipEvent::Absent
-            | MembershipEvent::NameWaitEnded
             | MembershipEvent::UnseenDeparture(_)
             | MembershipEvent::CutEnded { .. }
             | MembershipEvent::Established => {}

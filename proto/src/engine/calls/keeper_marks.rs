@@ -6,33 +6,38 @@ use std::sync::Arc;
 use crate::coordination::machine::digest_of;
 use crate::engine::Engine;
 
-/// The state of a node that uses claims, tasks or locks, and has not left.
+/// The state of a node that uses claims, tasks or locks, and takes part in the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct KeeperState {
     /// The digests of its keys, beginning with the one that encrypts. Without keys, the only digest is 0.
     pub keys: Vec<u64>,
-    /// The names of the other healthy members on this machine.
-    pub local_members: Vec<Arc<str>>,
+    /// Its instance id.
+    pub instance: u64,
+    /// The instance ids of the other healthy members on this machine.
+    pub local_members: Vec<u64>,
     /// Whether a healthy member runs on another machine.
     pub has_remote_member: bool,
 }
 
-/// Returns `None` if the node has never had a call or a row, or has left.
+/// Returns `None` if the node has never had a call or a row, waits for its name, or has left.
 #[must_use]
 pub fn keeper_state(engine: &Engine) -> Option<KeeperState> {
     let membership = &engine.membership;
-    if !engine.coordination.claims.is_used() || membership.has_left() {
+    let is_outside = membership.has_left() || membership.own_name.wait_reason().is_some();
+    if !engine.coordination.claims.is_used() || is_outside {
         return None;
     }
     let mut keys: Vec<_> = membership.ring().list().0.iter().map(digest_of).collect();
     keys.extend(keys.is_empty().then_some(0));
-    let mut state = KeeperState { keys, local_members: Vec::new(), has_remote_member: false };
+    let instance = membership.ctx.me().identity.instance;
+    let mut state =
+        KeeperState { keys, instance, local_members: Vec::new(), has_remote_member: false };
     let own = membership.ctx.me().address.ip();
     for (_, member) in membership.ctx.members.healthy_others() {
         let ip = member.address().ip();
         if ip == own || ip.is_loopback() {
-            state.local_members.push(Arc::clone(&member.identity.name));
+            state.local_members.push(member.identity.instance);
         } else {
             state.has_remote_member = true;
         }
