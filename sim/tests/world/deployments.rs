@@ -133,7 +133,7 @@ fn a_term_that_two_holders_have_used_does_not_shorten_a_lease() {
 #[test]
 fn runs_do_not_overlap_after_the_only_voter_has_lost_its_memory() {
     let mut options = Options::default();
-    options.has_tasks = true;
+    (options.has_tasks, options.only) = (true, "RollingVoters".into());
     let outcome = deployments::run(40, &options);
     assert!(
         outcome.mode == Mode::Memory
