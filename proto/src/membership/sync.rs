@@ -477,7 +477,7 @@ impl Membership {
                         }
                         match self.disputes.note(&self.ctx, &member, said) {
                             Some(id) if member.status.is_accusation() => {
-                                self.exit_marks.recheck(id)
+                                self.exit_marks.recheck(id);
                             }
                             Some(_) | None => self.apply_update(layers, now, &member, source),
                         }
