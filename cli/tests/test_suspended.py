@@ -138,7 +138,7 @@ def test_a_node_with_older_defaults_does_not_end_the_wait_of_another_one(start):
     first = winner(start)
     first.suspend()
     older = start(SEAFOAM_DEFAULTS="0.5")
-    assert older.ask(CLAIM) == "True"
+    assert older.ask("cluster.claim('other')") == "True"
     older.await_log("unless defaults")
     assert f"process {first.process.pid} " in start().ask(f"cluster.ready(2) or {BRIEF_CLAIM}")
 
