@@ -131,6 +131,19 @@ def test_a_backup_can_read_by_the_default_privileges_of_the_login_or_the_owner(
         assert privileges(postgres, "anon", table) == []
 
 
+def test_a_lock_timeout_at_the_first_start_does_not_omit_the_function(postgres: Postgres) -> None:
+    postgres.ask("""
+        CREATE SEQUENCE attempts;
+        CREATE FUNCTION fail_once() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
+        BEGIN
+          IF nextval('public.attempts') = 1 THEN RAISE lock_not_available; END IF;
+        END $$;
+        CREATE EVENT TRIGGER fail_once ON ddl_command_start EXECUTE FUNCTION fail_once()""")
+    with node(postgres.url()) as cluster:
+        assert cluster.claim("invoices", timeout=40)
+    assert postgres.ask("SELECT count(*) FROM pg_proc WHERE proname = 'seafoam_copy_grants'") == "1"
+
+
 def test_a_missing_password_is_paced_like_a_wrong_one(postgres: Postgres) -> None:
     url = f"postgres://shop@127.0.0.1:{postgres.port}/shop?passfile=/nonexistent"
     with node(url) as cluster:

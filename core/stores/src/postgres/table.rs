@@ -12,6 +12,7 @@ use seafoam_proto::unstable::Policy;
 use super::connection::{Failure, Row};
 use super::migration::{Table, Writers, change_owner, create_table, shortest_migration};
 use super::pool::Pool;
+use super::records::LOCK_NOT_AVAILABLE;
 use super::rows::grants;
 use crate::host::logged;
 
@@ -230,7 +231,10 @@ impl TableSetup<'_> {
         }
         let all = [&tables[..], &function].concat();
         let mut failure = self.run_creation(schema, &all).await?;
-        if let Some(with_function) = failure.take_if(|_| uses_rows) {
+        if failure.as_ref().is_some_and(|failure| failure.has_code(LOCK_NOT_AVAILABLE)) {
+            // Another node may be creating the same tables, which says nothing about the function.
+            failure = self.run_creation(schema, &all).await?;
+        } else if let Some(with_function) = failure.take_if(|_| uses_rows) {
             failure = self.run_creation(schema, &tables).await?;
             if failure.is_none() {
                 logged!(
