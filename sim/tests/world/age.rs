@@ -154,16 +154,26 @@ fn dead_members_do_not_delay_a_merge() {
 
 #[test]
 fn a_node_learns_of_an_early_death_that_it_has_missed() {
-    let mut world = World::new(1, plain());
-    world.start(&[]);
-    world.set_age(Age { dead: 300, ..FULL_OF_DEAD });
-    world.start(&[]);
-    let dead = world.engine(1).unwrap().record_of("10.255.1.7:7000").unwrap();
-    let outdated = MemberRecord { status: Status::Alive, ..dead };
-    world.command(0, |engine, now| engine.bench_fill(now, [outdated].into_iter()));
-    world.contact(0, &[1]);
-    world.run(millis(50));
-    assert_ne!(world.view(0, "10.255.1.7:7000").unwrap().status, NodeStatus::Alive);
+    let time_to_learn = |exchanges_tables: bool| {
+        // The node's own probes would find the death too, so they are rare here.
+        let mut world = World::new(1, plain().heartbeat_millis(10_000_u32));
+        world.start(&[]);
+        world.set_age(Age { dead: 300, ..FULL_OF_DEAD });
+        world.start(&[]);
+        let dead = world.engine(1).unwrap().record_of("10.255.1.7:7000").unwrap();
+        let outdated = MemberRecord { status: Status::Alive, ..dead };
+        world.command(0, |engine, now| engine.bench_fill(now, [outdated].into_iter()));
+        if exchanges_tables {
+            world.contact(0, &[1]);
+        }
+        world.wait_until(seconds(120), |world| {
+            world.view(0, "10.255.1.7:7000").unwrap().status != NodeStatus::Alive
+        })
+    };
+    // It first pings the member that the table lists as dead.
+    let (told, alone) = (time_to_learn(true), time_to_learn(false));
+    println!("{told:?} with the table, {alone:?} without it");
+    assert!(told < seconds(3) && told < alone, "{told:?}, {alone:?}");
 }
 
 #[test]
