@@ -35,6 +35,9 @@ struct Inner {
     outcome: Mutex<Option<Outcome>>,
 }
 
+// `Run` and `Lock` are unwind safe since their release. No code of the application runs under these mutexes.
+impl std::panic::RefUnwindSafe for Inner {}
+
 pub(super) enum Source {
     Task(RunId, Box<str>),
     Lock(RunId, Box<str>),
