@@ -178,7 +178,8 @@ class Postgres:
         files = {"cert": "server.crt", "key": "server.key", "ca": "ca.crt"}
         settings = [f"--ssl_{kind}_file={directory / file}" for kind, file in files.items()]
         words = [f"{POSTGRES}/postgres", "-D", self.name, "-k", str(directory)]
-        words += ["-h", self.servers.ip]
+        # Before version 14, the default is MD5, with which the SCRAM of pg_hba.conf fails.
+        words += ["-h", self.servers.ip, "--password_encryption=scram-sha-256"]
         words += [f"--port={self.port}", "--ssl=on", "--shared_buffers=16MB", *settings]
         self.servers.start(self.name, words, rejects_root=True)
         ready = (f"{POSTGRES}/pg_isready", "-h", directory, "-p", str(self.port), "-U", "admin")
