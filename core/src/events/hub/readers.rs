@@ -40,8 +40,8 @@ impl Hub {
         }
     }
 
-    /// Ends the turn of a callback. Reports a loss if its call took so long that another callback
-    /// has received a later event about the same member.
+    /// Ends the turn of a callback. Reports a loss if another callback has received a later event
+    /// about the same member during its call.
     fn finish<E>(&self, queues: &mut Queues, queue: &Queue<E>, now: Instant) {
         queues.turns.advance(now);
         // Events that were put back belong to the read that continues now.

@@ -27,7 +27,7 @@ pub(crate) struct TaskRequest {
     pub(super) lease: Duration,
     /// Number of the last attempt that the call has started, or 0.
     pub(super) last_attempt: u32,
-    /// Whether it has waited for so long that later occurrences must give way.
+    /// Whether this occurrence demands its turn. Later occurrences must then wait for it.
     pub(super) demands_turn: bool,
 }
 
