@@ -60,8 +60,7 @@ def server() -> Iterator[Postgres]:
 
 @pytest.fixture
 def postgres(server: Postgres) -> Postgres:
-    server.ask("DROP DATABASE shop WITH (FORCE)", "postgres")
-    server.ask("CREATE DATABASE shop OWNER shop", "postgres")
+    server.recreate_database()
     server.ask(f"ALTER ROLE shop PASSWORD '{PASSWORD}'")
     return server
 

@@ -46,8 +46,7 @@ def server() -> Iterator[Postgres]:
 
 @pytest.fixture
 def postgres(server: Postgres) -> Postgres:
-    server.ask("DROP DATABASE shop WITH (FORCE)", "postgres")
-    server.ask("CREATE DATABASE shop OWNER shop", "postgres")
+    server.recreate_database()
     return server
 
 
@@ -279,6 +278,8 @@ def test_the_printed_migration_can_run_twice_and_quotes_its_names(postgres: Post
 
 @pytest.mark.parametrize("tables", ["ALL TABLES", "TABLES IN SCHEMA public"])
 def test_no_table_is_created_that_would_stop_a_subscriber(postgres: Postgres, tables: str) -> None:
+    if "SCHEMA" in tables and postgres.version() < 15:
+        pytest.skip("publications of a schema need PostgreSQL 15")
     postgres.ask(f"CREATE PUBLICATION everything FOR {tables}")
     postgres.ask("SELECT pg_create_logical_replication_slot('subscriber', 'pgoutput')")
     fails_with('the publication "everything"', postgres.url())
@@ -292,6 +293,10 @@ def test_with_the_new_defaults_doctor_changes_nothing(postgres: Postgres) -> Non
         variables = settings(postgres.url(user=user), SEAFOAM_LISTEN_PORT="0", **NEW)
         return run("doctor", "--time=0.1", env=environment(**variables))[1]
 
+    # Before version 15, every role may create tables in this schema.
+    postgres.ask(
+        "REVOKE CREATE ON SCHEMA public FROM PUBLIC; GRANT CREATE ON SCHEMA public TO shop"
+    )
     assert "the first node will create the table" in doctor("shop")
     assert "permission denied for schema" in doctor("worker")
     assert postgres.ask(SCHEMAS) == ""

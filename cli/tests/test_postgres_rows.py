@@ -34,9 +34,9 @@ def server() -> Iterator[Postgres]:
 
 
 def recreate(server: Postgres, encoding: str) -> Postgres:
-    server.ask("DROP DATABASE shop WITH (FORCE)", "postgres")
-    options = f"TEMPLATE template0 LOCALE 'C' ENCODING '{encoding}'"
-    server.ask(f"CREATE DATABASE shop OWNER shop {options}", "postgres")
+    server.recreate_database(
+        f"TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C' ENCODING '{encoding}'"
+    )
     return server
 
 

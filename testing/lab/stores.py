@@ -213,6 +213,19 @@ class Postgres:
         """Run statements as the administrator, and return what they select."""
         return call(f"{POSTGRES}/psql", "-XAtq", *self._client(), "-d", database, "-c", sql)
 
+    def version(self) -> int:
+        """Return the server's major version."""
+        return int(self.ask("SHOW server_version_num", "postgres")) // 10_000
+
+    def recreate_database(self, options: str = "") -> None:
+        """Replace the database with an empty one, even if it has sessions."""
+        # `DROP DATABASE ... WITH (FORCE)` needs version 13.
+        self.ask("ALTER DATABASE shop ALLOW_CONNECTIONS false", "postgres")
+        sessions = "FROM pg_stat_activity WHERE datname = 'shop'"
+        self.ask(f"SELECT pg_terminate_backend(pid) {sessions}", "postgres")
+        self.ask("DROP DATABASE shop", "postgres")
+        self.ask(f"CREATE DATABASE shop OWNER shop {options}", "postgres")
+
     def url(self, query: str | None = None, user: str = "shop", hosts: str | None = None) -> str:
         """Return a value for `arbiter`. By default, it checks the server's certificate."""
         verified = f"sslmode=verify-full&sslrootcert={self.servers.directory}/ca.crt"

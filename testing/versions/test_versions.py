@@ -17,7 +17,9 @@ from harness import clean_environment
 
 TOP = Path(__file__).resolve().parents[2]
 OLDEST_POSTGRES = 12
-POSTGRES_TESTS = [f"cli/tests/test_postgres{it}.py" for it in ("", "_rows", "_neighbours")]
+POSTGRES_TESTS = [
+    f"cli/tests/test_postgres{it}.py" for it in ("", "_rows", "_neighbours", "_hosted")
+]
 PYTHON_TOOLS = ["pytest", "pytest-asyncio", "pytest-timeout", "pytest-xdist", "jsonschema"]
 PYTHON_LIBRARIES = ["anyio", "fastapi", "gevent", "httpx", "trio", "typing_extensions", "uvicorn"]
 
