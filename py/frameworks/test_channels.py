@@ -489,6 +489,32 @@ async def test_the_server_learns_why_the_start_failed(
     assert "cluster_name" in answer["message"]
 
 
+def test_a_process_that_waits_for_its_name_serves_its_own_channels(seed: blocking.Cluster) -> None:
+    program = """
+        import asyncio, os
+        os.environ |= {"SEAFOAM_NAME": "seed", "SEAFOAM_DEFAULTS": "0.6"}
+        import seafoam
+        from seafoam.channels import ChannelLayer
+
+        async def main():
+            layer = ChannelLayer()
+            channel = await layer.new_channel()
+            await layer.group_add("room", channel)
+            cluster = seafoam.shared()
+            try:
+                for _ in cluster.events(initial=True):
+                    cluster.broadcast(b"")
+            except seafoam.SeafoamError as error:
+                print(error.code.name)
+            await layer.group_send("room", {"type": "local"})
+            print((await layer.receive(channel))["type"])
+
+        asyncio.run(main())
+    """
+    done = python(program)
+    assert done.stdout == "CONFLICT\nlocal\n", done.stderr
+
+
 def test_the_package_imports_no_framework() -> None:
     program = """
         import sys, seafoam
