@@ -13,20 +13,23 @@ use crate::shared::Shared;
 /// Time without a request after which a node closes its connections, unless it holds something or may have
 /// to lead next.
 const IDLE: Duration = Duration::from_secs(1);
-/// The same for a node that has had to connect again within this time after a request.
+/// Replaces [`IDLE`] for a node that has had to reconnect within this time after its last request.
 const FREQUENT_IDLE: Duration = Duration::from_secs(15);
 
+/// Runs each request of the engine in a task of its own, and closes the store's connections while
+/// they are idle.
 pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
     shared.store.get_or_init(|| Arc::downgrade(&store));
     let mut is_first = true;
     let mut idle = IDLE;
+    // Set from the closing of the connections until the next request.
     let mut closed_at: Option<Instant> = None;
     // Each request in flight has a reference.
     let requests = Arc::new(());
     loop {
         let request = shared.engine.lock().poll_store();
         if let Some(request) = request {
-            let (of, store, count) =
+            let (task_shared, store, in_flight) =
                 (Arc::clone(&shared), Arc::clone(&store), Arc::clone(&requests));
             // The first request reads the addresses of the members.
             let is_search = std::mem::take(&mut is_first);
@@ -34,7 +37,7 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
                 let response = perform(&*store, &request).await;
                 let has_failed = response.failure().is_some();
                 let mut may_have_moved = false;
-                of.feed(|engine, now| {
+                task_shared.feed(|engine, now| {
                     if has_failed {
                         engine.set_store_up(now, store.is_up());
                     }
@@ -42,12 +45,12 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
                     may_have_moved = engine.store_may_have_moved(now);
                 });
                 if is_search {
-                    of.search.tried();
-                    of.check_waiters().deliver();
+                    task_shared.search.tried();
+                    task_shared.check_waiters().deliver();
                 }
-                of.seeds.evidence_changed.notify_one();
+                task_shared.seeds.evidence_changed.notify_one();
                 let _ = store.maintain(request.timeout, has_failed, may_have_moved).await; // it logs its failures
-                drop(count);
+                drop(in_flight);
             });
             if let Some(closed_at) = closed_at.take() {
                 // All nodes poll a store that fails, and must not all stay connected.
@@ -67,6 +70,7 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
     }
 }
 
+/// Runs one request, and converts a failure or a timeout to a response for the engine.
 async fn perform(store: &dyn Store, request: &StoreRequest) -> StoreResponse {
     match while_responding(store, request.timeout, store.serve_engine(&request.access)).await {
         Some(response) => response.unwrap_or_else(StoreResponse::Failed),

@@ -49,7 +49,8 @@ pub(super) struct Seal {
     pub(super) opener: StreamOpener,
 }
 
-/// What a connection consists of.
+/// The socket and the state of a [`Channel`], for code that continues the connection with other
+/// framing.
 pub(super) struct Parts {
     pub(super) stream: TcpStream,
     pub(super) seal: Option<Seal>,
@@ -95,7 +96,9 @@ impl Channel {
     pub(super) fn choose_cipher(&mut self, shared: &Shared, opening: &[u8]) {
         let Some(seal) = &mut self.seal else { return };
         let aes = aes::available().filter(|_| shared.engine.lock().is_aes_offered(opening));
-        aes.into_iter().for_each(|aes| seal.sealer.use_aes(aes));
+        if let Some(aes) = aes {
+            seal.sealer.use_aes(aes);
+        }
         let cipher = if aes.is_some() { "AES-256-GCM" } else { "XChaCha20-Poly1305" };
         logged!(Debug, "a connection of a group with {} encrypts with {cipher}", self.peer);
     }
@@ -149,8 +152,10 @@ impl Channel {
                 let rest = self.arrived.split_off(length);
                 return Ok(Some(mem::replace(&mut self.arrived, rest)));
             }
+            // The peer encrypts and this node does not. The peer waits for a response to its
+            // greeting, so the end of a sequence would never arrive.
             if self.seal.is_none() && Greeting::is_one(&self.arrived) {
-                return Ok(Some(mem::take(&mut self.arrived))); // the peer waits for an answer
+                return Ok(Some(mem::take(&mut self.arrived)));
             }
             if self.arrived.len() > limits::STREAM_BYTES {
                 return Err(ErrorKind::FileTooLarge.into());
@@ -160,8 +165,8 @@ impl Channel {
                 if self.seal.is_some() || self.has_tls() { &mut sealed } else { &mut self.arrived };
             into.reserve(CHUNK_BYTES);
             if self.stream.read_buf(into).await? == 0 {
-                let cut = mem::take(&mut self.arrived);
-                return Ok((!cut.is_empty()).then_some(cut));
+                let incomplete = mem::take(&mut self.arrived);
+                return Ok((!incomplete.is_empty()).then_some(incomplete));
             }
             if let Some(tls) = &mut self.tls {
                 let decrypted = tls.decrypt_all(&sealed, &mut self.arrived);
@@ -207,6 +212,8 @@ pub(super) fn reject_as_busy(stream: &TcpStream) {
 /// Waits for the peer's response, and fails with `ResourceBusy` if it is that of
 /// [`reject_as_busy`]. Such a peer may have closed the connection before the request was `written`.
 pub(super) async fn await_response(stream: &TcpStream, written: io::Result<()>) -> io::Result<()> {
+    // A rejection is exactly one byte. Peeking at two distinguishes it from a response that begins
+    // with 0.
     let mut first = [1; 2];
     match stream.peek(&mut first).await {
         Ok(1) if first[0] == 0 => Err(ErrorKind::ResourceBusy.into()),
@@ -214,7 +221,8 @@ pub(super) async fn await_response(stream: &TcpStream, written: io::Result<()>) 
     }
 }
 
-/// Lets the kernel check a connection that has been idle for this time. It also works without.
+/// Enables TCP keepalive after this idle time. A failure is ignored, because the connection also
+/// works without it.
 pub(super) fn keep_alive(stream: &TcpStream, idle: Duration) {
     let _ = SockRef::from(stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(idle));
 }

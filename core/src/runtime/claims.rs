@@ -42,7 +42,7 @@ pub(super) type WithRegisters<T> = (T, Vec<RegisterRow>);
 
 /// Why a file is not used.
 #[derive(Debug, PartialEq, Eq)]
-enum Refusal {
+enum Rejection {
     LaterFormat,
     OtherCluster,
 }
@@ -85,8 +85,8 @@ pub(super) fn load(dir: &StateDir) -> Result<WithRegisters<StoredClaims>> {
             }
             Ok((stored, parse_registers(&text, now_millis)))
         }
-        Err(Refusal::LaterFormat) => Err(refused(&"this version does not know its format")),
-        Err(Refusal::OtherCluster) => {
+        Err(Rejection::LaterFormat) => Err(refused(&"this version does not know its format")),
+        Err(Rejection::OtherCluster) => {
             logged!(Warn, "{}: the file is of another cluster: it is ignored", path.display());
             Ok(new)
         }
@@ -120,6 +120,7 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
     }
 }
 
+/// Writes the engine's pending changes, if there are any, and reports the result to the engine.
 async fn save(shared: &Shared, dir: &Arc<StateDir>) -> io::Result<()> {
     let write = shared.feed(|engine, now| {
         Some(((engine.poll_claim_write(now)?, engine.take_register_write()), now.millis()))
@@ -131,6 +132,7 @@ async fn save(shared: &Shared, dir: &Arc<StateDir>) -> io::Result<()> {
     saved
 }
 
+/// Replaces the file or appends to it. When this returns, the write survives a crash.
 fn write_to(
     dir: &StateDir,
     (write, registers): &WithRegisters<ClaimWrite>,
@@ -145,6 +147,8 @@ fn write_to(
     file.sync_data()
 }
 
+/// Returns the lines of the claims, preceded by the three header lines if the write replaces the
+/// file.
 fn render(write: &ClaimWrite, cluster: &str, now: Clocks) -> String {
     let mut text = String::new();
     let mut line = |body: &str| put_line(&mut text, body);
@@ -158,7 +162,8 @@ fn render(write: &ClaimWrite, cluster: &str, now: Clocks) -> String {
         });
     }
     for ClaimRow { id, attempt, remaining } in &write.claims.rows {
-        // Both terms are rounded down, hence the 2.
+        // The clock and the remaining time are both rounded down. Adding 2 ms keeps a restored
+        // claim from expiring early.
         let millis = u64::try_from(remaining.as_millis()).unwrap_or(u64::MAX).saturating_add(2);
         let until = |clock: u64| if remaining.is_zero() { 0 } else { clock.saturating_add(millis) };
         let (key, caller, written) = (u128::from_be_bytes(id.key), id.caller, now.engine_millis);
@@ -168,6 +173,7 @@ fn render(write: &ClaimWrite, cluster: &str, now: Clocks) -> String {
     text
 }
 
+/// Appends a line with its checksum.
 fn put_line(text: &mut String, body: &str) {
     let _infallible = writeln!(text, "{body} {:016x}", checksum(body.as_bytes()));
 }
@@ -192,6 +198,7 @@ fn checked_lines(text: &str) -> impl Iterator<Item = Option<&str>> {
     })
 }
 
+/// Returns the intact registers, each with its age by the wall clock.
 fn parse_registers(text: &str, now_millis: u64) -> Vec<RegisterRow> {
     let row = |line: &str| {
         let (written, row) = line.split_once(REGISTER)?.1.split_once(' ')?;
@@ -203,16 +210,20 @@ fn parse_registers(text: &str, now_millis: u64) -> Vec<RegisterRow> {
 
 /// Reads what is intact. An incomplete last line is a write that a crash has cut, and no vote
 /// depends on it. Any other bad line means that the memory is lost.
-fn parse(text: &str, cluster: &str, now_millis: u64) -> Result<StoredClaims, Refusal> {
+fn parse(text: &str, cluster: &str, now_millis: u64) -> Result<StoredClaims, Rejection> {
     let mut lines = checked_lines(text);
-    let [title, of, memory] = [(); 3].map(|()| lines.next().flatten());
+    let [title, cluster_line, memory] = [(); 3].map(|()| lines.next().flatten());
     if title.is_some_and(|title| title != TITLE) {
-        return Err(Refusal::LaterFormat);
+        return Err(Rejection::LaterFormat);
     }
-    if of.is_some_and(|of| of.starts_with("cluster ") && of != format!("cluster {cluster:?}")) {
-        return Err(Refusal::OtherCluster);
+    let is_other_cluster =
+        |line: &str| line.starts_with("cluster ") && line != format!("cluster {cluster:?}");
+    if cluster_line.is_some_and(is_other_cluster) {
+        return Err(Rejection::OtherCluster);
     }
-    let mut memory = match title.and(of).and(memory).and_then(|it| it.strip_prefix("memory ")) {
+    // The third line counts only if the whole header is intact.
+    let memory = title.and(cluster_line).and(memory);
+    let mut memory = match memory.and_then(|line| line.strip_prefix("memory ")) {
         Some("new") => Memory::New,
         Some(voters) => u64::from_str_radix(voters, 16).map_or(Memory::Lost, Memory::Complete),
         None => Memory::Lost,
@@ -224,6 +235,8 @@ fn parse(text: &str, cluster: &str, now_millis: u64) -> Result<StoredClaims, Ref
             None => memory = Memory::Lost,
         }
     }
+    // A row cannot have more time left than it had at the last write. This limits the effect of a
+    // wall clock that was set back.
     let last_write = intact.iter().filter_map(|line| Some(line.by_engine?.1)).max().unwrap_or(0);
     let limited = |Line { row, by_engine }| {
         let most = by_engine.map_or(u64::MAX, |(until, _)| until.saturating_sub(last_write));
@@ -232,6 +245,8 @@ fn parse(text: &str, cluster: &str, now_millis: u64) -> Result<StoredClaims, Ref
     Ok(StoredClaims { memory, rows: intact.into_iter().map(limited).collect() })
 }
 
+/// Parses a row. The times by the engine's clock are optional, because version 0.1.0 does not write
+/// them.
 fn parse_row(line: &str, now_millis: u64) -> Option<Line> {
     let mut words = line.split(' ');
     let key = u128::from_str_radix(words.next()?, 16).ok()?.to_be_bytes();
@@ -321,8 +336,8 @@ mod tests {
 
     #[test]
     fn files_of_later_versions_and_other_clusters_are_refused() {
-        assert_eq!(parse(&file(), "kelp", NOW), Err(Refusal::OtherCluster));
+        assert_eq!(parse(&file(), "kelp", NOW), Err(Rejection::OtherCluster));
         let later = format!("seafoam claims 2 {:016x}\n", checksum(b"seafoam claims 2"));
-        assert_eq!(parse(&later, "reef", NOW), Err(Refusal::LaterFormat));
+        assert_eq!(parse(&later, "reef", NOW), Err(Rejection::LaterFormat));
     }
 }

@@ -25,7 +25,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Accepts connections while the cluster runs.
 pub(super) async fn listen(shared: Arc<Shared>, listener: Listener) {
-    let places = Arc::new(Semaphore::new(limits::WILLS));
+    let permits = Arc::new(Semaphore::new(limits::WILLS));
     let failing = LogLimiter::default();
     loop {
         let connection = match listener.accept().await {
@@ -39,22 +39,23 @@ pub(super) async fn listen(shared: Arc<Shared>, listener: Listener) {
                 continue;
             }
         };
-        let Ok(place) = Arc::clone(&places).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
             shared.counters.wills_refused.one();
             continue;
         };
-        let of = Arc::clone(&shared);
+        let task_shared = Arc::clone(&shared);
         super::spawn(&shared, async move {
-            if let Some(will) = keep(&of, connection).await {
-                of.feed(|engine, now| engine.execute_will(now, will));
+            if let Some(will) = keep(&task_shared, connection).await {
+                task_shared.feed(|engine, now| engine.execute_will(now, will));
             }
-            drop(place);
+            drop(permit);
         });
     }
 }
 
-/// Keeps the will of one connection, and returns it when its process has ended. Returns `None` in
-/// every case of doubt, and the lease decides.
+/// Stores the will of one connection, and returns it when its process and that process's children
+/// have exited. Returns `None` on any error or timeout: the work then moves only when its lease
+/// expires.
 async fn keep(shared: &Shared, mut connection: Receiver) -> Option<Will> {
     let (mut deposit, mut buffer) = (Deposit::default(), vec![0; FRAME_BYTES]);
     let mut length = timeout(FIRST_FRAME, connection.receive(&mut buffer)).await.ok()?.ok()?;
@@ -64,6 +65,8 @@ async fn keep(shared: &Shared, mut connection: Receiver) -> Option<Will> {
         deposit.will()?; // a revocation ends the connection
         length = connection.receive(&mut buffer).await.ok()?;
     }
+    // A closed connection does not prove an exit (see `PROCESS_END`). Executing the will of a
+    // running process would give its work to a second one.
     let will = deposit.will()?.clone();
     timeout(PROCESS_END, connection.process_ended()).await.ok()?.ok()?;
     timeout(CHILDREN_END, connection.children_ended()).await.ok()?.ok()?;

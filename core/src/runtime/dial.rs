@@ -22,7 +22,7 @@ use crate::shared::Shared;
 use crate::system::address::{Scope, scoped};
 use seafoam_proto::{StreamFailure, StreamKind, TcpProbeResult};
 
-/// Time after which an exchange gives up its slot if the peer has not responded.
+/// Time after which an exchange releases its permit if the peer has not responded.
 const PROMPT: Duration = Duration::from_millis(250);
 /// Time that a message waits for its acknowledgement on a reused connection before it tries a new
 /// one.
@@ -52,10 +52,13 @@ enum Attempts {
 pub(super) struct Dialer {
     from: Option<SocketAddr>,
     scope: Scope,
+    /// Limits the table exchanges and port probes that are in progress.
     connecting: Semaphore,
     /// For connections of groups, so that seeds that do not answer cannot delay messages.
     opening: Semaphore,
+    /// Limits the table exchanges that transfer data.
     exchanging: Semaphore,
+    /// Limits the long messages that are in progress.
     messages: Semaphore,
     idle: Arc<IdleConnections>,
     failing: LogLimiter,
@@ -114,14 +117,14 @@ impl Dialer {
         let answer = match kind {
             StreamKind::Tables => {
                 // Connecting to dead seeds takes long. The time limit starts after this wait.
-                let place = self.connecting.acquire().await;
-                let _place = place.map_err(|_| StreamFailure::Broken)?;
-                timeout(limits::STREAM_TIME, self.ask(shared, to, request)).await
+                let permit = self.connecting.acquire().await;
+                let _permit = permit.map_err(|_| StreamFailure::Broken)?;
+                timeout(limits::STREAM_TIME, self.exchange_tables(shared, to, request)).await
             }
             StreamKind::Message { within } => {
                 let answer = async {
-                    let place = self.messages.acquire().await;
-                    let _place = place.map_err(|_| StreamFailure::Broken)?;
+                    let permit = self.messages.acquire().await;
+                    let _permit = permit.map_err(|_| StreamFailure::Broken)?;
                     self.deliver(shared, to, request).await
                 };
                 timeout(within, answer).await
@@ -131,7 +134,7 @@ impl Dialer {
     }
 
     /// Exchanges member tables. Retries while the peer is busy, so the caller needs a time limit.
-    async fn ask(
+    async fn exchange_tables(
         &self,
         shared: &Shared,
         to: SocketAddr,
@@ -141,7 +144,7 @@ impl Dialer {
         loop {
             let stream = self.connect(shared, to, Attempts::Several).await?;
             shared.seeds.note_connection(to);
-            match self.ask_on(shared, stream, to, request).await {
+            match self.exchange_tables_on(shared, stream, to, request).await {
                 Err(error) if error.kind() == ErrorKind::ResourceBusy => {}
                 answer => return answer.map_err(|_| StreamFailure::Broken),
             }
@@ -152,7 +155,7 @@ impl Dialer {
     }
 
     /// Exchanges member tables over a new connection.
-    async fn ask_on(
+    async fn exchange_tables_on(
         &self,
         shared: &Shared,
         stream: TcpStream,
@@ -161,14 +164,14 @@ impl Dialer {
     ) -> io::Result<Vec<u8>> {
         let sealed = is_sealed(shared);
         // The first response of the peer: its greeting, or the beginning of its answer.
-        let sign = async {
+        let first_response = async {
             let mut channel = self.begin(shared, stream, to, sealed).await?;
             if !sealed {
                 send_request(&mut channel, request).await?;
             }
             Ok(channel)
         };
-        let (mut channel, _turn) = in_turn(&self.exchanging, sign).await?;
+        let (mut channel, _turn) = in_turn(&self.exchanging, first_response).await?;
         if sealed {
             send_request(&mut channel, request).await?;
         }
@@ -184,15 +187,16 @@ impl Dialer {
         request: &[u8],
     ) -> Result<Vec<u8>, StreamFailure> {
         while let Some(mut channel) = self.idle.take(to) {
+            // The key of this connection has been removed.
             if !channel.is_current(shared) {
                 continue;
             }
-            let again = async {
+            let on_reused = async {
                 channel.write(request).await?;
                 channel.read(shared).await
             };
             // The peer may have closed the connection or become unreachable. Try a new one.
-            if let Ok(Ok(Some(answer))) = timeout(REUSE_TIME, again).await {
+            if let Ok(Ok(Some(answer))) = timeout(REUSE_TIME, on_reused).await {
                 self.idle.put(shared, to, channel);
                 return Ok(answer);
             }
@@ -203,7 +207,7 @@ impl Dialer {
         let answer = async {
             let mut channel = self.begin(shared, stream, to, is_sealed(shared)).await?;
             channel.write(request).await?;
-            if !self.idle.is_single(to) {
+            if !self.idle.needs_half_close(to) {
                 if let Ok(answer) =
                     timeout(ANSWER_TIME + round_trip * 2, channel.read(shared)).await
                 {
@@ -214,7 +218,7 @@ impl Dialer {
                     return Ok(answer);
                 }
                 // Version 0.1.0 answers only when the sender has closed its writing side.
-                self.idle.note_single(to);
+                self.idle.note_needs_half_close(to);
             }
             channel.finish().await?;
             channel.read(shared).await
@@ -285,10 +289,11 @@ impl Dialer {
         to: SocketAddr,
         within: Duration,
     ) -> TcpProbeResult {
-        let Ok(_place) = self.connecting.acquire().await else { return TcpProbeResult::NoAnswer };
+        let Ok(_permit) = self.connecting.acquire().await else { return TcpProbeResult::NoAnswer };
         self.open(shared, to, within).await.err().unwrap_or(TcpProbeResult::Accepted)
     }
 
+    /// Makes one attempt to connect, and converts a failure to the result of a probe.
     async fn open(
         &self,
         shared: &Shared,
@@ -304,8 +309,9 @@ impl Dialer {
         }
     }
 
-    /// Opens a connection. A refusal by a seed would show that this node is the first member, but a load balancer
-    /// also refuses on behalf of a single backend. So the first search tries such an address again.
+    /// Opens a connection. During the first search, a seed that refuses is tried up to [`REFUSALS`]
+    /// times: a refusal would show that this node is the first member, but a load balancer also
+    /// refuses on behalf of a single backend.
     async fn connect(
         &self,
         shared: &Shared,
@@ -408,26 +414,26 @@ async fn greet(shared: &Shared, mut stream: TcpStream, to: SocketAddr) -> io::Re
     Ok(Channel::new(stream, to, Some(Seal { greeting: own, sealer, opener })))
 }
 
-/// Waits for the first response of a peer while holding one of the `turns`, and returns the turn
-/// with it. If the peer does not respond promptly, for example because its process is paused, the
-/// turn is released until it does.
+/// Awaits `first_response` while holding a permit of `turns`, and returns the response with a
+/// permit. If the peer does not respond within [`PROMPT`], for example because it is paused, the
+/// permit is released until it does.
 async fn in_turn<T>(
     turns: &Semaphore,
-    sign: impl Future<Output = io::Result<T>>,
+    first_response: impl Future<Output = io::Result<T>>,
 ) -> io::Result<(T, SemaphorePermit<'_>)> {
     let turn = || async { turns.acquire().await.map_err(io::Error::other) };
-    let mut sign = pin!(sign);
+    let mut first_response = pin!(first_response);
     let first = turn().await?;
-    if let Ok(found) = timeout(PROMPT, &mut sign).await {
+    if let Ok(found) = timeout(PROMPT, &mut first_response).await {
         return Ok((found?, first));
     }
     drop(first);
-    let found = sign.await?;
+    let found = first_response.await?;
     Ok((found, turn().await?))
 }
 
-/// Begins `work` while holding one of the `turns`. If it takes longer than `patience`, for example
-/// because the host does not answer, the turn is released, so that others do not wait for it.
+/// Starts `work` while holding a permit of `turns`. The permit is released after `patience`, so
+/// that a host that does not respond cannot delay others.
 pub(super) async fn started_in_turn<T>(
     turns: &Semaphore,
     patience: Duration,

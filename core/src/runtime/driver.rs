@@ -38,9 +38,9 @@ const BATCH: usize = 32;
 /// Maximum number of datagrams that are read before timers run. This is more than the kernel's
 /// buffer holds, so after a process pause all waiting datagrams are handled first. The limit keeps
 /// a flood from blocking the timers.
-const MOST: usize = 4096;
-/// Length to which longer datagrams are cut off.
-const LONGEST: usize = limits::DATAGRAM_BYTES + 1;
+const MAX_DATAGRAMS_PER_READ: usize = 4096;
+/// Size of a receive buffer. The extra byte reveals a datagram that is too long.
+const RECEIVE_BYTES: usize = limits::DATAGRAM_BYTES + 1;
 /// Maximum duration of a reading of both clocks.
 const CLOCK_READING: Duration = Duration::from_micros(200);
 
@@ -82,6 +82,7 @@ pub(super) struct Driver {
     pub(super) watches: Arc<WatchConnections>,
     watch_out: Vec<WatchAction>,
     pub(super) pairs: Arc<Pairs>,
+    /// Shows other members on this host that the node is running.
     _exit_mark: Option<NamedSocket>,
 }
 
@@ -141,7 +142,7 @@ impl Driver {
         if let Some(udp) = &self.udp {
             udp.ready().await;
         }
-        self.turn(|_, _| ());
+        self.feed_and_send(|_, _| ());
         // The future is reused in each iteration, because registering it with the runtime costs more
         // than polling it.
         let shared = Arc::clone(&self.shared);
@@ -160,13 +161,13 @@ impl Driver {
                     self.read();
                 }
                 self.follow_wall_clock();
-                self.turn(|engine, now| engine.handle_timeout(now));
+                self.feed_and_send(|engine, now| engine.handle_timeout(now));
                 self.pairs.follow_keys();
             }
             self.follow_host(now);
             if self.shared.outbox.is_open() || self.shared.engine.lock().has_transmits() {
                 exit_marks::check(&self.shared);
-                self.turn(|_, _| ()); // sends the messages and packets of the program's commands
+                self.feed_and_send(|_, _| ()); // sends the messages and packets of the program's commands
             }
             for connect in self.shared.groups.take_connects() {
                 self.pairs.connect(connect);
@@ -198,11 +199,11 @@ impl Driver {
     /// Advertises another address if the host's addresses have changed, and announces the node on
     /// new interfaces.
     fn follow_host(&mut self, now: Time) {
-        let Some(change) = self.follower.look(now, &self.shared) else { return };
+        let Some(change) = self.follower.check(now, &self.shared) else { return };
         if let Some(address) = change.address {
             *self.shared.address.lock() = address;
         }
-        self.turn(|engine, now| {
+        self.feed_and_send(|engine, now| {
             if let Some(address) = change.address {
                 engine.move_to(now, address);
             }
@@ -212,17 +213,19 @@ impl Driver {
 
     /// Sleeps until a datagram arrives, a deadline passes or the program gives a command.
     async fn wait(&mut self, mut wake: Pin<&mut Notified<'_>>) -> Woken {
-        let engine = {
+        let engine_deadline = {
             let engine = self.shared.engine.lock();
             let deadline = engine.next_deadline();
+            // Stored under the engine's lock, so that a call which creates an earlier deadline sees
+            // it and wakes the driver.
             self.shared.sleeps_until.store(deadline.0, Ordering::Relaxed);
             deadline
         };
-        let deadline = engine.min(self.shared.next_check());
+        let deadline = engine_deadline.min(self.shared.next_check());
         if deadline != self.alarm_time {
             self.alarm_time = deadline;
             let delay = deadline.since(self.shared.now());
-            self.alarm.set(Some(delay).filter(|_| deadline != Time::NEVER));
+            self.alarm.set((deadline != Time::NEVER).then_some(delay));
         }
         let woken = poll_fn(|context| {
             if self.udp.as_ref().is_some_and(|udp| udp.poll_arrived(context).is_ready()) {
@@ -247,18 +250,18 @@ impl Driver {
 
     /// Passes all waiting datagrams to the engine.
     fn read(&mut self) {
-        let mut inbox = INBOX.take().unwrap_or_else(|| Inbox::new(LONGEST));
+        let mut inbox = INBOX.take().unwrap_or_else(|| Inbox::new(RECEIVE_BYTES));
         let mut count = 0;
-        while count < MOST
+        while count < MAX_DATAGRAMS_PER_READ
             && let Some(udp) = &self.udp
         {
             match udp.receive(&mut inbox) {
                 Ok(()) => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                Err(error) if is_truncated(&error) => self.count(LONGEST),
+                Err(error) if is_truncated(&error) => self.count(RECEIVE_BYTES),
                 // The kernel reports errors of datagrams that were sent earlier. It does not report
                 // their address.
-                Err(error) => self.note(&error, "received"),
+                Err(error) => self.log_failure(&error, "received"),
             }
             let before = count;
             for (bytes, from) in inbox.datagrams() {
@@ -281,7 +284,7 @@ impl Driver {
         }
     }
 
-    /// Counts a received datagram. If it is too long, `length` is [`LONGEST`].
+    /// Counts a received datagram. If it is too long, `length` is [`RECEIVE_BYTES`].
     fn count(&self, length: usize) {
         let counters = &self.shared.counters;
         counters.datagrams_received.one();
@@ -292,7 +295,7 @@ impl Driver {
     }
 
     /// Passes an input without a datagram to the engine, and sends the resulting packets.
-    fn turn(&mut self, input: impl FnOnce(&mut Engine, Time)) {
+    fn feed_and_send(&mut self, input: impl FnOnce(&mut Engine, Time)) {
         self.feed(input);
         self.send();
     }
@@ -310,7 +313,9 @@ impl Driver {
         });
     }
 
-    /// Brings the will up to date. It must cover every permit before that leaves the process.
+    /// Sends the pending changes of the will to the custodian. Drops the collected packets if the
+    /// custodian has an outdated will, because the will must cover every permit that leaves the
+    /// process.
     fn update_will(&mut self) {
         let Self { shared, will, will_out, .. } = self;
         while !will_out.is_empty() {
@@ -323,6 +328,8 @@ impl Driver {
         }
     }
 
+    /// Performs the collected outputs of the engine. The will comes first, because it must cover
+    /// the permits in the packets.
     fn send(&mut self) {
         self.update_will();
         for action in self.watch_out.drain(..) {
@@ -373,16 +380,17 @@ impl Driver {
             }
             Err(error) => {
                 counters.datagrams_failed.one();
-                self.note(&error, "sent");
+                self.log_failure(&error, "sent");
             }
         }
     }
 
-    fn note(&self, error: &io::Error, what: &str) {
+    fn log_failure(&self, error: &io::Error, what: &str) {
         let name = self.shared.local_name();
         self.failing.warn(format_args!("{name}: a datagram was not {what}: {error}"));
     }
 
+    /// Starts a task for one TCP exchange, and passes its result to the engine.
     fn exchange(&self, to: SocketAddr, kind: StreamKind, token: u64, request: Vec<u8>) {
         let shared = Arc::clone(&self.shared);
         let dialer = Arc::clone(&self.dialer);
@@ -390,6 +398,8 @@ impl Driver {
         let task = async move {
             let answer = dialer.exchange(&shared, to, &request, kind).await;
             let is_table = kind == StreamKind::Tables;
+            // The outcome is stored before the engine handles the response. Waiting calls are
+            // notified afterwards, so that they find the new members.
             let failure = is_table.then(|| shared.seeds.note(to, &answer)).flatten();
             if answer.is_err() {
                 shared.counters.streams_failed.one();
@@ -402,6 +412,8 @@ impl Driver {
         super::spawn(&self.shared, task);
     }
 
+    /// Starts a task for one TCP probe. The engine decides whether an accepted connection is
+    /// enough.
     fn tcp_probe(&self, to: SocketAddr, token: u64, timeout: Duration) {
         let shared = Arc::clone(&self.shared);
         let dialer = Arc::clone(&self.dialer);

@@ -9,11 +9,14 @@ use crate::shared::Shared;
 /// Takes the mark of this node. Without one, its exit is detected as on another host.
 pub(super) fn take(shared: &Shared) -> Option<NamedSocket> {
     // Each mark has a new name, so the files of killed processes would pile up.
-    let mark = (!NamedSocket::uses_files()).then(|| shared.engine.lock().enable_exit_marks())?;
+    if NamedSocket::uses_files() {
+        return None;
+    }
+    let mark = shared.engine.lock().enable_exit_marks();
     NamedSocket::mark(&mark.name()).ok()
 }
 
-/// Looks for the marks that the engine asks for.
+/// Checks each mark that the engine requests, and reports whether it still exists.
 pub(super) fn check(shared: &Shared) {
     for mark in std::iter::from_fn(|| shared.engine.lock().poll_exit_mark()) {
         if let Ok(exists) = NamedSocket::is_listening(&mark.name()) {

@@ -13,15 +13,15 @@ use crate::system::host;
 use seafoam_proto::Time;
 
 /// Interval between two checks of the host's addresses.
-const LOOK_PAUSE: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 /// Interval between two checks while no member on another machine reaches this node.
-const ISOLATED_PAUSE: Duration = Duration::from_secs(1);
+const ISOLATED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of routes that are looked up per check.
 const ROUTES: usize = 8;
 
 /// Checks the host regularly for new addresses and interfaces.
 pub(super) struct Follower {
-    next_look: Time,
+    next_check: Time,
     /// The address that the node chose by itself and returns to. `None` if the address is
     /// configured.
     first: Option<IpAddr>,
@@ -37,20 +37,20 @@ impl Follower {
         scope: Scope,
         multicast: Option<Arc<Multicast>>,
     ) -> Self {
-        let is_settled = chosen.is_some_and(|one| one.is_by_route && one.reach.is_good());
-        let first = chosen.map(|one| one.ip);
-        Self { next_look: Time::ZERO, first, is_settled, scope, multicast }
+        let is_settled = chosen.is_some_and(|choice| choice.is_by_route && choice.reach.is_good());
+        let first = chosen.map(|choice| choice.ip);
+        Self { next_check: Time::ZERO, first, is_settled, scope, multicast }
     }
 
     /// Checks the host if the interval has passed, and returns the changes for the engine. This
     /// needs no timer, because the driver wakes up for each probe interval.
-    pub(super) fn look(&mut self, now: Time, shared: &Shared) -> Option<Change> {
-        if now < self.next_look {
+    pub(super) fn check(&mut self, now: Time, shared: &Shared) -> Option<Change> {
+        if now < self.next_check {
             return None;
         }
         let moved = self.first.and_then(|first| self.new_address(now, first, shared));
         if self.first.is_none() {
-            self.next_look = now + LOOK_PAUSE;
+            self.next_check = now + CHECK_INTERVAL;
         }
         let is_joined = {
             let advertised = moved.unwrap_or_else(|| shared.advertised()).ip();
@@ -63,12 +63,13 @@ impl Follower {
         Some(Change { address: moved })
     }
 
+    /// Returns the address to advertise if it must change, and schedules the next check.
     fn new_address(&mut self, now: Time, first: IpAddr, shared: &Shared) -> Option<SocketAddr> {
         let advertised = shared.advertised();
         let ip = advertised.ip();
         let members = shared.engine.lock().others(ROUTES);
-        let pause = if members.is_reached { LOOK_PAUSE } else { ISOLATED_PAUSE };
-        self.next_look = now + pause;
+        let pause = if members.is_reached { CHECK_INTERVAL } else { ISOLATED_CHECK_INTERVAL };
+        self.next_check = now + pause;
         let mut others = members.addresses;
         // A seed on this machine does not show the route to other machines.
         let seeds = shared.seeds.addresses(ROUTES);
@@ -76,7 +77,7 @@ impl Follower {
         others.truncate(ROUTES);
         let host = host::look(ip.is_ipv4(), &others);
         let is_held = match &host.locals {
-            Ok(all) => all.iter().any(|one| one.ip == ip),
+            Ok(all) => all.iter().any(|local| local.ip == ip),
             Err(_) => host::can_bind(ip),
         };
         let state = AddressState {
@@ -87,6 +88,8 @@ impl Follower {
             knows_others: !others.is_empty(),
         };
         let next = successor(&host, &state);
+        // The choice at the start was a guess. The first contact with another machine fixes the
+        // address to which the node returns.
         if members.is_reached && !self.is_settled {
             (self.first, self.is_settled) = (Some(next.unwrap_or(ip)), true);
         }

@@ -42,7 +42,7 @@ pub(super) struct Host {
     is_qualified: bool,
 }
 
-/// The hosts for which a seed stands at the moment.
+/// The hosts to which a seed currently expands.
 #[derive(Default)]
 pub(super) struct Hosts {
     pub(super) all: Vec<Host>,
@@ -81,12 +81,13 @@ impl Host {
         self.target.look_up(ipv4).await
     }
 
-    /// Returns the addresses of the host, sorted by whether it is given with a port.
+    /// Returns the addresses of the host as `with_port` or `without_port`, depending on how it was
+    /// specified.
     pub(super) async fn look_up(&self, ipv4: bool) -> io::Result<Addresses> {
-        let (found, none) = (self.addresses(ipv4).await?, Addresses::default());
+        let found = self.addresses(ipv4).await?;
         Ok(match self.has_port {
-            true => Addresses { with_port: found, ..none },
-            false => Addresses { without_port: found, ..none },
+            true => Addresses { with_port: found, ..Addresses::default() },
+            false => Addresses { without_port: found, ..Addresses::default() },
         })
     }
 }
@@ -115,9 +116,8 @@ impl Seed {
         };
         let mut refused: Vec<_> =
             refused.iter().map(|why| format!("{why}; the line is left out")).collect();
-        if let (count, most) = (texts.len(), limits::INITIAL_HOSTS)
-            && count > most
-        {
+        let (count, most) = (texts.len(), limits::INITIAL_HOSTS);
+        if count > most {
             refused.push(format!("it has {count} addresses, and only the first {most} are used"));
         }
         let hosts = texts.iter().filter_map(|text| Host::parse(text, default_port));
@@ -146,9 +146,9 @@ pub(super) async fn look_up(hosts: Vec<Host>, ipv4: bool) -> io::Result<Addresse
     }
     while let Some(outcome) = lookups.join_next().await {
         match outcome {
-            Ok((Ok(own), _)) => {
-                found.with_port.extend(own.with_port);
-                found.without_port.extend(own.without_port);
+            Ok((Ok(addresses), _)) => {
+                found.with_port.extend(addresses.with_port);
+                found.without_port.extend(addresses.without_port);
             }
             Ok((Err(error), host)) => {
                 found.unresolved = Some(format!("its host {host}: {error}"));

@@ -16,7 +16,7 @@ pub(super) async fn identity(
     settings: &AllSettings,
     listen: SocketAddr,
 ) -> Result<(LocalNode, Option<Choice>)> {
-    let run = random()?;
+    let instance = random()?;
     let (address, chosen) = match &settings.advertise_address {
         Some(text) => (configured(text, listen).await?, None),
         None if !listen.ip().is_unspecified() => (listen, None),
@@ -27,14 +27,14 @@ pub(super) async fn identity(
     };
     let name = match &settings.name {
         Some(name) => name.clone(),
-        None if !settings.peers_enabled => name_of_host(run),
-        None => default_name(settings, address, chosen, run),
+        None if !settings.peers_enabled => name_of_host(instance),
+        None => default_name(settings, address, chosen, instance),
     };
     let me = LocalNode {
         name: name.into(),
         address,
         generation: generation(),
-        instance: run,
+        instance,
         seed: random()?,
     };
     Ok((me, chosen))
@@ -58,12 +58,13 @@ fn default_name(
     settings: &Settings,
     address: SocketAddr,
     chosen: Option<Choice>,
-    run: u64,
+    instance: u64,
 ) -> String {
     let name = address.to_string();
     let is_shared = chosen.is_some_and(|choice| choice.reach > Reach::LinkLocal);
+    // A voter must keep the name under which it is listed.
     let is_listed = settings.lighthouse_entries().iter().any(|entry| *entry.name == *name);
-    if is_shared && !is_listed { format!("{name}-{:08x}", run >> 32) } else { name }
+    if is_shared && !is_listed { format!("{name}-{:08x}", instance >> 32) } else { name }
 }
 
 /// Chooses the address of this machine that has a route to the seeds or the store, or the best one.
@@ -71,11 +72,12 @@ async fn choose(settings: &AllSettings, listen: IpAddr) -> Result<Choice> {
     let entries = settings.lighthouse_entries();
     let hosts = settings.initial_hosts.iter().map(String::as_str);
     let hosts = hosts.chain(entries.iter().map(|entry| &*entry.host));
+    // With a single address there is nothing to choose, so the start does not wait for DNS.
     let waits = host::look(listen.is_ipv4(), &[]).has_choice();
     let seeds = seeds::at_start(hosts, settings.listen_port.max(1), listen.is_ipv4(), waits).await;
     let mut host = host::look(listen.is_ipv4(), &seeds);
-    // A network of databases may not carry traffic between its clients, so a default route, which
-    // version 0.2.0 followed, yields only with the new defaults.
+    // The store's network may not carry traffic between its clients. So the route to the store
+    // replaces the default route, which version 0.2.0 followed, only with the new defaults.
     if waits && (settings.policy().route_by_store || host.default.is_none()) {
         let to_store = store_route::source(settings, listen.is_ipv4()).await;
         host.default = to_store.filter(|ip| !host.is_tunnel(*ip)).or(host.default);

@@ -34,8 +34,9 @@ struct State {
     /// Connections in the order in which they became idle.
     idle: Vec<Idle>,
     /// Peers that answer only when the sender has closed its writing side, as version 0.1.0 does.
-    single: SortedMap<SocketAddr, Instant>,
-    sweeps: bool,
+    half_closing: SortedMap<SocketAddr, Instant>,
+    /// Whether the task that closes idle connections is running.
+    is_sweeping: bool,
 }
 
 /// The idle connections of one cluster.
@@ -48,8 +49,8 @@ impl IdleConnections {
     /// Removes and returns the most recently used connection to this address.
     pub(super) fn take(&self, to: SocketAddr) -> Option<Channel> {
         let mut state = self.state.lock();
-        let place = state.idle.iter().rposition(|idle| idle.to == to)?;
-        Some(state.idle.remove(place).channel)
+        let index = state.idle.iter().rposition(|idle| idle.to == to)?;
+        Some(state.idle.remove(index).channel)
     }
 
     /// Adds a connection. If there are too many, the one that has been idle for the longest time is
@@ -60,7 +61,7 @@ impl IdleConnections {
             state.idle.remove(0);
         }
         state.idle.push(Idle { to, since: Instant::now(), channel });
-        if !std::mem::replace(&mut state.sweeps, true) {
+        if !std::mem::replace(&mut state.is_sweeping, true) {
             let kept = Arc::clone(self);
             super::spawn(shared, async move { kept.sweep().await });
         }
@@ -73,7 +74,7 @@ impl IdleConnections {
             let mut state = self.state.lock();
             state.idle.retain(|idle| idle.since.elapsed() < IDLE);
             if state.idle.is_empty() {
-                state.sweeps = false;
+                state.is_sweeping = false;
                 return;
             }
         }
@@ -81,16 +82,17 @@ impl IdleConnections {
 
     /// Returns whether the peer is known to answer only when the sender has closed its writing
     /// side.
-    pub(super) fn is_single(&self, to: SocketAddr) -> bool {
+    pub(super) fn needs_half_close(&self, to: SocketAddr) -> bool {
         let state = self.state.lock();
-        state.single.get(&to).is_some_and(|since| since.elapsed() < REMEMBERED)
+        state.half_closing.get(&to).is_some_and(|since| since.elapsed() < REMEMBERED)
     }
 
-    pub(super) fn note_single(&self, to: SocketAddr) {
+    pub(super) fn note_needs_half_close(&self, to: SocketAddr) {
         let mut state = self.state.lock();
-        if state.single.len() >= limits::MESSAGE_STREAMS_KEPT * 4 {
-            state.single.clear();
+        // Bounds the table. A forgotten peer costs only one delayed acknowledgement.
+        if state.half_closing.len() >= limits::MESSAGE_STREAMS_KEPT * 4 {
+            state.half_closing.clear();
         }
-        state.single.insert(to, Instant::now());
+        state.half_closing.insert(to, Instant::now());
     }
 }

@@ -66,7 +66,7 @@ pub fn preview_defaults(settings: &AllSettings) -> Vec<String> {
 
 /// Variables that are not settings of a node. They belong to the Go package, builds from source, the starter for
 /// Spring Boot, tests, and the programs that the command `seafoam` starts.
-const NO_SETTINGS: [&str; 7] = [
+const OTHER_VARIABLES: [&str; 7] = [
     "SEAFOAM_LIBRARY",
     "SEAFOAM_BUILD_PROFILE",
     "SEAFOAM_INVALIDATE_CACHES",
@@ -80,9 +80,9 @@ const NO_SETTINGS: [&str; 7] = [
 /// an arbiter.
 const DEFAULT_PORTS: RangeInclusive<u16> = 9999..=10_030;
 
-/// Lets such a node take another port if the default one is in use, and returns whether it may. The
-/// port stays fixed if `advertise_address` has one, and with lighthouses: they are often named by
-/// their address, so a process on the next port could become one by accident.
+/// Replaces the default port by [`DEFAULT_PORTS`] where those apply, and returns whether it did.
+/// The port stays fixed if `advertise_address` has one, or if there are voters: they are often
+/// named by their address, so a process on the next port could become one by accident.
 fn widen_default_port(config: &Config, settings: &mut AllSettings) -> bool {
     let advertised = settings.advertise_address.as_deref().and_then(split_host);
     let is_fixed = config.is_given("listen_port")
@@ -171,6 +171,8 @@ fn warn_of_ignored_copy(config: &Config, settings: &AllSettings) {
     let environment = settings.environment();
     for (name, text) in environment.differences() {
         let key = ALL_CONFIG_KEYS.iter().find(|key| names(key).iter().any(|known| known == name));
+        // The application's own value overrides a setting's variable anyway. Variables without the
+        // prefix concern only the arbiter's clients.
         let is_relevant = match key {
             Some(key) => !config.given().any(|given| given == key.name),
             None => settings.arbiter.is_some() && !name.contains("SEAFOAM_"),
@@ -213,10 +215,11 @@ fn warn_of_unknown_variables(settings: &AllSettings) {
                  mark: save the file that sets it as UTF-8 without that mark"
             );
         }
+        // The insertion comes last, so that only reported names are stored.
         if !name.starts_with("SEAFOAM_")
             || is_known(&name)
-            || NO_SETTINGS.contains(&&*name)
-            || is_of_service(&name, &value.to_string_lossy())
+            || OTHER_VARIABLES.contains(&&*name)
+            || is_kubernetes_service_variable(&name, &value.to_string_lossy())
             || !REPORTED.get().lock().insert(name.to_string())
         {
             continue;
@@ -237,8 +240,8 @@ fn warn_of_unknown_variables(settings: &AllSettings) {
 /// Each container gets `SEAFOAM_SERVICE_HOST`, `SEAFOAM_PORT=tcp://10.0.0.1:9999`,
 /// `SEAFOAM_PORT_9999_TCP_ADDR` and others
 /// (<https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables>).
-fn is_of_service(name: &str, value: &str) -> bool {
-    let is_of_port = |(_, rest): (&str, &str)| {
+fn is_kubernetes_service_variable(name: &str, value: &str) -> bool {
+    let has_port_and_protocol = |(_, rest): (&str, &str)| {
         let mut parts = rest.split('_');
         parts.next().is_some_and(|port| port.parse::<u16>().is_ok())
             && parts.next().is_some_and(|protocol| ["TCP", "UDP", "SCTP"].contains(&protocol))
@@ -246,7 +249,7 @@ fn is_of_service(name: &str, value: &str) -> bool {
     name.ends_with("_SERVICE_HOST")
         || name.contains("_SERVICE_PORT")
         || (name.ends_with("_PORT") && value.contains("://"))
-        || name.split_once("_PORT_").is_some_and(is_of_port)
+        || name.split_once("_PORT_").is_some_and(has_port_and_protocol)
 }
 
 #[cfg(test)]

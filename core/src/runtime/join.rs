@@ -40,16 +40,17 @@ impl Shared {
         let begun = self.check_can_join().and_then(|()| {
             let seeds = self.parse_seeds(addresses)?;
             let count = u32::try_from(seeds.len()).unwrap_or(u32::MAX);
-            let places = Arc::clone(&self.lookups).try_acquire_many_owned(count).map_err(|_| {
-                let text = format!(
-                    "{} addresses are being contacted, which is the limit",
-                    limits::LOOKUPS
-                );
-                Error::busy(text)
-            })?;
-            Ok((seeds, places))
+            let permits =
+                Arc::clone(&self.lookups).try_acquire_many_owned(count).map_err(|_| {
+                    let text = format!(
+                        "{} addresses are being contacted, which is the limit",
+                        limits::LOOKUPS
+                    );
+                    Error::busy(text)
+                })?;
+            Ok((seeds, permits))
         });
-        let (seeds, places) = match begun {
+        let (seeds, permits) = match begun {
             Ok(begun) => begun,
             Err(error) => return Pending::ready(Err(error)),
         };
@@ -57,7 +58,7 @@ impl Shared {
         let shared = Arc::clone(self);
         let caller = Caller { shared: Arc::clone(self), promise: Some(promise) };
         let task = async move {
-            let _places = places;
+            let _permits = permits;
             let deadline = Instant::now() + timeout.min(limits::WAIT);
             caller.deliver(reach_all(&shared, seeds, deadline)).await;
         };
@@ -99,13 +100,13 @@ impl Shared {
     }
 
     /// Returns the address on which this node listens.
-    fn listens_at(&self) -> SocketAddr {
+    fn listen_address(&self) -> SocketAddr {
         let settings = self.settings.read();
         SocketAddr::new(settings.listen_ip, settings.listen_port)
     }
 
     /// Returns the node that answers at an address, if the table has it.
-    fn answers_at(&self, address: SocketAddr) -> Option<Arc<Node>> {
+    fn node_at(&self, address: SocketAddr) -> Option<Arc<Node>> {
         let name = self.feed(|engine, _| engine.name_at(address)).flatten()?;
         self.view.read().find(&name, self.now())
     }
@@ -140,25 +141,27 @@ impl Drop for Caller {
     }
 }
 
+/// Contacts all seeds concurrently. Returns the members sorted by name, and the failures in the
+/// order of the seeds.
 async fn reach_all(shared: &Arc<Shared>, seeds: Vec<(String, Seed)>, deadline: Instant) -> Joined {
     let mut tasks = JoinSet::new();
-    for (place, (text, seed)) in seeds.into_iter().enumerate() {
+    for (index, (text, seed)) in seeds.into_iter().enumerate() {
         let shared = Arc::clone(shared);
-        tasks.spawn(async move { (place, reach_seed(&shared, text, seed, deadline).await) });
+        tasks.spawn(async move { (index, reach_seed(&shared, text, seed, deadline).await) });
     }
     let (mut members, mut failures) = (Vec::new(), Vec::new());
     while let Some(ended) = tasks.join_next().await {
-        let Ok((place, outcomes)) = ended else { continue }; // it panicked, or the cluster is closing
+        let Ok((index, outcomes)) = ended else { continue }; // it panicked, or the cluster is closing
         for outcome in outcomes {
             match outcome {
                 Ok(found) => members.extend(found),
-                Err(failure) => failures.push((place, failure)),
+                Err(failure) => failures.push((index, failure)),
             }
         }
     }
     members.compact_sort_by(|one: &Arc<Node>, other| one.name.cmp(&other.name));
     members.dedup_by(|one, other| one.name == other.name);
-    failures.compact_sort_by_key(|(place, _)| *place);
+    failures.compact_sort_by_key(|(index, _)| *index);
     Joined::new(members, failures.into_iter().map(|(_, failure)| failure).collect())
 }
 
@@ -205,7 +208,7 @@ async fn reach(
     let found = found.map_err(|_| unresolved("the resolver does not answer".to_owned()))?;
     let addresses = found.map_err(|error| unresolved(error.to_string()))?;
     shared.place_seed(&host.text, &addresses, false);
-    let listen = shared.listens_at();
+    let listen = shared.listen_address();
     let is_other = |address: &SocketAddr| !is_own(shared, listen, *address);
     let addresses: Vec<_> = addresses.into_iter().filter(is_other).collect();
     if addresses.is_empty() {
@@ -232,7 +235,8 @@ async fn reach(
         }
     }
     // An attempt that was cut off at the deadline may have got as far as a connection.
-    let failure = shared.seeds.failure_so_far(&addresses).map_or(failure, |it| it.min(failure));
+    let failure =
+        shared.seeds.failure_so_far(&addresses).map_or(failure, |so_far| so_far.min(failure));
     members.ok_or_else(|| (failure.reason(), failure.to_string()))
 }
 
@@ -248,13 +252,13 @@ async fn reach_address(
         if let Some(outcome) = exchange_with(shared, address) {
             let Ok(outcome) = timeout_at(deadline, outcome).await else { break };
             match outcome {
-                Ok(None) => match shared.answers_at(address) {
+                Ok(None) => match shared.node_at(address) {
                     Some(node) if node.name == shared.local_name() => return Ok(None),
                     Some(node) => return Ok(Some(node)),
-                    // It does not say its name yet, or this node did not accept its table.
+                    // The peer has not sent its name yet, or this node rejected its table.
                     None => last = Failure::Foreign,
                 },
-                Ok(Some(temporary @ (Failure::Silent | Failure::Mute | Failure::Busy))) => {
+                Ok(Some(temporary @ (Failure::Silent | Failure::Unresponsive | Failure::Busy))) => {
                     last = temporary;
                 }
                 Ok(Some(failure)) => return Err(failure),

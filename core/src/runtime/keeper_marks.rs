@@ -52,14 +52,18 @@ pub(super) fn start(shared: &Arc<Shared>) {
     super::spawn(shared, run(Arc::clone(shared), waits));
 }
 
+/// Sets the reason why claims, tasks and locks must wait, or clears it.
 fn set_obstacle(shared: &Shared, reason: Option<&str>) {
     set_unseen_keeper(&mut shared.engine.lock(), reason.map(Arc::from));
 }
 
+/// Returns `None` while the node needs no marks.
 fn state_of(shared: &Shared) -> Option<KeeperState> {
     keeper_state(&shared.engine.lock())
 }
 
+/// Alternates between waiting for other keepers and holding this node's marks. `waits` is true if
+/// claims must wait for a suspended keeper.
 async fn run(shared: Arc<Shared>, waits: bool) {
     loop {
         while state_of(&shared).is_none() {
@@ -79,6 +83,7 @@ async fn hold_marks(shared: &Shared) {
     let mut held: Option<(Scope, Option<Marks>)> = None;
     while let Some(state) = state_of(shared) {
         let scope = Scope::of(shared, state.keys.first().copied().unwrap_or(0));
+        // The scope changes with the encryption key and the advertised address.
         if held.as_ref().is_none_or(|(before, _)| *before != scope) {
             let marks = Marks::take(&scope, state.instance).inspect_err(|error| {
                 logged!(
@@ -145,6 +150,7 @@ fn find_unseen(
     for name in scopes.iter().flat_map(Scope::slots) {
         match NamedSocket::connect(&name) {
             Ok(connection) => return Ok(Some(Keeper(Some(connection)))),
+            // A full backlog also proves that a process holds the slot.
             Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(Some(Keeper(None))),
             Err(error) if error.kind() == ErrorKind::ConnectionRefused => {}
             Err(error) => return Err(error),
@@ -191,7 +197,8 @@ impl Scope {
     }
 }
 
-/// The names that this node holds. The slot is taken last and dropped first, so that it is never unrecognizable.
+/// The names that this node holds. The slot is taken last and dropped first, so that a newcomer
+/// that finds the slot can always find the member name too.
 struct Marks {
     slot: NamedSocket,
     _member: NamedSocket,
@@ -201,13 +208,17 @@ impl Marks {
     fn take(scope: &Scope, instance: u64) -> io::Result<Self> {
         let member = NamedSocket::mark(&scope.member(instance))?;
         let slot = scope.slots().find_map(|name| unless_taken(NamedSocket::listen(&name)));
-        let is_full = || io::Error::other(format!("{MACHINE_SLOTS} nodes have a mark already"));
-        Ok(Self { slot: slot.ok_or_else(is_full)??, _member: member })
+        let all_taken = || io::Error::other(format!("{MACHINE_SLOTS} nodes have a mark already"));
+        Ok(Self { slot: slot.ok_or_else(all_taken)??, _member: member })
     }
 }
 
+/// Returns `None` if another node holds the name, so that the caller tries the next slot.
 fn unless_taken(result: io::Result<NamedSocket>) -> Option<io::Result<NamedSocket>> {
-    (!result.as_ref().is_err_and(|error| error.kind() == ErrorKind::AddrInUse)).then_some(result)
+    match result {
+        Err(error) if error.kind() == ErrorKind::AddrInUse => None,
+        result => Some(result),
+    }
 }
 
 /// The connection to the slot of another node, or `None` if its backlog is full.

@@ -15,7 +15,8 @@ const FILE_BYTES: u64 = 64 << 10;
 
 /// Time that a start waits for the writer of a pipe, which may have to ask a store of secrets.
 const START_PATIENCE: Duration = Duration::from_secs(10);
-/// The same for a reload, which blocks its caller.
+/// Time that a reload waits for the writer of a pipe. It is short, because a reload blocks its
+/// caller.
 const RELOAD_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Creates a key, as text for the configuration key `keys`.
@@ -70,7 +71,8 @@ pub(crate) fn read_secret(path: &str, what: &str) -> Result<Zeroizing<Vec<u8>>> 
     read_private(path, what, None)
 }
 
-/// Like [`read_secret`], and accepts a pipe if there is `patience` to wait for its writer.
+/// Reads a file that only its owner may read. With `patience`, it also accepts a pipe, and waits
+/// that long for its writer.
 fn read_private(path: &str, what: &str, patience: Option<Duration>) -> Result<Zeroizing<Vec<u8>>> {
     let refused = |why: String| Error::invalid(format!("{what}: {why}"));
     let file = open_at_once(Path::new(path)).map_err(|error| refused(error.to_string()))?;

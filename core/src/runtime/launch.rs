@@ -109,7 +109,7 @@ impl Launch {
         let follower = Follower::new(chosen, Arc::clone(&sockets.scope), multicast.clone());
         log_start(&settings, &me, listen);
         let ports = settings.listen_ports.clone();
-        let settings = as_they_are(settings, &me, listen);
+        let settings = effective_settings(settings, &me, listen);
         let resources =
             Resources { sockets, state, multicast, seeds, ports, origins, dialer, follower, store };
         Ok(Self { settings, me, default_port, list, claims, resources })
@@ -146,29 +146,43 @@ impl Launch {
 }
 
 impl Resources {
+    /// Starts the driver, and the other tasks that the configuration needs.
     fn spawn_tasks(self, shared: &Arc<Shared>) {
         let Self { sockets, state, multicast, seeds, ports, origins, dialer, follower, store } =
             self;
         let listen = sockets.listen;
         let announced = multicast.as_ref().map(|_| shared.settings.read().heartbeat_millis);
+        // The first search waits for one attempt of each seed, of the stored peers and of the
+        // arbiter.
         let sources = seeds.len() + usize::from(state.is_some()) + usize::from(store.is_some());
         shared.search.begin(sources, announced);
-        let udp =
+        let endpoint =
             Endpoint { udp: sockets.udp, scope: Arc::clone(&sockets.scope), alarm: sockets.alarm };
-        let (heard, kept) = (multicast.clone(), state.clone());
-        let (of, will) = (Arc::clone(shared), will::start(shared));
-        let driver = Driver::new(of, udp, dialer.clone(), heard, kept, follower, will);
+        let will = will::start(shared);
+        let driver = Driver::new(
+            Arc::clone(shared),
+            endpoint,
+            dialer.clone(),
+            multicast.clone(),
+            state.clone(),
+            follower,
+            will,
+        );
         let acceptor =
             Acceptor::new(shared, Arc::clone(&driver.watches), Arc::clone(&driver.pairs));
         spawn(shared, driver.run());
         if let Some(store) = store {
             spawn(shared, arbiter::run(Arc::clone(shared), store));
         }
+        // A node without peers has no listener, and needs none of the remaining tasks.
         let Some((tcp, held)) = sockets.tcp else { return };
         spawn(shared, acceptor.clone().listen(tcp, held));
+        // The range was full, so other nodes would not find this one on its own port.
         if origins.has_default_range && !ports.contains(&listen.port()) {
-            let of = Arc::clone(shared);
-            spawn(shared, second_port::listen(of, acceptor, listen, sockets.scope, ports.clone()));
+            let range = ports.clone();
+            let task =
+                second_port::listen(Arc::clone(shared), acceptor, listen, sockets.scope, range);
+            spawn(shared, task);
         }
         machine::start(shared, state.as_ref());
         spawn(shared, expire_early_events(Arc::clone(shared)));
@@ -206,17 +220,18 @@ impl Running {
         while shared.feed(EngineExt::finish_leave) == Some(true) && shared.now() < deadline {
             tokio::time::sleep(FAREWELL_CHECK).await;
         }
+        // Before the tasks end, because one of them owns the sockets of the lock.
         machine::keep_lock(&shared);
         shared.tasks.end().await;
         machine::release_slot(&shared);
         if let Some(dir) = state {
             // The last reference to the folder must be dropped, which unlocks it, before `close`
             // completes.
-            let (of, path) = (&shared, dir.path().to_owned());
+            let (shared, path) = (&shared, dir.path().to_owned());
             let saves = async move {
-                claims::save_at_end(of, &dir).await;
-                peers::save_at_end(of, &dir).await;
-                learned::save_at_end(of, &dir).await;
+                claims::save_at_end(shared, &dir).await;
+                peers::save_at_end(shared, &dir).await;
+                learned::save_at_end(shared, &dir).await;
                 drop(dir.turn().await); // waits for a term that is being written
             };
             if tokio::time::timeout(limits::LAST_WRITE, saves).await.is_err() {
@@ -283,7 +298,11 @@ async fn expire_early_events(shared: Arc<Shared>) {
 }
 
 /// Returns the settings with the values that were chosen at start, for the getters of the program.
-fn as_they_are(mut settings: AllSettings, me: &LocalNode, listen: SocketAddr) -> AllSettings {
+fn effective_settings(
+    mut settings: AllSettings,
+    me: &LocalNode,
+    listen: SocketAddr,
+) -> AllSettings {
     settings.listen_port = listen.port();
     settings.listen_ports = listen.port()..=listen.port();
     settings.advertise_address = settings.peers_enabled.then(|| me.address.to_string());

@@ -13,7 +13,8 @@ pub(super) const FILE: Stored = Stored { name: "lighthouses", title: "seafoam li
 /// Interval at which the lighthouses are saved if they have changed.
 const SAVE_PAUSE: Duration = Duration::from_secs(1);
 
-/// Returns whether lighthouses are learned with this configuration.
+/// Returns whether the node learns its voters from other members, which it does unless it has a
+/// voter list, `fallback` or an arbiter.
 pub(super) fn learns(shared: &Shared) -> bool {
     let settings = shared.settings.read();
     settings.lighthouses.is_empty() && !settings.fallback && settings.arbiter.is_none()

@@ -59,8 +59,8 @@ pub(super) fn kept_list(
     Ok(Some(file))
 }
 
-/// Checks `is_lighthouse` against the configured list. If the list was changed at run time, only
-/// the list applies.
+/// Checks `is_lighthouse` against the configured list. If the list was changed at run time, the
+/// flag is cleared instead, because only the list applies.
 ///
 /// # Errors
 /// `invalid_config` if they disagree.

@@ -29,7 +29,8 @@ use crate::{Settings, limits};
 
 /// Time after which the group is joined again on interfaces that have refused it.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
-/// Head start of the group. If it works, members then know the node, and do not respond twice.
+/// Delay between the multicast announcement and the one on loopback. If multicast works, members
+/// know the node by then, and do not respond twice.
 const LOCAL_DELAY: Duration = Duration::from_millis(50);
 /// Number of ports on loopback that replace the group. Further nodes wait for a free one.
 const LOCAL_PORTS: u16 = 32;
@@ -127,25 +128,30 @@ impl Multicast {
     /// Takes a port on loopback that has become free, or joins the group on new interfaces. Returns
     /// whether the node can now hear others that it may have missed.
     pub(super) fn follow_host(&self, advertised: IpAddr) -> bool {
-        self.take_local_port().is_some() || (!self.listen.is_loopback() && self.update(advertised))
+        self.take_local_port() || (!self.listen.is_loopback() && self.update(advertised))
     }
 
-    /// Returns `None` if the node has a port already, or if none is free.
-    fn take_local_port(&self) -> Option<()> {
+    /// Binds a port on loopback. Returns false if the node has one already, or if none is free.
+    fn take_local_port(&self) -> bool {
         if self.local.get().is_some() {
-            return None;
+            return false;
         }
-        let socket = self.local_ports.iter().copied().find_map(bind_locally)?;
-        self.local.set(socket).ok()?;
+        let Some(socket) = self.local_ports.iter().copied().find_map(bind_locally) else {
+            return false;
+        };
+        if self.local.set(socket).is_err() {
+            return false;
+        }
         self.replaced.notify_one();
-        Some(())
+        true
     }
 
     fn current(&self) -> Arc<Memberships> {
         Arc::clone(&self.memberships.lock())
     }
 
-    /// Returns whether the group was joined on a new interface.
+    /// Joins the group again if the host's interfaces have changed, or if a failed one is due for a
+    /// retry. Returns whether the group was joined on a new interface.
     fn update(&self, advertised: IpAddr) -> bool {
         let (old, found) = (self.current(), interfaces_of(self.listen, advertised));
         let retries = old.refusal.as_ref().is_some_and(|(.., at)| at.elapsed() >= RETRY_AFTER);
@@ -196,6 +202,7 @@ impl Multicast {
         }
         // Also after a success, because the system may block the group only for the receiver.
         let Some(socket) = bind_locally(0) else { return };
+        // `strip_header` parses these two fields.
         let datagram = [format!("{} {} ", self.label, self.listen).as_bytes(), bytes].concat();
         for &port in &self.local_ports {
             // Most of these ports are closed.
@@ -228,6 +235,7 @@ impl Multicast {
                 tokio::task::yield_now().await;
                 continue;
             };
+            // A node on loopback cannot reach another machine.
             if self.listen.is_loopback() && !from.ip().is_loopback() {
                 shared.counters.multicast_ignored.one();
                 continue;
@@ -288,6 +296,7 @@ fn local_ports(label: &str, cluster: &str) -> Vec<u16> {
     (0..LOCAL_PORTS).map(move |turn| first.wrapping_add(turn * 127) | 0xF000).collect()
 }
 
+/// Binds a UDP socket on loopback, on any free port if `port` is 0.
 fn bind_locally(port: u16) -> Option<CloseOnFork<UdpSocket>> {
     let socket = bind_udp((Ipv4Addr::LOCALHOST, port).into()).ok()?;
     UdpSocket::from_std(socket.into()).ok().map(CloseOnFork::new)
@@ -310,7 +319,7 @@ mod tests {
     fn the_ports_on_loopback_are_the_same_in_all_versions() {
         let ports = local_ports("224.0.0.0:9998", "seafoam");
         assert_eq!(ports[..2], [64_125, 64_252]);
-        assert_eq!(std::collections::BTreeSet::from_iter(ports).len(), 32);
+        assert_eq!(ports.into_iter().collect::<std::collections::BTreeSet<_>>().len(), 32);
     }
 
     #[test]

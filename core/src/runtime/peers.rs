@@ -19,7 +19,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 /// contact one.
 const TRIES: usize = 4;
 
-/// Returns the addresses of the members, healthy ones first.
+/// Returns the addresses of the other members: the healthy ones, and then the dead ones.
 fn present(shared: &Shared) -> Vec<SocketAddr> {
     let own = shared.local_name();
     let view = shared.view.read();
@@ -56,16 +56,17 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
 /// without other members contacts several at a time. Other nodes contact one now and then, because
 /// the cluster may have formed in two parts.
 pub(super) async fn follow(shared: Arc<Shared>) {
+    // `turn` is the index of the last contacted peer, modulo their number.
     let (mut turn, mut pause, mut is_first) = (usize::MAX - 1, FIRST_PAUSE, true);
     while !shared.waiters.leaves() {
         let (own, healthy) = (shared.advertised(), shared.healthy_addresses());
         let alone = healthy.len() <= 1;
         let count = if alone { TRIES } else { 1 };
-        let some = shared.peers.next(&mut turn, count, |peer| {
+        let targets = shared.peers.next(&mut turn, count, |peer| {
             *peer != own && peer.is_ipv4() == own.is_ipv4() && !healthy.contains(peer)
         });
-        if !some.is_empty() {
-            shared.feed(|engine, now| engine.contact(now, &some));
+        if !targets.is_empty() {
+            shared.feed(|engine, now| engine.contact(now, &targets));
         }
         if std::mem::take(&mut is_first) {
             shared.search.tried();

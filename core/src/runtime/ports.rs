@@ -22,7 +22,7 @@ use seafoam_proto::TcpProbeResult;
 const BATCH: usize = 8;
 /// Time that a host has to accept or refuse a connection.
 const WAIT: Duration = Duration::from_millis(500);
-/// The same for a second attempt, in case a packet of the first one was lost. It also covers the
+/// Time limit of a second attempt, in case a packet of the first one was lost. It also covers the
 /// kernel's retransmission of a SYN after 1 s (RFC 6298, section 2.1).
 const SECOND_WAIT: Duration = Duration::from_millis(1500);
 /// Time after which the search continues although a table exchange has not ended. The process at
@@ -142,6 +142,8 @@ impl PortSearch {
         Some(results.into_iter().map(|(address, _)| address).collect())
     }
 
+    /// Checks whether a port accepts connections. During the first search, a silent port gets a
+    /// second attempt.
     async fn probe(&self, address: SocketAddr) -> TcpProbeResult {
         let result = self.dialer.probe_in_turn(&self.shared, address, WAIT).await;
         if result != TcpProbeResult::NoAnswer || !self.shared.seeds.first_contact.is_open() {
@@ -167,11 +169,12 @@ fn to_try(
     range.clone().take_while(|port| !is_end(*port)).filter(|port| Some(*port) != own).collect()
 }
 
-/// Returns the finding for a host with two ports: a member, or else what leaves the most doubt.
+/// Combines the findings for two ports of one host. A member wins; otherwise the least conclusive
+/// finding does.
 fn combine(one: Finding, other: Finding) -> Finding {
     let rank = |finding: &Finding| match finding {
         Finding::Member => 0,
-        Finding::Failed(Failure::Busy | Failure::Mute | Failure::Silent) => 1,
+        Finding::Failed(Failure::Busy | Failure::Unresponsive | Failure::Silent) => 1,
         Finding::Pending => 2,
         Finding::Own => 3,
         Finding::Failed(Failure::Foreign) => 4,
@@ -186,11 +189,14 @@ pub(super) fn exchange_with(
     address: SocketAddr,
 ) -> Option<oneshot::Receiver<Option<Failure>>> {
     let (sender, outcome) = oneshot::channel();
+    // Before the exchange begins, so that its outcome cannot be missed.
     shared.seeds.watch(address, sender);
-    shared.feed(|engine, now| engine.exchange_with(now, address))?.then_some(outcome)
+    let has_begun = shared.feed(|engine, now| engine.exchange_with(now, address))?;
+    has_begun.then_some(outcome)
 }
 
-/// Exchanges tables with an address, and returns what is there.
+/// Exchanges tables with an address, and returns what is there. During the first search, an address
+/// that leads back to this node is tried [`OWN_ROUNDS`] times, because it can be a load balancer.
 pub(super) async fn visit(shared: &Shared, address: SocketAddr) -> Finding {
     for _ in 0..OWN_ROUNDS {
         let Some(outcome) = exchange_with(shared, address) else { return Finding::Pending };
@@ -213,7 +219,7 @@ pub(super) async fn visit(shared: &Shared, address: SocketAddr) -> Finding {
     Finding::Own
 }
 
-/// Returns whether this node has an address.
+/// Returns whether `address` is the advertised address of this node, or one on which it listens.
 pub(super) fn is_own(shared: &Shared, listen: SocketAddr, address: SocketAddr) -> bool {
     address == shared.advertised()
         || (address.port() == listen.port()

@@ -44,14 +44,19 @@ pub(crate) fn look_for_predecessor(shared: &Arc<Shared>) {
         if settings.leader_scope == LeaderScope::Datacenter {
             entries.retain(|entry| entry.datacenter == Some(settings.datacenter));
         }
-        entries.retain(|_| !settings.fallback);
+        if settings.fallback {
+            entries.clear();
+        }
         (entries, SocketAddr::new(settings.listen_ip, settings.listen_port), settings.wait_for_name)
     };
-    let sole = entries.pop().filter(|it| entries.is_empty() && *it.name == *shared.local_name());
-    let Some(target) = sole.and_then(|it| Target::parse(&it.host, shared.default_port)) else {
+    let sole =
+        entries.pop().filter(|entry| entries.is_empty() && *entry.name == *shared.local_name());
+    let Some(target) = sole.and_then(|entry| Target::parse(&entry.host, shared.default_port))
+    else {
         return;
     };
     let has_seeds = !shared.settings.read().initial_hosts.is_empty();
+    // No other process can have this node's own address, and there is no seed that could know one.
     if !has_seeds && target.literal().is_some_and(|address| is_own(shared, listen, address)) {
         return;
     }
@@ -59,6 +64,7 @@ pub(crate) fn look_for_predecessor(shared: &Arc<Shared>) {
     super::spawn(shared, check(Arc::clone(shared), target, listen, waits));
 }
 
+/// Sets the reason why this voter must not vote yet, or clears it.
 fn set_doubt(shared: &Shared, target: &Target, why: Option<&str>) {
     let reason = why.map(|why| {
         let entry = target.text();
@@ -68,11 +74,13 @@ fn set_doubt(shared: &Shared, target: &Target, why: Option<&str>) {
     shared.feed(|engine, now| engine.set_name_doubt(now, reason));
 }
 
+/// Keeps the voter from voting until it has no predecessor, and then contacts its entry
+/// periodically. `waits` is `wait_for_name`.
 async fn check(shared: Arc<Shared>, target: Target, listen: SocketAddr, waits: bool) {
     let (began, mut is_logged) = (Instant::now(), false);
     loop {
         let is_late = began.elapsed() >= PATIENCE;
-        let why = match look(&shared, &target, listen).await {
+        let why = match inspect_entry(&shared, &target, listen).await {
             Finding::Free => break,
             Finding::Unknown(why) if is_late && !waits => {
                 logged!(Warn, "{why}: this sole voter assumes that it has no running predecessor");
@@ -100,6 +108,7 @@ async fn check(shared: Arc<Shared>, target: Target, listen: SocketAddr, waits: b
     }
 }
 
+/// Resolves the entry, and returns its addresses other than this node's.
 async fn other_addresses(
     shared: &Shared,
     target: &Target,
@@ -110,7 +119,7 @@ async fn other_addresses(
 }
 
 /// Exchanges tables with each address of the entry that is not this node's.
-async fn look(shared: &Shared, target: &Target, listen: SocketAddr) -> Finding {
+async fn inspect_entry(shared: &Shared, target: &Target, listen: SocketAddr) -> Finding {
     let addresses = match other_addresses(shared, target, listen).await {
         Ok(addresses) => addresses,
         Err(error) => {
@@ -131,7 +140,7 @@ async fn look(shared: &Shared, target: &Target, listen: SocketAddr) -> Finding {
                 return Finding::Taken(format!("the process at {at} has the same name"));
             }
             None | Some(Failure::Refused) => {}
-            Some(failure @ (Failure::Mute | Failure::Busy)) => {
+            Some(failure @ (Failure::Unresponsive | Failure::Busy)) => {
                 return Finding::Taken(format!("{at} does not respond: {failure}"));
             }
             Some(failure @ (Failure::Silent | Failure::Foreign)) => {

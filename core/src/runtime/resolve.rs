@@ -79,6 +79,7 @@ impl Shared {
         let text = target.text();
         let node =
             self.with_engine(|engine, now| engine.add_node(now, &text, literal.as_slice()))?;
+        // The set ensures that each text has at most one task.
         if node.status == NodeStatus::Unknown && self.seeds.added.lock().insert(text.clone()) {
             self.expect_seed(&text);
             let shared = Arc::clone(self);
@@ -102,14 +103,16 @@ impl Shared {
         loop {
             let changes = self.seeds.changes();
             let found = target.look_up(self.advertised().is_ipv4()).await;
-            found.iter().for_each(|addresses| self.place_seed(text, addresses, true));
+            if let Ok(addresses) = &found {
+                self.place_seed(text, addresses, true);
+            }
             match found {
                 Ok(mut addresses) if self.waits_for(text) => {
                     addresses.compact_sort(); // resolvers rotate their answers, which is not a change
                     // Checked again under the engine's lock, so that it cannot undo a `remove_node`.
                     self.feed(|engine, now| {
                         if self.waits_for(text) {
-                            drop(engine.add_node(now, text, &addresses));
+                            let _ = engine.add_node(now, text, &addresses);
                         }
                     });
                     log.unanswered(&self.seeds, &addresses);
@@ -126,11 +129,11 @@ impl Shared {
             };
             // Under the lock, so that another call of `add_node` either finds this task or starts a
             // new one.
-            let mut named = self.seeds.added.lock();
+            let mut added = self.seeds.added.lock();
             if !self.waits_for(text) {
                 log.answered();
-                named.remove(text);
-                drop(named);
+                added.remove(text);
+                drop(added);
                 self.place_seed(text, &[], true); // a node that was removed is no seed
                 return;
             }
@@ -147,6 +150,8 @@ impl Shared {
         })
     }
 
+    /// Fails with `invalid_address` if an IP address is of another family than this node's. Host
+    /// names pass.
     pub(super) fn check_family(&self, text: &str, literal: Option<SocketAddr>) -> Result<()> {
         let own = self.advertised();
         if literal.is_none_or(|address| address.is_ipv4() == own.is_ipv4()) {

@@ -29,7 +29,8 @@ pub(super) async fn listen(
     scope: Scope,
     range: RangeInclusive<u16>,
 ) {
-    // Each node begins elsewhere, and tries one port per attempt: many nodes can be waiting.
+    // Many nodes can be waiting, so each begins at a different port, and tries only one per
+    // attempt.
     let mut turn = usize::from(listen.port());
     while !shared.waiters.leaves() {
         sleep(INTERVAL).await;

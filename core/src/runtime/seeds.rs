@@ -35,10 +35,10 @@ const START_NAMES: usize = 16;
 
 /// Number of failed attempts before a warning. Nodes that start together need some time to find
 /// each other. The sixth attempt begins after 15.5 s.
-const PATIENCE: u32 = 5;
+const FAILURES_BEFORE_WARNING: u32 = 5;
 /// Number of failed attempts before a warning if the answer of the seed shows that waiting does not
 /// help.
-const SHORT_PATIENCE: u32 = 3;
+const FOREIGN_FAILURES_BEFORE_WARNING: u32 = 3;
 
 /// Returns the addresses of the configured seeds, which help to choose the address to advertise.
 /// Host names are looked up only if `waits` is true, and only for a short time.
@@ -70,11 +70,11 @@ pub(super) async fn at_start(
 pub(super) fn start(search: &PortSearch, seeds: BTreeSet<String>) {
     let shared = &search.shared;
     shared.await_seeds(&seeds);
-    let of = Arc::clone(shared);
+    let task_shared = Arc::clone(shared);
     spawn(shared, async move {
-        while of.seeds.first_contact.needs_review() {
-            of.seeds.evidence_changed.notified().await;
-            of.on_seed_evidence();
+        while task_shared.seeds.first_contact.needs_review() {
+            task_shared.seeds.evidence_changed.notified().await;
+            task_shared.on_seed_evidence();
         }
     });
     for seed in &seeds {
@@ -146,11 +146,13 @@ async fn follow_seed(search: PortSearch, text: String, mut is_first: bool) {
             shared.search.tried();
             shared.seeds.evidence_changed.notify_one(); // the search may be over now
         }
+        // After a change of the network, the backoff begins again.
         if shared.seeds.pause(pause, changes).await {
             pause = FIRST_PAUSE;
             continue;
         }
         pause = match pause {
+            // The seed has just responded, so the backoff begins again if the next attempt fails.
             LONGEST_PAUSE if log.tries == 0 => FIRST_PAUSE,
             _ => (pause * 2).min(LONGEST_PAUSE),
         };
@@ -169,17 +171,18 @@ fn is_seed(shared: &Shared, text: &str) -> bool {
 async fn contact(search: &PortSearch, seed: &str, addresses: Addresses, attempt: usize) -> bool {
     let PortSearch { shared, listen, .. } = search;
     let Addresses { with_port: mut exact, without_port: mut hosts, unresolved } = addresses;
+    // Without a range of ports, a host without a port has only the default one to try.
     if !search.has_range() {
         exact.append(&mut hosts);
     }
-    let own = |at| is_own(shared, *listen, at).then_some(Finding::Own);
+    let finding_if_own = |at| is_own(shared, *listen, at).then_some(Finding::Own);
     let direct: Vec<_> =
-        exact.iter().map(|at| SeedAddress { at: *at, finding: own(*at) }).collect();
-    let is_own = !direct.is_empty() && direct.iter().all(|address| address.finding.is_some());
+        exact.iter().map(|at| SeedAddress { at: *at, finding: finding_if_own(*at) }).collect();
+    let is_only_own = !direct.is_empty() && direct.iter().all(|address| address.finding.is_some());
     let searched = hosts.iter().map(|at| SeedAddress { at: *at, finding: Some(Finding::Pending) });
     shared.seeds.found(seed, direct.into_iter().chain(searched).collect(), unresolved);
     let mut is_found =
-        is_own || shared.feed(|engine, now| engine.contact(now, &exact)) == Some(true);
+        is_only_own || shared.feed(|engine, now| engine.contact(now, &exact)) == Some(true);
     let mut searches = JoinSet::new();
     for at in hosts {
         let search = search.clone();
@@ -188,8 +191,9 @@ async fn contact(search: &PortSearch, seed: &str, addresses: Addresses, attempt:
     if shared.seeds.first_contact.is_open() && !is_found {
         // These addresses have led back to this node, through NAT or a load balancer.
         let name = Some(shared.local_name());
-        let led_here =
-            |at: &SocketAddr| own(*at).is_none() && shared.engine.lock().name_at(*at) == name;
+        let led_here = |at: &SocketAddr| {
+            finding_if_own(*at).is_none() && shared.engine.lock().name_at(*at) == name
+        };
         for at in exact.into_iter().filter(led_here) {
             let shared = Arc::clone(shared);
             searches.spawn(async move { (at, visit(&shared, at).await) });
@@ -222,6 +226,7 @@ pub(super) struct SeedLog {
     /// Whether the text is an IPv6 address whose end looks like a port.
     is_ambiguous: bool,
     listen: IpAddr,
+    /// Number of attempts since the seed last responded.
     tries: u32,
     warned: bool,
     /// What was last logged about the content of a file.
@@ -251,6 +256,7 @@ impl SeedLog {
         }
     }
 
+    /// Resets the count of failures, and logs the recovery if there was a warning.
     pub(super) fn answered(&mut self) {
         if self.warned {
             logged!(Info, "seed {} answers", self.seed);
@@ -258,8 +264,8 @@ impl SeedLog {
         (self.tries, self.warned) = (0, false);
     }
 
-    /// Notes that a seed is not a member yet. The outcome of the attempt that has just begun is not
-    /// known.
+    /// Counts an attempt after which the seed is not a member yet, and warns once after several.
+    /// The warning describes an earlier attempt, because the current one has only just begun.
     pub(super) fn unanswered(&mut self, seeds: &Seeds, addresses: &[SocketAddr]) {
         if self.listen.is_loopback() && addresses.iter().all(is_elsewhere) {
             if !seeds.warned_of_loopback.swap(true, Ordering::Relaxed) {
@@ -269,9 +275,9 @@ impl SeedLog {
         }
         let failure = seeds.failure(addresses);
         let patience = match failure {
-            Some(Failure::Foreign) => SHORT_PATIENCE,
+            Some(Failure::Foreign) => FOREIGN_FAILURES_BEFORE_WARNING,
             _ if self.is_ambiguous => 1,
-            _ => PATIENCE,
+            _ => FAILURES_BEFORE_WARNING,
         };
         self.tries += 1;
         if self.tries <= patience || self.warned {
@@ -282,12 +288,13 @@ impl SeedLog {
         logged!(Warn, "seed {} does not answer: {why}; it is tried again until it does", self.seed);
     }
 
+    /// Counts a failed lookup. Logs the first one, and warns once after several.
     pub(super) fn unresolved(&mut self, error: &io::Error) {
         self.tries += 1;
         if self.tries == 1 {
             logged!(Info, "seed {} does not resolve yet: {error}; it is tried again", self.seed);
         }
-        if self.tries > PATIENCE && !self.warned {
+        if self.tries > FAILURES_BEFORE_WARNING && !self.warned {
             self.warned = true;
             logged!(
                 Warn,

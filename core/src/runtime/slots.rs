@@ -54,7 +54,7 @@ pub(super) fn has_spare_descriptors() -> bool {
 /// Limits the number of connections, in total and per address.
 pub(super) struct Slots {
     most: usize,
-    most_of_address: usize,
+    max_per_address: usize,
     taken: Mutex<SortedMap<IpAddr, usize>>,
 }
 
@@ -65,26 +65,27 @@ pub(super) struct Slot {
 }
 
 impl Slots {
-    pub(super) fn new(most: usize, most_of_address: usize) -> Arc<Self> {
-        Arc::new(Self { most, most_of_address, taken: Mutex::default() })
+    pub(super) fn new(most: usize, max_per_address: usize) -> Arc<Self> {
+        Arc::new(Self { most, max_per_address, taken: Mutex::default() })
     }
 
+    /// Takes a slot for a connection from `ip`. Returns `None` if either limit is reached.
     pub(super) fn take(self: &Arc<Self>, ip: IpAddr) -> Option<Slot> {
         self.take_within(ip, if has_spare_descriptors() { usize::MAX } else { descriptor_share() })
     }
 
-    /// If the process has only `share` descriptors for these slots, another host gets the same
-    /// fraction of those.
+    /// Takes a slot. If only `share` file descriptors are available, the limit per address shrinks
+    /// in proportion, except for loopback.
     fn take_within(self: &Arc<Self>, ip: IpAddr, share: usize) -> Option<Slot> {
         let usable = if ip.is_loopback() { self.most } else { self.most.min(share) };
-        let most_of_address = (self.most_of_address * usable).div_ceil(self.most);
+        let max_per_address = (self.max_per_address * usable).div_ceil(self.most);
         let mut taken = self.taken.lock();
         let all: usize = taken.values().sum();
-        let of_this = taken.get(&ip).copied().unwrap_or(0);
-        if all >= self.most || of_this >= most_of_address {
+        let from_this_address = taken.get(&ip).copied().unwrap_or(0);
+        if all >= self.most || from_this_address >= max_per_address {
             return None;
         }
-        taken.insert(ip, of_this + 1);
+        taken.insert(ip, from_this_address + 1);
         ACCEPTED.get().count.fetch_add(1, Ordering::SeqCst);
         Some(Slot { slots: Arc::clone(self), ip })
     }
@@ -110,7 +111,8 @@ impl Drop for Slot {
 pub(super) struct Greetings {
     pub(super) waiting: Arc<Slots>,
     all: Arc<Semaphore>,
-    of_address: Mutex<SortedMap<IpAddr, (Arc<Semaphore>, usize)>>,
+    /// For each address, its semaphore and the number of its [`User`]s.
+    by_address: Mutex<SortedMap<IpAddr, (Arc<Semaphore>, usize)>>,
 }
 
 /// The place of one connection. Dropping it releases the place.
@@ -129,11 +131,11 @@ struct User {
 
 impl Drop for User {
     fn drop(&mut self) {
-        let mut of_address = self.greetings.of_address.lock();
-        if let Some((_, users)) = of_address.get_mut(&self.ip) {
+        let mut by_address = self.greetings.by_address.lock();
+        if let Some((_, users)) = by_address.get_mut(&self.ip) {
             *users -= 1;
             if *users == 0 {
-                of_address.remove(&self.ip);
+                by_address.remove(&self.ip);
             }
         }
     }
@@ -141,11 +143,11 @@ impl Drop for User {
 
 impl Greetings {
     pub(super) fn new() -> Arc<Self> {
-        let (all, of_address) = (limits::GREETINGS_WAITING, limits::GREETINGS_WAITING_PER_ADDRESS);
+        let (all, per_address) = (limits::GREETINGS_WAITING, limits::GREETINGS_WAITING_PER_ADDRESS);
         Arc::new(Self {
-            waiting: Slots::new(all, of_address),
+            waiting: Slots::new(all, per_address),
             all: Arc::new(Semaphore::new(limits::GREETING_SLOTS)),
-            of_address: Mutex::default(),
+            by_address: Mutex::default(),
         })
     }
 
@@ -157,16 +159,17 @@ impl Greetings {
         } else {
             limits::GREETING_SLOTS_PER_ADDRESS
         };
-        let of_address = {
-            let mut of_address = self.of_address.lock();
-            let entry = of_address.get_or_insert_with(ip, || (Arc::new(Semaphore::new(most)), 0));
+        let address_semaphore = {
+            let mut by_address = self.by_address.lock();
+            let entry = by_address.get_or_insert_with(ip, || (Arc::new(Semaphore::new(most)), 0));
             entry.1 += 1;
             Arc::clone(&entry.0)
         };
+        // Created before the waits, so that a cancellation also lowers the count.
         let user = User { greetings: Arc::clone(self), ip };
-        let of_address = of_address.acquire_owned().await.ok()?;
+        let address_permit = address_semaphore.acquire_owned().await.ok()?;
         let all = Arc::clone(&self.all).acquire_owned().await.ok()?;
-        Some(Place { _all: all, _of_address: of_address, _user: user })
+        Some(Place { _all: all, _of_address: address_permit, _user: user })
     }
 }
 
@@ -214,6 +217,6 @@ mod tests {
         assert_eq!(held.len(), limits::GREETING_SLOTS_PER_ADDRESS);
         drop(held);
         assert!(at_once(greetings.place(ip(1))).flatten().is_some());
-        assert!(greetings.of_address.lock().is_empty());
+        assert!(greetings.by_address.lock().is_empty());
     }
 }

@@ -30,7 +30,7 @@ type Target = (String, u16);
 struct Answer {
     targets: Vec<Target>,
     /// Whether further records did not fit into the datagram.
-    is_cut: bool,
+    is_truncated: bool,
 }
 
 /// The configuration of name lookups, from `resolv.conf`.
@@ -74,6 +74,8 @@ fn candidates(name: &str, search: &[String], ndots: usize) -> Vec<String> {
     let longer = search.iter().filter(|domain| !domain.is_empty() && *domain != ".");
     let mut all: Vec<_> = longer.map(|domain| format!("{name}.{domain}")).collect();
     let has_dots = name.bytes().filter(|byte| *byte == b'.').count() >= ndots;
+    // A name with at least `ndots` dots is tried as it is before the search list, and any other
+    // name after it.
     all.insert(if has_dots { 0 } else { all.len() }, name.to_owned());
     all
 }
@@ -108,16 +110,17 @@ impl Resolver {
         Err(last)
     }
 
+    /// Queries one server over UDP, and again over TCP if the response is truncated.
     async fn ask_server(&self, server: SocketAddr, name: &str) -> io::Result<Vec<Target>> {
         let id = crate::system::random().map_err(io::Error::other)? as u16;
         let query = query(id, name)?;
         let short = timeout(self.timeout, ask_over_udp(server, id, &query)).await??;
-        if !short.is_cut {
+        if !short.is_truncated {
             return Ok(short.targets);
         }
         let whole = async {
             let answer = timeout(self.timeout, ask_over_tcp(server, &query)).await??;
-            let answer = records(id, &answer).transpose()?.filter(|answer| !answer.is_cut);
+            let answer = records(id, &answer).transpose()?.filter(|answer| !answer.is_truncated);
             answer.ok_or_else(|| io::Error::other("its answer over TCP is not complete"))
         };
         match whole.await {
@@ -128,6 +131,8 @@ impl Resolver {
     }
 }
 
+/// Sends a query and waits for its response, ignoring other datagrams. The caller needs a time
+/// limit.
 async fn ask_over_udp(server: SocketAddr, id: u16, query: &[u8]) -> io::Result<Answer> {
     let any: SocketAddr = match server {
         SocketAddr::V4(_) => ([0, 0, 0, 0], 0).into(),
@@ -146,15 +151,19 @@ async fn ask_over_udp(server: SocketAddr, id: u16, query: &[u8]) -> io::Result<A
     }
 }
 
-/// Reads the whole records of an answer that a server has cut in the middle of one, without lowering
-/// the counts in the header.
+/// Parses the complete records of a response that the server truncated in the middle of a record,
+/// without lowering the counts in the header.
 fn whole_records(id: u16, answer: &[u8]) -> Option<io::Result<Answer>> {
     let (header, sections) = answer.split_first_chunk::<HEADER_BYTES>()?;
     let [start @ .., high, low, _, _, _, _] = *header;
     let most = u16::from_be_bytes([high, low]).min(limits::ADDRESSES_PER_HOST as u16);
-    let with =
+    // Rewrites the header with fewer and fewer records, until the response parses.
+    let parse_first =
         |count: u16| records(id, &[&start[..], &count.to_be_bytes(), &[0; 4], sections].concat());
-    (0..=most).rev().find_map(with).filter(|found| found.as_ref().is_ok_and(|it| it.is_cut))
+    (0..=most)
+        .rev()
+        .find_map(parse_first)
+        .filter(|found| found.as_ref().is_ok_and(|answer| answer.is_truncated))
 }
 
 fn query(id: u16, name: &str) -> io::Result<Vec<u8>> {
@@ -180,8 +189,8 @@ fn records(id: u16, answer: &[u8]) -> Option<io::Result<Answer>> {
         Ok(packet) if packet.id() == id && packet.has_flags(PacketFlag::RESPONSE) => packet,
         Ok(_) | Err(_) => return None,
     };
-    let is_cut = packet.has_flags(PacketFlag::TRUNCATION);
-    if !is_cut && !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError) {
+    let is_truncated = packet.has_flags(PacketFlag::TRUNCATION);
+    if !is_truncated && !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError) {
         return Some(Err(io::Error::other(format!("it answers {:?}", packet.rcode()))));
     }
     let found = packet.answers.iter().filter_map(|record| {
@@ -190,7 +199,7 @@ fn records(id: u16, answer: &[u8]) -> Option<io::Result<Answer>> {
     });
     // A single record without a target says that the service is not offered.
     let found = found.filter(|(host, port)| !host.is_empty() && *port != 0);
-    Some(Ok(Answer { targets: found.take(limits::ADDRESSES_PER_HOST).collect(), is_cut }))
+    Some(Ok(Answer { targets: found.take(limits::ADDRESSES_PER_HOST).collect(), is_truncated }))
 }
 
 #[cfg(test)]

@@ -41,8 +41,8 @@ impl StandIns {
     /// `state_dir` belongs to one process.
     pub(crate) fn of(config: &Config, settings: &Settings) -> Option<Self> {
         let ports = &settings.listen_ports;
-        let is_own = settings.name.is_some() || settings.state_dir.is_some();
-        if ports.start() == ports.end() || is_own || settings.fallback {
+        let has_own_identity = settings.name.is_some() || settings.state_dir.is_some();
+        if ports.start() == ports.end() || has_own_identity || settings.fallback {
             return None;
         }
         let entries = settings.lighthouse_entries().into_iter();
@@ -68,6 +68,8 @@ impl StandIns {
     }
 }
 
+/// Returns the configuration of a stand-in: it has the voter's port, never leads, and has no admin
+/// endpoint, tags or metadata.
 fn only_votes(config: Config, port: u16) -> Config {
     let mut config = config.listen_port(port).leader_eligible(false).last_will(false);
     for key in ["admin_address", "tags", "meta"] {
@@ -89,8 +91,9 @@ async fn keep<Node, Starting>(
     let (mut stand_in, mut is_shared, mut has_failed) = (None::<StandIn<Node>>, true, false);
     while !shared.waiters.leaves() {
         tokio::time::sleep(INTERVAL).await;
-        stand_in.take_if(|it| it.shared.check().is_err());
+        stand_in.take_if(|previous| previous.shared.check().is_err());
         // A voter with a fixed port, such as an agent, needs it again after its restart.
+        // While the voter's state is unknown, the last known one applies.
         let running = shared.engine.lock().shares_voter_port(&name);
         is_shared = running.unwrap_or(is_shared);
         let is_vacant = || TcpListener::bind((listen_ip, voter.port())).is_ok();

@@ -183,6 +183,7 @@ impl StateDir {
         let fresh = self.path.join(format!("{name}.new"));
         let mut file = File::create(&fresh)?;
         file.write_all(text.as_bytes())?;
+        // Before the rename, or a crash could leave an incomplete file under the final name.
         file.sync_all()?;
         replace_file(&fresh, &self.path.join(name))
     }
@@ -204,6 +205,8 @@ fn make_folder(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Returns the text of a file: the title, the cluster, the entries, and a last line with the
+/// checksum.
 fn render<T: Display>(entries: &[T], title: &str, cluster: &str) -> String {
     let lines: String = entries.iter().map(|entry| format!("{entry}\n")).collect();
     let body = format!("{title}\ncluster {cluster:?}\n{lines}");
@@ -211,6 +214,8 @@ fn render<T: Display>(entries: &[T], title: &str, cluster: &str) -> String {
     format!("{body}end {sum:016x}\n")
 }
 
+/// Parses what [`render`] wrote. The checksum is checked first, so that damage is not reported as
+/// another format or cluster.
 fn parse<T>(
     text: &str,
     title: &str,

@@ -16,7 +16,9 @@ pub async fn choose_family(settings: &mut AllSettings) {
         return;
     }
     let is_connected = |host: &Host| host.choose().is_some_and(|choice| choice.reach.is_good());
-    if is_connected(&host::look(true, &[])) || !is_connected(&host::look(false, &[])) {
+    let has_only_ipv6 =
+        !is_connected(&host::look(true, &[])) && is_connected(&host::look(false, &[]));
+    if !has_only_ipv6 {
         return;
     }
     // A machine that boots may still wait for DHCP, whereas a container starts with all its addresses.
@@ -29,7 +31,7 @@ pub async fn choose_family(settings: &mut AllSettings) {
 /// excludes a store or a proxy on loopback, and one behind a bridge to containers.
 pub(super) async fn source(settings: &AllSettings, ipv4: bool) -> Option<IpAddr> {
     let servers = crate::arbiter::open::clients().servers(settings).into_iter();
-    let servers = Vec::from_iter(servers.map(|(host, port)| Target { host, port }.text()));
+    let servers: Vec<_> = servers.map(|(host, port)| Target { host, port }.text()).collect();
     let addresses = seeds::at_start(servers.iter().map(String::as_str), 1, ipv4, true).await;
     let host = host::look(ipv4, &addresses);
     host.routes.iter().copied().find(|ip| host.is_good(*ip))

@@ -78,13 +78,18 @@ impl Acceptor {
 async fn is_probe(stream: &TcpStream) -> bool {
     let mut first = [0; CHECK.len() + 1];
     let peeked = timeout(GREETING_TIME, stream.peek(&mut first)).await;
-    !matches!(peeked, Ok(Ok(length)) if first.get(..length) != Some(&CHECK))
+    match peeked {
+        Ok(Ok(length)) => first.get(..length) == Some(&CHECK),
+        Ok(Err(_)) | Err(_) => true,
+    }
 }
 
+/// Accepts connections, and starts a task for each that gets a slot.
 async fn accept_all(acceptor: Arc<Acceptor>, listener: &TcpListener, is_second_port: bool) {
     let shared = &acceptor.shared;
     let sealed = shared.feed(|engine, _| engine.is_sealed()) == Some(true);
-    let first = if sealed { &acceptor.greetings.waiting } else { &acceptor.slots };
+    // With encryption, a peer gets a regular slot only after it has proved that it has a key.
+    let first_slots = if sealed { &acceptor.greetings.waiting } else { &acceptor.slots };
     let (full, failing) = (LogLimiter::default(), LogLimiter::default());
     loop {
         // Earlier connections go first. After a pause, most of those that wait are closed already.
@@ -93,7 +98,7 @@ async fn accept_all(acceptor: Arc<Acceptor>, listener: &TcpListener, is_second_p
         match listener.accept().await {
             Ok((stream, from)) => {
                 let from = plain(from);
-                let Some(slot) = first.take(from.ip()) else {
+                let Some(slot) = first_slots.take(from.ip()) else {
                     shared.counters.streams_refused.one();
                     full.warn(format_args!(
                         "a TCP connection of {from} was closed: all slots are taken"
@@ -131,7 +136,8 @@ async fn serve(
     sealed: bool,
 ) {
     let shared = &acceptor.shared;
-    let first = async {
+    // Yields the connection if it stays open, with its token if it belongs to a group of version 0.1.0.
+    let first_exchange = async {
         let (mut channel, request, slot) = if sealed {
             let Some(accepted) = accept_sealed(acceptor, stream, slot, from).await? else {
                 return Ok(None); // a TCP probe, or a shared connection
@@ -166,25 +172,24 @@ async fn serve(
         let answered = answer(shared, &mut channel, from, &request).await?;
         Ok(answered.then_some((channel, slot, None)))
     };
-    let Some((mut channel, slot, group)) = in_time(shared, first).await else { return };
+    let Some((mut channel, slot, group)) = in_time(shared, first_exchange).await else { return };
     if let Some(token) = group {
         drop(slot); // the engine accepts one connection for each member of a group
         return released::accepted(shared, token, channel).await;
     }
-    let Some(_kept) = has_spare_descriptors().then(|| acceptor.kept.take(from.ip())).flatten()
-    else {
+    // An idle connection moves to a slot of its own, so that it cannot block new ones.
+    if !has_spare_descriptors() {
         return;
-    };
+    }
+    let Some(_kept) = acceptor.kept.take(from.ip()) else { return };
     drop(slot);
     while let Ok(Ok(Some(request))) = timeout(KEPT_IDLE, channel.read(shared)).await {
+        // A peer whose key was removed must not continue on an old connection.
         if !channel.is_current(shared) {
             return;
         }
-        let answered = async {
-            let answered = answer(shared, &mut channel, from, &request).await?;
-            Ok(answered.then_some(()))
-        };
-        if in_time(shared, answered).await.is_none() {
+        let exchange = async { answer(shared, &mut channel, from, &request).await.map(Some) };
+        if in_time(shared, exchange).await != Some(true) {
             return;
         }
     }
@@ -259,7 +264,8 @@ async fn accept_sealed(
         channel.read_noting(shared, on_authentic).await
     };
     let mut slot = None;
-    let watch = async {
+    // Aborts `request` unless the peer authenticates in time and then gets a slot.
+    let admission = async {
         let in_time = timeout(GREETING_TIME, is_authentic).await;
         drop((place, waiting));
         match in_time {
@@ -274,7 +280,7 @@ async fn accept_sealed(
             Ok(Err(_)) | Err(_) => io::Error::from(ErrorKind::TimedOut),
         }
     };
-    let request = first_of(request, watch).await;
+    let request = first_of(request, admission).await;
     if let Some(offer) = offer {
         let Some(slot) = acceptor.slots.take(from.ip()) else {
             shared.counters.streams_refused.one();
@@ -288,14 +294,14 @@ async fn accept_sealed(
     let Some(channel) = greeted else { return request.map(|_| None) };
     let accepted = request.and_then(|request| {
         let Some(request) = request else { return Ok(None) };
-        // The request may have arrived before `watch` was polled again.
+        // The request may have arrived before `admission` was polled again.
         let slot =
             slot.or_else(|| acceptor.slots.take(from.ip())).ok_or(ErrorKind::ResourceBusy)?;
         Ok(Some((request, slot)))
     });
     // A peer whose time has passed is usually on an overloaded host, and may retry as well.
-    let is_busy = [ErrorKind::ResourceBusy, ErrorKind::TimedOut];
-    if accepted.as_ref().is_err_and(|error| is_busy.contains(&error.kind())) {
+    let busy_kinds = [ErrorKind::ResourceBusy, ErrorKind::TimedOut];
+    if accepted.as_ref().is_err_and(|error| busy_kinds.contains(&error.kind())) {
         channel.reject_as_busy();
     }
     Ok(accepted?.map(|(request, slot)| (channel, request, slot)))

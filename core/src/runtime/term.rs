@@ -40,6 +40,7 @@ pub(super) fn kept_term(
 ) -> Result<StoredTerm> {
     let lighthouses = settings.lighthouse_entries();
     let listed = lighthouses.iter().any(|entry| entry.name == name);
+    // Only a listed voter stores terms.
     let Some(dir) = dir.filter(|_| listed) else { return Ok(StoredTerm::NoDisk) };
     match dir.load_term() {
         Ok(kept) => Ok(kept),

@@ -63,7 +63,8 @@ impl HeldPort {
         Self(address)
     }
 
-    /// Returns how many of these ports the clusters of this process keep from listening on `ip`.
+    /// Returns how many of `ports` are unavailable on `ip` because a cluster of this process holds
+    /// them.
     fn count(ip: IpAddr, ports: &RangeInclusive<u16>) -> usize {
         let collides = |other: IpAddr| {
             other == ip
@@ -97,9 +98,8 @@ pub(super) struct Sockets {
     pub(super) alarm: Alarm,
 }
 
-/// Binds both sockets on the first port of the range that is free for both, or on any free port if
-/// the range is 0. The same applies to a full range if it `is_default`. Must be called on the engine's
-/// thread.
+/// Binds both sockets on the first port of the range that is free for both. Takes any free port if
+/// the range is 0, or if it is full and `is_default`. Must be called on the engine's thread.
 pub(super) fn bind(ip: IpAddr, ports: &RangeInclusive<u16>, is_default: bool) -> Result<Sockets> {
     let scope: Scope = Arc::new(AtomicU32::new(interface_of(ip)));
     if *ports.start() == 0 {
@@ -116,17 +116,21 @@ pub(super) fn bind(ip: IpAddr, ports: &RangeInclusive<u16>, is_default: bool) ->
         return bind_any(ip, &scope);
     }
     let (first, end) = (ports.start(), ports.end());
-    let cure = match HeldPort::count(ip, ports) {
+    let remedy = match HeldPort::count(ip, ports) {
         0 => "set a wider range, or 0 for any free port".to_owned(),
         own => format!(
             "clusters of this process hold {own} of them; close those, or set a wider range"
         ),
     };
     let text = format!(
-        "other sockets use every port of listen_port = {first}-{end} on {ip}: {cure}; nothing was started"
+        "other sockets use every port of listen_port = {first}-{end} on {ip}: {remedy}; nothing was started"
     );
     let all_taken = Error::new(ErrorCode::AddressInUse, text);
-    Err(last.filter(|_| first == end).unwrap_or(all_taken))
+    match last {
+        // The error of a single port is more specific.
+        Some(error) if first == end => Err(error),
+        Some(_) | None => Err(all_taken),
+    }
 }
 
 /// Returns what a node without peers has instead of sockets.
@@ -149,11 +153,12 @@ pub(super) fn listen_at(at: SocketAddr, scope: &Scope) -> io::Result<CloseOnFork
 
 fn bind_at(ip: IpAddr, port: u16, scope: &Scope) -> Result<Sockets> {
     let address = scoped(SocketAddr::new(ip, port), scope);
-    let udp = bind_udp(address).map_err(|error| refused(&error, ip, port, "UDP"))?;
-    let tcp = bind_tcp(address).map_err(|error| refused(&error, ip, port, "TCP"))?;
-    assemble(udp, tcp, scope).map_err(|error| refused(&error, ip, port, "UDP"))
+    let udp = bind_udp(address).map_err(|error| bind_error(&error, ip, port, "UDP"))?;
+    let tcp = bind_tcp(address).map_err(|error| bind_error(&error, ip, port, "TCP"))?;
+    assemble(udp, tcp, scope).map_err(|error| bind_error(&error, ip, port, "UDP"))
 }
 
+/// Lets the system choose a UDP port, until the TCP port with the same number is free too.
 fn bind_any(ip: IpAddr, scope: &Scope) -> Result<Sockets> {
     let address = |port: u16| scoped(SocketAddr::new(ip, port), scope);
     let mut last = ErrorKind::AddrInUse.into();
@@ -170,7 +175,7 @@ fn bind_any(ip: IpAddr, scope: &Scope) -> Result<Sockets> {
             break;
         }
     }
-    Err(refused(&last, ip, 0, "UDP and TCP"))
+    Err(bind_error(&last, ip, 0, "UDP and TCP"))
 }
 
 fn assemble(udp: Socket, tcp: Socket, scope: &Scope) -> io::Result<Sockets> {
@@ -219,7 +224,7 @@ fn bind_tcp(address: SocketAddr) -> io::Result<Socket> {
     clippy::wildcard_enum_match_arm,
     reason = "the system has many kinds of errors, and most are treated the same"
 )]
-fn refused(error: &io::Error, ip: IpAddr, port: u16, protocol: &str) -> Error {
+fn bind_error(error: &io::Error, ip: IpAddr, port: u16, protocol: &str) -> Error {
     let at = SocketAddr::new(ip, port);
     let (code, why) = match error.kind() {
         _ if is_port_in_use(error) && port == 0 => {

@@ -86,7 +86,7 @@ impl Shared {
             begin(self, address);
             return;
         }
-        let Ok(place) = Arc::clone(&self.lookups).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&self.lookups).try_acquire_owned() else {
             let text =
                 format!("{} host names are being looked up, which is the limit", limits::LOOKUPS);
             let busy = Error::busy(text);
@@ -96,7 +96,7 @@ impl Shared {
         let shared = Arc::clone(self);
         let task = async move {
             let found = target.look_up(shared.advertised().is_ipv4()).await;
-            drop(place);
+            drop(permit);
             let error = match found.map(|addresses| addresses.first().copied()) {
                 Ok(Some(address)) => return begin(&shared, address),
                 Ok(None) => "no address of the family of listen_ip".to_owned(),
@@ -115,6 +115,8 @@ impl Shared {
     fn recipient(&self, node: &str) -> Result<Recipient> {
         let known = self.view.read().find(node, self.now());
         if let Some(known) = known {
+            // A node that was added but has not responded yet is no member, so it is contacted by
+            // its address.
             return match (known.status, known.ip) {
                 (NodeStatus::Unknown, Some(ip)) => {
                     Ok(Recipient::Address(Target { host: ip.to_string(), port: known.port }))

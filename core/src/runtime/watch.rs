@@ -50,6 +50,7 @@ impl Drop for Permit {
     }
 }
 
+/// Returns the maximum number of watch connections for a limit of file descriptors.
 fn most_connections(descriptor_limit: Option<usize>) -> usize {
     let spare = descriptor_limit.unwrap_or(usize::MAX).saturating_sub(RESERVED_DESCRIPTORS);
     (spare / DESCRIPTOR_PART).min(limits::WATCH_CONNECTIONS)
@@ -69,12 +70,14 @@ impl WatchConnections {
     ) {
         match action {
             WatchAction::Connect { token, to, request } => {
-                let (of, dialer) = (Arc::clone(shared), Arc::clone(dialer));
+                let (task_shared, dialer) = (Arc::clone(shared), Arc::clone(dialer));
                 // Boxed, so that an open connection does not keep the memory of the handshake.
-                let open = Box::pin(async move { open(&of, &dialer, to, &request).await });
+                let open = Box::pin(async move { open(&task_shared, &dialer, to, &request).await });
                 self.spawn(shared, token, open);
             }
-            WatchAction::Close { token } => drop(self.0.lock().remove(&token)),
+            WatchAction::Close { token } => {
+                self.0.lock().remove(&token);
+            }
         }
     }
 
@@ -88,6 +91,8 @@ impl WatchConnections {
         }
     }
 
+    /// Starts the task that holds the connection which `open` yields, and reports its end to the
+    /// engine.
     fn spawn(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
@@ -96,14 +101,14 @@ impl WatchConnections {
     ) {
         let (sender, closed) = oneshot::channel();
         self.0.lock().insert(token, sender);
-        let (all, of) = (Arc::clone(self), Arc::clone(shared));
+        let (all, task_shared) = (Arc::clone(self), Arc::clone(shared));
         super::spawn(shared, async move {
             let end = match open.await {
                 Some((stream, _permit)) => hold(stream, closed).await,
                 None => WatchEnd::Declined,
             };
             all.0.lock().remove(&token);
-            of.feed(|engine, now| engine.handle_watch_end(now, token, end));
+            task_shared.feed(|engine, now| engine.handle_watch_end(now, token, end));
         });
     }
 }
@@ -135,6 +140,7 @@ async fn hold(stream: TcpStream, mut closed: oneshot::Receiver<()>) -> WatchEnd 
             return Poll::Ready(WatchEnd::Declined);
         }
         stream.poll_peek(context, &mut ReadBuf::new(&mut [0])).map(|read| match read {
+            // The only data that a peer ever sends is the byte of `decline`.
             Ok(1..) => WatchEnd::Declined,
             Ok(0) | Err(_) => WatchEnd::Lost,
         })

@@ -36,7 +36,7 @@ pub(super) fn start(shared: &Arc<Shared>) -> OwnWill {
     if let Some(listener) = listener {
         super::spawn(shared, super::custodian::listen(Arc::clone(shared), listener));
     }
-    OwnWill { shared: Arc::clone(shared), is_enabled, children, link: None, is_wrong: false }
+    OwnWill { shared: Arc::clone(shared), is_enabled, children, link: None, is_irrevocable: false }
 }
 
 /// The will of this node.
@@ -46,7 +46,7 @@ pub(super) struct OwnWill {
     children: Option<Children>,
     link: Option<Link>,
     /// Whether a custodian has a will that could neither be corrected nor revoked.
-    is_wrong: bool,
+    is_irrevocable: bool,
 }
 
 struct Link {
@@ -58,10 +58,13 @@ struct Link {
 }
 
 impl Link {
+    /// Sends a frame. If the buffer is full, stores the frame for later, and makes the custodian
+    /// drop its outdated note.
     fn write(&mut self, frame: Vec<u8>, children: Option<&Children>) -> io::Result<()> {
         match self.sender.send(&frame, children.filter(|_| !self.has_will)) {
             Ok(()) => (self.has_will, self.waiting) = (true, None),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                // Once per stall is enough: the custodian gets no new note meanwhile.
                 if self.waiting.replace(frame).is_none() {
                     self.sender.send_from_reserve(DROP_NOTE)?;
                 }
@@ -93,7 +96,7 @@ impl OwnWill {
 
     /// Returns whether no packet may leave the process, because the will might not cover it.
     pub(super) const fn forbids_packets(&self) -> bool {
-        self.is_wrong
+        self.is_irrevocable
     }
 
     /// Returns `Ready` after the custodian has closed the connection or made room for a frame.
@@ -116,15 +119,17 @@ impl OwnWill {
         }
     }
 
-    /// Gives a connection up that does not work, and lets the engine choose another custodian.
+    /// Closes a connection that does not work, and lets the engine choose another custodian.
     fn lose(&mut self, shared: &Shared) {
         self.revoke(shared);
         shared.feed(|engine, now| engine.handle_witness_closed(now));
     }
 
+    /// Revokes the will. If that fails, closes the cluster, because the will would not cover later
+    /// permits.
     fn revoke(&mut self, shared: &Shared) {
         if let Err(error) = self.close() {
-            self.is_wrong = true;
+            self.is_irrevocable = true;
             let text = format!("the last will of this node cannot be revoked: {error}");
             shared.shut(Some(Error::internal(text)));
         }
@@ -138,6 +143,8 @@ impl OwnWill {
         let Some(link) = self.link.take().filter(|link| link.has_will) else { return Ok(()) };
         match link.sender.send_from_reserve(REVOKE) {
             Err(error) if !custodian_has_closed.contains(&error.kind()) => {
+                // Closing the connection without a revocation would make the custodian execute the
+                // will.
                 forget((link, self.children.take()));
                 Err(error)
             }

@@ -41,18 +41,19 @@ impl<F: Clone + Send + 'static> Writer<F> {
         }
         let (newest, failing) = (Arc::clone(&self.newest), Arc::clone(&self.failing));
         let Self { save, report, consequence, .. } = *self;
-        let (of, dir) = (Arc::clone(shared), Arc::clone(dir));
+        let (task_shared, dir) = (Arc::clone(shared), Arc::clone(dir));
         let task = async move {
             let turn = dir.turn().await;
+            // Taken only after the wait, so that the newest version is written.
             let Some(file) = newest.lock().take() else { return };
             let kept = file.clone();
             let saved = dir.write_in(turn, move |dir| save(dir, &kept)).await;
             // The engine repeats its request, so limit the log lines.
             if let Err(error) = &saved {
-                let name = of.local_name();
+                let name = task_shared.local_name();
                 failing.log(LogLevel::Error, format_args!("{name}: {consequence}: {error}"));
             }
-            of.feed(|engine, now| report(engine, now, &file, saved.is_ok()));
+            task_shared.feed(|engine, now| report(engine, now, &file, saved.is_ok()));
         };
         super::spawn(shared, task);
     }

@@ -32,7 +32,8 @@ impl Batching {
         self.has_received.store(true, Relaxed);
     }
 
-    /// Notes that the application sends something.
+    /// Notes that the application sends something. A burst begins if it has sent within [`GAP`] and
+    /// received nothing since.
     pub(super) fn note_send(&self, now: Time) {
         if now.0 < self.recent_until.load(Relaxed) && !self.has_received.load(Relaxed) {
             self.burst_until.store((now + AFTERMATH).0, Relaxed);
@@ -41,7 +42,8 @@ impl Batching {
         self.begin_gap(now);
     }
 
-    /// Call this after a write of the application's thread, whose duration is no pause of the application.
+    /// Restarts the [`GAP`]. Call this after the application's thread has written, so that the time
+    /// of the write does not count as a pause between sends.
     pub(super) fn begin_gap(&self, now: Time) {
         self.recent_until.store((now + GAP).0, Relaxed);
     }

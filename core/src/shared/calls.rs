@@ -92,17 +92,17 @@ impl Call {
         move |promise| Self::Send(promise, node.into())
     }
 
+    /// Converts the engine's final reply to the result of this call, and delivers it.
     fn complete(self, reply: Reply) {
         match (self, reply) {
             (Self::Ping(promise, to), Reply::Pong(millis)) => {
                 promise.deliver(millis.ok_or_else(|| no_pong(&to)));
             }
             (Self::Send(promise, to), Reply::Sent { acknowledged }) => {
-                promise.deliver(acknowledged.then_some(()).ok_or_else(|| not_acknowledged(&to)));
+                promise.deliver(ensure(acknowledged, || not_acknowledged(&to)));
             }
             (Self::Send(promise, to), Reply::Receipt(receipt)) => {
-                promise
-                    .deliver(receipt.is_complete().then_some(()).ok_or_else(|| not_in_group(&to)));
+                promise.deliver(ensure(receipt.is_complete(), || not_in_group(&to)));
             }
             (Self::Receipt(promise), Reply::Receipt(receipt)) => promise.deliver(Ok(receipt)),
             (Self::Receipts(promises), Reply::Receipt(last)) => deliver_receipts(promises, last),
@@ -123,7 +123,7 @@ impl Call {
                 queue.push(event.into_iter().chain([end]).map(Arc::new));
             }
             (Self::Change(promise), Reply::Sent { acknowledged }) => {
-                promise.deliver(acknowledged.then_some(()).ok_or_else(left_group));
+                promise.deliver(ensure(acknowledged, left_group));
             }
             (Self::Presence(promise, entries), Reply::Answer { event, .. }) => {
                 promise
@@ -144,7 +144,7 @@ impl Call {
             (Self::Keys(promise), Reply::Keys(result)) => promise.deliver(result),
             (Self::Work(promise), Reply::Work(report)) => promise.deliver(Ok(*report)),
             (Self::Resign(promise), Reply::Resigned { done }) => {
-                promise.deliver(done.then_some(()).ok_or_else(no_successor));
+                promise.deliver(ensure(done, no_successor));
             }
             (call, Reply::Map(reply)) => call.complete_for_map(reply),
             (call, Reply::Failed(error)) => call.fail(Some(error)),
@@ -173,7 +173,7 @@ impl Call {
             }
             Self::Receipt(promise) => promise.deliver(Err(error())),
             Self::Receipts(promises) => {
-                promises.into_iter().for_each(|it| it.deliver(Err(error())));
+                promises.into_iter().for_each(|promise| promise.deliver(Err(error())));
             }
             Self::Request(promise) => promise.deliver(Err(error())),
             Self::RequestEvent(promise) => promise.deliver(Err(error())),
@@ -281,8 +281,8 @@ impl Calls {
         }
     }
 
-    /// Does the same as [`complete`](Self::complete) for each receipt. One acknowledgement of a member
-    /// can complete hundreds of calls, so the table is locked once and a waiting thread is woken once.
+    /// Completes several calls with their receipts. One acknowledgement of a member can complete
+    /// hundreds of calls, so the table is locked once and a waiting thread is woken once.
     pub(crate) fn complete_with_receipts(&self, receipts: Vec<(u64, Receipt)>) {
         let (mut results, mut others) = (Vec::with_capacity(receipts.len()), Vec::new());
         let mut state = self.state.lock();
@@ -315,11 +315,16 @@ impl Calls {
 fn deliver_receipts(promises: Vec<Promise<Receipt>>, last: Receipt) {
     let count = promises.len();
     Promise::deliver_each(promises, move |index| {
+        // The messages have consecutive numbers, which end with that of `last`.
         let later = (count - 1 - index) as u32;
         let own = |(address, number): (_, u32)| Label::new(address, number.wrapping_sub(later));
         let label = last.label.parts().map_or_else(|| last.label.clone(), own);
         Receipt { label, confirmed: last.confirmed.clone(), missing: last.missing.clone() }
     });
+}
+
+fn ensure(has_succeeded: bool, error: impl FnOnce() -> Error) -> Result<()> {
+    if has_succeeded { Ok(()) } else { Err(error()) }
 }
 
 fn wrong_reply() -> Error {

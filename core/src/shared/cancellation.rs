@@ -15,7 +15,7 @@ const BATCH: usize = 256;
 #[derive(Default)]
 pub(crate) struct Cancellations {
     tickets: Mutex<VecDeque<u64>>,
-    /// Saves most inputs the lock.
+    /// Whether `tickets` has entries, so that most inputs need not lock it.
     has_tickets: AtomicBool,
 }
 
@@ -24,6 +24,7 @@ impl Cancellations {
         Canceller { all: Arc::clone(self), ticket }
     }
 
+    /// Removes and returns up to [`BATCH`] tickets.
     pub(crate) fn take(&self) -> Vec<u64> {
         if !self.has_tickets.load(Ordering::Acquire) {
             return Vec::new();

@@ -46,7 +46,8 @@ impl Closing {
         self.until(|| self.has_stayed() || self.is_stopped.load(Ordering::Acquire)).await;
     }
 
-    /// Waits until the cluster is closed, and briefly for its work. Returns whether the engine still stays.
+    /// Waits until the cluster is closed, and then up to [`QUICK_STOP`] for the engine to stop.
+    /// Returns whether the engine is still running.
     pub(crate) async fn outlasts_close(&self) -> bool {
         self.closed().await;
         timeout(QUICK_STOP, self.stopped()).await.is_err()

@@ -23,9 +23,9 @@ pub(crate) use mailbox::{Command, Mailbox};
 use seafoam_proto::{Engine, GroupAction, SortedMap, Time};
 
 /// Delay before the system is asked again for a file descriptor, if a connection was closed for it.
-const SOON: Duration = Duration::from_millis(2);
-/// The same, if no connection could be closed.
-const LATER: Duration = Duration::from_millis(100);
+const RETRY_AFTER_CLOSING: Duration = Duration::from_millis(2);
+/// Delay before the system is asked again for a file descriptor, if no connection could be closed.
+const RETRY_WITHOUT_CLOSING: Duration = Duration::from_millis(100);
 /// Time without traffic after which a connection that another member has opened can be closed. That
 /// member opens another one if it still waits for an answer.
 const QUIET: Duration = Duration::from_secs(1);
@@ -103,10 +103,14 @@ impl GroupConnections {
                 state.connects.push(Connect { token, to, request });
                 return true;
             }
-            GroupAction::Write { token } => state.notify(token, Command::Write, |it| &it.write),
-            GroupAction::Read { token } => state.notify(token, Command::Read, |it| &it.read),
+            GroupAction::Write { token } => {
+                state.notify(token, Command::Write, |signals| &signals.write);
+            }
+            GroupAction::Read { token } => {
+                state.notify(token, Command::Read, |signals| &signals.read);
+            }
             GroupAction::Close { token } => {
-                state.notify(token, Command::Close, |it| &it.close);
+                state.notify(token, Command::Close, |signals| &signals.close);
                 state.open.remove(&token);
             }
         }
@@ -171,10 +175,10 @@ impl GroupConnections {
     ) {
         if self.close_unused(engine, now) || self.release_unused(engine, now) {
             self.advise();
-            return sleep(SOON).await;
+            return sleep(RETRY_AFTER_CLOSING).await;
         }
         self.exhausted.warn(format_args!("a TCP connection has to wait: {error}"));
-        sleep(LATER).await;
+        sleep(RETRY_WITHOUT_CLOSING).await;
     }
 
     /// Logs once that the process needs more file descriptors.
@@ -191,51 +195,58 @@ impl GroupConnections {
         }
     }
 
-    /// Closes an eighth of the connections if they have no work, those that were not used for the
-    /// longest time first. Returns whether there was one.
+    /// Closes unused connections of single groups: at most an eighth of all, least recently used
+    /// first. Returns whether it closed any.
     fn close_unused(&self, engine: &Mutex<Engine>, now: Time) -> bool {
         let mut all: Vec<_> = {
             let state = self.state.lock();
             let open = state.open.iter();
-            open.map(|(token, it)| (Time(it.used.load(Ordering::Relaxed)), *token, Arc::clone(it)))
-                .collect()
+            open.map(|(token, signals)| {
+                (Time(signals.used.load(Ordering::Relaxed)), *token, Arc::clone(signals))
+            })
+            .collect()
         };
         all.compact_sort_by_key(|(used, token, _)| (*used, *token));
         let most = all.len().div_ceil(8);
-        let unused = {
+        let unused: Vec<_> = {
             let engine = engine.lock();
             let is_unused = |(used, token, signals): &(Time, u64, Arc<Signals>)| {
                 engine.is_group_connection_idle(*token)
                     || signals.is_incoming && *used + QUIET < now
             };
-            Vec::from_iter(all.into_iter().filter(is_unused).take(most))
+            all.into_iter().filter(is_unused).take(most).collect()
         };
         unused.iter().for_each(|(.., signals)| signals.close.notify_one());
         !unused.is_empty()
     }
 
-    /// Does the same for the shared connections.
+    /// Closes unused shared connections: at most an eighth of all, least recently used first.
+    /// Returns whether it closed any.
     fn release_unused(&self, engine: &Mutex<Engine>, now: Time) -> bool {
         let (engine, state) = (engine.lock(), self.state.lock());
         let is_quiet = |mailbox: &Mailbox| mailbox.used() + QUIET < now;
+        // A connection is unused if all its streams are. One without streams must have been quiet.
         let mut are_idle = SortedMap::new();
         for (token, (mailbox, is_incoming)) in state.streams.iter() {
             *are_idle.get_or_insert_with(mailbox.instance, || true) &=
                 engine.is_group_connection_idle(*token) || *is_incoming && is_quiet(mailbox);
         }
-        let is_unused =
-            |it: &&Arc<Mailbox>| are_idle.get(&it.instance).copied().unwrap_or(is_quiet(it));
+        let is_unused = |mailbox: &&Arc<Mailbox>| {
+            are_idle.get(&mailbox.instance).copied().unwrap_or(is_quiet(mailbox))
+        };
         let mut unused: Vec<_> = state.sockets.values().filter(is_unused).collect();
-        unused.sort_by_cached_key(|it| it.used());
+        unused.sort_by_cached_key(|mailbox| mailbox.used());
         unused
             .iter()
             .take(state.sockets.len().div_ceil(8))
-            .for_each(|it| it.post(Command::Release));
+            .for_each(|mailbox| mailbox.post(Command::Release));
         !unused.is_empty()
     }
 }
 
 impl State {
+    /// Passes an action to the connection with this token: as `command` if it is a stream of a
+    /// shared connection, and otherwise through the signal `which`.
     fn notify(&self, token: u64, command: fn(u64) -> Command, which: fn(&Signals) -> &Notify) {
         if let Some((mailbox, _)) = self.streams.get(&token) {
             mailbox.post(command(token));

@@ -41,27 +41,33 @@ pub(crate) struct Holders {
 }
 
 impl Holders {
+    /// Returns the holders of work that the calling thread has just started.
     pub(super) fn calling_thread() -> Self {
         Self { is_taken: true, threads: vec![ThreadMark::current()], ..Self::default() }
     }
 
+    /// Records a result with this tenure. The application has `timeout` to take it.
     pub(super) fn offer(
         &mut self,
         delivery: Delivery<Lease>,
         now: Time,
         timeout: Option<Duration>,
     ) {
-        self.collect();
+        self.review_offers();
         let expiry = timeout.map_or(Time::NEVER, |limit| now + limit);
         self.offers.push(Offer { delivery, timeout: timeout.unwrap_or(Duration::MAX), expiry });
     }
 
-    fn collect(&mut self) {
+    /// Removes the offers that the application has taken or dropped, and records the threads that
+    /// took them.
+    fn review_offers(&mut self) {
         for offer in std::mem::take(&mut self.offers) {
             match offer.delivery.was_taken() {
                 Some(true) => {
                     self.is_taken = true;
-                    offer.delivery.taker().into_iter().for_each(|thread| self.add(thread));
+                    if let Some(thread) = offer.delivery.taker() {
+                        self.add(thread);
+                    }
                 }
                 Some(false) => {}
                 None => self.offers.push(offer),
@@ -77,7 +83,7 @@ impl Holders {
     /// Takes back the results that the application has not taken in time. Returns one of them if the tenure is
     /// now unused.
     pub(super) fn expire_offers(&mut self, now: Time) -> Option<Offer> {
-        self.collect();
+        self.review_offers();
         let late = || Error::timeout("the application did not take the tenure in time");
         let expires = |offer: &mut Offer| now >= offer.expiry && offer.delivery.retract(late());
         let expired = self.offers.extract_if(.., expires).last();
@@ -97,6 +103,7 @@ impl Holders {
         self.has_stepped_down
     }
 
+    /// Adds a thread to the work. If the list is full, exited threads are removed first.
     fn add(&mut self, thread: ThreadMark) {
         if self.threads.len() >= limits::TENURE_WAITERS {
             self.threads.retain(|thread| !thread.has_exited());
@@ -108,7 +115,7 @@ impl Holders {
 
     /// Returns whether the application has this tenure, or can still take it from a result.
     pub(crate) fn is_used(&mut self) -> bool {
-        self.collect();
+        self.review_offers();
         self.is_taken || !self.offers.is_empty()
     }
 
@@ -121,37 +128,47 @@ impl Holders {
             return WorkState::Blocking;
         }
         let mut threads = self.threads.iter().chain(self.functions.values());
+        // An open offer counts, because the application can take it and start at any moment.
         let is_running = !self.offers.is_empty() || threads.any(|thread| thread.can_work(callers));
         if is_running { WorkState::Running } else { WorkState::Returned }
     }
 
+    /// Returns whether `worker` takes part in the work, and the application has never checked the
+    /// tenure.
     pub(super) fn runs_unwatched_on(&mut self, worker: &ThreadOrTask) -> bool {
-        self.collect();
+        self.review_offers();
         if self.is_watched {
             return false;
         }
         let ThreadOrTask::Thread(thread) = worker else {
             return !self.threads.is_empty() && self.task.as_ref() == Some(worker);
         };
-        self.threads.iter().chain(self.functions.values()).any(|it| it == thread)
+        self.threads.iter().chain(self.functions.values()).any(|other| other == thread)
     }
 
+    /// Updates the state of the work after a call of the application.
     pub(super) fn note(&mut self, sign: Sign) {
-        self.collect();
+        self.review_offers();
         let current = ThreadMark::current();
         self.is_watched |= matches!(sign, Sign::Watches);
         match sign {
+            // A check after the work has returned does not restart it.
             Sign::Watches if !self.threads.is_empty() => self.add(current),
             Sign::Watches => {}
             Sign::ThreadReturned => self.threads.retain(|thread| *thread != current),
-            Sign::FunctionBegan(id) => _ = self.functions.insert(id, current),
+            Sign::FunctionBegan(id) => {
+                self.functions.insert(id, current);
+            }
             Sign::FunctionReturned(id) => {
                 self.functions.remove(&id);
                 self.blocking.retain(|other| *other != id); // a progress timeout also ends a function that hangs
             }
             Sign::Blocks(id, true) => self.blocking.push(id),
             Sign::Blocks(id, false) => {
-                _ = self.blocking.extract_if(.., |other| *other == id).next();
+                // Removes only one entry, because the function can be in several such calls.
+                if let Some(index) = self.blocking.iter().position(|other| *other == id) {
+                    self.blocking.remove(index);
+                }
             }
             Sign::SteppedDown => {
                 self.has_stepped_down = true;

@@ -29,7 +29,8 @@ const NO_FUNCTION: u64 = u64::MAX;
 pub(crate) enum Until {
     /// A run is offered, which gives true, or the call is over.
     Decided,
-    /// The same after a run that was stopped early. If no retry follows in this process, the call fails.
+    /// A retry is offered after a run that was stopped early. If none follows in this process, the
+    /// call fails.
     Retried,
     /// The present run is no longer held.
     Lost,
@@ -40,6 +41,7 @@ pub(crate) enum Until {
 }
 
 impl Until {
+    /// Returns the result of the call in this status, or `None` if it must keep waiting.
     fn result(self, status: &RunStatus) -> Option<Result<bool>> {
         match (self, status) {
             (Self::Decided | Self::Retried, RunStatus::Offered) => Some(Ok(true)),
@@ -176,7 +178,7 @@ impl Users {
         }
         for (term, holders) in &mut self.holders {
             if let Some(offer) = holders.expire_offers(now)
-                && engine.hold_lease(now, key).is_some_and(|it| it.term == *term)
+                && engine.hold_lease(now, key).is_some_and(|lease| lease.term == *term)
             {
                 logged!(
                     Error,
@@ -234,7 +236,7 @@ impl Users {
     }
 }
 
-/// Its lock is taken after that of the engine.
+/// The waiting calls and the running work of all holds. Its lock is taken after that of the engine.
 #[derive(Default)]
 pub(crate) struct HoldCalls {
     users: BTreeMap<HoldKey, Users>,
@@ -263,18 +265,24 @@ impl HoldCalls {
         mem::take(&mut self.due)
     }
 
+    /// Synchronizes one hold with the engine: completes its waiting calls, and reports the state of
+    /// its work.
     fn update(&mut self, engine: &mut Engine, now: Time, key: &HoldKey) {
         let Some(users) = self.users.get_mut(key) else { return };
         users.expire_offers(engine, now, key);
         users.wake(engine, now, key, &mut self.due);
+        // The node is a candidate only while a call waits for the tenure.
         if !users.waiters.iter().any(Waiter::is_candidate) {
             let _infallible = engine.want_hold(now, key, false);
         }
+        // A thread that blocks in `leave` or `resign` cannot stop its work, so the engine must not
+        // wait for it.
         let mut callers = self.leave_callers.clone().unwrap_or_default();
         if *key == HoldKey::Lead && is_resigning(engine, now) {
             callers.extend(self.resignation.as_ref().and_then(Delivery::taker));
         }
         users.holders.retain(|token, holders| {
+            // No work may begin during the shutdown.
             if self.leave_callers.is_some() || self.closed.is_some() {
                 holders.retract_offers();
             }
@@ -290,9 +298,13 @@ impl HoldCalls {
         }
     }
 
+    /// Adds a waiting call. If it fails immediately, the next [`settle`](Self::settle) returns its
+    /// result.
     pub(super) fn add(&mut self, engine: &mut Engine, now: Time, key: &HoldKey, waiter: Waiter) {
-        if let Some(reason) =
-            self.closed.as_ref().filter(|_| !(self.is_kept && waiter.awaits_record()))
+        // An engine that stays after `close` still records the end of a run.
+        let can_wait_after_close = self.is_kept && waiter.awaits_record();
+        if let Some(reason) = &self.closed
+            && !can_wait_after_close
         {
             return self.due.close(waiter, reason);
         }
@@ -356,6 +368,8 @@ impl HoldCalls {
         self.users.entry(key).or_default().holders.insert(token, Holders::calling_thread());
     }
 
+    /// Forgets all threads, functions and offers, because the application has declared that no work
+    /// is running.
     pub(super) fn note_all_returned(&mut self) {
         let all = self.users.values_mut().flat_map(|users| users.holders.values_mut());
         all.for_each(|holders| *holders = Holders::default());
@@ -425,6 +439,7 @@ impl HoldCalls {
     }
 }
 
+/// Returns whether this node has given up the lead while the leader's work may still be running.
 fn is_resigning(engine: &Engine, now: Time) -> bool {
     engine.hold_lease(now, &HoldKey::Lead).is_none() && !engine.lead_work_may_last(now).is_zero()
 }

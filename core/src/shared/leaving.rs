@@ -1,7 +1,7 @@
 //! The calls of `leave`. The engine orders the shutdown; this file reports to it what the application's threads do.
 //!
 //! A thread that blocks in `leave` cannot stop any work, so the node does not wait for the tenures that it
-//! holds, or for the groups that it reads. The same applies to threads that have exited.
+//! holds, or for the groups that it reads. Nor does it wait for threads that have exited.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -56,7 +56,9 @@ impl Leaving {
     }
 
     pub(crate) fn note_served(&self, group: u64) {
-        self.readers.lock().get_mut(&group).into_iter().for_each(|reader| reader.serves = true);
+        if let Some(reader) = self.readers.lock().get_mut(&group) {
+            reader.serves = true;
+        }
     }
 
     /// Returns whether the last reader of a group is another thread than this one, and still runs.
@@ -71,7 +73,10 @@ impl Leaving {
     fn unread_groups(&self, callers: &[ThreadMark]) -> Vec<(u64, bool)> {
         let readers = self.readers.lock();
         let is_unread = |reader: &ThreadMark| !reader.can_work(callers);
-        let unread = readers.iter().filter(|(_, it)| it.thread.as_ref().is_some_and(is_unread));
+        let unread =
+            readers.iter().filter(|(_, reader)| reader.thread.as_ref().is_some_and(is_unread));
+        // The handlers of `serve` can have started work on other threads, which may still be
+        // running.
         unread.map(|(id, reader)| (*id, !reader.serves)).collect()
     }
 }
@@ -116,7 +121,8 @@ impl Shared {
         self.waiters.next_deadline().min(poll).min(offer_expiry)
     }
 
-    /// Passes the engine which work cannot stop, and postpones the timeouts of `leave` while other work runs.
+    /// During a leave, reports to the engine which work cannot stop, and postpones the timeouts of
+    /// `leave` while other work is still stopping.
     pub(crate) fn continue_leaving(&self) {
         if !self.waiters.leaves() || self.check().is_err() {
             return;

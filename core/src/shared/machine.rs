@@ -46,7 +46,8 @@ impl Drop for Slot {
 }
 
 impl MachineSockets {
-    /// Stores the sockets of the slot. The last one is the slot itself.
+    /// Stores the sockets of the slot, of which the last is the slot itself. If `is_inherited`,
+    /// also creates copies for child processes.
     pub(crate) fn set_slot(
         &self,
         sockets: Vec<Arc<NamedSocket>>,
@@ -59,6 +60,7 @@ impl MachineSockets {
         }
         let copies = sockets.iter().filter(|_| is_inherited).map(|socket| socket.inheritable());
         let copies = copies.collect::<io::Result<_>>()?;
+        // Updated in place, because dropping the old `Slot` would stop its listener.
         let slot = slot.get_or_insert_default();
         (slot.copies, slot.sockets) = (copies, sockets);
         Ok(())
@@ -66,7 +68,8 @@ impl MachineSockets {
 
     /// Returns copies of the slot and, optionally, of the lock, as far as this node has them.
     pub(crate) fn inheritable(&self, with_lock: bool) -> io::Result<Vec<InheritableSocket>> {
-        let mut all = self.slot.lock().as_ref().map(|it| it.sockets.clone()).unwrap_or_default();
+        let mut all =
+            self.slot.lock().as_ref().map(|slot| slot.sockets.clone()).unwrap_or_default();
         all.extend(self.lock.lock().iter().filter(|_| with_lock).filter_map(Weak::upgrade));
         all.iter().map(|socket| socket.inheritable()).collect()
     }

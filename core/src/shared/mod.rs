@@ -142,6 +142,7 @@ impl Shared {
         tasks: Tasks,
         Outlets { hub, callbacks, log }: Outlets,
     ) -> Self {
+        // These two have other owners, see `settings.rs`.
         (settings.keys, settings.advertise_address) = (KeyList::default(), None);
         let shared = Self {
             home: Home::here(),
@@ -254,8 +255,10 @@ impl Shared {
     ///
     /// If the engine panics, the cluster closes and this function returns `None`.
     pub(crate) fn feed<T>(&self, input: impl FnOnce(&mut Engine, Time) -> T) -> Option<T> {
+        // The options turn the `FnOnce` into the `FnMut` that `run` takes.
         let (mut input, mut outcome) = (Some(input), None);
-        let is_done = self.run(&mut |engine, now| outcome = input.take().map(|it| it(engine, now)));
+        let is_done =
+            self.run(&mut |engine, now| outcome = input.take().map(|input| input(engine, now)));
         outcome.filter(|_| is_done)
     }
 
@@ -267,6 +270,8 @@ impl Shared {
             engine.set_tracing(is_logged(crate::LogLevel::Trace));
             // The clock is read under the lock, so that the engine's time never goes back.
             let now = self.now();
+            // Earlier calls take effect first: the messages of the outbox, and then the
+            // cancellations.
             let refused = self.empty_outbox(&mut engine, now);
             cancelled.into_iter().for_each(|ticket| engine.cancel_call(now, ticket));
             input(&mut engine, now);
@@ -278,13 +283,16 @@ impl Shared {
         })
     }
 
-    /// Does the same as [`feed`](Self::feed) for inputs that have few kinds of output, at a fraction of the cost.
+    /// Passes an input that only moves frames to the engine. This costs a fraction of
+    /// [`feed`](Self::feed), because it polls only the actions of groups.
     pub(crate) fn feed_frames<T>(&self, input: impl FnOnce(&mut FramePath<'_>) -> T) -> Option<T> {
         let (mut input, mut outcome) = (Some(input), None);
         let is_done = self.run_frames(&mut |path| outcome = input.take().map(|input| input(path)));
         outcome.filter(|_| is_done)
     }
 
+    /// The part of [`feed_frames`](Self::feed_frames) that is not generic. Returns false if the
+    /// engine panicked.
     fn run_frames(&self, input: &mut dyn FnMut(&mut FramePath<'_>)) -> bool {
         let run = AssertUnwindSafe(|| {
             let mut engine = self.engine.lock();
@@ -328,6 +336,7 @@ impl Shared {
         let is_short = payload.len() <= limits::OUTBOX_MESSAGE_BYTES;
         let added =
             if is_short { self.outbox.add(group, payload, &self.wake) } else { Err(payload) };
+        // The outbox has not taken the message, so it goes to the engine directly.
         added.unwrap_or_else(|payload| {
             self.call(Call::Receipt, |engine, now, ticket| {
                 engine.send_to_group(now, (group, None), &[payload], ticket)?;
@@ -360,8 +369,8 @@ impl Shared {
         Some((ticket, Reply::Failed(error)))
     }
 
-    /// Wakes calls that wait for a tenure, and returns the results of other waiting calls for the
-    /// caller to deliver.
+    /// Wakes the calls that wait for a hold. Returns the results of `ready` and `leave` that are
+    /// due, for the caller to deliver.
     pub(crate) fn check_waiters(&self) -> Deliveries {
         self.continue_leaving();
         self.check_holds();
@@ -400,7 +409,8 @@ impl Shared {
         pending
     }
 
-    /// Passes the engine what the application has done without calling it. Must run without locks.
+    /// Reports to the engine what the application's threads have done without calling it. Must run
+    /// without locks.
     pub(crate) fn check_holds(&self) {
         let is_stale = self.holds.lock().needs_settling(self.now());
         if is_stale {
@@ -433,6 +443,8 @@ impl Shared {
     pub(crate) fn subscribe(&self, options: &EventOptions) -> Result<Events> {
         self.check()?;
         let capacity = self.settings.read().event_capacity as usize;
+        // The view stays locked until the subscription exists, so that no event is missed or
+        // delivered twice.
         let view = self.view.read();
         let initial = if options.initial { view.initial(self.now()) } else { Vec::new() };
         self.hub.subscribe(options, capacity, initial)
@@ -480,6 +492,7 @@ impl Shared {
     /// Returns whether the first search for other members has ended.
     fn is_settled(&self) -> bool {
         let now = self.now();
+        // Read before the members, because an exchange adds its members before it ends.
         let awaits_seeds = self.search.awaits_seeds() || self.seeds.first_contact.is_in_doubt();
         let view = self.view.read();
         let Some(me) = view.find(&self.name, now) else { return false };
@@ -510,6 +523,7 @@ impl Shared {
         Err(Error::not_valid(text))
     }
 
+    /// Waits until the conditions are met. Fails immediately if the configuration rules them out.
     pub(crate) fn ready(&self, wanted: Wanted, timeout: Duration) -> Pending<()> {
         // If the cluster closed itself, return the reason, as a call that was waiting would.
         let open = self.check().map_err(|error| self.reason().unwrap_or(error));

@@ -46,7 +46,7 @@ impl Burst {
 }
 
 impl Outbox {
-    /// Accepts messages of this group from now on, unless others wait.
+    /// Accepts messages of this group from now on. Does nothing if messages are already queued.
     pub(super) fn open(&self, group: u64) {
         let mut state = self.state.lock();
         if !state.has_ended && state.burst.as_ref().is_none_or(|burst| burst.payloads.is_empty()) {
@@ -59,8 +59,9 @@ impl Outbox {
         self.is_open.load(Ordering::Acquire)
     }
 
-    /// Adds a message. Returns it if the caller must pass it to the engine itself. The first one that waits
-    /// wakes the `driver`.
+    /// Queues a message, and wakes the `driver` for the first one. Returns the payload as the error
+    /// if the outbox is closed, full or open for another group: the caller must then pass it to the
+    /// engine.
     pub(super) fn add(
         &self,
         group: u64,
@@ -68,8 +69,9 @@ impl Outbox {
         driver: &Notify,
     ) -> Result<Pending<Receipt>, Arc<[u8]>> {
         let mut state = self.state.lock();
-        let accepts =
-            |it: &&mut Burst| it.group == group && it.payloads.len() < limits::OUTBOX_MESSAGES;
+        let accepts = |burst: &&mut Burst| {
+            burst.group == group && burst.payloads.len() < limits::OUTBOX_MESSAGES
+        };
         let Some(burst) = state.burst.as_mut().filter(accepts) else { return Err(payload) };
         let (promise, pending) = pending();
         let is_first = burst.payloads.is_empty();

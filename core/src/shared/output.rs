@@ -137,6 +137,7 @@ impl Shared {
         view.refusal = engine.refusal();
         // The engine logs each change.
         let was_waiting = std::mem::replace(&mut view.name_wait, name_wait(engine)).is_some();
+        // The node's name has become free, so it can now join through its seeds.
         if was_waiting && view.name_wait.is_none() {
             self.seeds.try_again();
         }
@@ -150,6 +151,7 @@ impl Shared {
         output
     }
 
+    /// Applies a notice about shared work, or adds it to `output`.
     fn apply_work_notice(&self, notice: WorkNotice, output: &mut EngineOutput) {
         match notice {
             WorkNotice::Report { ticket, report } => {
@@ -215,6 +217,8 @@ impl Shared {
         None
     }
 
+    /// Passes the actions of groups to their connections. Outside of a burst, the application's
+    /// thread writes a few frames itself (see `batching.rs`).
     fn act_on_connections(&self, actions: Vec<GroupAction>, now: Time) {
         let is_application = !is_engine_thread();
         if is_application {

@@ -84,6 +84,6 @@ mod tests {
         for _ in 0..3 {
             found.extend(addresses.next(&mut turn, 1, odd));
         }
-        assert_eq!(found, BTreeSet::from_iter(peers([1, 3, 5])));
+        assert_eq!(found, peers([1, 3, 5]).into_iter().collect::<BTreeSet<_>>());
     }
 }

@@ -37,7 +37,7 @@ type Check = Box<dyn Fn() + Send + Sync>;
 /// The sending side of a [`Pending`]. Dropping it without a result delivers `closed`.
 pub(crate) struct Promise<T> {
     shared: Arc<Shared<T>>,
-    is_kept: bool,
+    is_fulfilled: bool,
 }
 
 /// Lets the sender of a result find out whether the receiver takes it.
@@ -68,7 +68,7 @@ struct State<T> {
 /// A result that has arrived.
 enum Stored<T> {
     Made(Result<T>),
-    /// The result with this index. The thread that takes it makes it.
+    /// One result of a batch, with its index. It is computed on the thread that takes it.
     OneOf(Arc<Maker<T>>, usize),
 }
 
@@ -108,7 +108,7 @@ pub(crate) fn pending<T>() -> (Promise<T>, Pending<T>) {
         arrived: Condvar::new(),
     });
     (
-        Promise { shared: Arc::clone(&shared), is_kept: false },
+        Promise { shared: Arc::clone(&shared), is_fulfilled: false },
         Pending { shared, before_timeout: None, on_drop: None, canceller: None },
     )
 }
@@ -141,8 +141,10 @@ impl<T> Promise<T> {
     }
 
     fn put_all(results: impl Iterator<Item = (Self, Stored<T>)>) {
-        let sleepers = results.filter_map(|(mut promise, result)| promise.put(result));
-        Vec::from_iter(sleepers).into_iter().for_each(Sleepers::wake);
+        // Collected first, so that all results are stored before anything is woken.
+        let sleepers: Vec<_> =
+            results.filter_map(|(mut promise, result)| promise.put(result)).collect();
+        sleepers.into_iter().for_each(Sleepers::wake);
     }
 
     /// Returns whether the [`Pending`] was dropped.
@@ -168,7 +170,7 @@ impl<T> Promise<T> {
 
     /// Stores the result. Returns `None` if nothing waits for it.
     fn put(&mut self, result: Stored<T>) -> Option<Sleepers<T>> {
-        self.is_kept = true;
+        self.is_fulfilled = true;
         if !self.shared.home.is_here() {
             return None; // a forked child: threads that exist only in the parent may hold the locks
         }
@@ -207,7 +209,9 @@ impl<T> Delivery<T> {
     /// Replaces a result that has arrived, and has not been taken, by an error. Returns whether it did.
     pub(crate) fn retract(&self, error: Error) -> bool {
         let mut state = self.shared.state.lock();
-        state.result.as_mut().map(|result| *result = Stored::Made(Err(error))).is_some()
+        let Some(result) = &mut state.result else { return false };
+        *result = Stored::Made(Err(error));
+        true
     }
 
     /// Returns the thread that took the result.
@@ -225,7 +229,7 @@ impl<T> Delivery<T> {
 
 impl<T> Drop for Promise<T> {
     fn drop(&mut self) {
-        if !self.is_kept {
+        if !self.is_fulfilled {
             self.put(Stored::Made(Err(Error::closed()))).into_iter().for_each(Sleepers::wake);
         }
     }
@@ -301,6 +305,7 @@ impl<T> Pending<T> {
         }
     }
 
+    /// Blocks until the result arrives or the timeout passes, and returns the locked state.
     fn await_delivery(&self, timeout: Duration) -> MutexGuard<'_, State<T>> {
         let mut deadline = None;
         let mut state = self.shared.state.lock();
@@ -342,6 +347,8 @@ impl<T> Pending<T> {
             drop(state);
             wake();
         } else {
+            // The previous function is dropped without the lock, because that runs code of the
+            // application.
             let before = state.wake.replace(wake);
             drop(state);
             drop(before);
@@ -357,6 +364,7 @@ impl<T> Future for Pending<T> {
         let mut state = self.shared.state.lock();
         match state.take() {
             Some(result) => Poll::Ready(result),
+            // The result has already been taken.
             None if state.delivered => Poll::Ready(Err(Error::closed())),
             None => {
                 state.waker = Some(context.waker().clone());

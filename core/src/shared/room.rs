@@ -65,11 +65,13 @@ impl Share<'_> {
         }
     }
 
-    /// Whether others can wait for the end of this message.
+    /// Returns whether this message holds a part of the reserve, for which other messages may be
+    /// waiting.
     pub(crate) const fn is_reserved(&self) -> bool {
         self.reserved.is_some()
     }
 
+    /// Takes one MiB of the shared memory, if more is free than this message has already.
     fn take(&mut self) -> bool {
         let mut free = self.room.free.lock();
         let has_room = *free > self.taken;
@@ -139,7 +141,7 @@ mod tests {
                     held.fetch_sub(length, Ordering::Relaxed);
                 })
             });
-            for task in Vec::from_iter(tasks) {
+            for task in tasks.collect::<Vec<_>>() {
                 task.await.expect("it ends");
             }
         });

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 /// Time after the start at which a node that has found other members stops to wait for further seeds.
 const SHORT_PATIENCE: Duration = Duration::from_secs(1);
-/// The same for a node that has found none. It covers one lost SYN, which Linux repeats after 1 s
-/// (RFC 6298, section 2.1), and a slow lookup.
+/// Time after the start at which a node that has found no member stops waiting for its seeds. It
+/// covers one lost SYN, which Linux retransmits after 1 s (RFC 6298, section 2.1), and a slow
+/// lookup.
 const LONG_PATIENCE: Duration = Duration::from_secs(3);
 /// Time for the table exchange that answers a multicast announcement.
 const ANSWER_MILLIS: u64 = 100;
@@ -35,15 +36,16 @@ pub(crate) struct Found<'a> {
 }
 
 impl Search {
-    /// `heartbeat_millis` is given if the node announces itself by multicast. Members answer at a random
-    /// time within this interval.
+    /// Starts the search with this number of `sources`. `heartbeat_millis` is given if the node
+    /// announces itself by multicast: members respond at a random time within that interval.
     pub(crate) fn begin(&self, sources: usize, heartbeat_millis: Option<u32>) {
         let window = heartbeat_millis.map_or(0, |millis| u64::from(millis) + ANSWER_MILLIS);
         self.untried.store(sources, Release);
         self.window_millis.store(window, Release);
     }
 
-    /// One source of addresses has made its first attempt. The exchange may still be in progress.
+    /// Notes that one source of addresses has made its first attempt. Its exchange may still be in
+    /// progress.
     pub(crate) fn tried(&self) {
         self.untried.fetch_sub(1, AcqRel);
     }

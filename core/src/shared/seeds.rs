@@ -94,8 +94,10 @@ pub(crate) enum Failure {
     /// The connection was accepted and closed without a valid answer.
     Foreign,
     /// The connection was accepted, and nothing followed.
-    Mute,
+    Unresponsive,
+    /// The host refused the connection.
     Refused,
+    /// No packet came back.
     Silent,
 }
 
@@ -105,7 +107,7 @@ impl Failure {
             Self::Busy => JoinReason::Busy,
             Self::Foreign => JoinReason::Foreign,
             Self::Refused => JoinReason::Refused,
-            Self::Mute | Self::Silent => JoinReason::Silent,
+            Self::Unresponsive | Self::Silent => JoinReason::Silent,
         }
     }
 }
@@ -119,7 +121,7 @@ impl fmt::Display for Failure {
                 "something accepts the connection there but gives no valid answer: another cluster_name, \
                  other keys or none, or another program"
             }
-            Self::Mute => {
+            Self::Unresponsive => {
                 "it accepts the connection and stays silent: a key is missing there or is different, its \
                  process is paused, or it is another program"
             }
@@ -137,7 +139,7 @@ impl fmt::Display for Failure {
 impl Seeds {
     /// Notes that an address has accepted the connection of a table exchange.
     pub(crate) fn note_connection(&self, at: SocketAddr) {
-        self.connected.lock().get_or_insert_with(at, || Failure::Mute);
+        self.connected.lock().get_or_insert_with(at, || Failure::Unresponsive);
     }
 
     /// Notes that an address had no capacity for a table exchange, which is retried.
@@ -167,6 +169,7 @@ impl Seeds {
 
     fn store_failure(&self, at: SocketAddr, failure: Failure) {
         let mut failures = self.failures.lock();
+        // Bounds the table. Further attempts fill it again.
         if failures.len() >= limits::PEERS_REMEMBERED && !failures.contains_key(&at) {
             failures.clear();
         }
@@ -186,16 +189,17 @@ impl Seeds {
         addresses.iter().filter_map(|at| connected.get(at)).min().copied()
     }
 
-    /// Reports the outcome of the next exchange with an address that ends.
+    /// Registers a `watcher` for the outcome of the next exchange with `at` that ends.
     pub(crate) fn watch(&self, at: SocketAddr, watcher: Watcher) {
         let mut watchers = self.watchers.lock();
         watchers.retain(|(_, other)| !other.is_closed());
         watchers.push((at, watcher));
     }
 
-    /// Reports an exchange that has ended, after the engine has handled it.
+    /// Sends the outcome of an exchange to its watchers. Call this after the engine has handled it.
     pub(crate) fn report(&self, at: SocketAddr, failure: Option<Failure>) {
-        let ended = Vec::from_iter(self.watchers.lock().extract_if(.., |(other, _)| *other == at));
+        let ended: Vec<_> =
+            self.watchers.lock().extract_if(.., |(other, _)| *other == at).collect();
         for (_, watcher) in ended {
             let _ = watcher.send(failure); // fails if the call does not wait any more
         }
@@ -223,8 +227,11 @@ impl Seeds {
     pub(crate) fn found(&self, seed: &str, mut new: Vec<SeedAddress>, unresolved: Option<String>) {
         let mut all = self.addresses.lock();
         let old = all.remove(seed).unwrap_or_default();
-        for address in new.iter_mut().filter(|it| it.finding == Some(Finding::Pending)) {
-            let before = old.iter().find(|it| it.at == address.at).and_then(|it| it.finding);
+        for address in new.iter_mut().filter(|address| address.finding == Some(Finding::Pending)) {
+            let before = old
+                .iter()
+                .find(|earlier| earlier.at == address.at)
+                .and_then(|earlier| earlier.finding);
             address.finding = before.or(address.finding);
         }
         all.insert(seed.to_owned(), new);
@@ -242,13 +249,14 @@ impl Seeds {
             self.store_failure(at, failure);
         }
         let mut all = self.addresses.lock();
-        for address in all.get_mut(seed).into_iter().flatten().filter(|it| it.at == at) {
+        for address in all.get_mut(seed).into_iter().flatten().filter(|entry| entry.at == at) {
             address.finding = Some(finding);
         }
         self.evidence_changed.notify_one();
     }
 
-    /// `members` has the addresses of healthy members.
+    /// Returns what is currently known about one address. `members` has the addresses of healthy
+    /// members.
     fn finding(&self, address: &SeedAddress, members: &BTreeSet<SocketAddr>) -> Finding {
         match address.finding {
             Some(Finding::Own) => Finding::Own,
@@ -262,7 +270,7 @@ impl Seeds {
     pub(crate) fn evidence(&self, members: &BTreeSet<SocketAddr>) -> Vec<SeedEvidence> {
         let all = self.addresses.lock();
         let unresolved = vec![SeedEvidence::Inconclusive; self.unresolved.lock().len()];
-        let found = all.values().flatten().map(|it| self.finding(it, members).evidence());
+        let found = all.values().flatten().map(|address| self.finding(address, members).evidence());
         found.chain(unresolved).collect()
     }
 
@@ -347,7 +355,8 @@ impl Seeds {
         own: SocketAddr,
         members: &BTreeSet<SocketAddr>,
     ) -> String {
-        let findings: Vec<_> = addresses.iter().map(|it| self.finding(it, members)).collect();
+        let findings: Vec<_> =
+            addresses.iter().map(|address| self.finding(address, members)).collect();
         let failures = findings.iter().filter_map(|finding| match finding {
             Finding::Failed(failure) => Some(*failure),
             Finding::Member | Finding::Own | Finding::Pending => None,
@@ -357,7 +366,9 @@ impl Seeds {
         let is_pending = findings.contains(&Finding::Pending);
         match failure.filter(|failure| !is_pending || *failure != Failure::Refused) {
             _ if findings.contains(&Finding::Member) => format!("seed {seed} is a member"),
-            _ if own.ip().is_loopback() && addresses.iter().all(|it| is_elsewhere(&it.at)) => {
+            _ if own.ip().is_loopback()
+                && addresses.iter().all(|address| is_elsewhere(&address.at)) =>
+            {
                 loopback_hint(own.ip(), seed)
             }
             Some(failure) => format!("seed {seed} does not answer: {failure}"),

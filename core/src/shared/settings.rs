@@ -54,9 +54,9 @@ impl Shared {
                 let pair = (name.to_owned(), value.unwrap_or_default().to_owned());
                 tags_text(&BTreeMap::from([pair.clone()]))?; // names the pair if it is refused
                 match value {
-                    Some(_) => drop(tags.insert(pair.0, pair.1)),
-                    None => drop(tags.remove(name)),
-                }
+                    Some(_) => tags.insert(pair.0, pair.1),
+                    None => tags.remove(name),
+                };
             }
             settings.set_live("tags", &tags_text(&tags)?)?;
             Ok(settings.tags.clone())
@@ -79,6 +79,7 @@ impl Shared {
             let mut changed = draft(&settings, engine);
             let outcome = change(&mut changed)?;
             check_meta(&changed, &changed.meta.0)?;
+            // `draft` added the keys only for the checks. The engine's key ring owns them.
             changed.keys = KeyList::default();
             engine.apply_settings(now, &changed);
             engine.set_meta(now, &changed.meta.0);

@@ -134,6 +134,7 @@ struct Ready {
 enum Leave {
     #[default]
     No,
+    /// The deadline, the timeout and the promise of each call.
     Waiting(Vec<(Time, Duration, Promise<()>)>),
     Done,
 }
@@ -151,7 +152,7 @@ impl Waiters {
     ) -> Deliveries {
         let mut state = self.state.lock();
         if let Some(closed) = &state.closed {
-            return unit(promise, Err(closed.clone()));
+            return single(promise, Err(closed.clone()));
         }
         let current = current();
         let timeout = timeout.min(limits::WAIT);
@@ -160,14 +161,14 @@ impl Waiters {
                 met.push(Met { promise, group: wanted.group, deadline: now + timeout });
                 return Deliveries::default();
             }
-            Some(Err(error)) => return unit(promise, Err(error)),
+            Some(Err(error)) => return single(promise, Err(error)),
             None => {}
         }
         state.ready.retain(|other| !other.promise.is_abandoned());
         if state.ready.len() >= limits::SUBSCRIPTIONS {
             let text =
                 format!("{} calls wait for `ready`, which is the limit", limits::SUBSCRIPTIONS);
-            return unit(promise, Err(Error::busy(text)));
+            return single(promise, Err(Error::busy(text)));
         }
         let next_check = wanted.next_check(now, &current);
         state.ready.push(Ready { wanted, deadline: now + timeout, next_check, timeout, promise });
@@ -184,18 +185,18 @@ impl Waiters {
     ) -> (bool, Deliveries) {
         let mut state = self.state.lock();
         if let Some(closed) = &state.closed {
-            return (false, unit(promise, Err(closed.clone())));
+            return (false, single(promise, Err(closed.clone())));
         }
         let timeout = timeout.min(limits::WAIT);
         let waiter = (now + timeout, timeout, promise);
         match &mut state.leave {
-            Leave::Done => (false, unit(waiter.2, Ok(()))),
+            Leave::Done => (false, single(waiter.2, Ok(()))),
             Leave::Waiting(waiters) => {
                 waiters.retain(|(.., promise)| !promise.is_abandoned());
                 if waiters.len() >= limits::SUBSCRIPTIONS {
                     let text =
                         format!("{} calls of `leave` wait, which is the limit", waiters.len());
-                    return (false, unit(waiter.2, Err(Error::busy(text))));
+                    return (false, single(waiter.2, Err(Error::busy(text))));
                 }
                 waiters.push(waiter);
                 (false, Deliveries::default())
@@ -219,10 +220,11 @@ impl Waiters {
         let mut state = self.state.lock();
         state.work_check = next_check;
         if let Leave::Waiting(waiters) = &mut state.leave {
-            let patient = waiters.iter_mut().filter(|(_, timeout, _)| !timeout.is_zero());
-            patient.for_each(|(deadline, timeout, _)| {
-                *deadline = next_check.unwrap_or(now) + *timeout;
-            });
+            for (deadline, timeout, _) in waiters {
+                if !timeout.is_zero() {
+                    *deadline = next_check.unwrap_or(now) + *timeout;
+                }
+            }
         }
     }
 
@@ -236,7 +238,7 @@ impl Waiters {
     pub(crate) fn add_close(&self, promise: Promise<()>, inside: bool) -> Deliveries {
         let mut state = self.state.lock();
         if state.released || inside && state.freed {
-            return unit(promise, Ok(()));
+            return single(promise, Ok(()));
         }
         if inside {
             state.close_inside.push(promise);
@@ -358,6 +360,8 @@ impl Waiters {
 }
 
 impl State {
+    /// Fails the calls of `leave` whose time has passed. While work is still stopping, only a
+    /// timeout of zero expires.
     fn expire_leave(&mut self, now: Time, out: &mut Deliveries) {
         let Leave::Waiting(waiters) = &mut self.leave else {
             return;
@@ -377,6 +381,7 @@ impl State {
 }
 
 impl Ready {
+    /// Returns the error of a call that has timed out, with each condition that is not met.
     fn timed_out(&self, current: &Readiness, seeds: impl Fn() -> String) -> Error {
         let Wanted { min_members, valid, settled, group } = self.wanted;
         let (members, is_current) = current.members_of(group);
@@ -417,6 +422,7 @@ fn all_done(waiters: Vec<Promise<()>>) -> Deliveries {
     Deliveries(waiters.into_iter().map(|promise| (promise, Ok(()))).collect())
 }
 
-fn unit(promise: Promise<()>, result: Result<()>) -> Deliveries {
+/// Returns the delivery of one result.
+fn single(promise: Promise<()>, result: Result<()>) -> Deliveries {
     Deliveries(vec![(promise, result)])
 }

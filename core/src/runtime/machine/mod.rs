@@ -39,9 +39,11 @@ pub(super) fn start(shared: &Arc<Shared>, state: Option<&Arc<StateDir>>) {
     }
     let host = Host::new(shared, state);
     let seeds = shared.settings.read().initial_hosts.clone();
-    seeds.iter().for_each(|seed| shared.expect_seed(seed));
+    for seed in &seeds {
+        shared.expect_seed(seed);
+    }
     // The application may start its children before it asks for work. The task retries after a failure.
-    let sockets = awaits_children(shared).then(|| take_slot(&host).ok()).flatten();
+    let sockets = if awaits_children(shared) { take_slot(&host).ok() } else { None };
     super::spawn(shared, run(host, sockets));
 }
 
@@ -76,10 +78,13 @@ fn keep(sockets: impl Send + Sync + 'static, time: Duration) {
         drop(kept);
     };
     if std::thread::Builder::new().name("seafoam-waits".to_owned()).spawn(wait).is_err() {
+        // Releasing them early could start the work twice, so they stay open until the process
+        // exits.
         std::mem::forget(sockets);
     }
 }
 
+/// Returns whether the node's work counts as running until its child processes have exited too.
 fn awaits_children(shared: &Shared) -> bool {
     let settings = shared.settings.read();
     settings.last_will && settings.last_will_awaits_children
@@ -143,11 +148,15 @@ async fn run(host: Host, mut sockets: Option<Sockets>) {
 async fn wait(shared: &Shared, sockets: &Sockets) {
     let mut wake = pin!(shared.machine.wake.notified());
     let changed = poll_fn(|context| {
-        let arrived = sockets.watched().filter(|it| it.poll_arrived(context).is_ready()).count();
+        // `count` polls every socket, which `any` would not.
+        let arrived =
+            sockets.watched().filter(|socket| socket.poll_arrived(context).is_ready()).count();
         if arrived > 0 { Poll::Ready(()) } else { wake.as_mut().poll(context) }
     });
     match sockets.timeout() {
-        Some(timeout) => drop(tokio::time::timeout(timeout, changed).await),
+        Some(timeout) => {
+            let _ = tokio::time::timeout(timeout, changed).await;
+        }
         None => changed.await,
     }
 }

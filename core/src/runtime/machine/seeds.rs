@@ -19,7 +19,8 @@ impl Shared {
         }
     }
 
-    /// Checks the addresses of a seed. `is_complete` is false if some of its hosts did not resolve.
+    /// Rules out the lock if the seed has an address on another machine. Otherwise marks the seed
+    /// as local, provided that all of its hosts have resolved (`is_complete`).
     pub(in crate::runtime) fn place_seed(
         &self,
         seed: &str,
@@ -37,7 +38,8 @@ impl Shared {
         }
     }
 
-    /// `change` returns whether it has changed the set.
+    /// Changes the set of unresolved seeds, and passes the first of them to the engine as the
+    /// reason not to use the lock. `change` returns whether it has changed the set.
     fn change_unplaced(&self, change: impl FnOnce(&mut BTreeSet<String>) -> bool) {
         self.feed(|engine, now| {
             let mut unplaced = self.machine.unplaced.lock();

@@ -51,6 +51,7 @@ impl Batch {
         self.copied.truncate(position);
     }
 
+    /// Appends a part of a payload. A short one is copied, and a long one is only referenced.
     pub(crate) fn add(&mut self, payload: &Arc<[u8]>, part: Range<usize>) {
         if part.len() < SHARED_BYTES {
             self.copy(&payload[part]);

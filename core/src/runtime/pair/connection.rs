@@ -92,6 +92,8 @@ impl<'a> Connection<'a> {
         self.streams.receive(context, &std::mem::take(&mut self.arrived))
     }
 
+    /// Counts a failure if the handshake was incomplete or the peer violated the protocol, and ends
+    /// all streams.
     pub(super) fn close(mut self, reason: &io::Error) {
         let shared = self.streams.access.shared;
         logged!(Debug, "the connection with {} has ended: {reason}", self.socket.peer);
@@ -169,6 +171,8 @@ impl<'a> Connection<'a> {
         Ok(!has_more && !self.streams.has_output() && self.socket.poll_flush(context).is_ready())
     }
 
+    /// Writes one batch, and returns its length. Is pending if there is no output, or the previous
+    /// batch is not flushed yet.
     fn poll_write(
         &mut self,
         context: &mut Context<'_>,

@@ -150,13 +150,16 @@ impl Handshaker {
     pub(super) fn forget_removed_keys(&self, shared: &Shared) -> bool {
         let mut all = self.credentials.lock();
         let before = all.len();
-        all.retain(|it| shared.engine.lock().ring().get(it.key.id()) == Some(&it.key));
+        all.retain(|credential| {
+            shared.engine.lock().ring().get(credential.key.id()) == Some(&credential.key)
+        });
         all.len() < before
     }
 
+    /// Returns the credential for a key, and derives it at first use.
     fn credential(&self, shared: &Shared, key: Key) -> io::Result<Arc<Credential>> {
         let mut all = self.credentials.lock();
-        if let Some(known) = all.iter().find(|it| it.key == key) {
+        if let Some(known) = all.iter().find(|known| known.key == key) {
             return Ok(Arc::clone(known));
         }
         let derived = Credential::derive(key, &shared.settings.read().cluster_name);
@@ -230,6 +233,7 @@ impl Handshaker {
         if opened.read_hello().await?.serial != Hello::CROSSED {
             return Ok(opened);
         }
+        // The chooser has preferred its own connection, whose arrival cancels this dial.
         drop(opened);
         tokio::time::sleep(CROSSED_TIME).await;
         Err(io::ErrorKind::TimedOut.into())

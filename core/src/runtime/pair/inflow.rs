@@ -38,8 +38,10 @@ impl Access<'_> {
     /// panicked.
     pub(super) fn feed<T>(&self, input: impl FnOnce(&mut Engine, Time) -> T) -> io::Result<T> {
         let outcome = self.shared.feed(|engine, now| {
-            let has = |it: &Arc<Credential>| engine.ring().get(it.key.id()) == Some(&it.key);
-            self.credential.as_ref().is_none_or(has).then(|| input(engine, now))
+            let is_installed = |credential: &Arc<Credential>| {
+                engine.ring().get(credential.key.id()) == Some(&credential.key)
+            };
+            self.credential.as_ref().is_none_or(is_installed).then(|| input(engine, now))
         });
         outcome.flatten().ok_or_else(|| io::Error::other("its key was removed"))
     }
@@ -213,6 +215,7 @@ impl<'a> Inflow<'a> {
         progress.map(Ok)
     }
 
+    /// Returns the buffered bytes that the memory for large frames does not cover.
     fn uncovered(&self) -> usize {
         let frames: usize = self.frames.iter().map(|frame| frame.payload.len()).sum();
         (self.buffer.len() + frames).saturating_sub(self.covered)
@@ -225,6 +228,7 @@ impl<'a> Inflow<'a> {
         self.shared.groups.blocked.fetch_add(change, Ordering::Relaxed).wrapping_add(change)
     }
 
+    /// Removes the decoded bytes, and returns an empty buffer to the pool.
     fn compact(&mut self, pool: Option<&Arc<Pool>>) {
         self.buffer.drain(..mem::take(&mut self.decoded));
         if let Some(pool) = pool.filter(|_| self.buffer.is_empty()) {
@@ -289,6 +293,7 @@ impl<'a> Inflow<'a> {
         Ok(GroupFrameHead::BYTES)
     }
 
+    /// Passes the decoded frames to the engine, until the application has no capacity for one.
     fn deliver_frames(&mut self, engine: &mut Engine, now: Time) -> io::Result<()> {
         while let Some(frame) = self.frames.pop_front() {
             match engine.handle_group_frame(now, self.token, frame) {

@@ -145,10 +145,11 @@ impl Pairs {
     /// Ends the idle connections whose key was removed. The others notice it with their next frame.
     pub(super) fn follow_keys(&self) {
         if self.handshaker.forget_removed_keys(&self.shared) {
-            self.tasks.lock().values().for_each(|it| it.mailbox.post(Command::CheckKey));
+            self.tasks.lock().values().for_each(|entry| entry.mailbox.post(Command::CheckKey));
         }
     }
 
+    /// Passes an arrival to the task of a peer, and starts that task if there is none.
     fn post(self: &Arc<Self>, peer: u64, arrival: Arrival) {
         let mut tasks = self.tasks.lock();
         let entry = tasks.get_or_insert_with(peer, || {
@@ -269,8 +270,9 @@ impl<'a> Task<'a> {
                 }
             }
             self.poll_dial(context);
-            let (step, has_woken) =
-                wakeups::collect(|| self.with_connection(|it| Ok(it.poll_step(context)?)));
+            let (step, has_woken) = wakeups::collect(|| {
+                self.with_connection(|connection| Ok(connection.poll_step(context)?))
+            });
             if let Some(Poll::Ready(bytes)) = step {
                 self.spent += bytes;
                 if has_woken && self.mailbox.has_commands() {
@@ -294,14 +296,15 @@ impl<'a> Task<'a> {
         self.mailbox.take(commands);
         let [Command::Write(token)] = commands[..] else { return false };
         commands.clear();
-        self.with_connection(|it| it.write_stream(context, token)) == Some(true)
+        self.with_connection(|connection| connection.write_stream(context, token)) == Some(true)
     }
 
     /// Removes this task's entry, so that the next arrival starts a new task. Returns false and
     /// keeps it if something has arrived meanwhile.
     fn retire(&self) -> bool {
         let mut tasks = self.pairs.tasks.lock();
-        let is_done = tasks.get(&self.mailbox.instance).is_none_or(|it| it.arrivals.is_empty());
+        let is_done =
+            tasks.get(&self.mailbox.instance).is_none_or(|entry| entry.arrivals.is_empty());
         if is_done {
             tasks.remove(&self.mailbox.instance);
         }
@@ -322,6 +325,7 @@ impl<'a> Task<'a> {
         }
     }
 
+    /// Handles the new streams and the accepted connections that wait for this task.
     fn collect(&mut self, context: &mut Context<'_>) {
         let take = |entry: &mut Entry| mem::take(&mut entry.arrivals);
         let arrivals = self.pairs.tasks.lock().get_mut(&self.mailbox.instance).map(take);
@@ -336,13 +340,18 @@ impl<'a> Task<'a> {
     /// Opens a stream on the connection, or queues it for a dial.
     fn open(&mut self, connect: Connect, route: Route) {
         let has_moved = |before: Route| before.addresses != route.addresses;
-        if self.connection.as_ref().and_then(|it| it.streams.route).is_some_and(has_moved) {
+        if self
+            .connection
+            .as_ref()
+            .and_then(|connection| connection.streams.route)
+            .is_some_and(has_moved)
+        {
             self.close(&io::Error::other("an address has changed"));
         }
-        if self.with_connection(|it| it.streams.open(&connect)).is_some() {
+        if self.with_connection(|connection| connection.streams.open(&connect)).is_some() {
             return;
         }
-        if self.dial.as_ref().is_none_or(|it| has_moved(it.route)) {
+        if self.dial.as_ref().is_none_or(|dial| has_moved(dial.route)) {
             let opened = Box::pin(self.pairs.dial_in_turn(route));
             self.dial = Some(Dial { route, opened });
         }
@@ -368,25 +377,26 @@ impl<'a> Task<'a> {
     }
 
     fn poll_dial(&mut self, context: &mut Context<'_>) {
-        match self.dial.as_mut().map(|it| it.opened.as_mut().poll(context)) {
+        match self.dial.as_mut().map(|dial| dial.opened.as_mut().poll(context)) {
             Some(Poll::Ready(Ok(opened))) => self.adopt(context, opened, None),
             Some(Poll::Ready(Err(failure))) => {
                 self.dial = None;
                 self.pairs.shared.counters.streams_failed.one();
-                mem::take(&mut self.waiting).iter().for_each(|it| self.fail(it, failure));
+                mem::take(&mut self.waiting).iter().for_each(|connect| self.fail(connect, failure));
             }
             Some(Poll::Pending) | None => {}
         }
     }
 
+    /// Makes a connection the one in use, cancels the dial, and opens the streams that have waited.
     fn adopt(&mut self, context: &mut Context<'_>, opened: Opened, slot: Option<Slot>) {
         self.close(&io::Error::other("the member has opened another one"));
         let Pairs { shared, handshaker, .. } = self.pairs;
         self.dial = None;
         self.connection = Some(Connection::new(shared, handshaker, self.mailbox, opened, slot));
-        self.with_connection(|it| it.begin(context));
+        self.with_connection(|connection| connection.begin(context));
         for connect in mem::take(&mut self.waiting) {
-            if self.with_connection(|it| it.streams.open(&connect)).is_none() {
+            if self.with_connection(|connection| connection.streams.open(&connect)).is_none() {
                 self.fail(&connect, StreamFailure::Broken);
             }
         }

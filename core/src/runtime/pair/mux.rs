@@ -82,6 +82,7 @@ impl Stream {
                 left >= GroupFrameHead::BYTES && !batch.is_full()
             });
         }
+        // The stream had nothing to send.
         if left == most {
             batch.revert(position);
             source.written(id);
@@ -128,6 +129,8 @@ impl Mux {
         self.control.extend_from_slice(body);
     }
 
+    /// Fails if too many control segments are unsent, so that a peer that does not read cannot
+    /// exhaust the memory.
     fn check_backlog(&self) -> io::Result<()> {
         let is_full = self.control.len() > CONTROL_BYTES;
         if is_full { Err(io::Error::other("the member does not read")) } else { Ok(()) }
@@ -157,7 +160,8 @@ impl Mux {
 
     /// Notes that the source has frames for a stream.
     pub(super) fn wake(&mut self, id: u32) {
-        if let Some(stream) = self.streams.get_mut(&id).filter(|it| it.state == State::Idle) {
+        if let Some(stream) = self.streams.get_mut(&id).filter(|stream| stream.state == State::Idle)
+        {
             stream.state = State::Queued;
             self.turns.push_back(id);
         }
@@ -166,7 +170,9 @@ impl Mux {
     /// Notes that the received bytes of a stream were processed. Once half of the window is used,
     /// it grants new credit, and the window grows by at most the used bytes.
     pub(super) fn grant(&mut self, id: u32) {
-        if let Some(stream) = self.streams.get_mut(&id).filter(|it| it.granted <= it.window / 2) {
+        if let Some(stream) =
+            self.streams.get_mut(&id).filter(|stream| stream.granted <= stream.window / 2)
+        {
             let used = stream.window - stream.granted;
             stream.window = (stream.window + used).min(WINDOW_BYTES);
             let value = stream.window - mem::replace(&mut stream.granted, stream.window);

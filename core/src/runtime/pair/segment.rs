@@ -119,6 +119,7 @@ pub(super) struct Decoder {
     body: Vec<u8>,
 }
 
+/// Removes and returns up to `most` bytes from the front of `input`.
 fn take<'a>(input: &mut &'a [u8], most: usize) -> &'a [u8] {
     input.split_off(..most.min(input.len())).unwrap_or_default()
 }
@@ -149,6 +150,8 @@ impl Decoder {
         })
     }
 
+    /// Returns the head of the current segment, or reads the next one. Returns `None` while it is
+    /// incomplete.
     fn head(&mut self, input: &mut &[u8]) -> io::Result<Option<Head>> {
         if self.current.is_some() || input.is_empty() {
             return Ok(self.current);

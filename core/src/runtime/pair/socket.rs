@@ -45,6 +45,8 @@ struct Output {
 }
 
 impl Output {
+    /// Writes what the kernel accepts, and appends the rest to `unsent`. Nothing may overtake bytes
+    /// that are already there.
     fn write(&mut self, context: &mut Context<'_>, mut parts: &mut [IoSlice<'_>]) {
         while self.unsent.is_empty() && !parts.is_empty() {
             let stream = Pin::new(&mut self.stream);

@@ -85,7 +85,7 @@ impl<'a> Streams<'a> {
 
     /// Returns whether [`tick`](Self::tick) has something to watch.
     pub(super) fn has_deadlines(&self) -> bool {
-        !self.opening.is_empty() || self.inflows.values().any(|it| !it.is_held())
+        !self.opening.is_empty() || self.inflows.values().any(|inflow| !inflow.is_held())
     }
 
     /// Returns whether no stream waits for anything.
@@ -93,7 +93,7 @@ impl<'a> Streams<'a> {
         let engine = self.access.shared.engine.lock();
         let is_idle = |token: &u64| {
             engine.is_group_connection_idle(*token)
-                || engine.group_route(*token).is_some_and(|it| it.is_incoming)
+                || engine.group_route(*token).is_some_and(|route| route.is_incoming)
         };
         self.inflows.is_empty() && self.tokens.values().all(is_idle)
     }
@@ -101,7 +101,8 @@ impl<'a> Streams<'a> {
     /// Directs the engine's actions for a token to this connection. This happens under the engine's lock,
     /// so that none is missed.
     fn register(&self, engine: &Engine, token: u64) -> Option<Route> {
-        let route = engine.group_route(token).filter(|it| it.instance == self.mailbox.instance)?;
+        let route =
+            engine.group_route(token).filter(|route| route.instance == self.mailbox.instance)?;
         self.access.shared.groups.add_stream(token, self.mailbox, route.is_incoming);
         Some(route)
     }
@@ -124,6 +125,8 @@ impl<'a> Streams<'a> {
         Ok(())
     }
 
+    /// Handles the peer's request for a new stream: accepts it if the engine does, and closes it
+    /// otherwise.
     fn accept(&mut self, id: u32, request: &[u8]) -> io::Result<()> {
         let accepted = self.access.feed(|engine, now| {
             self.mailbox.note_use(now);
@@ -144,6 +147,7 @@ impl<'a> Streams<'a> {
         Ok(())
     }
 
+    /// Closes a stream, and reports it to the engine as a failed connect or as a disconnect.
     fn end(&mut self, id: u32) {
         let Some(token) = self.tokens.remove(&id) else { return };
         self.ids.remove(&token);
@@ -211,6 +215,8 @@ impl<'a> Streams<'a> {
                 }
                 Segment::Data { stream, bytes, rest } => {
                     let Some(&token) = self.tokens.get(&stream) else { continue };
+                    // A single complete message needs no buffer, unless earlier bytes of its stream
+                    // are waiting.
                     let is_alone =
                         rest == 0 && input.is_empty() && self.inflows.get(&stream).is_none();
                     if is_alone && self.access.deliver_single(token, bytes)? {
@@ -281,7 +287,9 @@ impl<'a> Streams<'a> {
         let mut late: Vec<_> = unanswered.map(|(id, _)| *id).collect();
         let is_unanswered = !late.is_empty();
         let inflows = self.inflows.iter_mut();
-        late.extend(inflows.filter_map(|(id, it)| it.tick(&self.access).is_err().then_some(*id)));
+        late.extend(
+            inflows.filter_map(|(id, inflow)| inflow.tick(&self.access).is_err().then_some(*id)),
+        );
         for id in late {
             self.access.shared.counters.streams_failed.one();
             self.end(id);

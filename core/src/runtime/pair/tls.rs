@@ -61,7 +61,7 @@ impl Tls {
     }
 
     pub(super) fn cipher(&self) -> &'static str {
-        let suite = self.state().negotiated_cipher_suite().map(|it| it.suite());
+        let suite = self.state().negotiated_cipher_suite().map(|suite| suite.suite());
         let is_aes = suite == Some(CipherSuite::TLS13_AES_256_GCM_SHA384);
         if is_aes { "AES-256-GCM" } else { "ChaCha20-Poly1305" }
     }

@@ -268,6 +268,8 @@ impl Tunnel<'_> {
         Ok(())
     }
 
+    /// Fails if the tunnel is dead, unused or has an outdated address. Acknowledges received
+    /// datagrams if nothing else was sent since.
     fn tick(&mut self, context: &mut Context<'_>) -> io::Result<()> {
         self.silent_ticks += 1;
         let is_waiting = self.awaits_frame || self.peer.is_none();

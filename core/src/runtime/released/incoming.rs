@@ -13,9 +13,9 @@ use crate::limits;
 use crate::shared::buffers::{Buffers, Lent, Pool};
 use seafoam_proto::secure::StreamOpener;
 
-/// Bytes that are read at once.
+/// Size of one read.
 const READ_BYTES: usize = 64 << 10;
-/// The same, on a busy connection.
+/// Size of one read on a busy connection.
 const BUSY_READ_BYTES: usize = 256 << 10;
 /// Time without traffic after which a connection frees the memory that it needed while it was busy.
 const BUSY_TIME: Duration = Duration::from_millis(100);
@@ -89,6 +89,7 @@ impl Incoming {
         if !self.buffer.is_empty() {
             return timeout(limits::GROUP_STALLED, self.read_some(needed)).await?;
         }
+        // A connection that falls idle frees its large buffers.
         if self.is_busy || self.pool.is_some() || self.buffer.capacity() >= BUSY_READ_BYTES {
             if let Ok(outcome) = timeout(BUSY_TIME, self.read_some(needed)).await {
                 return outcome;
@@ -113,6 +114,7 @@ impl Incoming {
         }
     }
 
+    /// Reads once, and decrypts the frames that are now complete.
     async fn read_some(&mut self, needed: usize) -> io::Result<()> {
         // Memory grows with the received bytes, not with the length that a frame announces.
         let missing = needed.saturating_sub(self.plain);

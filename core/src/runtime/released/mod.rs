@@ -70,6 +70,7 @@ pub(super) async fn accepted(shared: &Shared, token: u64, channel: Channel) {
     shared.groups.remove(token);
 }
 
+/// Runs the reader and the writer until either fails or the engine closes the connection.
 async fn serve(shared: &Shared, token: u64, signals: &Signals, channel: Channel) {
     let Parts { stream, seal, arrived } = channel.into_parts();
     let _ = stream.set_nodelay(true); // otherwise small messages are late
@@ -77,10 +78,10 @@ async fn serve(shared: &Shared, token: u64, signals: &Signals, channel: Channel)
     let (reading, writing) = stream.into_split();
     let greeting = seal.as_ref().map(|seal| seal.greeting);
     let (sealer, opener) = seal.map(|seal| (seal.sealer, seal.opener)).unzip();
-    let of = Of { shared, token, signals, greeting };
+    let connection = Connection { shared, token, signals, greeting };
     let incoming = Incoming::new(reading, opener, arrived);
-    let reader = Reader { of, incoming, reported_at: Instant::now() };
-    let writer = Writer { of, stream: writing, sealer };
+    let reader = Reader { connection, incoming, reported_at: Instant::now() };
+    let writer = Writer { connection, stream: writing, sealer };
     let ended = async {
         let closed = pin!(async {
             signals.close.notified().await;
@@ -94,7 +95,7 @@ async fn serve(shared: &Shared, token: u64, signals: &Signals, channel: Channel)
 
 /// What reader and writer of a connection share.
 #[derive(Clone, Copy)]
-struct Of<'a> {
+struct Connection<'a> {
     shared: &'a Shared,
     token: u64,
     signals: &'a Signals,
@@ -102,13 +103,14 @@ struct Of<'a> {
     greeting: Option<Greeting>,
 }
 
-impl Of<'_> {
+impl Connection<'_> {
     /// Passes an input to the engine. Fails if the key of the connection was removed, so that the
     /// sender opens another one.
     fn feed<T>(&self, input: impl FnOnce(&mut Engine, Time) -> T) -> io::Result<T> {
         let outcome = self.shared.feed(|engine, now| {
             self.signals.note_use(now);
-            let is_current = self.greeting.as_ref().is_none_or(|it| engine.has_key_of(it));
+            let is_current =
+                self.greeting.as_ref().is_none_or(|greeting| engine.has_key_of(greeting));
             is_current.then(|| input(engine, now))
         });
         outcome.flatten().ok_or_else(|| ErrorKind::ConnectionAborted.into())
@@ -116,18 +118,19 @@ impl Of<'_> {
 }
 
 struct Writer<'a> {
-    of: Of<'a>,
+    connection: Connection<'a>,
     stream: OwnedWriteHalf,
     sealer: Option<StreamSealer>,
 }
 
 impl Writer<'_> {
     async fn run(mut self) -> io::Result<()> {
-        let Of { token, .. } = self.of;
+        let Connection { token, .. } = self.connection;
         let mut outgoing = Outgoing::default();
         loop {
-            self.of.feed(|engine, now| {
+            self.connection.feed(|engine, now| {
                 engine.take_group_frames(token, &mut |head, payload| outgoing.add(head, payload));
+                // The previous batch has been written, and no frame is left.
                 if outgoing.is_empty() {
                     engine.group_frames_written(now, token);
                 }
@@ -143,10 +146,13 @@ impl Writer<'_> {
     /// Waits for frames to write. Fails if the connection is no longer needed.
     async fn wait(&self, outgoing: &mut Outgoing) -> io::Result<()> {
         let mut unused = Duration::ZERO;
-        while timeout(limits::GROUP_BRIEFLY_IDLE, self.of.signals.write.notified()).await.is_err() {
+        while timeout(limits::GROUP_BRIEFLY_IDLE, self.connection.signals.write.notified())
+            .await
+            .is_err()
+        {
             *outgoing = Outgoing::default(); // frees its buffers
             unused += limits::GROUP_BRIEFLY_IDLE;
-            let is_due = unused >= limits::GROUP_IDLE || self.of.shared.groups.are_many();
+            let is_due = unused >= limits::GROUP_IDLE || self.connection.shared.groups.are_many();
             if is_due && self.is_idle()? {
                 return Err(ErrorKind::TimedOut.into());
             }
@@ -155,12 +161,12 @@ impl Writer<'_> {
     }
 
     fn is_idle(&self) -> io::Result<bool> {
-        self.of.feed(|engine, _| engine.is_group_connection_idle(self.of.token))
+        self.connection.feed(|engine, _| engine.is_group_connection_idle(self.connection.token))
     }
 }
 
 struct Reader<'a> {
-    of: Of<'a>,
+    connection: Connection<'a>,
     incoming: Incoming,
     /// When the engine last learned that a frame is still arriving.
     reported_at: Instant,
@@ -193,12 +199,13 @@ impl<'a> Reader<'a> {
 
     fn report_progress(&mut self) -> io::Result<()> {
         self.reported_at = Instant::now();
-        self.of.feed(|engine, _| engine.group_frame_arriving(self.of.token))
+        self.connection.feed(|engine, _| engine.group_frame_arriving(self.connection.token))
     }
 
-    /// Reads until a large frame is complete, and returns the room that it takes.
+    /// Reads until a large frame is complete, and returns its share of the memory for large
+    /// messages.
     async fn read_large(&mut self, needed: usize) -> io::Result<Share<'a>> {
-        let shared = self.of.shared;
+        let shared = self.connection.shared;
         let mut room = shared.groups.room.share();
         while self.incoming.bytes().len() < needed {
             if self.incoming.bytes().len() >= LARGE_BYTES {
@@ -209,7 +216,7 @@ impl<'a> Reader<'a> {
                     self.report_progress()?;
                 }
             }
-            self.of.signals.note_use(shared.now());
+            self.connection.signals.note_use(shared.now());
             let next = needed.min(self.incoming.bytes().len() + LARGE_BYTES);
             let part = async {
                 while self.incoming.bytes().len() < next {
@@ -217,6 +224,7 @@ impl<'a> Reader<'a> {
                 }
                 io::Result::Ok(())
             };
+            // Other messages wait for the reserve, so a slow sender must not keep it.
             if room.is_reserved() {
                 timeout(limits::GROUP_TURN, part).await??;
             } else {
@@ -230,9 +238,9 @@ impl<'a> Reader<'a> {
     /// them all at once.
     fn pass_on_batch(&mut self) -> io::Result<()> {
         let Some(batch) = GroupRun::find(self.incoming.bytes()) else { return Ok(()) };
-        let Of { shared, token, .. } = self.of;
+        let Connection { shared, token, .. } = self.connection;
         // Under the engine's lock, so that no later event overtakes the messages.
-        self.of.feed(|engine, now| {
+        self.connection.feed(|engine, now| {
             let accepted = engine.handle_group_batch(now, token, batch, self.incoming.bytes());
             let Some((group, sender)) = accepted else { return };
             let events =
@@ -263,9 +271,9 @@ impl<'a> Reader<'a> {
         let mut waiting = std::mem::take(frames).into_iter();
         let mut next = waiting.next();
         while next.is_some() {
-            let is_open = self.of.feed(|engine, now| {
+            let is_open = self.connection.feed(|engine, now| {
                 while let Some(frame) = next.take() {
-                    match engine.handle_group_frame(now, self.of.token, frame) {
+                    match engine.handle_group_frame(now, self.connection.token, frame) {
                         GroupFlow::Continue => next = waiting.next(),
                         GroupFlow::Full(frame) => {
                             next = Some(frame);
@@ -280,7 +288,7 @@ impl<'a> Reader<'a> {
                 return Err(ErrorKind::ConnectionAborted.into());
             }
             if next.is_some() {
-                self.of.signals.read.notified().await;
+                self.connection.signals.read.notified().await;
             }
         }
         Ok(())

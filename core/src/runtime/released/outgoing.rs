@@ -45,7 +45,7 @@ impl Outgoing {
                     IoSlice::advance_slices(&mut rest, taken);
                 }
                 stream.write_all(&self.sealed).await?;
-                share_thread(self.sealed.len()).await;
+                yield_after_long_write(self.sealed.len()).await;
             }
         }
         while !rest.is_empty() {
@@ -54,7 +54,7 @@ impl Outgoing {
                 return Err(io::ErrorKind::WriteZero.into());
             }
             IoSlice::advance_slices(&mut rest, written);
-            share_thread(written).await;
+            yield_after_long_write(written).await;
         }
         if self.frames.len() < self.sealed.capacity() / 16 {
             self.sealed = Vec::new(); // short messages must not keep the memory of a long one
@@ -65,7 +65,7 @@ impl Outgoing {
 }
 
 /// Lets other sockets and timers run after a long write. Tokio would allow 128 writes before them.
-async fn share_thread(written: usize) {
+async fn yield_after_long_write(written: usize) {
     if written >= TOTAL_BYTES {
         tokio::task::yield_now().await;
     }

@@ -112,6 +112,8 @@ impl Shared {
         self.after_end(Ok(()))
     }
 
+    /// Returns a [`Pending`] that yields `result` once [`Closing::finish`](super::Closing::finish)
+    /// has run.
     fn after_end<T: Send + 'static>(&self, result: Result<T>) -> Pending<T> {
         let mut last_calls = self.closing.last_calls.lock();
         if last_calls.has_left {
@@ -129,7 +131,7 @@ impl Shared {
         }
     }
 
-    /// Makes calls fail. Returns false if they already did.
+    /// Marks the cluster as closed, so that new calls fail. Returns false if it was closed already.
     fn mark_closed(&self, error: Option<&Error>) -> bool {
         let mut reason = self.closing.reason.lock();
         let is_first = !self.closing.is_closed.load(Ordering::Acquire);
@@ -140,6 +142,8 @@ impl Shared {
         is_first
     }
 
+    /// Signals the runtime to stop the engine, and completes the calls that wait for holds. Only
+    /// the first call has an effect.
     fn stop_engine(&self, error: Option<&Error>) {
         if self.closing.is_stopped.swap(true, Ordering::AcqRel) {
             return;

@@ -72,6 +72,7 @@ impl Mailbox {
         self.push(command).into_iter().for_each(Waker::wake);
     }
 
+    /// Queues a command. Returns the task's waker if the task sleeps.
     fn push(&self, command: Command) -> Option<Waker> {
         let (commands, waker) = &mut *self.state.lock();
         commands.push(command);
@@ -89,7 +90,8 @@ impl Mailbox {
         *waker = None;
     }
 
-    /// Lets the next command wake the task. Returns false if one is waiting.
+    /// Registers the task's waker for the next command. Returns false, and registers nothing, if a
+    /// command is already queued.
     pub(crate) fn sleep(&self, task: &Waker) -> bool {
         let (commands, waker) = &mut *self.state.lock();
         *waker = commands.is_empty().then(|| task.clone());

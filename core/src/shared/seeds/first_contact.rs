@@ -76,18 +76,21 @@ impl Shared {
         let evidence = self.seeds.evidence(&members);
         let is_conclusive = SeedEvidence::is_conclusive(evidence.iter().copied());
         let reason = (state.is_open() && !is_conclusive).then(|| Arc::from(self.explain_seeds()));
-        let is_known = self.feed(|engine, now| {
+        let are_seeds_settled = self.feed(|engine, now| {
             if state.is_open() {
                 state.is_open.store(!is_conclusive, Ordering::Release);
                 engine.set_unreached_seeds(now, reason);
             }
             engine.unreached_seeds().is_none()
         });
-        let is_known = is_known == Some(true);
+        let are_seeds_settled = are_seeds_settled == Some(true);
         let is_listing_clear = self.arbiter_doubt().is_none();
         let has_others = self.view.read().healthy_count() > 1;
-        let has_joined = is_known && has_others && (is_listing_clear || !evidence.is_empty());
-        if has_joined || (is_known && is_listing_clear) {
+        // Without seeds, only the arbiter's list can show that the members found so far are the
+        // cluster.
+        let has_joined =
+            are_seeds_settled && has_others && (is_listing_clear || !evidence.is_empty());
+        if has_joined || (are_seeds_settled && is_listing_clear) {
             let was_in_doubt = state.is_in_doubt.swap(false, Ordering::AcqRel);
             if was_in_doubt && evidence.is_empty() {
                 self.feed(EngineExt::end_arbiter_search);
@@ -99,7 +102,7 @@ impl Shared {
             });
         }
         // A seed that refuses the connection can be a server that restarts, so the warning remains.
-        let is_only_seed = evidence.iter().all(|it| *it == SeedEvidence::OwnAddress);
+        let is_only_seed = evidence.iter().all(|seed| *seed == SeedEvidence::OwnAddress);
         if has_joined || (is_only_seed && is_listing_clear) {
             state.may_warn.store(false, Ordering::Release);
         }
@@ -158,7 +161,8 @@ impl Shared {
         }
     }
 
-    /// Returns whether it has logged the warning, which happens once.
+    /// Logs the warning about a lost message, if the application has sent one and the warning is
+    /// still due. Returns whether it did.
     fn warn_once(&self, reason: impl Fn() -> String) -> bool {
         let FirstContact { may_warn, has_sent, .. } = &self.seeds.first_contact;
         let warns = has_sent.load(Ordering::Acquire) && may_warn.swap(false, Ordering::AcqRel);
@@ -186,12 +190,12 @@ impl Shared {
         }
     }
 
-    /// Describes the state of each seed.
     /// Returns why this node stays outside the cluster, if another process has its name.
     pub(crate) fn name_wait(&self) -> Option<String> {
         self.view.read().name_wait.clone()
     }
 
+    /// Describes the state of each seed.
     pub(crate) fn explain_seeds(&self) -> String {
         if let Some(reason) = self.name_wait() {
             return reason; // the seeds respond, but this node adds no members
