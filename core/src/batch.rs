@@ -314,14 +314,14 @@ impl Writer<'_> {
         self.since(at)
     }
 
-    /// Writes one field of an event.
+    /// Appends one text or payload of an event.
     #[inline(always)] // half of the time that an event takes
     fn text(&mut self, text: Option<FlatText<'_>>, flat: &FlatEvent<'_>) -> Span {
         let bytes = match text {
             Some(FlatText::Bytes(bytes)) => bytes,
             Some(FlatText::Label(label)) => own_label(label, flat).as_bytes(),
             Some(FlatText::Names(names)) => {
-                return self.lines(names.iter().map(|it| it.as_bytes()));
+                return self.lines(names.iter().map(|name| name.as_bytes()));
             }
             Some(FlatText::Pair(first, second)) => return self.lines([first, second].into_iter()),
             None => &[],
@@ -351,22 +351,24 @@ impl Writer<'_> {
 #[derive(Default)]
 struct Nodes<'batch> {
     all: Vec<&'batch Arc<Node>>,
-    /// The numbers of all nodes but the last [`FEW`], which are found faster one by one.
+    /// The numbers of all nodes but the last [`RECENT_NODES`], which are found faster one by one.
     numbers: HashMap<*const Node, u32>,
 }
 
-const FEW: usize = 16;
+const RECENT_NODES: usize = 16;
 
 impl<'batch> Nodes<'batch> {
+    /// Returns the number of a node in the batch, and adds the node if it is new.
     fn number(&mut self, node: &'batch Arc<Node>) -> u32 {
-        let recent = self.all.len().saturating_sub(FEW);
+        let recent = self.all.len().saturating_sub(RECENT_NODES);
         if let Some(index) = self.all[recent..].iter().rposition(|other| Arc::ptr_eq(other, node)) {
             return (recent + index) as u32;
         }
         if let Some(number) = self.numbers.get(&Arc::as_ptr(node)) {
             return *number;
         }
-        if self.all.len() >= FEW {
+        // The oldest of the recent nodes moves to the hash map.
+        if self.all.len() >= RECENT_NODES {
             self.numbers.insert(Arc::as_ptr(self.all[recent]), recent as u32);
         }
         self.all.push(node);

@@ -292,7 +292,7 @@ impl Map {
         infos.into_iter().flatten().any(|info| info.name == self.name && info.may_be_held)
     }
 
-    /// Returns the local entries in parts, between which the engine is not locked.
+    /// Returns the local entries page by page. The engine is not locked between two pages.
     fn pages(&self, prefix: &str) -> impl Iterator<Item = Result<MapPage>> + use<> {
         let (shared, id, prefix) = (Arc::clone(&**self.shared), self.id, prefix.to_owned());
         let mut after = Some(String::new());
@@ -330,7 +330,8 @@ pub struct MapWatch {
     prefix: String,
     cursor: Vec<u8>,
     events: VecDeque<MapEvent>,
-    /// It outlasts a timeout, because it keeps passing the changes of other keys.
+    /// The call in progress. It is kept after a timeout, because it keeps advancing past the
+    /// changes of other keys.
     call: Option<Pending<MapChanges>>,
 }
 
@@ -362,12 +363,16 @@ impl MapWatch {
         Ok(self.events.pop_front())
     }
 
+    /// Returns the call in progress, or starts one at the cursor.
     fn call(&mut self) -> &mut Pending<MapChanges> {
         self.call.get_or_insert_with(|| self.map.changes(&self.prefix, &self.cursor))
     }
 
     fn store(&mut self, changes: Result<MapChanges>) -> Result<()> {
         self.call = None;
-        changes.map(|changes| (self.events, self.cursor) = (changes.events.into(), changes.cursor))
+        let changes = changes?;
+        self.events = changes.events.into();
+        self.cursor = changes.cursor;
+        Ok(())
     }
 }

@@ -67,6 +67,7 @@ pub(crate) fn wait_until_unread() {
     }
 }
 
+/// Blocks until the reader of standard output has closed it.
 fn wait_for_end_of_reader() -> io::Result<()> {
     let queue = rustix::event::kqueue::kqueue()?;
     // With `EV_CLEAR`, free room is reported once for each change, and not all the time.

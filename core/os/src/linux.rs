@@ -34,17 +34,17 @@ pub(crate) fn boot_time() -> Duration {
     static SUSPENDED: AtomicU64 = AtomicU64::new(0);
     // In this order: if the thread is paused between the two calls, it measures too little
     // suspension, never too much.
-    let with = nanos_of(ClockId::Boottime);
-    let seen = with.saturating_sub(nanos_of(ClockId::Monotonic));
+    let with_suspension = nanos_of(ClockId::Boottime);
+    let measured = with_suspension.saturating_sub(nanos_of(ClockId::Monotonic));
     let mut suspended = SUSPENDED.load(Ordering::Relaxed);
-    if seen > suspended {
+    if measured > suspended {
         // Rare, so that the threads do not compete for this cache line.
-        suspended = SUSPENDED.fetch_max(seen, Ordering::Relaxed).max(seen);
+        suspended = SUSPENDED.fetch_max(measured, Ordering::Relaxed).max(measured);
     }
     Duration::from_nanos(nanos_of(ClockId::MonotonicRaw) + suspended)
 }
 
-/// By number, because glibc has the function only since 2.25 (getrandom(2)).
+/// Calls getrandom(2) by its number, because glibc has the function only since 2.25.
 pub(crate) fn fill_random(mut bytes: &mut [u8]) -> bool {
     while !bytes.is_empty() {
         // SAFETY: the kernel writes at most `len` bytes to the buffer, which is borrowed mutably.
@@ -174,8 +174,8 @@ pub(crate) fn prefer_public_source(socket: &Socket) -> io::Result<()> {
     set_option(socket, libc::IPPROTO_IPV6, libc::IPV6_ADDR_PREFERENCES, public)
 }
 
-/// Reads datagrams with recvmmsg(2). Returns whether there may be more of them: if not all places
-/// were filled, the call has seen that no other one waits, which saves a second call.
+/// Reads datagrams with recvmmsg(2). Returns whether more may be queued: if the inbox is not full,
+/// the queue was empty, which saves a second call.
 pub(crate) fn read_datagrams(socket: &UdpSocket, inbox: &mut Inbox) -> io::Result<bool> {
     let mut senders = [(); Inbox::DATAGRAMS].map(|()| SockAddrStorage::zeroed());
     // SAFETY: these structures of numbers and pointers may be zero.

@@ -82,7 +82,7 @@ pub(crate) fn keep_library_loaded() -> bool {
 }
 
 pub(crate) fn leave_signals() {
-    const OWN: [c_int; 7] = [
+    const SYNCHRONOUS: [c_int; 7] = [
         libc::SIGSEGV,
         libc::SIGBUS,
         libc::SIGFPE,
@@ -95,7 +95,7 @@ pub(crate) fn leave_signals() {
     unsafe {
         let mut signals = std::mem::zeroed();
         libc::sigfillset(&raw mut signals);
-        for signal in OWN {
+        for signal in SYNCHRONOUS {
             libc::sigdelset(&raw mut signals, signal);
         }
         libc::pthread_sigmask(libc::SIG_BLOCK, &raw const signals, std::ptr::null_mut());
@@ -133,6 +133,7 @@ pub(crate) fn write_to_stderr(text: &[u8]) -> io::Result<()> {
     write_all(io::stderr().as_fd(), text)
 }
 
+/// Writes all bytes, and waits if the file is non-blocking and full.
 fn write_all(file: BorrowedFd<'_>, mut text: &[u8]) -> io::Result<()> {
     while !text.is_empty() {
         match rustix::io::write(file, text) {
@@ -168,6 +169,7 @@ pub(crate) fn forks() -> u32 {
     FORKS.load(Ordering::Relaxed)
 }
 
+/// Runs in the child after each fork: counts the fork, and closes the registered descriptors.
 extern "C" fn in_child() {
     FORKS.fetch_add(1, Ordering::Relaxed);
     for place in &DESCRIPTORS {
@@ -261,6 +263,7 @@ pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
     }
 }
 
+/// Returns whether an error means that the file system cannot sync a directory.
 fn is_unsupported(error: &io::Error) -> bool {
     // The last two differ on macOS.
     let codes = [libc::EINVAL, libc::EBADF, libc::ENOSYS, libc::EOPNOTSUPP, libc::ENOTSUP];
@@ -332,6 +335,7 @@ impl LocalListener {
             if error.kind() != io::ErrorKind::AddrInUse || !is_abandoned(path) {
                 return Err(error);
             }
+            // The file was left by a process that has exited.
             fs::remove_file(path)?;
             socket.bind(&address)?;
         }

@@ -182,6 +182,7 @@ pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
     }
 }
 
+/// Creates one directory that only its owner, the system and administrators can access.
 fn create_folder(path: &Path) -> io::Result<()> {
     /// Full access for the owner, the system and administrators, also to new files in the folder.
     /// Nothing is inherited from the parent (P). CPython uses the same text for `os.mkdir` with mode
@@ -433,6 +434,7 @@ fn set_option(socket: &Socket, option: i32) -> io::Result<()> {
     if failed == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
+/// Sets a mode of a socket with `WSAIoctl`.
 fn control<T>(socket: &Socket, code: u32, value: &T) -> io::Result<()> {
     let socket = socket.as_raw_socket() as WinSock::SOCKET;
     let (input, length) = (std::ptr::from_ref(value).cast(), size_of::<T>() as u32);

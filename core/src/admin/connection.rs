@@ -94,6 +94,7 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
     .await;
 }
 
+/// Serves the HTTP requests of one connection. A connection on a spare place gets only one.
 async fn serve(stream: Box<dyn Stream>, state: Arc<State>, place: Place, activity: Arc<Activity>) {
     let mut stream = TimeoutStream::new(Box::into_pin(stream));
     stream.set_write_timeout(Some(WRITE_TIME));
@@ -124,7 +125,8 @@ async fn linger(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
 
 /// Keeps a connection busy until the body of its response has ended.
 fn holding(response: Response<Body>, busy: Busy) -> Response<Body> {
-    // `map_frame` would lose the length of the body.
+    // The closure is never called: it only owns `busy` for as long as the body exists. `map_frame`
+    // would lose the length of the body.
     let hold = move |never| {
         let _busy = &busy;
         never
@@ -132,6 +134,7 @@ fn holding(response: Response<Body>, busy: Busy) -> Response<Body> {
     response.map(|body| body.map_err(hold).boxed_unsync())
 }
 
+/// Checks the access of a request, and runs the handler of its route.
 async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome {
     let (mut name, mut method, mut path) = ("", request.method(), request.uri().path());
     check_one_host(&request)?;
@@ -182,7 +185,7 @@ async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome
     .await
 }
 
-/// Splits `/from/NAME/members` into the name of the member that is asked, and the rest.
+/// Splits `/from/NAME/members` into `NAME` and `/members`. Any other path has an empty name.
 fn chosen(path: &str) -> (&str, &str) {
     let rest = path.strip_prefix("/from/");
     rest.and_then(|rest| rest.split_at_checked(rest.find('/')?)).unwrap_or(("", path))

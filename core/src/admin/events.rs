@@ -51,6 +51,7 @@ impl Body for EventBody {
                 Poll::Ready(None) | Poll::Pending => break,
             }
         }
+        // A line that begins with a colon is a comment, which clients ignore.
         if text.is_empty() {
             ready!(self.keep_alive.poll_tick(context));
             text.push_str(":\n\n");

@@ -59,6 +59,8 @@ pub(super) struct Explanation {
     pub(super) fix: String,
 }
 
+/// Describes the first listed failure of a function, and names the members that fail in the same
+/// way. Returns `None` if there is no failure.
 pub(super) fn explain(function: &FailingFunction) -> Option<Explanation> {
     let (member, last) = function.failures.first()?;
     let subject = match &function.job {
@@ -86,9 +88,10 @@ pub(super) fn explain(function: &FailingFunction) -> Option<Explanation> {
             },
         ),
     };
-    let is_alike = |it: &Failure| (it.kind, it.is_blocked) == (last.kind, last.is_blocked);
+    let is_alike =
+        |failure: &Failure| (failure.kind, failure.is_blocked) == (last.kind, last.is_blocked);
     let alike = function.failures.iter().filter(|(_, failure)| is_alike(failure));
-    let mut members = Vec::from_iter(alike.map(|(member, _)| &**member));
+    let mut members: Vec<_> = alike.map(|(member, _)| &**member).collect();
     members.compact_sort();
     members.dedup();
     let mut title = format!("{subject} {verb} on {}", list(&members, NAMED));
@@ -115,7 +118,8 @@ pub(super) fn add_to_work(
     only: Option<&str>,
 ) -> Vec<Object> {
     let mut described = Vec::new();
-    let is_wanted = |it: &&FailingFunction| only.is_none_or(|name| it.job.as_deref() == Some(name));
+    let is_wanted =
+        |function: &&FailingFunction| only.is_none_or(|name| function.job.as_deref() == Some(name));
     for function in failures.functions.iter().filter(is_wanted) {
         let Some(explanation) = explain(function) else { continue };
         if let Some(job) = &function.job {
@@ -130,16 +134,19 @@ pub(super) fn add_to_work(
     described
 }
 
-/// Gives the reason for a job whose members all pause or hang. Nobody wants such a job, so the survey can lack it.
+/// Sets the reason why a job is idle if all its members pause or hang. Such a job has no candidate,
+/// so it is added to `jobs` if the survey lacks it.
 fn explain_pause(jobs: &mut Vec<JobWork>, name: &Arc<str>, function: &FailingFunction) {
-    if function.successor.is_some() || function.failures.iter().any(|(_, it)| it.is_running) {
+    if function.successor.is_some()
+        || function.failures.iter().any(|(_, failure)| failure.is_running)
+    {
         return;
     }
     let state = |(member, failure): &(Arc<str>, Failure)| {
         format!("{member} {}", if failure.is_blocked { "hangs" } else { "pauses after a failure" })
     };
     let unable = function.failures.iter().filter(|(_, failure)| !failure.is_passed_over);
-    let states = Vec::from_iter(unable.map(state));
+    let states: Vec<_> = unable.map(state).collect();
     if states.is_empty() {
         return;
     }
@@ -147,7 +154,7 @@ fn explain_pause(jobs: &mut Vec<JobWork>, name: &Arc<str>, function: &FailingFun
     let has_failed = |name: &Arc<str>| function.failures.iter().any(|(member, _)| member == name);
     match jobs.iter_mut().find(|job| job.name == *name) {
         Some(job) => {
-            let is_moving = job.idle.as_ref().is_some_and(|it| it.reason == IdleReason::Moving);
+            let is_moving = job.idle.as_ref().is_some_and(|idle| idle.reason == IdleReason::Moving);
             if is_moving && job.candidates.iter().all(has_failed) {
                 job.idle = idle;
             }
@@ -176,6 +183,6 @@ fn describe(function: &FailingFunction, explanation: &Explanation) -> Object {
         "title": &explanation.title,
         "detail": sentence(&explanation.detail),
         "fix": sentence(&explanation.fix),
-        "members": Vec::from_iter(function.failures.iter().map(member)),
+        "members": function.failures.iter().map(member).collect::<Vec<_>>(),
     })
 }

@@ -65,6 +65,6 @@ pub(super) async fn presence(asked: Asked) -> Outcome {
         engine.subject_call(now, group, SubjectCall::List { pattern, ticket })
     });
     let all = listing.await?;
-    let entries = Vec::from_iter(all.iter().take(limit).map(json::presence_entry));
+    let entries: Vec<_> = all.iter().take(limit).map(json::presence_entry).collect();
     respond(object!({"count": all.len(), "entries": entries}))
 }

@@ -38,6 +38,8 @@ pub(super) struct Guard {
 }
 
 impl Guard {
+    /// Returns the checks for the configured address and token.
+    ///
     /// # Errors
     /// `invalid_config` if the file of the token cannot be read, or if the token is too short.
     pub(super) fn new(settings: &Settings) -> Result<Self> {
@@ -79,6 +81,7 @@ impl Guard {
             }
             Some(_) | None => {}
         }
+        // Without `Origin`, there is no web page to compare with `Host`.
         let (Some(origin), host) = (text(request, &ORIGIN), host.unwrap_or_default()) else {
             return Ok(());
         };
@@ -155,6 +158,7 @@ impl Guard {
     }
 }
 
+/// Returns the token in the header `Authorization`.
 fn bearer<B>(request: &Request<B>) -> Option<&str> {
     let (scheme, given) = text(request, &AUTHORIZATION)?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then_some(given.trim())
@@ -181,6 +185,8 @@ fn unauthorized(why: &str) -> Failure {
         .with_header(WWW_AUTHENTICATE, "Bearer")
 }
 
+/// Returns the value of a header. One that is not ASCII becomes `?`, so that it still counts as
+/// present.
 fn text<'a, B>(request: &'a Request<B>, name: &HeaderName) -> Option<&'a str> {
     request.headers().get(name).map(|value| value.to_str().unwrap_or("?"))
 }
@@ -201,6 +207,7 @@ fn is_equal(one: &[u8], other: &[u8]) -> bool {
     ctutils::CtEq::ct_eq(one, other).to_bool()
 }
 
+/// Reads and validates the token in `admin_token_file`.
 fn read_token(path: &str) -> Result<Zeroizing<Vec<u8>>> {
     let what = format!("admin_token_file = {path:?}");
     let bytes = crate::runtime::read_secret(path, &what)?;
@@ -220,6 +227,8 @@ fn narrow(bytes: &[u8]) -> Zeroizing<Vec<u8>> {
     let marks: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
     let bytes = marks.iter().find_map(|mark| bytes.strip_prefix(*mark)).unwrap_or(bytes);
     let (units, odd) = bytes.as_chunks::<2>();
+    // ASCII in UTF-16 has one zero byte in each unit, so `|` gives the character in either byte
+    // order.
     let is_wide = odd.is_empty() && units.iter().all(|unit| unit.contains(&0));
     Zeroizing::new(if is_wide {
         units.iter().map(|[a, b]| a | b).collect()

@@ -135,6 +135,8 @@ impl Observation<'_> {
         lost.map(|(number, _)| number).collect()
     }
 
+    /// Returns the headlines about lost datacenters, about dead, suspected and stuck members, and
+    /// about one-way links.
     fn of_members(&self) -> Vec<Headline> {
         let mut found = Vec::new();
         let mut add = |check, state, title: String, detail: &str| {
@@ -145,6 +147,7 @@ impl Observation<'_> {
             let title = format!("Datacenter {number} is lost");
             add("datacenter", HealthState::Problem, title, "None of its members answers.");
         }
+        // Members of a lost datacenter are covered by its headline.
         let named = |has: fn(&ObservedMember<'_>) -> bool| -> Vec<&str> {
             let others = self.members.iter().filter(|member| !lost.contains(&member.datacenter));
             others.filter(|member| has(member)).map(|member| member.name).collect()
@@ -183,6 +186,7 @@ impl Observation<'_> {
     }
 }
 
+/// Returns the headline about the quorum, or `None` if nothing is missing.
 fn of_quorum(quorum: &Validity) -> Option<Headline> {
     use HealthState::{Problem, Warning};
     let Validity { state, seen, needed, missing, .. } = quorum;

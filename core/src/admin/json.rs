@@ -97,7 +97,7 @@ fn with_payload(object: Object, bytes: &[u8]) -> Object {
 
 pub(super) fn receipt(Receipt { label, confirmed, missing }: &Receipt) -> Object {
     let [confirmed, missing] =
-        [confirmed, missing].map(|nodes| Vec::from_iter(nodes.iter().map(|node| &node.name)));
+        [confirmed, missing].map(|nodes| nodes.iter().map(|node| &node.name).collect::<Vec<_>>());
     object!({"label": label, "confirmed": confirmed, "missing": missing})
 }
 

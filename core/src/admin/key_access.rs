@@ -73,6 +73,7 @@ impl Realm {
         })
     }
 
+    /// Derives the token of this realm from a key.
     pub(super) fn token_of(&self, key: &Key) -> Zeroizing<String> {
         let secret = key.derive(&format!("seafoam admin 1 {}", self.name()));
         Zeroizing::new(Base64UrlUnpadded::encode_string(&*secret))
@@ -109,5 +110,6 @@ pub(super) fn needs_key(route: &Route, query: &Query) -> Result<bool, Failure> {
     }
     let kinds = query.words("kinds", EventKind::ALL)?;
     let has_payload = |kind| matches!(kind, EventKind::Broadcast | EventKind::Message);
+    // An empty list selects all kinds, including those with payloads.
     Ok(kinds.is_empty() || kinds.into_iter().any(has_payload))
 }

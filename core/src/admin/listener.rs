@@ -78,7 +78,7 @@ impl Listener {
         match self {
             Self::Tcp { listener, .. } => {
                 let (stream, _) = listener.accept().await?;
-                let _ = stream.set_nodelay(true); // an answer that is a little later is still one
+                let _ = stream.set_nodelay(true); // a failure only delays responses slightly
                 Ok(Box::new(stream))
             }
             Self::Local { listener, .. } => Ok(Box::new(listener.accept().await?)),
@@ -93,7 +93,7 @@ pub(super) fn refused(address: &str, error: &io::Error, advice: &str) -> Error {
     Error::new(code, format!("{address}: {error}{advice}"))
 }
 
-/// Returns the same error for the value of `admin_address`.
+/// Returns the error for an address that cannot be bound, with `admin_address` as its cause.
 fn key_refused(address: &str, error: &io::Error, advice: &str) -> Error {
     refused(&format!("admin_address = {address}"), error, advice)
         .with_cause(Cause::Key("admin_address"))

@@ -78,17 +78,19 @@ impl Selection {
     }
 }
 
+/// Responds with the selected members: in one piece if there are few, and as a stream otherwise.
 pub(super) fn answer(Asked { member, reopen, query, .. }: Asked) -> Outcome {
     let (member, selection) = (&*member, Selection::read(&query)?);
     let mut nodes = member.all_nodes()?;
     nodes.retain(|node| selection.has(node));
     if let Some(group) = query.get("group") {
-        let names = BTreeSet::from_iter(member.groups()?.remove(group).unwrap_or_default());
+        let names: BTreeSet<_> =
+            member.groups()?.remove(group).unwrap_or_default().into_iter().collect();
         nodes.retain(|node| names.contains(&node.name));
     }
     if nodes.len() <= WHOLE {
-        let members = Vec::from_iter(nodes.iter().map(|node| described(member, node)));
-        return respond(rest(member)?.with("members", members));
+        let members: Vec<_> = nodes.iter().map(|node| described(member, node)).collect();
+        return respond(other_fields(member)?.with("members", members));
     }
     let names: Vec<_> = nodes.iter().map(|node| Arc::clone(&node.name)).collect();
     let pieces = Pieces {
@@ -102,15 +104,15 @@ pub(super) fn answer(Asked { member, reopen, query, .. }: Asked) -> Outcome {
 }
 
 /// Returns all fields of the answer except `members`.
-fn rest(member: &dyn Member) -> Result<Object> {
+fn other_fields(member: &dyn Member) -> Result<Object> {
     let problems = member.cluster().ok().map(problems::find).transpose()?;
     Ok(object!({
         "problems": problems.unwrap_or_default(),
         "health": status::health(member)?,
         "local": &member.local_node()?.name,
         "links": json::links(&member.links()?),
-        "groups": Object::from_iter(member.groups()?),
-        "stuck_groups": Object::from_iter(member.stuck_groups()?),
+        "groups": member.groups()?.into_iter().collect::<Object>(),
+        "stuck_groups": member.stuck_groups()?.into_iter().collect::<Object>(),
     }))
 }
 
@@ -136,6 +138,8 @@ impl Pieces {
         let mut text = String::new();
         for name in names.by_ref().take(PIECE) {
             let node = member.node(&name)?;
+            // `node` also matches addresses, and the member may have changed since the list was
+            // made.
             let node = node.filter(|node| node.name == name && self.selection.has(node));
             let Some(node) = node else { continue };
             text.push_str(if self.written == 0 { Self::START } else { "," });
@@ -147,7 +151,8 @@ impl Pieces {
             return Ok(Some(text));
         }
         let start = if self.written == 0 { Self::START } else { "" };
-        let rest = rest(&*member)?.to_json();
+        // The last piece closes the list, and continues the same object with the other fields.
+        let rest = other_fields(&*member)?.to_json();
         Ok(Some(format!("{start}{text}],{}\n", rest.trim_start_matches('{'))))
     }
 }
@@ -160,6 +165,7 @@ impl Body for Pieces {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+        // Every second poll yields, so that other connections run between two pieces.
         self.has_yielded = !self.has_yielded;
         if self.has_yielded {
             context.waker().wake_by_ref();

@@ -65,10 +65,12 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
 /// Renders a sample for each voter that cannot vote, and for each other voter list.
 fn put_voters(text: &mut String, report: &VoterReport) {
     let unable = report.voters.iter().filter(|voter| !voter.state.can_vote());
-    let samples = unable
-        .map(|it| format!("{{voter=\"{}\",state=\"{}\"}} 1", escaped(&it.name), it.state.word()));
+    let samples = unable.map(|voter| {
+        format!("{{voter=\"{}\",state=\"{}\"}} 1", escaped(&voter.name), voter.state.word())
+    });
     put_all(text, ("voter_unable", "gauge", "1 for each voter that cannot vote."), samples);
-    let own = escaped(&Vec::from_iter(report.voters.iter().map(|voter| &*voter.name)).join(","));
+    let own_names: Vec<_> = report.voters.iter().map(|voter| &*voter.name).collect();
+    let own = escaped(&own_names.join(","));
     let samples = report.other_lists.iter().map(|list| {
         let (other, members) = (escaped(&list.names.join(",")), list.members.len());
         format!("{{own=\"{own}\",other=\"{other}\"}} {members}")
@@ -89,8 +91,9 @@ fn put_work(text: &mut String, cluster: &Cluster) -> Result<()> {
         ("job_idle", "name", "On the leader: whether a job has no worker.", work.jobs_idle),
     ];
     for (name, label, about, values) in gauges {
-        let samples =
-            values.iter().map(|(of, value)| format!("{{{label}=\"{}\"}} {value}", escaped(of)));
+        let samples = values
+            .iter()
+            .map(|(subject, value)| format!("{{{label}=\"{}\"}} {value}", escaped(subject)));
         put_all(text, (name, "gauge", about), samples);
     }
     Ok(())
@@ -137,25 +140,25 @@ fn put_maps(text: &mut String, maps: &[MapInfo]) {
 fn put_tasks(text: &mut String, tasks: &[TaskRecord]) {
     type Millis = fn(&TaskRecord) -> Option<u64>;
     let gauges: [(&str, &str, Millis); 5] = [
-        ("start_timestamp", "Start of the last run.", |it| {
-            Some(it.last_run.as_ref()?.started_millis)
+        ("start_timestamp", "Start of the last run.", |task| {
+            Some(task.last_run.as_ref()?.started_millis)
         }),
-        ("duration", "Duration of the last run, if it has ended.", |it| {
-            it.last_run.as_ref()?.duration_millis
+        ("duration", "Duration of the last run, if it has ended.", |task| {
+            task.last_run.as_ref()?.duration_millis
         }),
-        ("success_timestamp", "Scheduled time of the last success, or 0.", |it| {
-            it.last_success_millis.or(Some(0))
+        ("success_timestamp", "Scheduled time of the last success, or 0.", |task| {
+            task.last_success_millis.or(Some(0))
         }),
-        ("failure_timestamp", "Scheduled time of the last failed or lost run, or 0.", |it| {
-            it.last_failure_millis.or(Some(0))
+        ("failure_timestamp", "Scheduled time of the last failed or lost run, or 0.", |task| {
+            task.last_failure_millis.or(Some(0))
         }),
-        ("missed_timestamp", "Scheduled time of the last missed run, or 0.", |it| {
-            it.last_missed_millis.or(Some(0))
+        ("missed_timestamp", "Scheduled time of the last missed run, or 0.", |task| {
+            task.last_missed_millis.or(Some(0))
         }),
     ];
     for (name, about, millis) in gauges {
-        let sample = |it: &TaskRecord| {
-            Some(format!("{{task=\"{}\"}} {}", escaped(&it.name), millis(it)? as f64 / 1000.0))
+        let sample = |task: &TaskRecord| {
+            Some(format!("{{task=\"{}\"}} {}", escaped(&task.name), millis(task)? as f64 / 1000.0))
         };
         put_all(
             text,
@@ -165,7 +168,7 @@ fn put_tasks(text: &mut String, tasks: &[TaskRecord]) {
     }
     let samples = tasks.iter().filter_map(|task| {
         let run = task.last_run.as_ref()?;
-        let [name, member, host] = [&task.name, &run.member, &run.host].map(|it| escaped(it));
+        let [name, member, host] = [&task.name, &run.member, &run.host].map(|label| escaped(label));
         let outcome = run.outcome;
         Some(format!(
             "{{task=\"{name}\",outcome=\"{outcome}\",member=\"{member}\",host=\"{host}\"}} 1"
@@ -178,7 +181,8 @@ fn put_tasks(text: &mut String, tasks: &[TaskRecord]) {
     );
 }
 
-/// Renders the numbers of locks and waiters, and the ages of the oldest locks. A job is meant to last.
+/// Renders the numbers of locks and waiters, and the ages of the oldest locks. The locks of jobs
+/// have no age, because they are meant to last.
 fn put_locks(text: &mut String, locks: &[LockRecord], now_millis: u64) {
     let waiters: u64 = locks.iter().map(|lock| u64::from(lock.waiters)).sum();
     put(text, "locks_held", "gauge", "Locks that are held.", &format!(" {}", locks.len()));
@@ -198,6 +202,7 @@ fn put_locks(text: &mut String, locks: &[LockRecord], now_millis: u64) {
     put_all(text, ("lock_age_seconds", "gauge", "Ages of the oldest locks."), samples);
 }
 
+/// Appends a metric with a single sample.
 fn put(text: &mut String, name: &str, kind: &str, about: &str, value: &str) {
     put_all(text, (name, kind, about), [value]);
 }

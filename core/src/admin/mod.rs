@@ -73,6 +73,7 @@ impl Prepared {
         let Some(address) = &settings.admin_address else { return Ok(None) };
         let mut guard = Guard::new(settings)?;
         let has_keys = !settings.keys.0.is_empty() || settings.keys_file.is_some();
+        // A token or a Unix socket already restricts the access.
         let requires_key = settings.admin_requires_key && guard.is_open();
         if requires_key && !has_keys {
             let text = "admin_requires_key = true needs a key: set keys or keys_file";
@@ -84,7 +85,7 @@ impl Prepared {
             let _inside = runtime.get().enter();
             Listener::bind(address)?
         };
-        if let (true, Listener::Tcp { address, .. }) = (requires_key, &listener) {
+        if requires_key && let Listener::Tcp { address, .. } = &listener {
             guard.require_key(Realm::new(*address)?);
         }
         Ok(Some(Self { runtime, listener, guard, has_keys }))

@@ -19,7 +19,7 @@ use crate::{
 type Fields = &'static [(&'static str, &'static str)];
 
 /// Records that only this endpoint has.
-const OWN: &[(&str, Fields)] = &[
+const ENDPOINT_RECORDS: &[(&str, Fields)] = &[
     (
         "Members",
         &[
@@ -170,8 +170,9 @@ const OWN: &[(&str, Fields)] = &[
 pub(super) fn document() -> Object {
     let paths = ROUTES.iter().map(|Route { path, .. }| {
         let routes = ROUTES.iter().filter(|route| route.path == *path);
-        let operations = routes.map(|it| (it.method.as_str().to_lowercase(), operation(it)));
-        (path, Object::from_iter(operations))
+        let operations =
+            routes.map(|route| (route.method.as_str().to_lowercase(), operation(route)));
+        (path, operations.collect::<Object>())
     });
     let token = object!({"type": "http", "scheme": "bearer"});
     object!({
@@ -181,19 +182,21 @@ pub(super) fn document() -> Object {
             "version": crate::VERSION,
             "description": "State of a running node of a seafoam cluster, and actions on it.",
         }),
-        "paths": Object::from_iter(paths),
+        "paths": paths.collect::<Object>(),
         "components": object!({"schemas": schemas(), "securitySchemes": object!({"token": token})}),
         // A node without a token accepts requests of its own machine.
         "security": vec![object!({"token": Vec::<String>::new()}), object!({})],
     })
 }
 
+/// Returns the OpenAPI operation of a route: its parameters, body and responses.
 fn operation(route: &Route) -> Object {
     let text = || object!({"type": "string"});
-    let chosen = route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
-    let chosen = chosen
+    let in_path =
+        route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
+    let in_path = in_path
         .map(|name| object!({"name": name, "in": "path", "required": true, "schema": text()}));
-    let named = route.parameters.iter().map(|(name, about)| {
+    let in_query = route.parameters.iter().map(|(name, about)| {
         object!({"name": *name, "in": "query", "description": *about, "schema": text()})
     });
     let answer = match route.returns {
@@ -205,7 +208,7 @@ fn operation(route: &Route) -> Object {
     let failure = content("application/json", schema("Failure"));
     let operation = object!({
         "summary": route.about,
-        "parameters": Vec::from_iter(chosen.chain(named)),
+        "parameters": in_path.chain(in_query).collect::<Vec<_>>(),
         "responses": object!({
             "200": object!({"description": "Success", "content": answer}),
             "default": object!({"description": "The request failed. Nothing has changed.", "content": failure}),
@@ -226,6 +229,7 @@ fn content(kind: &str, schema: Object) -> Object {
     object!({}).with(kind, object!({"schema": schema}))
 }
 
+/// Returns the schemas of all named types.
 fn schemas() -> Object {
     let tables: [(&str, Fields); 4] = [
         ("Why", WHY_FIELDS),
@@ -260,8 +264,8 @@ fn schemas() -> Object {
             ),
         ),
         ("Quorum", extended(VALIDITY_FIELDS, &[("is_valid", "bool")])),
-        ("Stats", object!({"type": "object", "properties": Object::from_iter(stats)})),
-        ("Event", object!({"oneOf": Vec::from_iter(kinds)})),
+        ("Stats", object!({"type": "object", "properties": stats.collect::<Object>()})),
+        ("Event", object!({"oneOf": kinds.collect::<Vec<_>>()})),
         ("NodeStatus", words(NodeStatus::ALL)),
         ("NodeRank", words(NodeRank::ALL)),
         ("ValidityState", words(ValidityState::ALL)),
@@ -273,16 +277,17 @@ fn schemas() -> Object {
         ("WorkerState", words(WorkerState::ALL)),
         ("RunOutcome", words(RunOutcome::ALL)),
     ];
-    let records = tables.iter().chain(OWN).chain(WORK_RECORDS);
+    let records = tables.iter().chain(ENDPOINT_RECORDS).chain(WORK_RECORDS);
     records.map(|(name, fields)| (*name, record(fields))).chain(single).collect()
 }
 
+/// Returns the schema of an enum.
 fn words<T: Display>(words: &[T]) -> Object {
-    object!({"type": "string", "enum": Vec::from_iter(words.iter().map(T::to_string))})
+    object!({"type": "string", "enum": words.iter().map(T::to_string).collect::<Vec<_>>()})
 }
 
 fn record(fields: &[(&str, &str)]) -> Object {
-    let properties = Object::from_iter(fields.iter().map(|(name, shape)| (name, schema(shape))));
+    let properties: Object = fields.iter().map(|(name, shape)| (name, schema(shape))).collect();
     object!({"type": "object", "properties": properties})
 }
 

@@ -87,8 +87,14 @@ impl Places {
 /// `may_close` accepts its activity. Returns whether it did.
 fn close_one(open: &mut Open, may_close: impl Fn(bool, Instant) -> bool) -> bool {
     let states = open.iter().map(|(activity, _)| *activity.state()).zip(0..);
-    let first = states.min().filter(|((is_busy, since), _)| may_close(*is_busy, *since));
-    first.map(|(_, index)| open.swap_remove(index).1.abort()).is_some()
+    // `false < true`, so idle connections come first, and among them the oldest.
+    let Some(((is_busy, since), index)) = states.min() else { return false };
+    if !may_close(is_busy, since) {
+        return false;
+    }
+    let (_, task) = open.swap_remove(index);
+    task.abort();
+    true
 }
 
 #[cfg(test)]

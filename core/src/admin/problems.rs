@@ -4,8 +4,8 @@
 use std::sync::{Arc, Weak};
 
 use seafoam_proto::unstable::{
-    ArbiterTrouble, CompactSort, EngineExt, FailureReport, Fill, LinkFault, OtherList, Severity,
-    VoteState, VoterReport, VoterStatus,
+    ArbiterTrouble, CompactSort, EngineExt, FailingFunction, FailureReport, Fill, LinkFault,
+    OtherList, Severity, VoteState, VoterReport, VoterStatus,
 };
 
 use super::health::{Headline, HealthState};
@@ -56,6 +56,7 @@ impl ToJson for Problem {
     }
 }
 
+/// Returns all current problems of a node, in the order in which they are shown.
 pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let quorum = cluster.validity()?;
     let voters = voters::report(cluster)?.map(|report| of_voters(&report, &quorum));
@@ -68,6 +69,7 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let (faults, is_overloaded) = cluster
         .shared
         .with_engine(|engine, now| Ok((engine.link_faults(), engine.is_overloaded(now))))?;
+    // An overloaded node may only seem to have broken links, so it gives no advice about them.
     let links = [LinkFault::Cut, LinkFault::NoTcp, LinkFault::NoUdp, LinkFault::NoInboundUdp]
         .into_iter()
         .filter_map(|kind| of_links(&faults, kind))
@@ -126,13 +128,16 @@ fn of_login(failure: &str) -> Problem {
 }
 
 fn of_failures(report: &FailureReport) -> Vec<Problem> {
-    let mut serious = report.functions.iter().filter(|it| it.severity != Severity::Harmless);
-    let mut found = Vec::from_iter(serious.by_ref().take(NAMED_FUNCTIONS).filter_map(|function| {
+    let mut serious =
+        report.functions.iter().filter(|function| function.severity != Severity::Harmless);
+    let describe = |function: &FailingFunction| {
         let failures::Explanation { title, detail, fix } = failures::explain(function)?;
         let warning = Problem::warning("jobs", &title, &detail, Some(&fix));
         Some(Problem { is_severe: function.severity == Severity::Problem, ..warning })
-    }));
-    if let more @ 1.. = serious.count() {
+    };
+    let mut found: Vec<_> = serious.by_ref().take(NAMED_FUNCTIONS).filter_map(describe).collect();
+    let more = serious.count();
+    if more > 0 {
         let title = format!("Failures in {}", count(more, "more job"));
         found.push(Problem::warning("jobs", &title, "`seafoam work` lists them", None));
     }
@@ -165,9 +170,10 @@ fn of_map(map: MapInfo) -> Option<Problem> {
     Some(Problem { is_severe: true, ..Problem::warning("maps", &title, &detail, None) })
 }
 
+/// Returns one problem for all links with this kind of fault, or `None` if there is no such link.
 fn of_links(faults: &[(Arc<str>, LinkFault)], kind: LinkFault) -> Option<Problem> {
     let affected = faults.iter().filter(|(_, fault)| *fault == kind);
-    let names = Vec::from_iter(affected.map(|(name, _)| &**name));
+    let names: Vec<_> = affected.map(|(name, _)| &**name).collect();
     let (title, detail, fix) = match kind {
         LinkFault::Cut => (
             "No link to",
@@ -200,12 +206,13 @@ fn of_arbiter(ArbiterTrouble { title, detail, fix }: ArbiterTrouble, is_led: boo
     Problem { is_severe: true, blocks_election: !is_led, ..warning }
 }
 
-/// Leaves out what the quorum already shows: missing voters, new ones that wait for them, and its own loss.
+/// Returns the problems of the voters, except for what the headline of the quorum already shows:
+/// missing voters, new ones that wait for them, and the loss of the quorum.
 fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
-    let own = Vec::from_iter(report.voters.iter().map(|voter| Arc::clone(&voter.name)));
-    let mut lists = Vec::from_iter(&report.other_lists);
+    let own: Vec<_> = report.voters.iter().map(|voter| Arc::clone(&voter.name)).collect();
+    let mut lists: Vec<_> = report.other_lists.iter().collect();
     lists.compact_sort_by_key(|list| (!list.blocks, !list.is_unsafe));
-    let mut found = Vec::from_iter(lists.iter().take(NAMED).map(|list| of_list(&own, list)));
+    let mut found: Vec<_> = lists.iter().take(NAMED).map(|list| of_list(&own, list)).collect();
     if lists.iter().any(|list| list.blocks) {
         return found;
     }
@@ -231,9 +238,10 @@ fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
     found
 }
 
-/// The title has both lists, because `seafoam status` prints only the first detail.
+/// Describes a voter list that differs from this node's. The title has both lists, because `seafoam
+/// status` prints only the first detail.
 fn of_list(own: &[Arc<str>], other: &OtherList) -> Problem {
-    let mut members = Vec::from_iter(other.members.iter().take(NAMED).cloned()).join(", ");
+    let mut members = other.members.iter().take(NAMED).cloned().collect::<Vec<_>>().join(", ");
     if other.members.len() > NAMED {
         members += &format!(" and {} more", other.members.len() - NAMED);
     }

@@ -14,7 +14,7 @@ impl Query {
     /// # Errors
     /// Names a parameter that is not among the accepted ones.
     pub(super) fn parse(text: &str, accepted: &[Parameter]) -> Result<Self, Failure> {
-        let pairs = Vec::from_iter(form_urlencoded::parse(text.as_bytes()).into_owned());
+        let pairs: Vec<_> = form_urlencoded::parse(text.as_bytes()).into_owned().collect();
         for (name, _) in &pairs {
             if !accepted.iter().any(|(known, _)| known == name) {
                 let known: Vec<_> = accepted.iter().map(|(known, _)| *known).collect();
@@ -72,7 +72,7 @@ impl Query {
         name: &str,
         all: &[T],
     ) -> Result<Vec<T>, Failure> {
-        let known = || Vec::from_iter(all.iter().map(T::to_string)).join(", ");
+        let known = || all.iter().map(T::to_string).collect::<Vec<_>>().join(", ");
         let given = self
             .all(name)
             .flat_map(|text| text.split(','))

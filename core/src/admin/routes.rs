@@ -47,8 +47,8 @@ pub(super) struct Route {
 }
 
 impl Route {
-    /// Returns the part of `path` that stands for the one in braces, or an empty text if there is
-    /// none. Returns `None` if the path is another one.
+    /// Matches `path` against this route. Returns the decoded value of the part in braces, which is
+    /// empty if the route has none, or `None` if the path does not match.
     fn segment(&self, path: &str) -> Option<String> {
         let (mut wanted, mut given) = (self.path.split('/'), path.split('/'));
         let mut segment = String::new();
@@ -278,7 +278,7 @@ async fn send(asked: Asked) -> Outcome {
 }
 
 async fn list_groups(asked: Asked) -> Outcome {
-    respond(Object::from_iter(asked.member.groups()?))
+    respond(asked.member.groups()?.into_iter().collect::<Object>())
 }
 
 async fn work_report(asked: Asked) -> Outcome {
@@ -355,8 +355,8 @@ async fn perform(asked: &Asked, request: RecordRequest<'_>) -> Outcome {
 
 async fn leader(asked: Asked) -> Outcome {
     let Leader { node, term, lease } = asked.member.leader()?;
-    // A term that does not follow the clock comes from a cluster whose clocks were set back.
-    // After quick changes of the leader, a term is a little ahead of the clock.
+    // A term normally encodes the time at which it began. It does not if the clocks were set back,
+    // and it is slightly ahead of the clock after quick changes of the leader.
     let (start, now) = (term / limits::TERMS_PER_MILLI, now_millis());
     let is_time = node.is_some() && (EARLIEST_MILLIS..=now + 1000).contains(&start);
     respond(object!({
@@ -385,7 +385,7 @@ async fn quorum(asked: Asked) -> Outcome {
 
 async fn stats(asked: Asked) -> Outcome {
     let names = AllStats::ROWS.iter().map(|(name, ..)| name);
-    respond(Object::from_iter(names.zip(asked.cluster()?.all_stats()?.values())))
+    respond(names.zip(asked.cluster()?.all_stats()?.values()).collect::<Object>())
 }
 
 async fn keys(asked: Asked) -> Outcome {
@@ -436,14 +436,15 @@ async fn put_tags(asked: Asked) -> Outcome {
     let given = given.map(|(key, value)| value.map(|value| (key, value)));
     let tags = given.collect::<Option<BTreeMap<_, _>>>().ok_or_else(refused)?;
     asked.cluster()?.set_tags(&tags)?;
-    respond(Object::from_iter(tags))
+    respond(tags.into_iter().collect::<Object>())
 }
 
 async fn patch_tags(asked: Asked) -> Outcome {
     let refused = || Failure::bad_request("the body must be an object of texts and nulls, in JSON");
     let changes = read_texts(&asked.body).ok_or_else(refused)?;
     let changes = changes.iter().map(|(key, value)| (&**key, value.as_deref()));
-    respond(Object::from_iter(asked.cluster()?.shared.change_tags(changes)?))
+    let tags = asked.cluster()?.shared.change_tags(changes)?;
+    respond(tags.into_iter().collect::<Object>())
 }
 
 async fn broadcast(asked: Asked) -> Outcome {

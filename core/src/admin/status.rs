@@ -38,11 +38,13 @@ pub(super) fn health(member: &dyn Member) -> Result<Object> {
         is_election_blocked: problems.iter().any(|problem| problem.blocks_election),
     };
     let headlines = observation.judge();
-    let describe = |it: &Headline| fields!(it; check, title, detail).with("state", it.state.word());
+    let describe = |headline: &Headline| {
+        fields!(headline; check, title, detail).with("state", headline.state.word())
+    };
     Ok(object!({
         "state": headlines.first().map_or(HealthState::Ok, |worst| worst.state).word(),
         "leader": leader.as_ref().map(|node| &node.name),
-        "headlines": Vec::from_iter(headlines.iter().map(describe)),
+        "headlines": headlines.iter().map(describe).collect::<Vec<_>>(),
     }))
 }
 
@@ -109,8 +111,10 @@ fn lasting_obstacle(cluster: &Cluster) -> Result<Option<String>> {
 /// Returns why this node cannot vote, if it is a voter.
 fn own_obstacle(cluster: &Cluster) -> Result<Option<String>> {
     let (node, report) = (cluster.local_node()?, voters::report(cluster)?);
-    let own = report.into_iter().flat_map(|report| report.voters).find(|it| it.name == node.name);
-    Ok(own.filter(|it| !it.state.can_vote()).map(|it| format!("this node {}", it.state.reason())))
+    let voter =
+        report.into_iter().flat_map(|report| report.voters).find(|voter| voter.name == node.name);
+    let unable = voter.filter(|voter| !voter.state.can_vote());
+    Ok(unable.map(|voter| format!("this node {}", voter.state.reason())))
 }
 
 /// Returns why a rolling update must not stop the next voter yet, if this node is a voter.
@@ -118,7 +122,9 @@ fn rollout_obstacle(cluster: &Cluster) -> Result<Option<String>> {
     let (node, Some(report)) = (cluster.local_node()?, voters::report(cluster)?) else {
         return Ok(None);
     };
-    let Some(own) = report.voters.iter().find(|it| it.name == node.name) else { return Ok(None) };
+    let Some(own) = report.voters.iter().find(|voter| voter.name == node.name) else {
+        return Ok(None);
+    };
     let validity = cluster.validity()?;
     if own.state == VoteState::Silent {
         return own_obstacle(cluster); // the silence ends by itself, and hides whether the voter has a term

@@ -85,6 +85,7 @@ impl Scrapes {
         let began = Instant::now();
         // The lock is fair, so only scrapes with an earlier deadline come first.
         let mut last = self.0.lock().await;
+        // Another scrape has completed while this one waited for the lock.
         if let Some((_, records)) = last.as_ref().filter(|(completed, _)| *completed > began) {
             return Ok(Arc::clone(records));
         }

@@ -27,6 +27,7 @@ pub(super) fn read_texts(bytes: &[u8]) -> Option<BTreeMap<String, Option<String>
         };
         members.insert(name, value);
     }
+    // Nothing may follow the object.
     parser.next().is_none().then_some(members)
 }
 
@@ -49,7 +50,9 @@ impl Object {
 
 impl<Name: AsRef<str>, T: ToJson> FromIterator<(Name, T)> for Object {
     fn from_iter<I: IntoIterator<Item = (Name, T)>>(members: I) -> Self {
-        members.into_iter().fold(Self::default(), |all, (name, it)| all.with(name.as_ref(), it))
+        members
+            .into_iter()
+            .fold(Self::default(), |all, (name, value)| all.with(name.as_ref(), value))
     }
 }
 
@@ -119,13 +122,13 @@ impl ToJson for str {
 impl ToJson for Object {
     fn to_json(&self) -> String {
         let members = self.0.iter().map(|(name, json)| format!("{}:{json}", name.to_json()));
-        format!("{{{}}}", Vec::from_iter(members).join(","))
+        format!("{{{}}}", members.collect::<Vec<_>>().join(","))
     }
 }
 
 impl<T: ToJson> ToJson for Vec<T> {
     fn to_json(&self) -> String {
-        format!("[{}]", Vec::from_iter(self.iter().map(T::to_json)).join(","))
+        format!("[{}]", self.iter().map(T::to_json).collect::<Vec<_>>().join(","))
     }
 }
 

@@ -42,10 +42,11 @@ pub(super) async fn states(asked: Asked) -> Outcome {
     let cluster = asked.cluster()?;
     survey(cluster).await?;
     let voters = report(cluster)?.map(|report| report.voters).unwrap_or_default();
-    respond(Vec::from_iter(voters.iter().map(|VoterStatus { name, state, .. }| {
+    let describe = |VoterStatus { name, state, .. }: &VoterStatus| {
         object!({
             "name": name, "state": state.word(), "can_vote": state.can_vote(), "reason": state.reason()})
-    })))
+    };
+    respond(voters.iter().map(describe).collect::<Vec<_>>())
 }
 
 pub(super) async fn add(asked: Asked) -> Outcome {
@@ -62,7 +63,8 @@ pub(super) async fn remove(asked: Asked) -> Outcome {
     change(asked.cluster()?, &VoterChange::Remove(asked.segment.clone())).await
 }
 
-/// Makes one attempt. The engine limits the time for which the leader's response is due.
+/// Asks the leader once to change the voter list, and responds with the progress. The loop ends
+/// because the engine has a time limit for the leader's response.
 async fn change(cluster: &Cluster, change: &VoterChange) -> Outcome {
     let shared = &cluster.shared;
     let token = shared.with_engine(|engine, now| engine.request_voter_change(now, change))?;

@@ -9,9 +9,12 @@ pub fn count(number: usize, noun: &str) -> String {
 /// Returns `a, b and c`, or the first `most` names and the number of the others.
 #[must_use]
 pub fn list(names: &[impl AsRef<str>], most: usize) -> String {
+    // A single remaining name is shown instead of "1 other".
     let shown = if names.len() > most + 1 { most } else { names.len() };
     let mut parts: Vec<_> = names.iter().take(shown).map(|name| name.as_ref().to_owned()).collect();
-    parts.extend((shown < names.len()).then(|| count(names.len() - shown, "other")));
+    if shown < names.len() {
+        parts.push(count(names.len() - shown, "other"));
+    }
     let last = parts.pop().unwrap_or_default();
     if parts.is_empty() { last } else { format!("{} and {last}", parts.join(", ")) }
 }

@@ -34,10 +34,12 @@ impl Handle {
         Self { shared, leadership_callbacks: Arc::default(), first_values, caches: OnceLock::new() }
     }
 
+    /// Closes the cluster. The result arrives when its resources are released.
     pub(crate) fn close(&self) -> Pending<()> {
         if let Err(error) = self.check_home() {
             return Pending::ready(Err(error));
         }
+        // A callback that closes the cluster must not wait for its own return.
         let inside = self.callbacks.is_own_thread() || self.leadership_callbacks.is_own_thread();
         if inside {
             self.callbacks.detach(); // the thread that runs them cannot wait for later calls
@@ -60,6 +62,8 @@ impl Deref for Handle {
 impl Drop for Handle {
     fn drop(&mut self) {
         if self.check_home().is_ok() {
+            // A drop during a panic counts as an exit of the process, so the last will remains in
+            // force.
             self.leaving.is_exiting.fetch_or(std::thread::panicking(), Ordering::Release);
             self.abandon();
         }

@@ -310,7 +310,7 @@ impl Cluster {
     pub fn remove_node(&self, node: &str) -> Result<Arc<Node>> {
         self.shared
             .with_engine(|engine, now| engine.remove_node(now, node))
-            .map(|it| self.unlist(it))
+            .map(|removed| self.unlist(removed))
     }
 
     /// Removes a member that is dead or has left from all tables, and returns it.
@@ -324,7 +324,9 @@ impl Cluster {
     /// # Errors
     /// `unknown_node`; `invalid_config` if the member is alive or suspected; `closed`, `forked`.
     pub fn forget(&self, node: &str) -> Result<Arc<Node>> {
-        self.shared.with_engine(|engine, now| engine.forget(now, node)).map(|it| self.unlist(it))
+        self.shared
+            .with_engine(|engine, now| engine.forget(now, node))
+            .map(|removed| self.unlist(removed))
     }
 
     /// Removes a node from the peers that are stored in `state_dir`.
@@ -506,7 +508,9 @@ impl Cluster {
         self.shared.check()?;
         let insert = |feed: &Events, kinds| self.insert_initial(feed, kinds);
         let beginning = if initial { Beginning::Present(&insert) } else { Beginning::Later };
-        self.shared.callbacks.add(kinds, beginning, callback, |it| self.shared.subscribe(it))
+        self.shared
+            .callbacks
+            .add(kinds, beginning, callback, |options| self.shared.subscribe(options))
     }
 
     /// Puts the events about the present state behind those that `feed` has queued, and adds these

@@ -12,6 +12,7 @@ use crate::sync::Mutex;
 use crate::system::fork::ForkLocal;
 use crate::{Config, Error, Result};
 
+/// The cluster that [`shared`] started last, with its configuration.
 static LAST: ForkLocal<Mutex<Option<(Config, Cluster)>>> = ForkLocal::new(Mutex::default);
 
 /// Returns the cluster of this process. The first call starts it, and blocks until it listens.
@@ -59,6 +60,8 @@ impl Cluster {
         Err(Error::invalid(text))
     }
 
+    /// Describes how the value of `key` in `config` differs from the running cluster. Returns
+    /// `None` if it equals the value at the start or the current one. Never shows a secret.
     fn difference(&self, config: &Config, key: &str) -> Result<Option<String>> {
         let wanted = config.value(key)?;
         if self.shared.first_values.get(key).is_some_and(|first| is_same(key, first, &wanted)) {
@@ -75,7 +78,8 @@ impl Cluster {
     }
 }
 
-/// The order of a list does not matter.
+/// Compares two values of a setting. The order of a list does not matter; `meta` is binary and no
+/// list.
 fn is_same(key: &str, one: &[u8], other: &[u8]) -> bool {
     let [one, other] = [one, other].map(|value| {
         let mut items: Vec<_> = value.split(|byte| *byte == b',' && key != "meta").collect();
@@ -85,7 +89,8 @@ fn is_same(key: &str, one: &[u8], other: &[u8]) -> bool {
     one == other
 }
 
+/// Returns whether a value of `listen_port` (0, one port or a range) includes `port`.
 fn allows_port(ports: &str, port: &str) -> bool {
     let (first, last) = ports.split_once('-').unwrap_or((ports, ports));
-    ports == "0" || [first, port, last].map(|it| it.parse::<u16>().ok()).is_sorted()
+    ports == "0" || [first, port, last].map(|number| number.parse::<u16>().ok()).is_sorted()
 }

@@ -79,6 +79,7 @@ pub(crate) fn start(
     let (promise, pending) = pending();
     let engine_thread = thread.handle().clone();
     let stand_ins = StandIns::of(config, &settings);
+    // Only the shared cluster of a process keeps its first values, for `check_shared`.
     let keys = ALL_CONFIG_KEYS.iter().filter(|_| config.is_for_workers());
     let values = keys.filter_map(|key| Some((key.name, config.value(key.name).ok()?))).collect();
     engine_thread.spawn(log.mark_task(async move {
@@ -91,6 +92,7 @@ pub(crate) fn start(
     pending
 }
 
+/// Starts a node that only votes, for [`StandIns::watch`].
 fn start_stand_in(config: &Config) -> impl Future<Output = Result<(Arc<Shared>, Cluster)>> + use<> {
     let starting = start(config, None, &Arc::new(Listeners::new()));
     async move { starting.await.map(|cluster| (Arc::clone(&**cluster.shared), cluster)) }
@@ -124,6 +126,7 @@ async fn bring_up(
     // Releases everything when the cluster closes, and then completes the calls of `close`. These wait only briefly
     // for an engine that stays for work.
     engine_thread.spawn(outlets.log.mark_task(async move {
+        // The engine ends first, unless it stays for work: then it ends after `close` has completed.
         let mut engine = Some((running, thread));
         let stays = shared.closing.outlasts_close().await;
         let mut stopped_thread = None;

@@ -13,8 +13,8 @@ pub(crate) const CONTAINER_ADVICE: &str = "Replicas in other containers would ge
     only container.";
 
 impl Shared {
-    /// Precedes each call for something exclusive. Warns once, or fails with `not_valid` under the defaults of
-    /// version 0.3.
+    /// Call this before each exclusive operation. In a container without an arbiter, it warns once,
+    /// or fails with `not_valid` under the defaults of version 0.3.
     pub(crate) fn check_container(&self) -> Result<()> {
         if !self.machine.may_miss_replicas.load(Ordering::Relaxed) {
             return Ok(());

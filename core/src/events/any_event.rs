@@ -114,7 +114,9 @@ impl AnyEvents {
 
     /// Adds kinds to the subscription. A group always has all of its kinds.
     pub fn add_kinds(&self, kinds: EventKinds) {
-        self.of_cluster().into_iter().for_each(|events| events.add_kinds(kinds));
+        if let Some(events) = self.of_cluster() {
+            events.add_kinds(kinds);
+        }
     }
 
     /// Returns the subscription, unless these are the events of a group.

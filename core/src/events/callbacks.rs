@@ -329,6 +329,7 @@ impl Entry {
         event.is_wanted(self.kinds) || matches!(event, Event::Lagged { missed: 1.. })
     }
 
+    /// Calls the callback for each event that it wants, until it is removed or `detached` is set.
     fn call(&self, events: &[Arc<Event>], detached: &AtomicBool) {
         // The lock is held during the call, so that a removal waits for it.
         let mut slot = self.call.lock();
@@ -404,7 +405,8 @@ impl Drop for CallbackHandle {
         let unused = {
             let mut entries = self.all.entries.lock();
             entries.all.retain(|entry| entry.number != number);
-            let kinds = entries.all.iter().fold(EventKinds::of(&[]), |all, it| all.and(it.kinds));
+            let kinds =
+                entries.all.iter().fold(EventKinds::of(&[]), |all, entry| all.and(entry.kinds));
             if let Some(feed) = &entries.feed {
                 feed.set_kinds(kinds);
             }

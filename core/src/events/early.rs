@@ -64,6 +64,7 @@ impl Early {
         }
     }
 
+    /// Drops the oldest payloads until both limits are met, and counts them as missed.
     fn trim(&mut self) {
         while self.kept.len() > self.capacity || self.bytes > limits::SUBSCRIPTION_BYTES {
             let Some(event) = self.kept.pop_front() else { break };

@@ -97,7 +97,7 @@ impl<E: EventType> Events<E> {
         self.drain_as(into, most, timeout)
     }
 
-    /// Does the same as [`drain_timeout`](Self::drain_timeout), with another type of pointer.
+    /// Implements [`drain_timeout`](Self::drain_timeout) for any type that an event converts to.
     pub(crate) fn drain_as<T: From<Arc<E>>>(
         &self,
         into: &mut Vec<T>,
@@ -126,6 +126,7 @@ impl<E: EventType> Events<E> {
         while !timeout.is_zero() && inner.is_empty() && !inner.ended {
             let deadline =
                 *deadline.get_or_insert_with(|| Instant::now() + timeout.min(limits::WAIT));
+            // A waiting reader is alive, so it responds to the engine's probe and keeps waiting.
             if inner.is_probed {
                 self.queue.after_read(inner);
                 inner = self.queue.inner.lock();
@@ -173,7 +174,7 @@ impl<E: EventType> Events<E> {
         self.recycle_as(read, E::reusable);
     }
 
-    /// Does the same as [`recycle`](Self::recycle), with another type of pointer.
+    /// Implements [`recycle`](Self::recycle) for any type from which `event` extracts an event.
     pub(crate) fn recycle_as<T>(&self, read: &mut Vec<T>, event: fn(T) -> Option<Arc<Event>>) {
         if self.queue.home.is_here() {
             self.hub.recycle(read, event);
@@ -368,6 +369,7 @@ impl<E: EventType> Events<E> {
         pending
     }
 
+    /// Returns `Ready` if a read is due, and otherwise registers the waker.
     pub(crate) fn poll_readable(&self, waker: &Waker) -> Poll<()> {
         let inner = self.queue.home.is_here().then(|| self.queue.inner.lock());
         let idle = inner.filter(|inner| inner.is_empty() && !inner.ended && !inner.is_probed);
@@ -377,11 +379,14 @@ impl<E: EventType> Events<E> {
     }
 }
 
+/// A waker that completes a promise.
 struct Readable(Mutex<Option<Promise<()>>>);
 
 impl std::task::Wake for Readable {
     fn wake(self: Arc<Self>) {
-        self.0.lock().take().into_iter().for_each(|promise| promise.deliver(Ok(())));
+        if let Some(promise) = self.0.lock().take() {
+            promise.deliver(Ok(()));
+        }
     }
 }
 

@@ -100,7 +100,8 @@ impl Reader {
 
     /// Returns whether the callback handles an event about `member` that must precede this turn of `half`.
     fn precedes(&self, half: Half, member: &str, turn: u64) -> bool {
-        let is_earlier = |it: &Taken| it.turn < turn && it.member.as_deref() == Some(member);
+        let is_earlier =
+            |taken: &Taken| taken.turn < turn && taken.member.as_deref() == Some(member);
         self.half == Some(half.other()) && self.taken.as_ref().is_some_and(is_earlier)
     }
 
@@ -184,7 +185,7 @@ impl Turns {
     /// Returns the earliest turn for which a callback must wait.
     fn limit(&self, own: usize) -> Option<u64> {
         let others = self.readers.iter().enumerate();
-        let others = others.filter(|(index, it)| *index != own && !it.is_late);
+        let others = others.filter(|(index, other)| *index != own && !other.is_late);
         others.filter_map(|(_, other)| other.open_turn()).min()
     }
 
@@ -204,8 +205,10 @@ impl Turns {
             return Next::Batch(inner.returned.len());
         }
         let is_blocked = |turn, event: &Event| {
-            let mut late = self.readers.iter().filter(|it| !self.is_closed && it.blocks_members());
-            member_of(event).is_some_and(|node| late.any(|it| it.precedes(half, &node.name, turn)))
+            let mut late =
+                self.readers.iter().filter(|reader| !self.is_closed && reader.blocks_members());
+            member_of(event)
+                .is_some_and(|node| late.any(|reader| reader.precedes(half, &node.name, turn)))
         };
         match inner.first_except(is_blocked) {
             Some((turn, place)) if turn <= limit => Next::Single(turn, place),
@@ -218,8 +221,8 @@ impl Turns {
     /// other callback.
     fn begin(&mut self, own: usize, turn: Option<u64>, member: Option<Arc<str>>, at: Instant) {
         let Some(turn) = turn else { return };
-        let (is_paused, is_overdue, is_outdated) = (false, false, false);
-        let taken = Taken { turn, at, member, is_paused, is_overdue, is_outdated };
+        let taken =
+            Taken { turn, at, member, is_paused: false, is_overdue: false, is_outdated: false };
         self.readers[own].taken.get_or_insert(taken);
     }
 
@@ -234,9 +237,10 @@ impl Turns {
         // of that member is queued. The status would otherwise wait for one call for each of them.
         let is_superseded = |event: &Event| {
             let Event::Node { node } = event else { return false };
-            let mut statuses = self.readers.iter().filter(|it| it.half == Some(Half::Status));
+            let mut statuses =
+                self.readers.iter().filter(|reader| reader.half == Some(Half::Status));
             inner.has_event_about(&node.name)
-                && statuses.any(|it| it.queue.inner.lock().has_event_about(&node.name))
+                && statuses.any(|reader| reader.queue.inner.lock().has_event_about(&node.name))
         };
         let event = event.filter(|event| !(*is_late && *is_slow && is_superseded(event)));
         let event = event.and_then(|event| {
@@ -247,21 +251,25 @@ impl Turns {
         inner.returned.push_back(event);
         drop(inner);
         for other in &mut self.readers {
-            if member.as_ref().is_some_and(|member| other.precedes(half, member, turn)) {
-                other.taken.iter_mut().for_each(|taken| taken.is_outdated = true);
+            if member.as_ref().is_some_and(|member| other.precedes(half, member, turn))
+                && let Some(taken) = &mut other.taken
+            {
+                taken.is_outdated = true;
             }
         }
         self.begin(own, Some(turn), member, now);
         true
     }
 
+    /// Returns whether a callback must stop waiting: it has waited for [`PATIENCE`], or its queue
+    /// is half full while the awaited callback is running.
     fn is_out_of_patience(&self, own: usize) -> bool {
         let Reader { queue, waited, .. } = &self.readers[own];
         let is_half_full = queue.inner.lock().is_half_full();
         // A callback that has not begun with its event may only need the processor, or the event loop.
         let has_begun = || {
             let limit = self.limit(own);
-            self.readers.iter().any(|it| it.taken.as_ref().map(|taken| taken.turn) == limit)
+            self.readers.iter().any(|reader| reader.taken.as_ref().map(|taken| taken.turn) == limit)
         };
         *waited >= PATIENCE || (is_half_full && has_begun())
     }
@@ -269,7 +277,7 @@ impl Turns {
     /// Stops waiting for the callbacks that have the earliest turn.
     fn overtake(&mut self, own: usize) {
         let limit = self.limit(own);
-        for late in self.readers.iter_mut().filter(|it| it.open_turn() == limit) {
+        for late in self.readers.iter_mut().filter(|reader| reader.open_turn() == limit) {
             late.is_late = true;
             // Otherwise the time has passed in other callbacks, or in other work of the event loop.
             let is_slow = late.delay >= PATIENCE / 2;
@@ -288,8 +296,8 @@ impl Turns {
     /// that were charged for it are forgotten too.
     fn reset_wait(&mut self, own: usize) {
         let has_waited = !std::mem::take(&mut self.readers[own].waited).is_zero();
-        if has_waited && self.readers.iter().all(|it| it.waited.is_zero()) {
-            self.readers.iter_mut().for_each(|it| it.delay = Duration::ZERO);
+        if has_waited && self.readers.iter().all(|reader| reader.waited.is_zero()) {
+            self.readers.iter_mut().for_each(|reader| reader.delay = Duration::ZERO);
         }
     }
 
@@ -311,7 +319,9 @@ impl Turns {
     }
 
     pub(super) fn set_paused(&mut self, own: usize, is_paused: bool) {
-        self.readers[own].taken.iter_mut().for_each(|taken| taken.is_paused = is_paused);
+        if let Some(taken) = &mut self.readers[own].taken {
+            taken.is_paused = is_paused;
+        }
     }
 
     /// Ends each wait whose reason is gone, and wakes those event loops. Returns whether threads must be woken.

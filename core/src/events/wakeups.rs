@@ -22,7 +22,9 @@ thread_local! {
 pub fn wake_soon(waker: Waker) {
     if IS_COLLECTING.get() {
         DUE.with_borrow_mut(|due| due.push(waker));
-        TASK.take().into_iter().for_each(Waker::wake);
+        if let Some(task) = TASK.take() {
+            task.wake();
+        }
     } else {
         waker.wake();
     }
@@ -47,6 +49,7 @@ pub(crate) async fn deliver() {
     .await;
 }
 
+/// Calls the postponed wakers of this thread.
 pub(crate) fn flush() {
     IS_COLLECTING.set(false); // still set after a panic
     let mut due = DUE.take();

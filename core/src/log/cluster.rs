@@ -56,6 +56,7 @@ impl Names {
 
 impl Default for ClusterLog {
     fn default() -> Self {
+        // Without a logger of its own, the cluster passes its lines to the log of the process.
         let lines = Arc::new(Lines::new(|line| process().add(line.clone())));
         let mut all = ALL.get().lock();
         all.retain(|lines| lines.strong_count() > 0);
@@ -118,7 +119,7 @@ impl Drop for ClusterLog {
 
 /// Returns a function that runs on another thread, and whose log lines belong to the cluster of the
 /// current task.
-pub(crate) fn carried<T>(run: impl FnOnce() -> T) -> impl FnOnce() -> T {
+pub(crate) fn with_current_log<T>(run: impl FnOnce() -> T) -> impl FnOnce() -> T {
     let log = current();
     move || match log {
         Some(log) => log.mark(run),

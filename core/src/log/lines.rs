@@ -29,7 +29,7 @@ pub(super) struct Lines {
     /// Locked while the logger runs, so that a change of the logger waits for the call.
     logger: Mutex<Option<ClusterLogger>>,
     /// Receives the lines while there is no logger.
-    otherwise: fn(&LogRecord),
+    fallback: fn(&LogRecord),
     writer_runs: AtomicBool,
 }
 
@@ -41,20 +41,20 @@ struct Queue {
     /// Whether a reader has taken lines and has not returned for more yet.
     in_reader: bool,
     /// Whether the program takes the lines itself. The writer thread then does not run.
-    pulled: bool,
+    is_pulled: bool,
     has_logger: bool,
     /// Whether no more lines will follow.
-    over: bool,
+    has_ended: bool,
     wake: Option<Box<dyn Fn() + Send>>,
 }
 
 impl Lines {
-    pub(super) fn new(otherwise: fn(&LogRecord)) -> Self {
+    pub(super) fn new(fallback: fn(&LogRecord)) -> Self {
         Self {
             queue: Mutex::default(),
             arrived: Condvar::default(),
             logger: Mutex::default(),
-            otherwise,
+            fallback,
             writer_runs: AtomicBool::new(false),
         }
     }
@@ -72,8 +72,9 @@ impl Lines {
         self.arrived.notify_all();
     }
 
+    /// Notifies the consumer: starts the writer thread, or calls the reader's wake function.
     fn announce(self: &Arc<Self>, queue: &Queue) {
-        if !queue.pulled {
+        if !queue.is_pulled {
             self.start_writer();
         } else if let Some(wake) = &queue.wake {
             wake();
@@ -90,13 +91,13 @@ impl Lines {
     /// Whether a logger is set, or the program takes the lines.
     pub(super) fn is_taken(&self) -> bool {
         let queue = self.queue.lock();
-        !queue.over && (queue.pulled || queue.has_logger)
+        !queue.has_ended && (queue.is_pulled || queue.has_logger)
     }
 
     /// Announces that no more lines follow. The writer thread drops the logger after the last one.
     pub(super) fn end(self: &Arc<Self>) {
         let mut queue = self.queue.lock();
-        if !std::mem::replace(&mut queue.over, true) && (queue.pulled || queue.has_logger) {
+        if !std::mem::replace(&mut queue.has_ended, true) && (queue.is_pulled || queue.has_logger) {
             self.announce(&queue);
         }
         drop(queue);
@@ -104,16 +105,17 @@ impl Lines {
     }
 
     pub(super) fn is_over(&self) -> bool {
-        self.queue.lock().over
+        self.queue.lock().has_ended
     }
 
     /// Returns true if all lines were passed on, or if no thread is there to pass them on.
     pub(super) fn is_flushed(&self) -> bool {
         let queue = self.queue.lock();
-        let is_read = queue.pulled || self.writer_runs.load(Ordering::Acquire);
+        let is_read = queue.is_pulled || self.writer_runs.load(Ordering::Acquire);
         !queue.writing && !queue.in_reader && (queue.lines.is_empty() || !is_read)
     }
 
+    /// Starts the writer thread, unless it is running.
     fn start_writer(self: &Arc<Self>) {
         if self.writer_runs.swap(true, Ordering::AcqRel) {
             return;
@@ -125,17 +127,20 @@ impl Lines {
         }
     }
 
+    /// Runs on the writer thread, and passes lines to the logger. Returns after [`IDLE`] without
+    /// lines, after the last line, or when a reader takes over.
     fn write_all(&self) {
         leave_signals();
         loop {
             let line = {
                 let mut queue = self.queue.lock();
                 queue.writing = false;
-                if queue.lines.is_empty() && !queue.over {
+                if queue.lines.is_empty() && !queue.has_ended {
                     (queue, _) = self.arrived.wait_until(queue, Instant::now() + IDLE);
                 }
-                if queue.lines.is_empty() || queue.pulled {
-                    let is_over = queue.over && !queue.pulled;
+                if queue.lines.is_empty() || queue.is_pulled {
+                    let is_over = queue.has_ended && !queue.is_pulled;
+                    // Cleared under the queue's lock, so that the next line starts a new thread.
                     self.writer_runs.store(false, Ordering::Release);
                     drop(queue);
                     if is_over {
@@ -158,30 +163,31 @@ impl Lines {
             Some(logger) => {
                 // If the logger panics, only this line is lost.
                 let call = std::panic::AssertUnwindSafe(|| logger(line));
-                drop(std::panic::catch_unwind(call));
+                let _ = std::panic::catch_unwind(call);
             }
-            None => (self.otherwise)(line),
+            None => (self.fallback)(line),
         }
     }
 
-    /// Leaves the lines to the program, or to the logger from the next line on.
-    pub(super) fn set_pulled(&self, pulled: bool) {
+    /// Chooses whether a reader of the application takes the lines, or the logger gets them from
+    /// the next line on.
+    pub(super) fn set_pulled(&self, is_pulled: bool) {
         let mut queue = self.queue.lock();
-        queue.pulled = pulled;
-        if !pulled {
+        queue.is_pulled = is_pulled;
+        if !is_pulled {
             (queue.wake, queue.in_reader) = (None, false);
         }
         drop(queue);
         self.arrived.notify_all();
     }
 
-    /// Returns up to `most` lines. Waits for the first one until the timeout, and not if no more
-    /// lines follow. If the reader `returns` after handling them, they count as flushed only then.
+    /// Returns up to `most` lines. Waits for the first one until the timeout, unless the log has
+    /// ended. With `returns`, the lines count as flushed only when the reader calls this again.
     pub(super) fn drain(&self, most: usize, timeout: Duration, returns: bool) -> Vec<LogRecord> {
         let deadline = Instant::now() + timeout.min(limits::WAIT);
         let mut queue = self.queue.lock();
         queue.in_reader = false;
-        while queue.lines.is_empty() && queue.pulled && !queue.over {
+        while queue.lines.is_empty() && queue.is_pulled && !queue.has_ended {
             let timed_out;
             (queue, timed_out) = self.arrived.wait_until(queue, deadline);
             if timed_out {
@@ -189,7 +195,7 @@ impl Lines {
             }
         }
         let count = most.min(queue.lines.len());
-        queue.in_reader = returns && queue.pulled && count > 0;
+        queue.in_reader = returns && queue.is_pulled && count > 0;
         queue.lines.drain(..count).collect()
     }
 

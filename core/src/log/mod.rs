@@ -24,7 +24,7 @@ use seafoam_os::write_to_stderr;
 use crate::sync::Mutex;
 use crate::system::fork::{ForkLocal, Home};
 use crate::{LogLevel, limits};
-pub(crate) use cluster::{ClusterLog, carried, write};
+pub(crate) use cluster::{ClusterLog, with_current_log, write};
 use lines::Lines;
 pub(crate) use lines::lost;
 pub use record::{LogLine, LogRecord};
@@ -198,13 +198,14 @@ impl fmt::Debug for LogLines {
 /// Limits repeated log lines to one per minute, and counts the lines that were left out.
 #[derive(Default)]
 pub(crate) struct LogLimiter {
+    /// The time of the last logged line, and the number of lines suppressed since.
     state: Mutex<(Option<Instant>, u64)>,
 }
 
 impl LogLimiter {
     const SPAN: Duration = Duration::from_secs(60);
 
-    /// Logs a line, unless it must be left out, and adds how many were.
+    /// Logs a line with the number of suppressed ones, unless it must be suppressed too.
     pub(crate) fn log(&self, level: LogLevel, text: fmt::Arguments<'_>) {
         if let Some(others) = self.passes()
             && is_logged(level)
@@ -213,7 +214,7 @@ impl LogLimiter {
         }
     }
 
-    /// Logs a warning in the same way.
+    /// Calls [`log`](Self::log) with the level `Warn`.
     pub(crate) fn warn(&self, text: fmt::Arguments<'_>) {
         self.log(LogLevel::Warn, text);
     }

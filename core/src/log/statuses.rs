@@ -26,7 +26,7 @@ pub(crate) fn log_statuses(own: &str, events: &[Event], members: impl Fn() -> us
     if joined.is_empty() || !is_logged(LogLevel::Info) {
         return;
     }
-    let names = Vec::from_iter(joined.iter().take(NAMES).copied()).join(", ");
+    let names = joined[..joined.len().min(NAMES)].join(", ");
     let others = match joined.len().saturating_sub(NAMES) {
         0 => String::new(),
         others => format!(" and {others} more"),

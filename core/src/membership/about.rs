@@ -52,6 +52,7 @@ impl Cluster {
     /// # Errors
     /// `closed`, `forked`. Missing answers are not an error.
     pub fn abouts(&self, timeout: Duration) -> Pending<BTreeMap<Arc<str>, About>> {
+        // `None` if the call must wait for responses.
         let known = self.shared.with_engine(|engine, now| {
             engine.collect_abouts(now);
             Ok((timeout.is_zero() || !engine.awaits_abouts()).then(|| engine.abouts()))

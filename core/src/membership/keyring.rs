@@ -151,8 +151,8 @@ impl Keyring {
         self.survey(id.map(Goal::Rotate), timeout)
     }
 
-    /// Asks the members whether a key can be retired without cutting one of them off. Keys that
-    /// [`retire`](Self::retire) rejects by itself pass.
+    /// Asks the members whether a key can be retired without cutting one of them off. Succeeds
+    /// without asking for a key that [`retire`](Self::retire) rejects anyway.
     ///
     /// # Errors
     /// `conflict` if a member encrypts with the key; `timeout` if a healthy member did not respond.
@@ -183,6 +183,8 @@ impl Keyring {
         self.cluster.shared.with_engine(|engine, now| Ok(engine.key_mismatch(now, member)))
     }
 
+    /// Sends a report or a rotation to all members. `closed` and `forked` take precedence over an
+    /// error in `goal`.
     fn survey(&self, goal: Result<Goal>, timeout: Duration) -> Pending<Vec<MemberKeys>> {
         let shared = &self.cluster.shared;
         let goal = match shared.check().and(goal) {

@@ -16,7 +16,7 @@ impl Links {
     pub fn note(&mut self, event: &Event) {
         if let Event::Link { node, direction } = event {
             match direction {
-                LinkDirection::Both => drop(self.0.remove(&node.name)),
+                LinkDirection::Both => self.forget(&node.name),
                 LinkDirection::Inbound | LinkDirection::Outbound => {
                     self.0.insert(Arc::clone(&node.name), *direction);
                 }

@@ -16,7 +16,7 @@ pub(crate) struct View {
     nodes: Vec<(Arc<Node>, Time)>,
     /// Number of nodes that are ALIVE or SUSPECTED.
     healthy_count: usize,
-    /// Where the last two changes were. At rest, only the neighbours on the ring change.
+    /// Indexes of the last two updated nodes. At rest, only the neighbours on the ring change.
     recent: [usize; 2],
     /// Increases with each change of `nodes`. Never 0.
     pub(crate) revision: u64,
@@ -68,8 +68,8 @@ impl View {
         match change {
             Change::Put { node, heard } => self.put(node, heard),
             Change::Remove { name } => {
-                if let Ok(place) = self.place(&name) {
-                    let (node, _) = self.nodes.remove(place);
+                if let Ok(index) = self.search(&name) {
+                    let (node, _) = self.nodes.remove(index);
                     self.healthy_count -= usize::from(node.is_healthy());
                 }
                 if self.nodes.capacity() > 4 * self.nodes.len() {
@@ -80,13 +80,16 @@ impl View {
         }
     }
 
+    /// Inserts or updates a node. Checks the `recent` indexes before the binary search.
     fn put(&mut self, node: Node, heard: Time) {
-        let is_it = |place: &usize| self.nodes.get(*place).is_some_and(|it| it.0.name == node.name);
-        let known = self.recent.into_iter().find(is_it);
+        let has_this_node = |index: &usize| {
+            self.nodes.get(*index).is_some_and(|(stored, _)| stored.name == node.name)
+        };
+        let known = self.recent.into_iter().find(has_this_node);
         self.healthy_count += usize::from(node.is_healthy());
-        match known.map_or_else(|| self.place(&node.name), Ok) {
-            Ok(place) => {
-                let entry = &mut self.nodes[place];
+        match known.map_or_else(|| self.search(&node.name), Ok) {
+            Ok(index) => {
+                let entry = &mut self.nodes[index];
                 self.healthy_count -= usize::from(entry.0.is_healthy());
                 // Update the node in place, unless a reader still holds it.
                 match Arc::get_mut(&mut entry.0) {
@@ -94,26 +97,26 @@ impl View {
                     None => entry.0 = Arc::new(node),
                 }
                 entry.1 = heard;
-                if self.recent[0] != place {
-                    self.recent = [place, self.recent[0]];
+                if self.recent[0] != index {
+                    self.recent = [index, self.recent[0]];
                 }
             }
-            Err(place) => {
+            Err(index) => {
                 if self.nodes.len() == self.nodes.capacity() {
                     self.nodes.reserve_exact(self.nodes.len() / 4 + 2); // doubling would waste more
                 }
-                self.nodes.insert(place, (Arc::new(node), heard));
+                self.nodes.insert(index, (Arc::new(node), heard));
             }
         }
     }
 
     /// Returns the index of the node with this name, or else the one at which it would be inserted.
-    fn place(&self, name: &str) -> Result<usize, usize> {
+    fn search(&self, name: &str) -> Result<usize, usize> {
         self.nodes.binary_search_by(|(node, _)| (*node.name).cmp(name))
     }
 
     fn named(&self, name: &str) -> Option<&(Arc<Node>, Time)> {
-        self.nodes.get(self.place(name).ok()?)
+        self.nodes.get(self.search(name).ok()?)
     }
 
     /// Returns the current leader.
@@ -167,10 +170,12 @@ impl View {
         by_name.or_else(|| self.at(name_or_address.parse().ok()?)).map(|entry| aged(entry, now))
     }
 
+    /// Returns the node at an address. Among several, it prefers healthy ones, then alive ones,
+    /// then the most recently heard, then the newest generation.
     fn at(&self, address: SocketAddr) -> Option<&(Arc<Node>, Time)> {
         let is_there = |node: &Node| {
-            let place = node.ip.map(|ip| SocketAddr::new(ip, node.port));
-            node.status != NodeStatus::Unknown && place == Some(address)
+            let own_address = node.ip.map(|ip| SocketAddr::new(ip, node.port));
+            node.status != NodeStatus::Unknown && own_address == Some(address)
         };
         let rank = |(node, heard): &(Arc<Node>, Time)| {
             (node.is_healthy(), node.status == NodeStatus::Alive, *heard, node.generation)

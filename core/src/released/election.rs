@@ -67,14 +67,14 @@ renamed! {
 }
 
 // `From` is not available in the methods that are `const`.
-const fn owner(it: now::Owner) -> Owner {
-    Owner { generation: it.generation, run: it.instance, name: it.name }
+const fn owner(new: now::Owner) -> Owner {
+    Owner { generation: new.generation, run: new.instance, name: new.name }
 }
 
-const fn floor(it: now::HighestTerm) -> Floor {
-    match it.owner {
-        Some(of) => Floor { term: it.term, owner: Some(owner(of)) },
-        None => Floor { term: it.term, owner: None },
+const fn floor(highest: now::HighestTerm) -> Floor {
+    match highest.owner {
+        Some(holder) => Floor { term: highest.term, owner: Some(owner(holder)) },
+        None => Floor { term: highest.term, owner: None },
     }
 }
 

@@ -40,8 +40,12 @@ impl Reach {
 
     /// Returns the reach of an address of the interface with this name.
     pub(crate) fn on(ip: IpAddr, interface: &str) -> Self {
-        let of = Self::of(ip);
-        if of < Self::Containers && leads_to_containers(interface) { Self::Containers } else { of }
+        let reach = Self::of(ip);
+        if reach < Self::Containers && leads_to_containers(interface) {
+            Self::Containers
+        } else {
+            reach
+        }
     }
 
     fn of(ip: IpAddr) -> Self {
@@ -49,11 +53,14 @@ impl Reach {
             IpAddr::V4(ip) => (ip.is_loopback(), is_link_local(ip), is_private(ip)),
             IpAddr::V6(ip) => (ip.is_loopback(), ip.is_unicast_link_local(), ip.is_unique_local()),
         };
-        match () {
-            () if loopback => Self::Loopback,
-            () if link_local => Self::LinkLocal,
-            () if private => Self::Private,
-            () => Self::Global,
+        if loopback {
+            Self::Loopback
+        } else if link_local {
+            Self::LinkLocal
+        } else if private {
+            Self::Private
+        } else {
+            Self::Global
         }
     }
 
@@ -122,7 +129,9 @@ impl Host {
     /// is down.
     fn reach(&self, ip: IpAddr) -> Option<Reach> {
         match &self.locals {
-            Ok(all) => all.iter().find(|one| one.ip == ip && one.is_up).map(|one| one.reach),
+            Ok(all) => {
+                all.iter().find(|local| local.ip == ip && local.is_up).map(|local| local.reach)
+            }
             Err(_) => Some(Reach::of(ip)),
         }
     }
@@ -135,20 +144,22 @@ impl Host {
     /// Returns the address with the best reach. IPv6 is preferred to IPv4, then the system's order
     /// applies.
     fn best(&self) -> Option<Local> {
-        let all = self.locals.as_deref().unwrap_or_default().iter().filter(|one| one.is_up);
-        let class = |one: &Local| (one.reach.max(Reach::Private), one.is_tunnel);
-        all.min_by_key(|one| (class(one), one.reach, one.ip.is_ipv4())).copied()
+        let all = self.locals.as_deref().unwrap_or_default().iter().filter(|local| local.is_up);
+        // Global and private addresses form one class, in which an address outside a VPN comes
+        // first.
+        let class = |local: &Local| (local.reach.max(Reach::Private), local.is_tunnel);
+        all.min_by_key(|local| (class(local), local.reach, local.ip.is_ipv4())).copied()
     }
 
     pub(crate) fn is_tunnel(&self, ip: IpAddr) -> bool {
         let all = self.locals.as_deref().unwrap_or_default();
-        all.iter().any(|one| one.ip == ip && one.is_tunnel)
+        all.iter().any(|local| local.ip == ip && local.is_tunnel)
     }
 
     /// Returns whether there are several good addresses, so that the routes to other nodes decide.
     pub(crate) fn has_choice(&self) -> bool {
         self.locals.as_ref().map_or(true, |all| {
-            all.iter().filter(|one| one.is_up && one.reach.is_good()).count() > 1
+            all.iter().filter(|local| local.is_up && local.reach.is_good()).count() > 1
         })
     }
 
@@ -156,7 +167,7 @@ impl Host {
     /// of the default route, or the one with the best reach. A VPN can have the default route
     /// although the other nodes are in the local network.
     pub(crate) fn choose(&self) -> Option<Choice> {
-        let listed = self.best().map(|one| one.ip);
+        let listed = self.best().map(|local| local.ip);
         let by_route = self.routes.iter().map(|ip| (*ip, true));
         let others = self.default.into_iter().chain(listed).map(|ip| (ip, false));
         let all = by_route.chain(others).filter_map(|(ip, is_by_route)| {
@@ -164,8 +175,8 @@ impl Host {
         });
         // The first of equal addresses is chosen. A global address is no better than a private one
         // here.
-        all.min_by_key(|one| {
-            (one.reach.max(Reach::Private), !one.is_by_route && self.is_tunnel(one.ip))
+        all.min_by_key(|choice| {
+            (choice.reach.max(Reach::Private), !choice.is_by_route && self.is_tunnel(choice.ip))
         })
     }
 }
@@ -193,25 +204,27 @@ pub(crate) fn successor(host: &Host, state: &AddressState) -> Option<IpAddr> {
         routes => routes,
     };
     let sources: Vec<IpAddr> = sources.iter().copied().filter(|ip| host.is_good(*ip)).collect();
-    let has = is_held.then(|| host.reach(advertised)).flatten();
+    let advertised_reach = is_held.then(|| host.reach(advertised)).flatten();
     if sources.contains(&first) {
         return (advertised != first).then_some(first); // other nodes may have it in their configuration
     }
     let route = sources.first().copied();
-    match has {
+    match advertised_reach {
+        // A usable address changes only if the routes use another one and no member reaches this
+        // node.
         Some(reach) if reach.is_good() => {
             let elsewhere = !host.routes.is_empty() && !sources.contains(&advertised);
             route.filter(|_| elsewhere && !is_reached)
         }
         // The address was chosen before the network was available.
         Some(reach) => {
-            route.or_else(|| host.best().filter(|one| one.reach < reach).map(|one| one.ip))
+            route.or_else(|| host.best().filter(|local| local.reach < reach).map(|local| local.ip))
         }
         // The network may be down only briefly. Use any address only if no other machine is known.
         None => route.or_else(|| {
-            let most = Reach::of(advertised).max(Reach::Private);
-            let best = host.best().filter(|one| one.reach <= most && !knows_others);
-            best.map(|one| one.ip).filter(|ip| *ip != advertised)
+            let worst_accepted = Reach::of(advertised).max(Reach::Private);
+            let best = host.best().filter(|local| local.reach <= worst_accepted && !knows_others);
+            best.map(|local| local.ip).filter(|ip| *ip != advertised)
         }),
     }
 }
@@ -230,6 +243,7 @@ pub(crate) fn advertised(listen: IpAddr, host: &Host) -> Result<Choice> {
     })
 }
 
+/// Returns the error text for a system that does not list its addresses.
 fn unlisted(what: &str, error: &io::Error) -> String {
     format!(
         "{what}: the system does not list this machine's addresses ({error}), and there is no route that shows \
@@ -242,7 +256,9 @@ fn unlisted(what: &str, error: &io::Error) -> String {
 pub(crate) fn local_ip() -> Result<Option<IpAddr>> {
     let locals = host::locals();
     let routes: Vec<IpAddr> = [false, true].into_iter().filter_map(host::default_source).collect();
-    if let (Err(error), true) = (&locals, routes.is_empty()) {
+    if let Err(error) = &locals
+        && routes.is_empty()
+    {
         return Err(Error::invalid_address(unlisted("local_ip", error)));
     }
     let host = Host { locals, routes, default: None };
@@ -250,7 +266,7 @@ pub(crate) fn local_ip() -> Result<Option<IpAddr>> {
     let by_route = by_route
         .filter(|(_, reach)| reach.is_good())
         .min_by_key(|(ip, reach)| (*reach, ip.is_ipv4()));
-    let found = by_route.or_else(|| host.best().map(|one| (one.ip, one.reach)));
+    let found = by_route.or_else(|| host.best().map(|local| (local.ip, local.reach)));
     Ok(found.filter(|(_, reach)| *reach != Reach::Loopback).map(|(ip, _)| ip))
 }
 
@@ -265,32 +281,35 @@ pub(crate) fn interfaces_of(listen: IpAddr, advertised: IpAddr) -> Vec<(u32, IpA
     }
 }
 
+/// Implements [`interfaces_of`] for a list of addresses.
 fn multicast_interfaces(all: &[Local], listen: IpAddr) -> Vec<(u32, IpAddr)> {
+    // Returns one address for each usable interface that has a `wanted` one.
     let numbered = |wanted: &dyn Fn(&Local) -> bool| {
-        let family = all.iter().filter(|one| one.ip.is_ipv4() == listen.is_ipv4());
-        let found = family.filter(|one| one.is_up && one.interface != 0 && wanted(one));
-        let mut found: Vec<_> = found.map(|one| (one.interface, one.ip)).collect();
+        let family = all.iter().filter(|local| local.ip.is_ipv4() == listen.is_ipv4());
+        let found = family.filter(|local| local.is_up && local.interface != 0 && wanted(local));
+        let mut found: Vec<_> = found.map(|local| (local.interface, local.ip)).collect();
         found.compact_sort();
         found.dedup_by_key(|(number, _)| *number);
         found
     };
     if !listen.is_unspecified() {
-        let mut found = numbered(&|one| one.ip == listen);
+        let mut found = numbered(&|local| local.ip == listen);
         // All of 127.0.0.0/8 belongs to loopback, but the system lists only one address of it.
         if found.is_empty() && listen.is_loopback() {
-            found = numbered(&|one| one.reach == Reach::Loopback);
+            found = numbered(&|local| local.reach == Reach::Loopback);
         }
         return found.first().map(|(number, _)| (*number, listen)).into_iter().collect();
     }
     // Every interface has a link-local IPv6 address, including each link to a container.
     let is_wide =
-        |one: &Local| one.reach != Reach::Loopback && Reach::of(one.ip) != Reach::LinkLocal;
-    let wide = numbered(&|one| is_wide(one) || (one.ip.is_ipv4() && one.reach != Reach::Loopback));
+        |local: &Local| local.reach != Reach::Loopback && Reach::of(local.ip) != Reach::LinkLocal;
+    let wide =
+        numbered(&|local| is_wide(local) || (local.ip.is_ipv4() && local.reach != Reach::Loopback));
     if !wide.is_empty() {
         return wide;
     }
-    let narrow = numbered(&|one| one.reach == Reach::LinkLocal);
-    if narrow.is_empty() { numbered(&|one| one.reach == Reach::Loopback) } else { narrow }
+    let narrow = numbered(&|local| local.reach == Reach::LinkLocal);
+    if narrow.is_empty() { numbered(&|local| local.reach == Reach::Loopback) } else { narrow }
 }
 
 /// Removes the interface number and the flow label from an address. They are valid only on this
@@ -417,7 +436,7 @@ better than link-local     | eth0=169.254.1.1 eth0=10.0.0.5 | | | 169.254.1.1 16
             let state = AddressState {
                 advertised,
                 first,
-                is_held: locals(of).iter().any(|one| one.ip == advertised),
+                is_held: locals(of).iter().any(|local| local.ip == advertised),
                 is_reached: others == "healthy",
                 knows_others: !others.is_empty(),
             };

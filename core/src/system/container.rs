@@ -8,7 +8,8 @@ const FILES: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
 const VARIABLES: [&str; 5] =
     ["container", "KUBERNETES_SERVICE_HOST", "ECS_CONTAINER_METADATA_URI_V4", "K_SERVICE", "DYNO"];
 
-/// The kernel has no such property, so a runtime that leaves none of the usual marks is missed.
+/// Returns whether one of the usual marks of a container exists. The kernel has no such property,
+/// so a runtime that leaves none is missed.
 pub(crate) fn is_inside() -> bool {
     FILES.iter().any(|file| Path::new(file).exists())
         || VARIABLES.iter().any(|name| std::env::var_os(name).is_some())

@@ -11,7 +11,7 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::task::JoinSet;
 
 use crate::events::wakeups;
-use crate::log::{LogLimiter, carried};
+use crate::log::{LogLimiter, with_current_log};
 use crate::sync::Mutex;
 use crate::system::fork::{ForkLocal, Home};
 use crate::{Error, Result};
@@ -59,8 +59,8 @@ pub(crate) async fn waiting_for_disk<T: Send + 'static>(
     on_own_thread(DISK.get(), access).await
 }
 
-/// Runs `work` on a new thread as soon as one of the `places` is free. If this future is dropped,
-/// the thread continues and keeps its place until `work` returns.
+/// Runs `work` on a new thread as soon as one of the `permits` is free. If this future is dropped,
+/// the thread continues and keeps its permit until `work` returns.
 ///
 /// Tokio's `spawn_blocking` cannot be used here, because it panics if the system refuses a thread.
 ///
@@ -68,24 +68,24 @@ pub(crate) async fn waiting_for_disk<T: Send + 'static>(
 /// Returns the error of `work`. If the system refuses a thread, `work` does not run, a warning is
 /// logged, and the system's reason is returned. The caller can try again later.
 async fn on_own_thread<T: Send + 'static>(
-    places: &Arc<Semaphore>,
+    permits: &Arc<Semaphore>,
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
-    let place = Arc::clone(places).acquire_owned().await.map_err(io::Error::other)?;
+    let permit = Arc::clone(permits).acquire_owned().await.map_err(io::Error::other)?;
     let (sender, receiver) = oneshot::channel();
     start_thread(Box::new(move || {
         let outcome = work();
-        drop(place);
+        drop(permit);
         let _ = sender.send(outcome); // fails if the caller has stopped waiting
     }))?;
     receiver.await.unwrap_or_else(|_| Err(io::Error::other("a thread of seafoam panicked")))
 }
 
-/// Runs `work` on a new thread. It has one type, because the standard library's code for each type
-/// is large.
+/// Runs `work` on a new thread. It is boxed, because the standard library generates much code for
+/// each closure type.
 fn start_thread(work: Box<dyn FnOnce() + Send>) -> io::Result<()> {
     let thread = std::thread::Builder::new().name("seafoam-waits".to_owned());
-    if let Err(error) = thread.spawn(carried(work)) {
+    if let Err(error) = thread.spawn(with_current_log(work)) {
         let text = format!("the system refuses a thread: {error}");
         REFUSED.get().warn(format_args!("{text}; seafoam tries again"));
         return Err(io::Error::new(error.kind(), text));
@@ -115,12 +115,12 @@ impl EngineThread {
                 running.users += 1;
                 running.handle.clone()
             }
-            none => {
+            vacant => {
                 let started = start().map_err(|error| {
                     let text = format!("no thread for the engine: {error}");
                     Error::busy(text)
                 })?;
-                none.insert(started).handle.clone()
+                vacant.insert(started).handle.clone()
             }
         };
         Ok(Self { home: Home::here(), handle })
@@ -148,6 +148,7 @@ impl Drop for EngineThread {
     }
 }
 
+/// Starts the engine thread with its runtime.
 fn start() -> std::io::Result<Running> {
     let runtime = Builder::new_current_thread().enable_io().enable_time().build()?;
     let running =

@@ -60,6 +60,7 @@ impl<T> ForkLocal<T> {
         let home = Home::here();
         let make = || Entry { home, value: (self.make)(), child: OnceLock::new() };
         let mut entry = self.first.get_or_init(make);
+        // Each generation of children appends its own entry.
         while entry.home != home {
             entry = entry.child.get_or_init(|| Box::new(make()));
         }

@@ -32,14 +32,14 @@ pub(crate) fn machine_id() -> u64 {
 /// The process may not open a netlink socket, for example in a systemd unit whose
 /// `RestrictAddressFamilies` lacks AF_NETLINK.
 pub(crate) fn locals() -> io::Result<Vec<Local>> {
-    let of = |one: Interface| Local {
-        ip: one.ip(),
-        interface: one.index.unwrap_or(0),
-        is_up: one.is_oper_up(),
-        is_tunnel: one.is_p2p(),
-        reach: Reach::on(one.ip(), &one.name),
+    let to_local = |interface: Interface| Local {
+        ip: interface.ip(),
+        interface: interface.index.unwrap_or(0),
+        is_up: interface.is_oper_up(),
+        is_tunnel: interface.is_p2p(),
+        reach: Reach::on(interface.ip(), &interface.name),
     };
-    Ok(get_if_addrs()?.into_iter().map(of).collect())
+    Ok(get_if_addrs()?.into_iter().map(to_local).collect())
 }
 
 /// Returns the source address that the kernel chooses for packets to `to`, or `None` if there is no
@@ -63,7 +63,7 @@ pub(crate) fn default_source(ipv4: bool) -> Option<IpAddr> {
 /// Returns the addresses of this machine in one family, and the routes to `others`.
 pub(crate) fn look(ipv4: bool, others: &[SocketAddr]) -> Host {
     let locals = locals().map(|mut all| {
-        all.retain(|one| one.ip.is_ipv4() == ipv4);
+        all.retain(|local| local.ip.is_ipv4() == ipv4);
         all
     });
     let mut routes = Vec::new();
@@ -78,7 +78,7 @@ pub(crate) fn look(ipv4: bool, others: &[SocketAddr]) -> Host {
 /// Returns whether `ip` is an address of this machine.
 pub(crate) fn is_local(ip: IpAddr) -> bool {
     match locals() {
-        Ok(all) => all.iter().any(|one| one.ip == ip),
+        Ok(all) => all.iter().any(|local| local.ip == ip),
         Err(_) => can_bind(ip),
     }
 }
@@ -100,10 +100,10 @@ pub(crate) fn interface_of(ip: IpAddr) -> u32 {
         return 0;
     }
     let all = locals().unwrap_or_default();
-    all.iter().find(|one| one.ip == ip).map_or(0, |one| one.interface)
+    all.iter().find(|local| local.ip == ip).map_or(0, |local| local.interface)
 }
 
 /// Returns the number of the interface with this name.
 pub(crate) fn interface_named(name: &str) -> Option<u32> {
-    get_if_addrs().ok()?.into_iter().find(|one| one.name == name)?.index
+    get_if_addrs().ok()?.into_iter().find(|interface| interface.name == name)?.index
 }

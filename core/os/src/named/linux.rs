@@ -30,6 +30,7 @@ impl Namespace for AbstractNames {
         match socket.connect(&address) {
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Ok(false),
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => Err(error),
+            // `WouldBlock` means a full backlog, so a socket listens.
             Ok(()) | Err(_) => Ok(true),
         }
     }

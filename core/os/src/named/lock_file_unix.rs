@@ -43,6 +43,8 @@ impl LockFile {
                 result => result?,
             };
             let closed_in_child = inherited(&file);
+            // Only an owner's exclusive lock denies a shared one. The exclusive lock below can also
+            // fail because another process is testing the file, so that case is retried.
             if !is_granted(file.try_lock_shared())? {
                 break;
             }
@@ -78,6 +80,7 @@ impl LockFile {
         Err(io::Error::new(io::ErrorKind::NotFound, message))
     }
 
+    /// Returns a copy of the file that child processes inherit. They then hold the lock too.
     pub(super) fn inheritable(&self) -> io::Result<File> {
         self.has_copies.store(true, Ordering::Relaxed);
         let copy = self.file.try_clone()?;
@@ -115,6 +118,8 @@ pub(super) fn inheritable(socket: &Socket) -> io::Result<Socket> {
     Ok(copy)
 }
 
+/// Opens the file for writing, or creates it for all users. Fails with `AlreadyExists` if another
+/// process creates it concurrently.
 fn open_or_create(path: &Path) -> io::Result<File> {
     let mut options = File::options();
     options.write(true).custom_flags(OPEN_FLAGS);
@@ -128,12 +133,14 @@ fn open_or_create(path: &Path) -> io::Result<File> {
         result => result?,
     };
     let metadata = file.metadata()?;
+    // The file will be truncated, so it must not be a hard link to another one.
     if !metadata.is_file() || metadata.nlink() > 1 {
         return Err(io::Error::other("it is a link or a special file: remove it"));
     }
     Ok(file)
 }
 
+/// Converts the result of `try_lock`: false means that another process has a conflicting lock.
 fn is_granted(result: Result<(), TryLockError>) -> io::Result<bool> {
     match result {
         Ok(()) => Ok(true),

@@ -77,6 +77,7 @@ impl Namespace for LockFiles {
 
     fn connect(&self, name: &str) -> io::Result<NamedSocket> {
         let content = self.read(name)?.ok_or(io::ErrorKind::ConnectionRefused)?;
+        // The owner has the lock, but has not written a port.
         let (port, process) = parse_owner(&content).ok_or(io::ErrorKind::WouldBlock)?;
         let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
         let _ = crate::report_refusal_at_once(&socket); // without it, a refusal is a timeout
@@ -105,7 +106,8 @@ fn register(socket: Socket) -> io::Result<TcpStream> {
     TcpStream::from_std(socket.into())
 }
 
-/// The lock is declared first, so that the name is free when others see their connections end.
+/// A name that this process holds. The lock is declared first, so that the name is free when others
+/// see their connections end.
 #[derive(Debug)]
 struct Name {
     lock: LockFile,

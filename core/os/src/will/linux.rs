@@ -79,7 +79,10 @@ fn peer_process(socket: &Socket) -> io::Result<Option<OwnedFd>> {
         let pid = peer(socket)?;
         // SAFETY: the call takes two integers, and only opens a descriptor.
         let outcome = unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0) };
-        c_int::try_from(outcome).ok().filter(|it| *it >= 0).ok_or_else(io::Error::last_os_error)
+        c_int::try_from(outcome)
+            .ok()
+            .filter(|descriptor| *descriptor >= 0)
+            .ok_or_else(io::Error::last_os_error)
     });
     match opened {
         // SAFETY: the kernel has just opened the descriptor, and nothing else owns it.
@@ -124,6 +127,8 @@ impl Sender {
         if u32::try_from(peer(&socket)?) == Ok(std::process::id()) {
             return Err(io::Error::other("the listener ends together with this process"));
         }
+        // A revocation must fit even if the buffer is full, so check now that the kernel grants the
+        // reserve.
         socket.set_send_buffer_size(RESERVE_BYTES)?;
         if socket.send_buffer_size()? < 2 * RESERVE_BYTES {
             return Err(io::Error::other("net.core.wmem_max is too small"));
@@ -141,14 +146,18 @@ impl Sender {
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let mut control = SendAncillaryBuffer::new(&mut space);
         let reader = children.map(|children| [children.reader.as_fd()]);
-        if reader.as_ref().is_some_and(|it| !control.push(SendAncillaryMessage::ScmRights(it))) {
+        if reader
+            .as_ref()
+            .is_some_and(|files| !control.push(SendAncillaryMessage::ScmRights(files)))
+        {
             return Err(io::Error::other("no room for the descriptor"));
         }
         sendmsg(self.0.file.get_ref(), &[IoSlice::new(frame)], &mut control, SendFlags::NOSIGNAL)?;
         Ok(())
     }
 
-    /// Sends a short frame even if the buffer is full. The reserve holds dozens of them.
+    /// Sends a short frame even if the buffer is full, by enlarging the buffer for this call. The
+    /// reserve holds dozens of such frames.
     ///
     /// # Errors
     /// Those of [`send`](Self::send).
@@ -194,7 +203,7 @@ impl Listener {
     pub async fn accept(&self) -> io::Result<Receiver> {
         let (socket, _) = self.0.file.async_io(Interest::READABLE, Socket::accept).await?;
         socket.set_nonblocking(true)?;
-        let process = peer_process(&socket)?.map(|it| Watched::new(it, Interest::READABLE));
+        let process = peer_process(&socket)?.map(|pidfd| Watched::new(pidfd, Interest::READABLE));
         let socket = Watched::new(socket, Interest::READABLE)?;
         Ok(Receiver { socket, process: process.transpose()?, children: None })
     }

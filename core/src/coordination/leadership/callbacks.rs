@@ -59,10 +59,12 @@ struct State {
 #[must_use = "dropping the handle removes the callbacks"]
 pub struct LeadershipHandle {
     pair: Arc<Pair>,
+    /// False after [`detach`](Self::detach).
     removes: bool,
 }
 
 impl LeadershipCallbacks {
+    /// Installs a pair of callbacks, and starts its thread.
     pub(crate) fn add(
         &self,
         shared: &Arc<Shared>,
@@ -84,8 +86,8 @@ impl LeadershipCallbacks {
             state: Mutex::default(),
             changed: Condvar::new(),
         });
-        let (own, shared) = (Arc::clone(&pair), Arc::clone(shared));
-        spawn_for_callbacks("seafoam-leads", move || own.run(&shared, elected, lost))?;
+        let (thread_pair, shared) = (Arc::clone(&pair), Arc::clone(shared));
+        spawn_for_callbacks("seafoam-leads", move || thread_pair.run(&shared, elected, lost))?;
         all.push(Arc::clone(&pair));
         Ok(LeadershipHandle { pair, removes: true })
     }
@@ -113,6 +115,7 @@ impl Pair {
         shared.log.mark(|| self.call_in_turn(shared, elected, lost));
     }
 
+    /// Calls `elected` and `lost` alternately, until the pair is removed or the cluster closes.
     fn call_in_turn(self: Arc<Self>, shared: &Arc<Shared>, mut elected: Elected, mut lost: Lost) {
         self.state.lock().thread = Some(ThreadMark::current());
         let mut after = 0;
@@ -128,7 +131,8 @@ impl Pair {
             after = lease.term;
             let is_called = self.call("elected", || elected(&lease));
             if !is_called && matches!(self.key, HoldKey::Job(_)) {
-                drop(shared.step_down(&self.key, after)); // the program does not know that it leads
+                // The application does not know that it leads, so the job must move on.
+                drop(shared.step_down(&self.key, after));
             }
             if self.wait(|| shared.deposed(&self.key, after)).is_none() {
                 break;
@@ -159,10 +163,10 @@ impl Pair {
 
     /// Waits for a result. Returns `None` if the pair was removed meanwhile.
     fn result<T>(self: &Arc<Self>, pending: &Pending<T>) -> Option<Result<T>> {
-        let own = Arc::clone(self);
+        let pair = Arc::clone(self);
         pending.set_wake(Box::new(move || {
-            own.state.lock().woken = true;
-            own.changed.notify_all();
+            pair.state.lock().woken = true;
+            pair.changed.notify_all();
         }));
         let mut state = self.state.lock();
         loop {
@@ -218,10 +222,11 @@ impl Drop for LeadershipHandle {
         self.pair.stop();
         let deadline = Instant::now() + limits::CALLBACK_WAIT;
         let mut state = self.pair.state.lock();
+        // A callback that removes its own pair must not wait for itself.
         while !state.ended && state.thread != Some(ThreadMark::current()) {
-            let late;
-            (state, late) = self.pair.changed.wait_until(state, deadline);
-            if late {
+            let timed_out;
+            (state, timed_out) = self.pair.changed.wait_until(state, deadline);
+            if timed_out {
                 return;
             }
         }

@@ -239,6 +239,8 @@ impl Leadership {
     pub async fn next(&mut self) -> Result<Tenure> {
         let lease = loop {
             match self.cluster.shared.elected_or_late(&self.key, self.after, None).await {
+                // This task was polled too late, and the node has given up that tenure. Wait for
+                // the next.
                 Err(late) if late.code() == ErrorCode::Timeout => {}
                 result => break result?,
             }
@@ -264,7 +266,7 @@ impl Leadership {
             cluster: self.cluster.clone(),
             key: self.key.clone(),
             term: lease.term,
-            resigns: true,
+            resigns_on_drop: true,
         }
     }
 }
@@ -285,7 +287,7 @@ pub struct Tenure {
     cluster: Cluster,
     key: HoldKey,
     term: u64,
-    resigns: bool,
+    resigns_on_drop: bool,
 }
 
 impl Tenure {
@@ -338,14 +340,14 @@ impl Tenure {
     /// # Errors
     /// Those of [`Cluster::step_down`].
     pub fn resign(mut self) -> Pending<()> {
-        self.resigns = false;
+        self.resigns_on_drop = false;
         self.cluster.shared.step_down(&self.key, self.term)
     }
 
     /// Drops this value without giving up the lead. [`Cluster::leave`] does not wait for work that
     /// continues afterwards.
     pub fn keep(mut self) {
-        self.resigns = false;
+        self.resigns_on_drop = false;
         self.cluster.shared.note_work(&self.key, self.term, Sign::Returned);
     }
 
@@ -362,7 +364,8 @@ impl Tenure {
 
 impl Drop for Tenure {
     fn drop(&mut self) {
-        if self.resigns {
+        if self.resigns_on_drop {
+            // The call has taken effect. Dropping its result only skips the confirmation.
             drop(self.cluster.shared.step_down(&self.key, self.term));
         }
     }

@@ -52,14 +52,16 @@ impl Shared {
         Some(Duration::from_millis(millis.into())).filter(|timeout| !timeout.is_zero())
     }
 
+    /// Waits for a tenure with a higher term than `after`.
     pub(crate) fn elected(self: &Arc<Self>, key: &HoldKey, after: u64) -> Pending<Lease> {
         self.await_tenure(key, after, None)
     }
 
-    /// Does what [`elected`](Self::elected) does, for a caller that runs on an event loop, which can be stuck.
+    /// Waits for a tenure, for a caller whose event loop can be stuck.
     ///
-    /// If the result is not taken within `limit`, or within `work_timeout_millis`, the node gives up the tenure, and the
-    /// result becomes `timeout`. The caller should then ask again.
+    /// If the result is not taken within `limit` or `work_timeout_millis`, whichever is shorter,
+    /// the node gives up the tenure, and the result becomes `timeout`. The caller should then ask
+    /// again.
     pub(crate) fn elected_or_late(
         self: &Arc<Self>,
         key: &HoldKey,
@@ -69,7 +71,8 @@ impl Shared {
         if let Err(forked) = self.check_home() {
             return Pending::ready(Err(forked));
         }
-        self.await_tenure(key, after, limit.into_iter().chain(self.work_timeout()).min())
+        let start_timeout = limit.into_iter().chain(self.work_timeout()).min();
+        self.await_tenure(key, after, start_timeout)
     }
 
     fn await_tenure(
@@ -89,6 +92,8 @@ impl Shared {
         self.fail_candidates(); // a seed may have resolved since the check above
         let shared = Arc::downgrade(self);
         let key = key.clone();
+        // Dropping the result can withdraw the candidacy or return a job, which the engine must
+        // learn.
         pending.notify_on_drop(move || {
             if let Some(shared) = shared.upgrade() {
                 shared.holds.lock().mark_stale(&key);
@@ -97,16 +102,20 @@ impl Shared {
         })
     }
 
+    /// Waits for the end of a tenure, and notes that the calling thread takes part in its work.
     pub(crate) fn deposed(self: &Arc<Self>, key: &HoldKey, term: u64) -> Pending<()> {
         self.note_work(key, term, Sign::Watches);
         self.await_end(key, term)
     }
 
-    /// Does what [`deposed`](Self::deposed) does, for a caller that is not the application.
+    /// Waits for the end of a tenure, without counting the caller as part of the application's
+    /// work.
     pub(crate) fn await_end(self: &Arc<Self>, key: &HoldKey, term: u64) -> Pending<()> {
         let pending = self.await_hold(key, |promise| Waiter::Deposed { term, promise });
         let shared = Arc::downgrade(self);
         let key = key.clone();
+        // After a pause of the process, the lease may have expired before the driver has noticed
+        // it.
         pending.check_before_timeout(move || {
             if let Some(shared) = shared.upgrade() {
                 shared.feed(|_, _| shared.holds.lock().mark_stale(&key));

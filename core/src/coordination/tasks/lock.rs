@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seafoam_proto::unstable::EngineExt;
 
-use super::{Closing, Run, Runner, Source, while_held};
+use super::{CloseOnDrop, Run, Runner, Source, while_held};
 use crate::cluster::Cluster;
 use crate::shared::pending::{Pending, pending};
 use crate::{Error, LockOptions, Result};
@@ -73,6 +73,8 @@ impl Drop for Lock {
     }
 }
 
+/// Runs a lock call until it has the lock, or is over. An offer that expires before `start` is
+/// awaited again.
 async fn acquire(runner: Runner) -> Result<TryLock> {
     while runner.ready().await? {
         if let Some(run) = runner.start()? {
@@ -131,7 +133,7 @@ impl Cluster {
         options: LockOptions,
         function: impl AsyncFnOnce(&Lock) -> Result<T, E>,
     ) -> Result<T, E> {
-        let runner = Closing(self.waiting_lock_runner(name, timeout, options)?);
+        let runner = CloseOnDrop(self.waiting_lock_runner(name, timeout, options)?);
         let TryLock::Acquired(lock) = acquire(runner.0.clone()).await? else {
             let text = format!("the wait for the lock {name:?} was cancelled");
             return Err(Error::closed_because(text).into());

@@ -26,16 +26,17 @@ use seafoam_proto::unstable::EngineExt;
 use supervisor::Supervisor;
 
 /// Closes a runner when a future is dropped or its function panics.
-struct Closing(Runner);
+struct CloseOnDrop(Runner);
 
-impl Drop for Closing {
+impl Drop for CloseOnDrop {
     fn drop(&mut self) {
         self.0.close();
     }
 }
 
-impl Closing {
-    /// Calls `function` for each run. Returns the result of the last one, or `None` if there was none.
+impl CloseOnDrop {
+    /// Calls `function` for each run. Returns the result of the last one, or `None` if there was
+    /// none. With `reports_loss`, a run that loses its lease fails; otherwise it just ends.
     async fn drive<E: From<Error> + Display, F: Future<Output = Result<(), E>>>(
         &self,
         mut function: impl FnMut(Run) -> F,
@@ -44,6 +45,7 @@ impl Closing {
         let mut last = None;
         while self.0.ready().await? {
             let Some(run) = self.0.start()? else { continue };
+            // Inside the future, so that `catch_panic` also covers the call of `function` itself.
             let work = async { function(run.clone()).await };
             let result = match catch_panic(while_held(&run, work)).await {
                 Ok(None) if reports_loss => Err(lost(&run).into()),
@@ -55,6 +57,7 @@ impl Closing {
                 }
                 Err(panic) => {
                     self.0.cancel();
+                    // The panic does not wait until the failure is recorded.
                     drop(self.0.end(Some("it has panicked")));
                     resume_unwind(panic);
                 }
@@ -137,7 +140,7 @@ impl Cluster {
             u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
         };
         async move {
-            let runner = Closing(self.task_runner(name, scheduled.map(millis), options)?);
+            let runner = CloseOnDrop(self.task_runner(name, scheduled.map(millis), options)?);
             Ok(runner.drive(function, true).await?.transpose()?.is_some())
         }
     }
@@ -167,7 +170,7 @@ impl Cluster {
         progress_timeout: Option<Duration>,
         function: impl FnMut(Run) -> F,
     ) -> impl Future<Output = Result<()>> {
-        let runner = self.leader_runner(job, progress_timeout).map(Closing);
+        let runner = self.leader_runner(job, progress_timeout).map(CloseOnDrop);
         async move { runner?.drive(function, false).await.map(drop) }
     }
 
@@ -191,7 +194,7 @@ impl Cluster {
         self.shared.check_container()?;
         let id = self
             .shared
-            .with_engine(|it, now| it.begin_task(now, name, scheduled_millis, options))?;
+            .with_engine(|engine, now| engine.begin_task(now, name, scheduled_millis, options))?;
         Ok(Runner::new(self, Source::Task(id, name.into())))
     }
 
@@ -202,7 +205,9 @@ impl Cluster {
         job: Option<&str>,
         progress_timeout: Option<Duration>,
     ) -> Result<Runner> {
-        job.map_or(Ok(()), seafoam_proto::check_job_name)?;
+        if let Some(name) = job {
+            seafoam_proto::check_job_name(name)?;
+        }
         if progress_timeout.is_some_and(|timeout| timeout.is_zero()) {
             let text = "progress_timeout = 0: it must be positive, or be left out";
             return Err(Error::invalid(text));

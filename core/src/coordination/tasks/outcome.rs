@@ -54,16 +54,18 @@ impl StopSignal {
 
     /// Regards the stop as seen if the function takes this result.
     pub(super) fn follow(&mut self, wait: Delivery<bool>) {
-        self.collect();
+        self.review_waits();
         self.waits.push(wait);
     }
 
     pub(super) fn was_seen(&mut self) -> bool {
-        self.collect();
+        self.review_waits();
         self.is_seen
     }
 
-    fn collect(&mut self) {
+    /// Removes the waits that the function has taken or dropped. Taking one means that it has seen
+    /// the stop.
+    fn review_waits(&mut self) {
         self.waits.retain(|wait| {
             let was_taken = wait.was_taken();
             self.is_seen |= was_taken == Some(true);

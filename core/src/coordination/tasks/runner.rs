@@ -133,6 +133,8 @@ impl Runner {
         shared.after_last_work(Ok(true), ended)
     }
 
+    /// Records the end of a task's run. A function that returned after it saw its stop can count as
+    /// failed.
     fn end_task(
         &self,
         id: RunId,
@@ -244,6 +246,7 @@ impl Runner {
             && shared.settings.read().policy().retry_after_panic
     }
 
+    /// Returns `None` for the function of a leader, and if the cluster is closed.
     fn status(&self) -> Option<RunStatus> {
         let id = self.0.id()?;
         self.0.cluster.shared.with_engine(|engine, now| Ok(engine.run_status(now, id))).ok()
@@ -259,6 +262,8 @@ impl Inner {
         }
     }
 
+    /// Removes the call from the engine. A run in progress is ended if `ends_run`, and otherwise
+    /// only detached.
     fn close(&self, ends_run: bool) {
         match &self.source {
             Source::Task(id, _) | Source::Lock(id, _) => {
@@ -313,6 +318,7 @@ impl Run {
         self.attempt
     }
 
+    /// Returns whether this is still the runner's run in progress.
     fn is_current(&self) -> bool {
         self.runner.0.token.load(Ordering::Acquire) == self.token
     }
@@ -325,10 +331,11 @@ impl Run {
         }
         let is_held = match &self.runner.0.source {
             Source::Task(..) | Source::Lock(..) => {
-                self.runner.status().is_some_and(|it| it.is_held())
+                self.runner.status().is_some_and(|status| status.is_held())
             }
             Source::Leadership(supervisor) => supervisor.is_held(),
         };
+        // The function now knows that it must stop, so its return no longer proves success.
         if !is_held {
             self.note_stop();
         }
@@ -408,7 +415,9 @@ impl Run {
 
     /// Reports progress, which restarts the progress timeout of a leader's function.
     pub fn progress(&self) {
-        if let (Source::Leadership(supervisor), true) = (&self.runner.0.source, self.is_current()) {
+        if let Source::Leadership(supervisor) = &self.runner.0.source
+            && self.is_current()
+        {
             supervisor.progress();
         }
     }

@@ -32,7 +32,9 @@ struct State {
     is_cancelled: bool,
     /// The term of the last run.
     after: u64,
+    /// Number of consecutive failures.
     failures: u32,
+    /// End of the backoff.
     not_before: Time,
     /// The request for the next tenure.
     elected: Option<Arc<Pending<Lease>>>,
@@ -44,8 +46,10 @@ struct Running {
     term: u64,
     began: Time,
     progress: Time,
+    /// Whether the progress timeout has expired.
     is_stalled: bool,
     is_lost: bool,
+    /// The calls that wait for the loss of the tenure.
     lost: Vec<Promise<bool>>,
     /// Completes the wait of the [`Watch`] when it is dropped.
     returned: Option<Promise<()>>,
@@ -81,16 +85,27 @@ impl Supervisor {
         }
     }
 
+    /// Reports that the function has returned, and gives up the tenure without waiting for the
+    /// confirmation.
     fn step_down(&self, term: u64) {
         self.shared.note_work(&self.key, term, Sign::FunctionReturned(self.id));
         drop(self.shared.step_down(&self.key, term));
     }
 
+    /// Calls a function with the run in progress. Returns `None` if there is none, if its term
+    /// differs from a given `term`, or in a forked child.
     fn with_run<R>(&self, term: Option<u64>, call: impl FnOnce(&mut Running) -> R) -> Option<R> {
         self.shared.check_home().ok()?;
-        self.state.lock().run.as_mut().filter(|run| term.is_none_or(|it| it == run.term)).map(call)
+        self.state
+            .lock()
+            .run
+            .as_mut()
+            .filter(|run| term.is_none_or(|term| term == run.term))
+            .map(call)
     }
 
+    /// Waits for the end of the backoff, or else for a tenure. The result is true if the caller
+    /// should try [`start`](Self::start), and false after a cancellation.
     pub(super) fn ready(self: &Arc<Self>) -> Pending<bool> {
         if let Err(forked) = self.shared.check_home() {
             return Pending::ready(Err(forked));
@@ -100,10 +115,13 @@ impl Supervisor {
         if state.is_cancelled {
             return Pending::ready(Ok(false));
         }
+        // Bound to a name, so that the old promise is dropped after the lock is released.
         let _replaced = state.ready.replace(promise);
         let (after, pause) = (state.after, state.not_before.since(self.shared.now()));
         drop(state);
-        let wake = Wake(Arc::clone(self));
+        let wake = CompleteReady(Arc::clone(self));
+        // During the backoff the node is no candidate. `start` then finds no tenure, and the caller
+        // calls `ready` again.
         if !pause.is_zero() && self.shared.check().is_ok() {
             let shared = Arc::clone(&self.shared);
             self.shared.tasks.spawn(Box::pin(async move {
@@ -150,6 +168,7 @@ impl Supervisor {
         state.after = term;
         let (attempt, is_cancelled) = (state.failures.saturating_add(1), state.is_cancelled);
         drop(state);
+        // A cancellation or the end of the lease can have come since the result was delivered.
         if is_cancelled || self.shared.lease(&self.key).is_none_or(|lease| lease.term != term) {
             self.end(None);
             return Ok(None);
@@ -159,6 +178,7 @@ impl Supervisor {
         Ok(Some((term, attempt)))
     }
 
+    /// Handles a failed wait for a tenure. Returns the error only if the loop must end with it.
     fn on_error(&self, error: Error, now: Time) -> Result<()> {
         if error.code() == ErrorCode::Timeout {
             return Ok(()); // the application was too late for a tenure, and now responds again
@@ -169,6 +189,7 @@ impl Supervisor {
             return Ok(());
         }
         self.cancel();
+        // A `close` by the application is the normal end of the loop.
         if error.code() == ErrorCode::Closed && self.shared.reason().is_none() {
             return Ok(());
         }
@@ -176,12 +197,16 @@ impl Supervisor {
         Err(error)
     }
 
+    /// Returns whether the run in progress has not been stopped, and its lease is still valid.
     pub(super) fn is_held(&self) -> bool {
         let term = self.with_run(None, |run| (!run.is_lost).then_some(run.term)).flatten();
         term.is_some() && self.shared.check_lease(&self.key).map(|lease| lease.term) == term
     }
 
+    /// Waits until the run in progress is lost. Completes immediately if there is none, or if it is
+    /// lost already.
     pub(super) fn lost(&self) -> Pending<bool> {
+        // Called for its effect: it marks the tenure as watched.
         self.shared.check_lease(&self.key);
         let (promise, pending) = pending();
         let mut promise = Some(promise);
@@ -192,6 +217,7 @@ impl Supervisor {
             );
             !run.is_lost
         });
+        // If the promise was not stored although the run continues, the list is full.
         let busy = || Error::busy("too many calls wait for the end of this run");
         if let Some(promise) = promise {
             promise.deliver(if waits == Some(true) { Err(busy()) } else { Ok(true) });
@@ -211,9 +237,12 @@ impl Supervisor {
     }
 
     pub(super) fn stop_run(&self) {
-        self.with_run(None, |run| run.term).into_iter().for_each(|term| self.lose(term));
+        if let Some(term) = self.with_run(None, |run| run.term) {
+            self.lose(term);
+        }
     }
 
+    /// Marks the run of this term as lost, which tells its function to stop.
     fn lose(&self, term: u64) {
         let waiting = self.with_run(Some(term), |run| {
             run.is_lost = true;
@@ -222,17 +251,21 @@ impl Supervisor {
         waiting.into_iter().flatten().for_each(|promise| promise.deliver(Ok(true)));
     }
 
-    /// Gives up the tenure, because its function has returned.
+    /// Gives up the tenure because its function has returned, and sets the backoff before the next
+    /// one.
     pub(super) fn end(&self, failure: Option<&str>) {
         let (was_held, now) = (self.is_held(), self.shared.now());
         let Some(term) = self.with_run(None, |run| run.term) else { return };
         self.lose(term);
         let mut state = self.state.lock();
         let Some(run) = state.run.take() else { return };
+        // An error after the loss of the tenure does not count as a failure.
         let has_failed = run.is_stalled || (failure.is_some() && was_held);
+        // A run that lasted longer than the longest backoff resets the count.
         let earlier = if now.since(run.began) < LONGEST_PAUSE { state.failures } else { 0 };
         state.failures = if has_failed { earlier.saturating_add(1) } else { 0 };
         let pause = FIRST_PAUSE.saturating_mul(1 << state.failures.saturating_sub(1).min(16));
+        // After a lost tenure, the node competes again immediately.
         let pause = if has_failed || was_held { pause.min(LONGEST_PAUSE) } else { Duration::ZERO };
         state.not_before = now + pause;
         let event = match failure {
@@ -263,25 +296,33 @@ impl Supervisor {
         let (ready, _elected) = (state.ready.take(), state.elected.take());
         drop(state);
         self.report(FunctionEvent::Cleared);
-        ready.into_iter().for_each(|promise| promise.deliver(Ok(false)));
+        if let Some(promise) = ready {
+            promise.deliver(Ok(false));
+        }
     }
 }
 
 /// Completes `ready` when it is dropped, which also happens to its task when the cluster closes.
-struct Wake(Arc<Supervisor>);
+struct CompleteReady(Arc<Supervisor>);
 
-impl Drop for Wake {
+impl Drop for CompleteReady {
     fn drop(&mut self) {
         let ready = self.0.shared.check_home().ok().and_then(|()| self.0.state.lock().ready.take());
-        ready.into_iter().for_each(|promise| promise.deliver(Ok(true)));
+        if let Some(promise) = ready {
+            promise.deliver(Ok(true));
+        }
     }
 }
 
 impl Watch {
+    /// Waits for the end of the tenure or the progress timeout, and then tells the function to
+    /// stop.
     async fn run(self, mut deposed: Pending<()>) {
         let (supervisor, term) = (&self.0, self.1);
         match supervisor.progress_timeout {
-            None => drop(deposed.await),
+            None => {
+                let _ = deposed.await;
+            }
             Some(limit) => {
                 while let Some(left) = self.time_to_stall(limit) {
                     if left.is_zero() {
@@ -318,6 +359,7 @@ impl Watch {
         }
     }
 
+    /// Reports to the engine that the function hangs.
     fn report_hang(&self, event: FunctionEvent<'_>) {
         let (supervisor, term) = (&self.0, self.1);
         supervisor.report(event);
@@ -333,6 +375,8 @@ impl Watch {
         self.0.with_run(Some(self.1), |run| limit.saturating_sub(now.since(run.progress)))
     }
 
+    /// Stops a function whose progress timeout has expired, and gives up the tenure even if it does
+    /// not return.
     async fn give_up(&self, limit: Duration) {
         let (supervisor, term) = (&self.0, self.1);
         logged!(

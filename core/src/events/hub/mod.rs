@@ -131,6 +131,7 @@ impl Hub {
         Ok(Events { queue, hub: Arc::clone(self) })
     }
 
+    /// Creates the queue of a subscription. `capacity` applies unless the options have one.
     fn queue(&self, options: &EventOptions, capacity: usize) -> Result<Arc<Queue>> {
         let capacity = options.capacity.unwrap_or(capacity);
         if !limits::EVENT_CAPACITY.contains(&capacity) {
@@ -275,6 +276,7 @@ impl Queues {
         Err(Error::busy(text))
     }
 
+    /// Adds a queue, with the `initial` events followed by the payloads that were kept for it.
     fn open(&mut self, queue: Arc<Queue>, initial: impl IntoIterator<Item = Event>) {
         self.give(&queue, initial.into_iter().map(Arc::new));
         self.hand_over(&queue);

@@ -383,6 +383,8 @@ impl<E: EventType> Inner<E> {
         }
     }
 
+    /// Takes the oldest payload. The report of an overflow comes first, because the dropped
+    /// payloads were older.
     fn pop_payload(&mut self) -> Option<Arc<E>> {
         if self.missed > 0 {
             return self.pop_lagged();
@@ -519,6 +521,8 @@ impl<E: EventType> Queue<E> {
         }
     }
 
+    /// Adds one event to the states or the ring, and enforces their limits. A lossless queue counts
+    /// its cost instead of dropping payloads.
     fn put(&self, inner: &mut Inner<E>, event: Arc<E>) {
         // Batches are read after the ring and the states, so this event would overtake them.
         if inner.batches.len() > 0 && !event.is_closed() {
@@ -549,6 +553,7 @@ impl<E: EventType> Queue<E> {
         }
     }
 
+    /// Drops the oldest payloads until the ring is within its limits, and counts them as missed.
     fn drop_oldest(&self, inner: &mut Inner<E>) {
         while inner.ring.len() > inner.capacity || inner.ring_bytes > limits::SUBSCRIPTION_BYTES {
             let Some(queued) = inner.ring.pop_front() else {

@@ -16,6 +16,7 @@ pub(crate) trait Scheduler<E>: Send + Sync {
 }
 
 impl<E: EventType> Inner<E> {
+    /// Records a new request, and notifies the scheduler of a request or of the last event.
     pub(super) fn note_arrival(&mut self, event: &E, number: u64) {
         if event.is_request() {
             self.last_request = Some(number);
@@ -62,8 +63,8 @@ impl<E: EventType> Inner<E> {
     pub(crate) fn leading_requests(&self) -> impl Iterator<Item = &E> {
         let first_state = self.states.front().map_or(u64::MAX, |(number, ..)| *number);
         let end = if self.returned.is_empty() { first_state } else { 0 };
-        let leading = self.ring.iter().take_while(move |it| it.number < end);
-        leading.map(|it| &*it.event).take_while(|event| event.is_request())
+        let leading = self.ring.iter().take_while(move |queued| queued.number < end);
+        leading.map(|queued| &*queued.event).take_while(|event| event.is_request())
     }
 
     /// Removes the first of the [`leading_requests`](Self::leading_requests), which must exist.
@@ -73,7 +74,7 @@ impl<E: EventType> Inner<E> {
 
     /// Removes the requests that had arrived when [`end`](Self::end) returned this position.
     pub(crate) fn remove_requests_before(&mut self, end: u64) -> Vec<Arc<E>> {
-        let is_due = |it: &Queued<E>| it.number < end && it.event.is_request();
+        let is_due = |queued: &Queued<E>| queued.number < end && queued.event.is_request();
         let due;
         (due, self.ring) = std::mem::take(&mut self.ring).into_iter().partition(is_due);
         self.last_request.take_if(|last| *last < end);

@@ -131,6 +131,7 @@ impl Exchange {
         Ok(())
     }
 
+    /// Adds a call that waits for the receipts of all earlier invalidations.
     pub(super) fn flush(&mut self) -> Result<Pending<()>> {
         if self.waiting.len() >= WAITING_CALLS {
             self.waiting.retain(|call| !call.is_abandoned());
@@ -208,6 +209,8 @@ impl Exchange {
         {
             deliver(Some(Entries { cache: None, key: None }));
         }
+        // A full batch may have left events queued. After the end of the group, the next step fails
+        // and ends the exchange.
         let has_more = longest == STEP_EVENTS || self.common.group.events().is_ended();
         if has_more {
             self.wake.notify_one();

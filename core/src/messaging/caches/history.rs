@@ -18,6 +18,8 @@ pub(super) struct History {
 }
 
 impl History {
+    /// Adds a key. Beyond [`REPLAYED_BYTES`], the history becomes a single entry that clears the
+    /// cache, and stays so.
     pub(super) fn add(&mut self, key: Option<&str>) {
         if self.bytes > REPLAYED_BYTES {
             return;

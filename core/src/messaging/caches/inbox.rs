@@ -34,6 +34,8 @@ pub(super) struct Inbox {
 }
 
 impl Inbox {
+    /// Queues the invalidations for this reader's caches. If the queue overflows, it is replaced by
+    /// one that clears them all.
     pub(super) fn push(&mut self, entries: &Entries<'_>) {
         self.enqueue(entries);
         if self.bytes > limits::SUBSCRIPTION_BYTES {
@@ -90,6 +92,7 @@ impl Inbox {
         Ok(())
     }
 
+    /// Completes the reader's wait if there is something to read.
     fn wake(&mut self) {
         let is_readable = self.is_closed || self.has_new_member || !self.queue.is_empty();
         if let Some(reader) = self.reader.take_if(|_| is_readable) {

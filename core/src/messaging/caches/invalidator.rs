@@ -99,16 +99,22 @@ impl Cache {
         }
     }
 
+    /// Applies received invalidations until the link closes. Then clears the cache, which would
+    /// otherwise go stale.
     fn serve(&self) {
         while let Ok(next) = self.link.take() {
             match next {
                 Some(invalidation) => self.apply(invalidation.key.as_deref()),
-                None => drop(self.link.readable().wait()), // `take` has the same errors
+                None => {
+                    let _ = self.link.readable().wait(); // `take` has the same errors
+                }
             }
         }
         self.apply(None);
     }
 
+    /// Calls the application's function. If it panics for a key, the whole cache is cleared,
+    /// because the entry may remain.
     fn apply(&self, key: Option<&str>) {
         self.version.fetch_add(1, Ordering::SeqCst);
         if catch_unwind(AssertUnwindSafe(|| (self.remove)(key))).is_err() {

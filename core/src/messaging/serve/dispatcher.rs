@@ -168,8 +168,8 @@ impl Dispatcher<'_> {
     }
 
     fn update(&self, change: impl FnOnce(&mut State)) {
-        if let (Some(serving), Ok(())) =
-            (self.0.membership.serving.get(), self.0.shared.check_home())
+        if let Some(serving) = self.0.membership.serving.get()
+            && self.0.shared.check_home().is_ok()
         {
             serving.update(change);
         }
@@ -180,7 +180,9 @@ impl Dispatcher<'_> {
 fn overdue_queue(shared: &Arc<Shared>, id: u64) -> Queue<GroupEvent> {
     let shared = Arc::downgrade(shared);
     Queue::lossless(Some(Box::new(move |cost, _| {
-        shared.upgrade().inspect(|shared| shared.note_read(id, cost, false));
+        if let Some(shared) = shared.upgrade() {
+            shared.note_read(id, cost, false);
+        }
     })))
 }
 
@@ -191,6 +193,7 @@ impl State {
         }
     }
 
+    /// Ends all calls of `serve`, by closing their queues of overdue requests.
     fn close(&mut self) {
         self.deadline = None;
         for queue in self.overdue.drain(..) {

@@ -127,7 +127,8 @@ impl<'a> Handlers<'a> {
     }
 
     fn with(mut self, mut handler: impl FnMut(&GroupEvent) -> Option<HandlerResult> + 'a) -> Self {
-        self.ordered.push(Box::new(move |it| Ok(handler(it).transpose()?.map(|()| Vec::new()))));
+        self.ordered
+            .push(Box::new(move |event| Ok(handler(event).transpose()?.map(|()| Vec::new()))));
         self
     }
 }

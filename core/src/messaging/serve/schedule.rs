@@ -91,6 +91,7 @@ impl Schedule {
         most: usize,
         now: Instant,
     ) -> usize {
+        // Sizes the next batch by the speed of the last one.
         if let Some(Batch { since, ordered: count @ 1.. }) = self.batch.take() {
             let fitting = BATCH_TIME.as_nanos() * count as u128 / (now - since).as_nanos().max(1);
             self.batch_limit = fitting.clamp(1, (BATCH_GROWTH * count) as u128) as usize;
@@ -104,7 +105,8 @@ impl Schedule {
         while !queue.is_empty() {
             let leading = queue.leading_requests().take(most_requests);
             // Requests start in order, so none may pass those that wait for the limits.
-            let requests = leading.take_while(|it| self.due.is_empty() && self.start(it)).count();
+            let requests =
+                leading.take_while(|request| self.due.is_empty() && self.start(request)).count();
             let count = queue.count_before_request(requests, most.min(requests + self.batch_limit));
             if count > 0 {
                 self.batch = Some(Batch { since: now, ordered: count - requests });

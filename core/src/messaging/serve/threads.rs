@@ -32,7 +32,9 @@ pub fn serve_on_threads(
                 && let GroupEvent::Request { id, .. } | GroupEvent::SubjectRequest { id, .. } =
                     *event
             {
-                let respond = move || drop(handle(group, &event, &mut |it| overdue(it)));
+                let respond = move || {
+                    let _ = handle(group, &event, &mut |request| overdue(request)); // it logs a failure
+                };
                 let thread = Builder::new().name("seafoam-answer".to_owned());
                 if let Err(error) = thread.spawn_scoped(scope, respond) {
                     group.dispatcher().reject(id, Some(no_thread(error).message()));
@@ -47,6 +49,7 @@ pub fn serve_on_threads(
     })
 }
 
+/// Calls the handler for each event in order, until the group ends.
 fn handle_all(group: &Group, stop_on_error: bool, handler: Ordered<'_>) -> Result<()> {
     let (events, mut batch) = (group.events(), Vec::new());
     // Only a read that does not block tells the dispatcher that the handlers are idle.

@@ -22,7 +22,10 @@ impl<'a> Packet<'a> {
     ) -> Result<Self, DecodeError> {
         let now::Packet { header, message, records } =
             now::Packet::decode(bytes, cluster_tag, carrier)?;
-        if let (true, Some(kind)) = (is_later(&message), bytes.get(now::HEADER_BYTES)) {
+        // Version 0.1.0 rejected the kinds of messages that were added later.
+        if is_later(&message)
+            && let Some(kind) = bytes.get(now::HEADER_BYTES)
+        {
             return Err(DecodeError::UnknownKind(*kind));
         }
         Ok(Self { header, message: message.into(), records: RecordIter { records, added: 0 } })

@@ -126,7 +126,7 @@ impl fmt::Debug for WitnessSet {
 
 impl FromIterator<(u32, Evidence)> for WitnessSet {
     fn from_iter<I: IntoIterator<Item = (u32, Evidence)>>(witnesses: I) -> Self {
-        now::WitnessSet::from_iter(witnesses).into()
+        witnesses.into_iter().collect::<now::WitnessSet>().into()
     }
 }
 
