@@ -1,11 +1,12 @@
-//! Reports to the program that it has missed broadcasts, because this node was cut off or paused for
-//! longer than other members keep them for the repair.
+//! Detects that this node has missed broadcasts, because it was cut off or paused for longer than
+//! other members keep them for repair.
 //!
-//! A node was absent if it has heard no member for that time. After a partition in which both sides
-//! have several members, each node has heard its own side, but a member returns that was SUSPECTED or DEAD
-//! together with others, or is reported to have left meanwhile. A single member that returns was probably absent
-//! itself; if it has sent broadcasts meanwhile, their missing indexes show it. These rules
-//! are quick, and need no origin that still runs. What they overlook, the origin's tally reports later.
+//! A node was absent if it has received nothing from any member for that time. If both sides of a
+//! partition have several members, each node still receives from its own side. It then notices the
+//! absence when one of several members that it lost together returns, or is reported to have left.
+//! A single member that returns was probably absent itself; the gaps in its indexes show what it
+//! has broadcast meanwhile. These rules are quick, and need no origin that still runs. The origin's
+//! tally later reports the losses that they overlook.
 //!
 //! Groups have no repair through other members, so `departures` examines each cut in which a sender can have given up.
 
@@ -20,9 +21,9 @@ use crate::wire::Evidence;
 
 /// Duration of an absence after which broadcasts may be missing for good. Other members keep them for
 /// [`limits::BROADCAST_KEPT`], and the repair takes up to two seconds.
-const LONG: Duration = limits::BROADCAST_KEPT.saturating_sub(Duration::from_secs(2));
+const LONG_ABSENCE: Duration = limits::BROADCAST_KEPT.saturating_sub(Duration::from_secs(2));
 /// Duration of a cut after which messages of groups may be missing, even if no member was declared dead.
-const SHORT: Duration = Duration::from_secs(3);
+const SHORT_CUT: Duration = Duration::from_secs(3);
 /// Time in which the members of a large cluster return after the same absence.
 const RETURN_TIME: Duration = Duration::from_secs(30);
 
@@ -30,14 +31,15 @@ const RETURN_TIME: Duration = Duration::from_secs(30);
 const LOSS_TIME: Duration = Duration::from_secs(5);
 
 /// Time within which a node notices the same cut for two members.
-const TOGETHER: Duration = Duration::from_secs(5);
+const SAME_CUT_WINDOW: Duration = Duration::from_secs(5);
 
 /// State of the reports.
 #[derive(Default)]
 pub(super) struct Absence {
     /// When the last absence was reported.
     reported: Option<Time>,
-    /// Since when the last process was separated whose name another one has taken, unless its exit is known.
+    /// The latest start of a separation whose member was then replaced by a new instance, although
+    /// its exit was not known.
     pub(super) replaced: Option<Time>,
     /// Start and end of a long silence after which only new members were heard so far.
     silence: Option<(Time, Time)>,
@@ -48,22 +50,27 @@ pub(super) struct Absence {
 }
 
 impl Absence {
+    /// Returns whether a recent report already covers the absence that began at `since`.
     fn is_reported(&self, now: Time, since: Time) -> bool {
         self.reported.is_some_and(|at| since < at && now.since(at) < RETURN_TIME)
     }
 }
 
 impl Membership {
-    /// Handles the end of a time in which no member was heard. `since` is zero if none ever was.
+    /// Records the end of a time in which no member sent anything. `since` is zero if none ever
+    /// has.
     pub(super) fn end_silence(&mut self, now: Time, since: Time) {
         self.absence.last_silence = (since, now);
-        if since > Time::ZERO && now.since(since) >= SHORT {
+        if since > Time::ZERO && now.since(since) >= SHORT_CUT {
             // A short silence does not replace a long one that no member has explained yet.
-            let open = self
+            let is_short = now.since(since) < LONG_ABSENCE;
+            let is_long_pending = self
                 .absence
                 .silence
-                .filter(|(began, ended)| now.since(since) < LONG && ended.since(*began) >= LONG);
-            self.absence.silence = open.or(Some((since, now)));
+                .is_some_and(|(began, ended)| ended.since(began) >= LONG_ABSENCE);
+            if !(is_short && is_long_pending) {
+                self.absence.silence = Some((since, now));
+            }
         }
     }
 
@@ -75,23 +82,30 @@ impl Membership {
         by: Option<MemberId>,
     ) {
         let (began, ended) = self.absence.last_silence;
-        self.end_cut(layers, now, by, (now.since(ended) < TOGETHER).then_some(began));
+        let noticed = (now.since(ended) < SAME_CUT_WINDOW).then_some(began);
+        self.end_cut(layers, now, by, noticed);
     }
 
-    /// Reports a long silence as an absence once a member is heard that was there before it. If the
-    /// members were lost in it and only new ones are heard, the other side of a cut may have been replaced.
+    /// Decides what the last silence means, now that the member `id` has sent something.
+    ///
+    /// If that member was known before the silence, this node was cut off from it. If members were
+    /// lost during the silence and `id` is new, the other side of a cut may have been replaced, and
+    /// its senders may have departed unseen.
     pub(super) fn explain_silence(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         let Some((since, ended)) = self.absence.silence else { return };
-        let was_there = self.ctx.members.get(id).is_some_and(|member| member.joined() <= since);
-        if was_there || now.since(ended) >= RETURN_TIME {
+        let was_known_before =
+            self.ctx.members.get(id).is_some_and(|member| member.joined() <= since);
+        if was_known_before || now.since(ended) >= RETURN_TIME {
             self.absence.silence = None;
         }
-        if was_there && !self.was_paused(id) {
+        if was_known_before && !self.was_paused(id) {
             self.end_cut(layers, now, Some(id), Some(since));
-            if ended.since(since) >= LONG {
+            if ended.since(since) >= LONG_ABSENCE {
                 self.report_absence(layers, now, since);
             }
-        } else if !was_there && self.absence.last_loss.take().is_some_and(|lost| lost > since) {
+        } else if !was_known_before
+            && self.absence.last_loss.take().is_some_and(|lost| lost > since)
+        {
             self.report_departure(layers, now, now);
         }
     }
@@ -105,20 +119,26 @@ impl Membership {
         id: MemberId,
         separated: Option<Time>,
     ) {
+        // Only a return from DEAD resets `healthy_since`.
         let was_dead = self.ctx.members.get(id).is_some_and(|member| member.healthy_since == now);
-        if separated.is_some_and(|since| was_dead || now.since(since) >= SHORT) {
+        if separated.is_some_and(|since| was_dead || now.since(since) >= SHORT_CUT) {
             self.end_cut(layers, now, Some(id), separated);
         }
-        let Some(since) = separated.filter(|since| now.since(*since) >= LONG) else { return };
-        // The others of its side return later, or have exited there without a trace.
-        let earliest = Some(since - TOGETHER);
+        let Some(since) = separated.filter(|since| now.since(*since) >= LONG_ABSENCE) else {
+            return;
+        };
+        // One member that returns was probably absent itself. This node was absent only if it lost
+        // another member at about the same time, which returns later or has exited unseen.
+        let earliest = since - SAME_CUT_WINDOW;
+        let was_replaced = self.absence.replaced.is_some_and(|since| since >= earliest);
         let is_lost_too = |(other, member): (MemberId, &Member)| {
-            // A new suspicion can stem from the returning member, which took all others for dead.
-            !member.has_exited()
-                && (earliest..Some(now - SHORT)).contains(&self.separated_since(other))
+            // Recent suspicions do not count. They can come from the returning member, which
+            // listed all others as dead.
+            let is_same_cut = |since: Time| earliest <= since && since < now - SHORT_CUT;
+            !member.has_exited() && self.separated_since(other).is_some_and(is_same_cut)
         };
         if !self.absence.is_reported(now, since)
-            && (self.absence.replaced >= earliest || self.ctx.members.iter().any(is_lost_too))
+            && (was_replaced || self.ctx.members.iter().any(is_lost_too))
         {
             self.report_absence(layers, now, since);
         }
@@ -131,21 +151,21 @@ impl Membership {
             .ctx
             .members
             .get(id)
-            .filter(|it| it.status.is_accusation() && !self.was_paused(id))?;
+            .filter(|member| member.status.is_accusation() && !self.was_paused(id))?;
         let since = if member.lost { member.since - LOSS_TIME } else { member.since };
-        Some(member.suspicion().map_or(since, |held| held.since))
+        Some(member.suspicion().map_or(since, |suspicion| suspicion.since))
     }
 
-    /// Whether a TCP probe found that the host of a member answers, but not its process. Others have
-    /// missed nothing then.
+    /// Returns whether a TCP probe has shown that the member's process was paused. Its silence was
+    /// then no cut, and this node has missed nothing.
     fn was_paused(&self, id: MemberId) -> bool {
-        let held = self.ctx.members.get(id).and_then(Member::suspicion);
-        held.is_some_and(|held| held.witnesses.count(Evidence::Hung) > 0)
+        let suspicion = self.ctx.members.get(id).and_then(Member::suspicion);
+        suspicion.is_some_and(|suspicion| suspicion.witnesses.count(Evidence::Hung) > 0)
     }
 
     /// Reports an absence once, if it was long enough to miss broadcasts for good.
     pub(super) fn report_absence(&mut self, layers: &mut impl Layers, now: Time, since: Time) {
-        if now.since(since) >= LONG && !self.absence.is_reported(now, since) {
+        if now.since(since) >= LONG_ABSENCE && !self.absence.is_reported(now, since) {
             self.absence.reported = Some(now);
             layers.on_event(self, now, MembershipEvent::Absent);
         }

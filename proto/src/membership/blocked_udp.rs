@@ -13,7 +13,7 @@ use crate::time::Time;
 
 /// Number of probes that must fail after the member was heard over TCP. A process that is paused
 /// right after an exchange fails fewer before it answers again or is dead.
-const FAILURES: u32 = 3;
+const FAILURES_BEFORE_WARNING: u32 = 3;
 
 /// Members that were heard over TCP while their probes failed, at most [`limits::BLOCKED`].
 #[derive(Default)]
@@ -38,32 +38,35 @@ impl Blocked {
 }
 
 impl Membership {
-    /// Records that a member sent its table over TCP.
+    /// Records that a member has sent its table over TCP. If its probes fail meanwhile, UDP may be
+    /// blocked.
     pub(super) fn note_stream_of(&mut self, now: Time, id: MemberId) {
         let Some(member) = self.ctx.members.get(id) else { return };
-        let fails = member.timeouts > 0;
-        if fails {
+        let has_failed_probes = member.timeouts > 0;
+        if has_failed_probes {
             self.doubt_udp(now, member.address());
         }
         let blocked = &mut self.probing.blocked.members;
         if let Some(silence) = blocked.get_mut(&id) {
             silence.heard = now;
-        } else if fails && blocked.len() < limits::BLOCKED {
+        } else if has_failed_probes && blocked.len() < limits::BLOCKED {
             blocked.insert(id, Silence { heard: now, failures: 0, warned: false });
         }
     }
 
-    /// Counts a probe, started at `sent`, that had no answer.
+    /// Counts a failed probe that started at `sent`. Warns once if the member responds only over
+    /// TCP, and names the most likely cause.
     pub(super) fn note_unanswered(&mut self, id: MemberId, sent: Time) {
         if self.blame_address_family(id) {
             return;
         }
         let Some(silence) = self.probing.blocked.members.get_mut(&id) else { return };
+        // A probe that started before the exchange may have failed because the process was paused.
         if silence.warned || sent < silence.heard {
             return;
         }
         silence.failures += 1;
-        if silence.failures < FAILURES {
+        if silence.failures < FAILURES_BEFORE_WARNING {
             return;
         }
         silence.warned = true;
@@ -94,7 +97,8 @@ impl Membership {
     /// Returns whether no datagram can reach a member because of its address family. Warns of the first such member.
     fn blame_address_family(&mut self, id: MemberId) -> bool {
         let own = self.ctx.me().address;
-        let member = self.ctx.members.get(id).filter(|it| it.address().is_ipv4() != own.is_ipv4());
+        let member =
+            self.ctx.members.get(id).filter(|member| member.address().is_ipv4() != own.is_ipv4());
         let Some(member) = member else { return false };
         if !std::mem::replace(&mut self.probing.blocked.has_warned_of_family, true) {
             let text = format!(

@@ -65,29 +65,29 @@ pub(super) const BRIDGES: usize = 3;
 /// then probe its members as well.
 pub(super) const SMALL: usize = 5;
 /// Number of probes in a row that must fail before a bridge reports a datacenter as silent.
-pub(super) const TRIES: u32 = 3;
+pub(super) const MIN_FAILED_PROBES: u32 = 3;
 
 /// State of another datacenter.
 #[derive(Default)]
 pub(super) struct View {
     /// When a member there last responded.
     pub(super) heard: Time,
-    /// The sender of the last packet from there. After a failed probe, it is the next target, because
-    /// most other members there may have died.
+    /// The sender of the last packet from there. After a failed probe, it is the next target,
+    /// because most other members there may have died.
     pub(super) speaker: Option<MemberId>,
     /// Since when this node is a bridge to it, or `None`.
     pub(super) bridge_since: Option<Time>,
-    /// Number of failed probes since then.
+    /// Number of consecutive failed probes of this bridge.
     pub(super) failed: u32,
-    /// Version of the report about it; odd while the witnesses hear no member there.
+    /// Version of the report about it. An odd version means that the datacenter is silent.
     pub(super) version: u32,
     /// When the version changed.
     pub(super) changed: Time,
     pub(super) witnesses: WitnessSet,
     /// Whether enough witnesses agree that it is lost.
     pub(super) lost: bool,
-    /// Whether the `datacenter` event was published.
-    pub(super) told: bool,
+    /// Whether the last `datacenter` event has reported it as lost.
+    pub(super) is_published_as_lost: bool,
 }
 
 impl View {
@@ -97,7 +97,7 @@ impl View {
         members.get(id)?.is_healthy().then_some(id)
     }
 
-    /// Whether the witnesses hear no member there.
+    /// Returns whether the current report states that no member there responds.
     const fn is_silent(&self) -> bool {
         self.version % 2 == 1
     }
@@ -111,7 +111,9 @@ pub(super) struct Datacenters {
     bridged: Vec<(u8, usize)>,
     /// The bridges in each of those datacenters.
     peers: SortedMap<u8, Vec<MemberId>>,
+    /// The stamp of the member table for which `bridged` and `peers` were computed.
     stamp: u64,
+    /// Index in `bridged` of the datacenter that was probed last.
     turn: usize,
     /// Reports about other datacenters that are still gossiped in this one.
     pub(super) reports: GossipQueue,
@@ -139,8 +141,8 @@ impl Datacenters {
 
     /// Returns all reports about other datacenters, for a table exchange.
     pub(super) fn reports_about(&self, observer: u8) -> impl Iterator<Item = DatacenterRecord> {
-        let said = self.views.iter().filter(|(_, view)| view.version != 0);
-        said.map(move |(number, view)| DatacenterRecord {
+        let reported = self.views.iter().filter(|(_, view)| view.version != 0);
+        reported.map(move |(number, view)| DatacenterRecord {
             observer,
             number: *number,
             version: view.version,
@@ -185,14 +187,14 @@ impl Membership {
     /// reach each.
     pub(crate) fn far_retransmits(&self, home: u8) -> u16 {
         let groups = &self.ctx.members.groups;
-        let ways = self.datacenters.bridged.len() as u16; // at most 255
-        let crosses = home == self.ctx.settings.datacenter
+        let bridged_count = self.datacenters.bridged.len() as u16; // at most 255
+        let must_forward = home == self.ctx.settings.datacenter
             || groups.len() >= SMALL
             || groups.healthy(home) < SMALL;
-        if ways == 0 || !crosses || !self.is_split() {
+        if bridged_count == 0 || !must_forward || !self.is_split() {
             return 0;
         }
-        (ways * 3).min(retransmit_limit(groups.len()))
+        (bridged_count * 3).min(retransmit_limit(groups.len()))
     }
 
     /// Updates the datacenters for which this node is a bridge, and the bridges there.
@@ -212,17 +214,24 @@ impl Membership {
                 view.bridge_since = None;
                 continue;
             }
+            // A new bridge has not probed yet, so the silence counts from now.
             if view.bridge_since.is_none() {
                 (view.bridge_since, view.failed) = (Some(now), 0);
             }
-            let there = self.ctx.members.healthy_in(number);
-            let score = |member: &Member| Reverse(hash::bridge(mine, &member.identity.name));
-            let mut there: Vec<_> = there.map(|(id, member)| (score(member), id)).collect();
-            there.sort_unstable();
-            let peers = there.into_iter().take(BRIDGES).map(|(_, id)| id).collect();
+            let peers = self.bridges_in(number);
             self.datacenters.peers.insert(number, peers);
             self.datacenters.bridged.push((number, place));
         }
+    }
+
+    /// Returns the members of another datacenter that are its bridges to this one.
+    fn bridges_in(&self, number: u8) -> Vec<MemberId> {
+        let mine = self.ctx.settings.datacenter;
+        let score = |member: &Member| Reverse(hash::bridge(mine, &member.identity.name));
+        let members = self.ctx.members.healthy_in(number);
+        let mut ranked: Vec<_> = members.map(|(id, member)| (score(member), id)).collect();
+        ranked.sort_unstable();
+        ranked.into_iter().take(BRIDGES).map(|(_, id)| id).collect()
     }
 
     /// Returns the position of this node among the bridges to a datacenter, or `BRIDGES` or more if it is none.
@@ -230,7 +239,10 @@ impl Membership {
         let score = |name: &str| hash::bridge(number, name);
         let Some(me) = self.ctx.members.existing(SELF) else { return usize::MAX };
         let mine = score(&me.identity.name);
-        self.near_others().filter(|(_, it)| score(&it.identity.name) > mine).take(BRIDGES).count()
+        self.near_others()
+            .filter(|(_, other)| score(&other.identity.name) > mine)
+            .take(BRIDGES)
+            .count()
     }
 
     // Probes across datacenters.
@@ -241,22 +253,19 @@ impl Membership {
             return;
         }
         self.find_bridges(now);
-        let ways = self.datacenters.bridged.len();
-        for _ in 0..ways {
-            self.datacenters.turn = (self.datacenters.turn + 1) % ways;
+        let bridged_count = self.datacenters.bridged.len();
+        for _ in 0..bridged_count {
+            self.datacenters.turn = (self.datacenters.turn + 1) % bridged_count;
             let turn = self.datacenters.turn;
             let Some((number, _)) = self.datacenters.bridged.get(turn).copied() else { break };
             let speaker = self.datacenters.view(number).take_speaker(&self.ctx.members);
             if let Some(id) = speaker.or_else(|| self.target_across(number)) {
                 // The only member of a datacenter is probed like a member of this one, because no
                 // other member there can report its death.
-                let alone = self.ctx.members.groups.healthy(number) == 1;
-                self.probe(
-                    layers,
-                    now,
-                    id,
-                    if alone { ProbeKind::Periodic } else { ProbeKind::CrossDatacenter },
-                );
+                let is_only_member = self.ctx.members.groups.healthy(number) == 1;
+                let kind =
+                    if is_only_member { ProbeKind::Periodic } else { ProbeKind::CrossDatacenter };
+                self.probe(layers, now, id, kind);
                 break;
             }
         }
@@ -264,33 +273,34 @@ impl Membership {
         for number in bridged {
             self.check_silence_across(layers, now, number);
         }
-        self.weigh_all(layers, now);
+        self.lose_confirmed_datacenters(layers, now);
     }
 
     /// Returns a member of another datacenter to contact: one of its bridges, or any member if the
     /// bridges did not respond.
     fn target_across(&mut self, number: u8) -> Option<MemberId> {
         let view = self.datacenters.views.get(&number)?;
-        let there: Vec<MemberId> = if view.failed == 0 {
+        let candidates: Vec<MemberId> = if view.failed == 0 {
             self.datacenters.peers.get(&number).cloned().unwrap_or_default()
         } else {
             self.ctx.members.healthy_in(number).map(|(id, _)| id).collect()
         };
         let healthy = |id: &MemberId| self.ctx.members.get(*id).is_some_and(Member::is_healthy);
-        let mut there: Vec<_> = there.into_iter().filter(healthy).collect();
+        let mut candidates: Vec<_> = candidates.into_iter().filter(healthy).collect();
         let busy = self.being_probed(ProbeKind::CrossDatacenter);
-        if there.iter().any(|id| !busy.contains(id)) {
-            there.retain(|id| !busy.contains(id));
+        // Prefer members without a probe in progress, because each has at most one of this kind.
+        if candidates.iter().any(|id| !busy.contains(id)) {
+            candidates.retain(|id| !busy.contains(id));
         }
-        there.get(self.ctx.below(there.len() as u64) as usize).copied()
+        candidates.get(self.ctx.below(candidates.len() as u64) as usize).copied()
     }
 
     /// Returns the addresses to which the next updates go in other datacenters.
     fn targets_across(&mut self) -> Vec<std::net::SocketAddr> {
-        let mut ways = self.datacenters.bridged.clone();
-        self.ctx.shuffle(&mut ways);
+        let mut bridged = self.datacenters.bridged.clone();
+        self.ctx.shuffle(&mut bridged);
         let mut targets = Vec::new();
-        for (number, _) in ways {
+        for (number, _) in bridged {
             if targets.len() >= FANOUT {
                 break;
             }
@@ -300,17 +310,22 @@ impl Membership {
         targets
     }
 
-    /// Handles a failed probe of another datacenter. Returns whether the member itself is
-    /// suspected. Usually the whole datacenter is unreachable. The member is suspected if it alone
-    /// fails to answer repeatedly while others there are heard, because its neighbours may have
-    /// removed it from their tables, or if it joined a datacenter that is lost.
-    pub(super) fn end_across(&mut self, id: MemberId, probe: &Probe) -> bool {
+    /// Handles a failed probe of a member in another datacenter. Returns whether to suspect the
+    /// member.
+    ///
+    /// Usually the whole datacenter is unreachable, so a single member is suspected only after
+    /// several failed probes, and only in the two cases below.
+    pub(super) fn on_failed_probe_across(&mut self, id: MemberId, probe: &Probe) -> bool {
         let Some(number) = self.far_of(id) else { return true };
-        let tries = self.ctx.members.get(id).map_or(0, |member| u32::from(member.timeouts));
-        let judges = self.monitors(id);
+        let failed_probes = self.ctx.members.get(id).map_or(0, |member| u32::from(member.timeouts));
+        let is_monitored = self.monitors(id);
         let view = self.datacenters.view(number);
         view.failed = view.failed.saturating_add(1);
-        tries >= TRIES && (view.lost || judges && view.heard > probe.sent)
+        // A healthy member of a lost datacenter has joined after the report, which omits it.
+        let is_unreported = view.lost;
+        // Others there respond, and its own datacenter is too small to judge it.
+        let fails_alone = is_monitored && view.heard > probe.sent;
+        failed_probes >= MIN_FAILED_PROBES && (is_unreported || fails_alone)
     }
 
     /// Handles a response or a TCP stream of a member. Other packets do not show that its datacenter
@@ -320,7 +335,7 @@ impl Membership {
         let view = self.datacenters.view(number);
         (view.heard, view.failed) = (now, 0);
         if view.is_silent() {
-            self.raise_datacenter_version(now, number);
+            self.raise_datacenter_version(now, number); // withdraws the report
         }
         let Some(member) = self.ctx.members.get(id).filter(|member| member.lost) else { return };
         let address = member.address();
@@ -339,12 +354,14 @@ impl Membership {
         };
         let (mine, number) = (self.ctx.settings.datacenter, suspect.datacenter);
         let groups = &self.ctx.members.groups;
-        let before = groups.iter().filter(|(other, _)| {
+        let earlier_datacenters = groups.iter().filter(|(other, _)| {
             *other != number && *other != mine && weight(*other) < weight(mine)
         });
-        let before: usize = before.map(|(_, group)| group.healthy.min(BRIDGES)).sum();
-        let place = self.datacenters.bridged.iter().find(|(other, _)| *other == number);
-        groups.healthy(number).saturating_sub(1) + before + place.map_or(0, |(_, place)| *place)
+        let earlier_bridges: usize =
+            earlier_datacenters.map(|(_, group)| group.healthy.min(BRIDGES)).sum();
+        let neighbours = groups.healthy(number).saturating_sub(1);
+        let bridged = self.datacenters.bridged.iter().find(|(other, _)| *other == number);
+        neighbours + earlier_bridges + bridged.map_or(0, |(_, place)| *place)
     }
 
     /// Returns whether this node probes a dead member again. Across datacenters, only bridges do.
@@ -354,12 +371,11 @@ impl Membership {
 }
 
 impl Membership {
-    /// Makes this node a witness if a datacenter has been silent for twice the time that a silent
-    /// member gets. The consequences are larger, and bridges there that have died must have been
-    /// replaced.
+    /// Makes this node a witness of a datacenter's silence, after twice the time for a single
+    /// member. More depends on this verdict, and dead bridges there must first have been replaced.
     fn check_silence_across(&mut self, layers: &mut impl Layers, now: Time, number: u8) {
         if self.ctx.members.groups.healthy(number) < 2 {
-            return;
+            return; // a single member is suspected like one of this datacenter
         }
         let patience = (self.probe_interval() * 2 + self.ctx.settings.suspicion_floor()) * 2;
         // This node may itself be isolated.
@@ -371,30 +387,34 @@ impl Membership {
         let me = self.ctx.short_id();
         let view = self.datacenters.view(number);
         let since = view.heard.max(view.bridge_since.unwrap_or(now));
-        let silent = self.ctx.ran_since(now, since) >= patience && view.failed >= TRIES;
+        let is_silent_for_long =
+            self.ctx.ran_since(now, since) >= patience && view.failed >= MIN_FAILED_PROBES;
         let is_postponed = now < self.no_verdict_until;
-        if !silent || is_postponed || now.since(self.newest_of(number)) < patience {
+        let has_new_member = || now.since(self.last_join_in(number)) < patience;
+        if !is_silent_for_long || is_postponed || has_new_member() {
             return;
         }
         let view = self.datacenters.view(number);
         if !view.is_silent() {
             if now.since(view.changed) < patience {
-                return; // somebody else heard them a moment ago
+                return; // another member has just withdrawn the report
             }
             self.raise_datacenter_version(now, number);
         }
         if self.datacenters.view(number).witnesses.insert(me, Evidence::Silent) {
             self.enqueue_datacenter_record(now, number);
         }
-        self.weigh(layers, now, number);
+        self.lose_if_confirmed(layers, now, number);
     }
 
     /// Returns when the newest member of a datacenter joined. It was not silent before that.
-    fn newest_of(&self, number: u8) -> Time {
+    fn last_join_in(&self, number: u8) -> Time {
         let there = self.ctx.members.healthy_in(number);
         there.map(|(_, member)| member.healthy_since).max().unwrap_or(Time::ZERO)
     }
 
+    /// Switches the report about a datacenter between silent and responding, and gossips it. The
+    /// new version has no witnesses yet.
     fn raise_datacenter_version(&mut self, now: Time, number: u8) {
         let view = self.datacenters.view(number);
         view.version = view.version.wrapping_add(1);
@@ -415,51 +435,54 @@ impl Membership {
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        word: &DatacenterRecord,
+        record: &DatacenterRecord,
     ) {
         let mine = self.ctx.settings.datacenter;
-        if word.observer != mine || word.number == mine {
+        if record.observer != mine || record.number == mine {
             return;
         }
-        let heartbeat = self.probe_interval();
-        let view = self.datacenters.view(word.number);
+        let probe_interval = self.probe_interval();
+        let view = self.datacenters.view(record.number);
         // Version numbers wrap around, so a forged version cannot block later ones.
-        let ahead = word.version.wrapping_sub(view.version);
-        let grew = match ahead {
-            0 => view.is_silent() && view.witnesses.merge(&word.witnesses),
+        let ahead = record.version.wrapping_sub(view.version);
+        let is_news = match ahead {
+            0 => view.is_silent() && view.witnesses.merge(&record.witnesses),
             1..0x8000_0000 => {
-                (view.version, view.changed) = (word.version, now);
-                view.witnesses = word.witnesses;
+                (view.version, view.changed) = (record.version, now);
+                view.witnesses = record.witnesses;
                 view.lost &= view.is_silent();
                 true
             }
             _ => false,
         };
-        if !grew {
+        if !is_news {
             return;
         }
-        let is_heard = view.heard != Time::ZERO && now.since(view.heard) < heartbeat * 2;
-        if view.is_silent() && is_heard {
-            self.raise_datacenter_version(now, word.number); // this node does hear them
+        let has_responded = view.heard != Time::ZERO && now.since(view.heard) < probe_interval * 2;
+        if view.is_silent() && has_responded {
+            self.raise_datacenter_version(now, record.number); // a recent response refutes the report
         } else {
-            self.enqueue_datacenter_record(now, word.number);
-            self.weigh(layers, now, word.number);
+            self.enqueue_datacenter_record(now, record.number);
+            self.lose_if_confirmed(layers, now, record.number);
         }
     }
 
     /// Marks a datacenter as lost if enough bridges report that it is silent. Does nothing while
     /// this node lists no live member there. This also covers a node that has just joined: the
     /// threshold depends on the size of its own datacenter, which it does not know yet.
-    fn weigh(&mut self, layers: &mut impl Layers, now: Time, number: u8) {
-        let enough = self.silence_of(number) == Some(true);
-        if enough && !self.datacenters.is_lost(number) && self.accused(number).next().is_some() {
+    fn lose_if_confirmed(&mut self, layers: &mut impl Layers, now: Time, number: u8) {
+        let has_enough_witnesses = self.is_silence_confirmed(number) == Some(true);
+        if has_enough_witnesses
+            && !self.datacenters.is_lost(number)
+            && self.accused(number).next().is_some()
+        {
             self.datacenters.view(number).lost = true;
             self.lose(layers, now, number);
         }
     }
 
     /// Returns whether enough members report that a datacenter is silent, or `None` if none does.
-    fn silence_of(&self, number: u8) -> Option<bool> {
+    fn is_silence_confirmed(&self, number: u8) -> Option<bool> {
         let view = self.datacenters.views.get(&number).filter(|view| view.is_silent())?;
         Some(view.witnesses.len() >= self.near().min(BRIDGES))
     }
@@ -467,37 +490,46 @@ impl Membership {
     /// Returns the members to which the report of silence applies. Members that joined later are
     /// not among them.
     fn accused(&self, number: u8) -> impl Iterator<Item = (MemberId, &Member)> {
-        let said = self.datacenters.views.get(&number).map_or(Time::ZERO, |view| view.changed);
-        self.ctx.members.healthy_in(number).filter(move |(_, member)| member.healthy_since <= said)
+        let reported_at =
+            self.datacenters.views.get(&number).map_or(Time::ZERO, |view| view.changed);
+        self.ctx
+            .members
+            .healthy_in(number)
+            .filter(move |(_, member)| member.healthy_since <= reported_at)
     }
 
     /// Checks all datacenters again, because the table has changed and the reports may now be
     /// enough.
-    fn weigh_all(&mut self, layers: &mut impl Layers, now: Time) {
+    fn lose_confirmed_datacenters(&mut self, layers: &mut impl Layers, now: Time) {
         let views = self.datacenters.views.iter();
-        let open = views.filter(|(_, view)| view.is_silent() && !view.lost);
-        let open: Vec<u8> = open.map(|(number, _)| *number).collect();
-        for number in open {
-            self.weigh(layers, now, number);
+        let undecided = views.filter(|(_, view)| view.is_silent() && !view.lost);
+        let undecided: Vec<u8> = undecided.map(|(number, _)| *number).collect();
+        for number in undecided {
+            self.lose_if_confirmed(layers, now, number);
         }
     }
 
     /// Marks a datacenter as lost. Publishes one event for the datacenter, then the status of each
     /// member.
     fn lose(&mut self, layers: &mut impl Layers, now: Time, number: u8) {
-        let there = self.accused(number);
-        let there: Vec<_> = there.map(|(id, m)| (id, m.status, m.incarnation)).collect();
+        let members = self.accused(number);
+        let members: Vec<_> =
+            members.map(|(id, member)| (id, member.status, member.incarnation)).collect();
         let view = self.datacenters.view(number);
         let source = view.witnesses.as_slice().first().map_or(0, |witness| witness.short_id);
-        if there.len() > 1 && number != NO_DATACENTER && !view.told {
-            view.told = true;
+        if members.len() > 1 && number != NO_DATACENTER && !view.is_published_as_lost {
+            view.is_published_as_lost = true;
             self.ctx.emit(Event::Datacenter { number, lost: true });
         }
-        self.ctx
-            .warn(format!("datacenter {number} is lost: {} members of it are silent", there.len()));
-        for (id, before, incarnation) in there {
+        self.ctx.warn(format!(
+            "datacenter {number} is lost: {} members of it are silent",
+            members.len()
+        ));
+        for (id, before, incarnation) in members {
             self.set_status(layers, now, id, Status::Dead, incarnation, source);
             self.ctx.members.update(id, Member::lose);
+            // Each node derives these deaths from the report. Gossiping them would accuse the
+            // members, which would all have to refute.
             self.ctx.updates.end(id);
             self.datacenters.across.end(id);
             self.emit_status(layers, now, id, public_status(before));
@@ -517,16 +549,18 @@ impl Membership {
         self.emit_status(layers, now, id, before);
     }
 
-    /// Returns whether a report that a member is alive, no newer than the table, brings it back.
-    pub(super) fn is_restored_by_word(&self, id: MemberId) -> bool {
+    /// Returns whether an ALIVE record restores a member without a higher incarnation. That holds
+    /// if it was lost with its datacenter, and the datacenter responds again.
+    pub(super) fn is_restored_by_record(&self, id: MemberId) -> bool {
         let member = self.ctx.members.get(id);
-        member
-            .is_some_and(|m| m.lost && !self.is_near(m) && !self.datacenters.is_lost(m.datacenter))
+        member.is_some_and(|member| {
+            member.lost && !self.is_near(member) && !self.datacenters.is_lost(member.datacenter)
+        })
     }
 
     /// Publishes the `datacenter` event when its last healthy member has died or its first one has
     /// returned. It precedes the status events of the members.
-    pub(super) fn tell_datacenter(&mut self, id: MemberId) {
+    pub(super) fn emit_datacenter_change(&mut self, id: MemberId) {
         let Some(number) = self.far_of(id).filter(|number| *number != NO_DATACENTER) else {
             return;
         };
@@ -535,8 +569,9 @@ impl Membership {
         let view = self.datacenters.view(number);
         let lost = status == Some(Status::Dead) && group.healthy == 0 && group.dead > 1;
         let back = status.is_some_and(Status::is_healthy);
-        if view.told && back || !view.told && lost {
-            view.told = lost;
+        let has_changed = if view.is_published_as_lost { back } else { lost };
+        if has_changed {
+            view.is_published_as_lost = lost;
             self.ctx.emit(Event::Datacenter { number, lost });
         }
     }
@@ -548,7 +583,11 @@ const FANOUT: usize = 3;
 impl Membership {
     /// Starts to send a member's record to other datacenters, if that is this node's task.
     pub(super) fn pass_across(&mut self, id: MemberId) {
-        let home = self.ctx.members.get(id).map_or(self.ctx.settings.datacenter, |m| m.datacenter);
+        let home = self
+            .ctx
+            .members
+            .get(id)
+            .map_or(self.ctx.settings.datacenter, |member| member.datacenter);
         let times = self.far_retransmits(home);
         if times > 0 {
             self.datacenters.across.begin(id, times);
@@ -559,7 +598,7 @@ impl Membership {
         let backlog = layers.backlog();
         !self.datacenters.across.is_empty()
             || backlog.far > 0
-            || self.is_split() && backlog.has_announcement
+            || (self.is_split() && backlog.has_announcement)
     }
 
     /// Sends one datagram to each of a few other datacenters while updates wait for them.
@@ -582,33 +621,35 @@ impl Membership {
         }
     }
 
-    /// Probes a few members of other datacenters that a received table does not list. The members
-    /// there monitor them, but a member that was removed from their tables is neither monitored nor
-    /// gossiped, and could be dead without any node here learning of it. If the whole datacenter is
-    /// silent, the members are not suspected one by one.
-    pub(super) fn look_at_unlisted(
+    /// Probes a few members of other datacenters that a received table does not list.
+    ///
+    /// Their own datacenter may have removed them. It then neither monitors nor gossips them, so
+    /// this node would never learn of their death.
+    pub(super) fn probe_unlisted(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
         listed: &PagedSet<u32>,
     ) {
         let unlisted = self.ctx.members.healthy_others().filter(|(_, member)| {
-            !self.is_near(member)
-                && self.silence_of(member.datacenter) != Some(false)
-                && !listed.contains(&member.short_id)
+            // While a report of silence gathers witnesses, members are not suspected one by one.
+            let awaits_witnesses = self.is_silence_confirmed(member.datacenter) == Some(false);
+            !self.is_near(member) && !awaits_witnesses && !listed.contains(&member.short_id)
         });
         self.probe_some(layers, now, unlisted.map(|(id, _)| id).collect());
     }
 
-    /// Repeats the probe of a suspected member in another datacenter until its suspicion ends. A
-    /// suspicion raised from outside is not gossiped in the member's own datacenter, which monitors
-    /// the member itself; each ping tells the member that it is suspected. If its host refuses the
-    /// connection at once, the next probe still waits as long as a timeout would take.
+    /// Schedules another probe of a suspected member that this node does not monitor.
+    ///
+    /// A suspicion from outside is not gossiped in the member's own datacenter, so only these pings
+    /// tell the member that it must refute.
     pub(super) fn probe_again(&mut self, now: Time, probe: &Probe) {
         let suspected = |id: &MemberId| self.ctx.members.status_of(*id) == Some(Status::Suspected);
         if let Some(id) = probe.target.filter(suspected).filter(|id| !self.monitors(*id)) {
-            let silent = probe.sent + probe.timeout * 2;
-            self.ctx.timers.arm(silent.max(now), MembershipTimer::Confirm(id));
+            // A refused connection ends a probe immediately. The next one still waits for the
+            // timeout.
+            let timeout_at = probe.sent + probe.timeout * 2;
+            self.ctx.timers.arm(timeout_at.max(now), MembershipTimer::Confirm(id));
         }
     }
 
@@ -617,11 +658,11 @@ impl Membership {
         let observer = self.ctx.settings.datacenter;
         let numbers: Vec<_> = self.datacenters.reports.keys().collect();
         for number in numbers {
-            let word = self
+            let record = self
                 .datacenters
                 .reports_about(observer)
-                .find(|word| usize::from(word.number) == number);
-            if word.is_some_and(|word| packet.push(&Record::Datacenter(word))) {
+                .find(|record| usize::from(record.number) == number);
+            if record.is_some_and(|record| packet.push(&Record::Datacenter(record))) {
                 self.datacenters.reports.sent(number);
             }
         }

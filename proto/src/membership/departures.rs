@@ -94,7 +94,7 @@ impl Membership {
         }
     }
 
-    /// Handles one record of the statement of `speaker`.
+    /// Handles one record of the statement of `speaker`. The module's table has its three meanings.
     pub(super) fn read_departure(&mut self, now: Time, speaker: u32, peer: u32, millis: u32) {
         let (departures, time) = (&mut self.departures, now - from_millis(millis));
         if speaker == self.ctx.short_id() {
@@ -104,6 +104,7 @@ impl Membership {
             departures.exchanges.insert(speaker, TableExchange { at: now, started: Some(time) });
             departures.first_start = Some(departures.first_start.unwrap_or(time).min(time));
         } else if self.ctx.members.by_short_id(peer).is_none_or(|id| self.has_never_spoken(id)) {
+            // This node has received nothing from that process, so it has not seen it depart.
             self.departures.stated = self.departures.stated.max(time);
             self.ctx.last_departure = self.ctx.last_departure.max(time);
         }
@@ -122,8 +123,10 @@ impl Membership {
         noticed: Option<Time>,
     ) {
         let Some(member) = id.and_then(|id| self.ctx.members.get(id)) else {
+            // Without a member to ask, nothing rules out a departure.
             return self.report_departure(layers, now, now);
         };
+        // Only groups need the statement, which costs a connection.
         if !layers.has_groups() {
             return;
         }
@@ -133,6 +136,7 @@ impl Membership {
             ended: now,
             returned: PagedSet::new(),
         });
+        // Members that return together belong to one cut, which began at the earliest known time.
         cut.noticed = cut.noticed.into_iter().chain(noticed).min();
         if cut.returned.insert(short_id) {
             self.ctx.timers.arm_by(now + REPORT_DELAY, MembershipTimer::Departures);
@@ -143,6 +147,8 @@ impl Membership {
     /// Judges a cut. A missing statement, or a member that has not returned, counts as a departure at its end.
     pub(super) fn departures_timer(&mut self, layers: &mut impl Layers, now: Time) {
         let Some(Cut { noticed, ended, returned }) = self.departures.cut.take() else { return };
+        // A member cannot have seen departures before its own start. `None` if it has sent no
+        // statement since the cut ended.
         let unwitnessed_until = |member: &u32| {
             let exchange = self.departures.exchanges.get(member);
             exchange.filter(|exchange| exchange.at >= ended).and_then(|exchange| exchange.started)
@@ -157,6 +163,7 @@ impl Membership {
             return self.ctx.timers.arm(now + REPORT_DELAY, MembershipTimer::Departures);
         }
         let began = noticed.map_or(Time::ZERO, |noticed| noticed - UNNOTICED);
+        // A member that was lost in this cut and has not returned may have departed behind it.
         let is_missing = |member: &Member| {
             let had_exited = member.has_exited() && member.since < began;
             member.status.is_accusation() && member.since >= began - SAME_CUT && !had_exited
@@ -166,20 +173,23 @@ impl Membership {
             .iter()
             .map(|member| unwitnessed_until(member).filter(|_| !lacks_member).unwrap_or(ended))
             .fold(self.ctx.last_departure, Time::max);
+        // This node has itself seen what happened before the cut.
         let departure = if departure < began { Time::ZERO } else { departure };
         layers.on_event(self, now, MembershipEvent::CutEnded { departure });
     }
 
-    /// Handles the end of the search for seeds.
+    /// Reports until when senders may have departed unseen, once the search for seeds has ended.
     pub(super) fn end_search(&mut self, layers: &mut impl Layers, now: Time) {
         let Departures { stated, first_start, last_unreached, .. } = self.departures;
         let has_others = self.ctx.members.healthy_others().next().is_some();
+        // No member has seen what happened before the oldest one started. Without members, a sender
+        // may have run at an address that did not respond.
         let unwitnessed_until =
             if has_others { first_start.unwrap_or(now) } else { last_unreached };
         self.report_departure(layers, now, stated.max(unwitnessed_until));
     }
 
-    /// The same for a node whose only seeds are the members that the arbiter lists.
+    /// Ends the search of a node whose only seeds are the members that the arbiter lists.
     pub(crate) fn end_arbiter_search(&mut self, layers: &mut impl Layers, now: Time) {
         self.departures.last_unreached = now;
         self.end_search(layers, now);

@@ -21,7 +21,7 @@ const REQUESTS_PER_ROUND: usize = 64;
 const ANSWER_TIME: Duration = Duration::from_millis(150);
 /// Number of requests to a member that does not answer. Released versions never do.
 const TRIES: u8 = 3;
-/// Time after which a call of the program causes one more request to such a member.
+/// Time after which a call of the application causes one more request to such a member.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 /// Largest table for which a node with an admin endpoint collects descriptions before it needs
 /// them, so that it can describe members that have died. In a larger cluster, every member might
@@ -41,7 +41,7 @@ pub(crate) struct Descriptions {
     own: Option<Arc<[u8]>>,
     /// The short id and the state of members. It has at most one entry for each.
     others: SortedMap<MemberId, (u32, DescriptionState)>,
-    /// Whether the program has asked for descriptions.
+    /// Whether the application has asked for descriptions.
     is_wanted: bool,
     /// The short ids of the members of version 0.2.
     legacy: SortedMap<MemberId, u32>,
@@ -62,8 +62,9 @@ impl Descriptions {
         about::decode(bytes).ok()
     }
 
+    /// Returns the state of a member, unless it belongs to an earlier instance.
     fn state(&self, id: MemberId, short_id: u32) -> Option<&DescriptionState> {
-        self.others.get(&id).filter(|(of, _)| *of == short_id).map(|(_, state)| state)
+        self.others.get(&id).filter(|(instance, _)| *instance == short_id).map(|(_, state)| state)
     }
 
     /// Asks the healthy members whose description is missing, and from now on each new member.
@@ -73,7 +74,7 @@ impl Descriptions {
             if let DescriptionState::Asked { tries, at } = state
                 && now.since(*at) >= RETRY_AFTER
             {
-                *tries = TRIES - 1;
+                *tries = TRIES - 1; // allows one more request
             }
         }
         if ctx.timers.when(MembershipTimer::About).is_none() {
@@ -83,8 +84,9 @@ impl Descriptions {
 
     /// Asks a new instance for its description, if this node collects them.
     pub(crate) fn on_new_member(&self, ctx: &mut Context, now: Time) {
-        let shows = ctx.settings.admin_address.is_some() && ctx.members.len() <= SMALL_TABLE;
-        if self.is_wanted || shows {
+        let collects_early =
+            ctx.settings.admin_address.is_some() && ctx.members.len() <= SMALL_TABLE;
+        if self.is_wanted || collects_early {
             ctx.timers.arm_once(now + ROUND, MembershipTimer::About);
         }
     }
@@ -111,13 +113,13 @@ impl Descriptions {
 
     /// Sends the requests that are due. The timer stays set while answers may still arrive.
     pub(crate) fn round(&mut self, ctx: &mut Context, now: Time) {
-        let (mut due, mut waits) = (Vec::new(), false);
+        let (mut due, mut awaits_responses) = (Vec::new(), false);
         for (id, member) in ctx.members.healthy_others() {
             let tries = match self.state(id, member.short_id) {
                 None => 0,
                 Some(DescriptionState::Known(_)) => continue,
                 Some(DescriptionState::Asked { at, .. }) if now.since(*at) < ANSWER_TIME => {
-                    waits = true;
+                    awaits_responses = true;
                     continue;
                 }
                 Some(DescriptionState::Asked { tries, .. }) => *tries,
@@ -130,7 +132,7 @@ impl Descriptions {
                 );
             }
         }
-        if waits || !due.is_empty() {
+        if awaits_responses || !due.is_empty() {
             ctx.timers.arm(now + ROUND, MembershipTimer::About);
         }
         for to in due {
@@ -146,6 +148,7 @@ impl Descriptions {
         from: SocketAddr,
         bytes: Arc<[u8]>,
     ) {
+        // An empty record is a request.
         if bytes.is_empty() {
             ctx.send_records(from, self.own.clone().map(Record::About));
             return;
@@ -154,6 +157,7 @@ impl Descriptions {
             ctx.stats.dropped_malformed += 1;
             return;
         };
+        // Only members that this node has asked have an entry, so other responses are dropped.
         if let (Some(entry), Some(member)) = (self.others.get_mut(&id), ctx.members.get(id)) {
             *entry = (member.short_id, DescriptionState::Known(bytes));
             if about.version.starts_with("0.2.") {

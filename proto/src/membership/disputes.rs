@@ -10,6 +10,8 @@
 //!
 //! A dead member usually returns by a refutation, which tells all nodes at once. That is wasteful if only a few nodes
 //! list it as dead. These mark it as [`lost`](Member::lost), and each takes it back when it responds.
+//!
+//! When a node's isolation ends, or one of its lost members sends anything, it pings all of them.
 
 use super::members::{Member, MemberId, Members, SELF};
 use crate::context::Context;
@@ -38,9 +40,11 @@ impl Disputes {
         record: &MemberRecord,
         flags: u8,
     ) -> Option<MemberId> {
-        let can_be_disputed = match record.status.is_accusation() {
-            true => flags & SETTLES_DISPUTES != 0,
-            false => ctx.members.status_count(Status::Dead) > 0,
+        let can_be_disputed = if record.status.is_accusation() {
+            // Older senders depend on this node to spread their accusations.
+            flags & SETTLES_DISPUTES != 0
+        } else {
+            ctx.members.status_count(Status::Dead) > 0
         };
         if !can_be_disputed {
             return None;
@@ -52,19 +56,28 @@ impl Disputes {
         }
         match self.pinged.get_mut(&id) {
             Some(pinged) => *pinged = Some(record.clone()),
-            None => drop(self.waiting.insert(id, Some(record.clone()))),
+            None => {
+                self.waiting.insert(id, Some(record.clone()));
+            }
         }
         Some(id)
     }
 
     /// Plans a ping of each member of this datacenter that was declared dead in this node's isolation.
     pub(super) fn recall_lost(&mut self, ctx: &Context) {
-        let dead = || ctx.members.dead().filter(|(_, it)| it.datacenter == ctx.settings.datacenter);
-        let Some(first) = dead().filter(|(_, it)| it.lost).map(|(_, it)| it.since).min() else {
+        let dead = || {
+            ctx.members.dead().filter(|(_, member)| member.datacenter == ctx.settings.datacenter)
+        };
+        let Some(first_loss) =
+            dead().filter(|(_, member)| member.lost).map(|(_, member)| member.since).min()
+        else {
             return;
         };
-        // The last of them is not lost, because no third member was left to be heard.
-        for (id, _) in dead().filter(|(_, it)| it.since >= first && !it.has_exited()) {
+        // Later deaths count even if they are not marked as lost. The last one is not, because no
+        // third member was left whose silence could have shown the isolation.
+        for (id, _) in
+            dead().filter(|(_, member)| member.since >= first_loss && !member.has_exited())
+        {
             if !self.contains(id) {
                 self.waiting.insert(id, None);
             }
@@ -78,7 +91,7 @@ impl Disputes {
     /// Returns the DEAD members that a table lists as ALIVE, and that wait for their ping.
     pub(super) fn listed_as_alive(&self) -> Vec<MemberId> {
         let is_alive = |record: &MemberRecord| record.status == Status::Alive;
-        let alive = self.waiting.iter().filter(|(_, it)| it.as_ref().is_some_and(is_alive));
+        let alive = self.waiting.iter().filter(|(_, record)| record.as_ref().is_some_and(is_alive));
         alive.map(|(id, _)| *id).collect()
     }
 
@@ -86,11 +99,11 @@ impl Disputes {
     pub(super) fn next_ping(&mut self, members: &Members) -> Option<MemberId> {
         while self.pinged.len() < MAX_PINGS {
             let (id, record) = self.waiting.pop_first()?;
-            let is_open = |member: &Member| match &record {
+            let is_unsettled = |member: &Member| match &record {
                 Some(record) => is_disputed(member, record),
                 None => member.status == Status::Dead,
             };
-            if members.get(id).is_some_and(is_open) {
+            if members.get(id).is_some_and(is_unsettled) {
                 self.pinged.insert(id, record);
                 return Some(id);
             }
@@ -119,7 +132,8 @@ impl Disputes {
     }
 }
 
-/// Returns whether two opinions of one instance differ in a way that the order of records must not decide.
+/// Returns whether a record contradicts the table about one instance, so that a ping must decide
+/// instead of the order of records.
 fn is_disputed(member: &Member, record: &MemberRecord) -> bool {
     member.identity == record.identity
         && match member.status {

@@ -14,7 +14,7 @@ use crate::secure::{
 use crate::time::Time;
 
 impl Membership {
-    /// Handles the greeting that answers that of this node.
+    /// Derives the keys of a stream that this node has opened, from the greeting of the peer.
     pub(crate) fn greeted(
         &mut self,
         now: Time,
@@ -30,7 +30,8 @@ impl Membership {
         Ok(keys.client())
     }
 
-    /// Handles the greeting of a peer that opened a stream.
+    /// Derives the keys of a stream that a peer has opened. Also returns this node's greeting,
+    /// which names the peer's key.
     pub(crate) fn called(
         &mut self,
         now: Time,
@@ -152,8 +153,8 @@ pub(crate) fn ring_of(channel: Option<&SecureChannel>) -> &KeyRing {
     channel.map_or(&NONE, SecureChannel::ring)
 }
 
-/// Returns the settings of the engine. In an encrypted cluster its packets leave room for the
-/// encryption.
+/// Returns the settings of the engine. With encryption, `max_datagram_bytes` is reduced by its
+/// overhead.
 pub(crate) fn with_room(settings: &Settings, is_encrypted: bool) -> Settings {
     let mut settings = settings.clone();
     if is_encrypted {

@@ -6,6 +6,11 @@
 //!
 //! A member that leaves also gives up its mark, possibly before its LEFT arrives. So the mark is checked
 //! only after a lost watch connection or a DEAD record, neither of which follows from a leave.
+//!
+//! A node looks for the mark of each new member that has its IP address or a loopback address.
+//! While members keep joining, it defers most of these lookups, and the exits of those members take
+//! the usual time. So do the exits of members in other network namespaces, and of those that
+//! started before the key changed.
 
 use std::time::Duration;
 
@@ -19,7 +24,7 @@ use crate::time::Time;
 use crate::wire::Evidence;
 
 /// Maximum number of members to which an exit is reported directly.
-const REPORTS: usize = 64;
+const MAX_EXIT_REPORTS: usize = 64;
 /// Number of marks that a node looks for while members still join. Each lookup opens a socket, so n
 /// processes that start together would otherwise open n² while their host is busiest.
 const EARLY_MARKS: usize = 64;
@@ -68,37 +73,45 @@ impl ExitMarks {
         !self.due.is_empty()
     }
 
-    /// Must be called when the connection of a group has ended.
+    /// Looks again for the marks of members whose messages were still unread. Call it when the
+    /// connection of a group has ended.
     pub(crate) fn on_disconnected(&mut self) {
         self.due.extend(std::mem::take(&mut self.draining));
     }
 
     /// Looks for the mark of a member again, if it was there.
     pub(super) fn recheck(&mut self, id: MemberId) {
-        self.due.extend(self.known.get(&id).filter(|it| it.was_seen).map(|_| id));
+        if self.known.get(&id).is_some_and(|mark| mark.was_seen) {
+            self.due.insert(id);
+        }
     }
 }
 
 impl Membership {
-    /// With a key, other users of the host cannot compute the mark of a member that runs elsewhere.
+    /// Returns the mark of an instance. With a key, its name is derived from that key, so other
+    /// users of the host cannot compute the mark of a member that runs elsewhere.
     fn exit_mark(&self, member: MemberId, instance: u64) -> ExitMark {
         let secret =
             self.ring().first().map(|key| key.derive(&format!("seafoam mark 1 {instance}")));
-        let number =
-            secret.and_then(|it| it.first_chunk().copied()).map_or(instance, u64::from_be_bytes);
+        let number = secret
+            .and_then(|bytes| bytes.first_chunk().copied())
+            .map_or(instance, u64::from_be_bytes);
         ExitMark { member, instance, number, was_seen: false }
     }
 
-    /// Looks for the mark of a new member with an address of this host.
+    /// Follows a change of a member: plans the first lookup of its mark if it is a new instance on
+    /// this host, and drops the mark if it is no longer healthy or local.
     pub(super) fn follow_exit_mark(&mut self, now: Time, id: MemberId) {
         if !self.exit_marks.is_enabled || id == SELF {
             return;
         }
-        let own = self.ctx.members.address_of(SELF).map(|me| me.ip());
-        let is_local =
-            |it: &Member| it.address().ip().is_loopback() || Some(it.address().ip()) == own;
-        let member = self.ctx.members.get(id).filter(|it| it.is_healthy() && is_local(it));
-        let Some(instance) = member.map(|it| it.identity.instance) else {
+        let own_ip = self.ctx.members.address_of(SELF).map(|me| me.ip());
+        let is_local = |member: &Member| {
+            member.address().ip().is_loopback() || Some(member.address().ip()) == own_ip
+        };
+        let member =
+            self.ctx.members.get(id).filter(|member| member.is_healthy() && is_local(member));
+        let Some(instance) = member.map(|member| member.identity.instance) else {
             self.exit_marks.known.remove(&id);
             self.exit_marks.draining.remove(&id);
             self.exit_marks.deferred.remove(&id);
@@ -154,22 +167,24 @@ impl Membership {
         exists: bool,
     ) {
         let id = mark.member;
-        let Some(known) = self.exit_marks.known.get_mut(&id).filter(|it| **it == mark) else {
-            return;
+        let Some(known) = self.exit_marks.known.get_mut(&id).filter(|known| **known == mark) else {
+            return; // the response is for an earlier instance or lookup
         };
+        // The process has exited, but its last messages must be delivered before its death.
         if mark.was_seen && !exists && layers.is_connected(id) {
             self.exit_marks.draining.insert(id);
             return;
         }
         known.was_seen = exists;
-        let is_healthy = |engine: &Self| {
-            engine
-                .ctx
-                .members
-                .get(id)
-                .is_some_and(|it| it.is_healthy() && it.identity.instance == mark.instance)
+        let is_healthy = |membership: &Self| {
+            let member = membership.ctx.members.get(id);
+            member.is_some_and(|member| {
+                member.is_healthy() && member.identity.instance == mark.instance
+            })
         };
-        if exists || !mark.was_seen || self.leaving.is_some() || !is_healthy(self) {
+        // A mark that was never seen proves nothing: the member may run in another namespace.
+        let has_exited = mark.was_seen && !exists;
+        if !has_exited || self.leaving.is_some() || !is_healthy(self) {
             return;
         }
         // Members on other hosts count this node as a witness.
@@ -179,10 +194,11 @@ impl Membership {
                 (report.own_failed, report.own_hint) = (true, Hint::Gone);
             }
         });
+        // `suspect` may already have declared the death.
         if is_healthy(self) {
             self.declare_dead(layers, now, id);
         }
-        if self.exit_marks.watched.take_if(|it| *it == id).is_some() {
+        if self.exit_marks.watched.take_if(|watched| *watched == id).is_some() {
             self.report_exit(layers, now, id);
         }
     }
@@ -190,9 +206,10 @@ impl Membership {
     /// Sends the record of a member that has exited to the members that can verify it. The first round of gossip
     /// would miss some of them.
     fn report_exit(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        let local = self.exit_marks.known.values().filter(|it| it.was_seen).take(REPORTS);
+        let local =
+            self.exit_marks.known.values().filter(|mark| mark.was_seen).take(MAX_EXIT_REPORTS);
         let addresses: Vec<_> =
-            local.filter_map(|it| self.ctx.members.address_of(it.member)).collect();
+            local.filter_map(|mark| self.ctx.members.address_of(mark.member)).collect();
         for to in addresses {
             self.send_update(layers, now, to, id);
         }

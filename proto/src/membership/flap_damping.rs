@@ -16,9 +16,9 @@ use crate::time::Time;
 use crate::wire::{Evidence, Status};
 
 /// Maximum number of additional failed probes.
-const MOST: u32 = 4;
+const MAX_EXTRA_PROBES: u32 = 4;
 /// Time without a refutation after which one earlier refutation is forgotten.
-const FORGIVEN: Duration = Duration::from_secs(20);
+const DECAY_INTERVAL: Duration = Duration::from_secs(20);
 
 /// Recent refutations by members in the table.
 #[derive(Default)]
@@ -30,18 +30,19 @@ struct Flap {
 }
 
 impl Flap {
-    fn left(&self, now: Time) -> u32 {
-        let calm = now.since(self.last).as_secs() / FORGIVEN.as_secs();
-        self.count.saturating_sub(u32::try_from(calm).unwrap_or(u32::MAX))
+    /// Returns the number of refutations that are not forgotten yet.
+    fn recent_count(&self, now: Time) -> u32 {
+        let forgotten = now.since(self.last).as_secs() / DECAY_INTERVAL.as_secs();
+        self.count.saturating_sub(u32::try_from(forgotten).unwrap_or(u32::MAX))
     }
 }
 
 impl FlapDamping {
     /// Records that a member refuted a suspicion.
     pub(super) fn note(&mut self, now: Time, id: MemberId) {
-        self.0.retain(|_, flap| flap.left(now) > 0);
+        self.0.retain(|_, flap| flap.recent_count(now) > 0);
         let flap = self.0.get_or_insert_with(id, || Flap { count: 0, last: now });
-        *flap = Flap { count: (flap.left(now) + 1).min(MOST + 1), last: now };
+        *flap = Flap { count: (flap.recent_count(now) + 1).min(MAX_EXTRA_PROBES + 1), last: now };
     }
 
     /// Removes a member that is no longer listed or has a new instance.
@@ -56,8 +57,8 @@ impl FlapDamping {
 
     /// Returns how many additional probes in a row must fail. A single refutation adds none,
     /// because any process can be paused once.
-    pub(super) fn suspicion_timeout(&self, now: Time, id: MemberId) -> u32 {
-        self.0.get(&id).map_or(0, |flap| flap.left(now).saturating_sub(1))
+    pub(super) fn extra_probes(&self, now: Time, id: MemberId) -> u32 {
+        self.0.get(&id).map_or(0, |flap| flap.recent_count(now).saturating_sub(1))
     }
 }
 
@@ -75,14 +76,16 @@ impl Membership {
         if self.probing.flaps.refuted_since(id, probe.sent) {
             return true;
         }
-        let judges = probe.kind != ProbeKind::Confirm && probe.evidence == Evidence::Silent;
+        // Confirmations, and probes with evidence from the member's host, are never damped.
+        let may_damp = probe.kind != ProbeKind::Confirm && probe.evidence == Evidence::Silent;
         let member = self.ctx.members.get(id).filter(|member| member.status == Status::Alive);
-        let patience = self.probing.flaps.suspicion_timeout(now, id);
-        let another = judges && member.is_some_and(|member| u32::from(member.timeouts) <= patience);
-        if another {
+        let extra_probes = self.probing.flaps.extra_probes(now, id);
+        let needs_another =
+            may_damp && member.is_some_and(|member| u32::from(member.timeouts) <= extra_probes);
+        if needs_another {
             self.probe(layers, now, id, probe.kind);
         }
-        another
+        needs_another
     }
 }
 
@@ -97,16 +100,16 @@ mod tests {
         let mut asked = Vec::new();
         for second in 0..7 {
             flaps.note(at(second), id);
-            asked.push(flaps.suspicion_timeout(at(second), id));
+            asked.push(flaps.extra_probes(at(second), id));
         }
         assert_eq!(asked, [0, 1, 2, 3, 4, 4, 4]);
         let later: Vec<_> =
-            [26, 46, 66, 86, 106].map(|second| flaps.suspicion_timeout(at(second), id)).into();
+            [26, 46, 66, 86, 106].map(|second| flaps.extra_probes(at(second), id)).into();
         assert_eq!(later, [3, 2, 1, 0, 0]);
         flaps.note(at(200), id);
-        assert_eq!(flaps.suspicion_timeout(at(200), id), 0, "long ago counts for nothing");
+        assert_eq!(flaps.extra_probes(at(200), id), 0, "long ago counts for nothing");
         flaps.note(at(201), id);
         flaps.forget(id);
-        assert_eq!(flaps.suspicion_timeout(at(201), id), 0);
+        assert_eq!(flaps.extra_probes(at(201), id), 0);
     }
 }

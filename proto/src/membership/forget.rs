@@ -23,7 +23,7 @@ use crate::wire::{Identity, MemberRecord, PacketWriter, Record, Status, Tombston
 /// have seen refutations that the forgetting node has missed.
 const INCARNATION_MARGIN: u32 = 1024;
 /// Number of members of each other datacenter to which the forgetting node sends the tombstone.
-const TOLD_PER_DATACENTER: usize = 3;
+const RECEIVERS_PER_DATACENTER: usize = 3;
 /// Age up to which a new tombstone is gossiped even if it removes nothing here.
 const NEWS_AGE: Duration = Duration::from_secs(60);
 
@@ -54,6 +54,7 @@ pub(super) struct Forgotten {
     queue: VecDeque<Arc<str>>,
 }
 
+/// Returns whether a tombstone ranks at least as high as this instance and incarnation.
 fn overrides(tombstone: &Tombstone, identity: &Identity, incarnation: u32) -> bool {
     (instance_rank(identity), incarnation)
         <= (instance_rank(&tombstone.identity), tombstone.incarnation)
@@ -73,7 +74,9 @@ impl Forgotten {
     fn insert(&mut self, now: Time, tombstone: Tombstone, left: u16) {
         let name = Arc::clone(&tombstone.identity.name);
         self.remove(&name);
-        self.queue.extend((left > 0).then(|| Arc::clone(&name)));
+        if left > 0 {
+            self.queue.push_back(Arc::clone(&name));
+        }
         self.entries.insert(name, ForgetEntry { tombstone, received: now, left });
         if self.entries.len() > limits::TOMBSTONES {
             let oldest = self.entries.iter().max_by_key(|(_, entry)| entry.age(now));
@@ -93,7 +96,8 @@ impl Forgotten {
     /// Returns the records for a table exchange, the newest first.
     pub(super) fn records(&self, now: Time) -> impl Iterator<Item = Record> {
         let entries = self.entries.values();
-        let mut valid: Vec<_> = entries.filter(|it| it.age(now) < limits::TOMBSTONE_AGE).collect();
+        let mut valid: Vec<_> =
+            entries.filter(|entry| entry.age(now) < limits::TOMBSTONE_AGE).collect();
         valid.compact_sort_by_key(|entry| entry.age(now));
         valid.into_iter().take(limits::TOMBSTONES_EXCHANGED).map(move |entry| entry.record(now))
     }
@@ -109,8 +113,11 @@ impl Forgotten {
                 return;
             }
             entry.left -= 1;
-            let again = self.queue.pop_front().filter(|_| entry.left > 0);
-            self.queue.extend(again);
+            if let Some(name) = self.queue.pop_front()
+                && entry.left > 0
+            {
+                self.queue.push_back(name);
+            }
         }
     }
 
@@ -140,6 +147,7 @@ impl Membership {
         now: Time,
         node: &str,
     ) -> Result<Node> {
+        // An added node that has never responded exists only in this table.
         if self.discovery.named.contains_key(node) {
             return self.remove_node(layers, now, node);
         }
@@ -157,6 +165,7 @@ impl Membership {
         let MemberRecord { identity, address, incarnation, .. } = record;
         let incarnation = incarnation.saturating_add(INCARNATION_MARGIN);
         let tombstone = Tombstone { identity, address, incarnation, age_millis: 0 };
+        // Tombstones are gossiped only within a datacenter.
         for to in self.members_elsewhere() {
             self.ctx.send_records(to, [Record::Tombstone(tombstone.clone())]);
         }
@@ -173,7 +182,7 @@ impl Membership {
         far.compact_sort_by_key(|(datacenter, _)| *datacenter);
         let datacenters = far.chunk_by(|one, other| one.0 == other.0);
         datacenters
-            .flat_map(|all| all.iter().take(TOLD_PER_DATACENTER))
+            .flat_map(|all| all.iter().take(RECEIVERS_PER_DATACENTER))
             .map(|(_, to)| *to)
             .collect()
     }
@@ -195,16 +204,20 @@ impl Membership {
             return;
         }
         let member = self.ctx.members.with_name(&identity.name);
-        if member.is_some_and(|it| !overrides(&tombstone, &it.identity, it.incarnation)) {
+        // The member has refuted or restarted since the tombstone was made.
+        if member.is_some_and(|member| !overrides(&tombstone, &member.identity, member.incarnation))
+        {
             return;
         }
+        // This node still runs, so it refutes the tombstone like a report of its death.
         if identity.name == self.ctx.name() {
             let death = MemberRecord::bare(tombstone.identity, tombstone.address, Status::Dead);
             self.apply_update(layers, now, &MemberRecord { incarnation, ..death }, source);
             return;
         }
-        // A released version returns without a refutation.
-        if member.is_some_and(|it| it.spoke && now.since(it.heard) < age) {
+        // The member has sent something after it was forgotten. Older versions return like that,
+        // without a refutation.
+        if member.is_some_and(|member| member.spoke && now.since(member.heard) < age) {
             return;
         }
         let is_news = age < NEWS_AGE || member.is_some();
@@ -238,8 +251,8 @@ impl Membership {
         now: Time,
         id: MemberId,
     ) {
-        let is_forgotten = |it: &Member| {
-            !it.is_healthy() && self.forgotten.covers(now, &it.identity, it.incarnation)
+        let is_forgotten = |member: &Member| {
+            !member.is_healthy() && self.forgotten.covers(now, &member.identity, member.incarnation)
         };
         if self.ctx.members.get(id).is_some_and(is_forgotten)
             && let Some(member) = self.take_out(layers, now, id)

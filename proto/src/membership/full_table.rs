@@ -27,7 +27,7 @@ pub(super) struct FullTable {
 }
 
 impl Membership {
-    /// Whether the table has no room, not even by removing a member that has ended.
+    /// Returns whether the table is full, and has no DEAD or LEFT member to evict.
     fn has_no_room(&self) -> bool {
         let members = &self.ctx.members;
         members.len() >= self.ctx.settings.max_members as usize
@@ -47,19 +47,22 @@ impl Membership {
         self.ctx.warn(text);
     }
 
-    /// Returns the flag for a node, by its short id, that has just sent its record in vain.
+    /// Returns [`NO_ROOM`] if the full table has just rejected the node with the short id `asker`,
+    /// and otherwise 0.
     pub(super) fn room_flag_for(&self, asker: Option<u32>) -> u8 {
         let is_refused = asker.is_some_and(|asker| self.ctx.members.by_short_id(asker).is_none());
         if is_refused && self.has_no_room() { NO_ROOM } else { 0 }
     }
 
-    /// Returns the flag for the node at an address that this node asks for its table.
+    /// Returns [`NO_ROOM`] if the full table would reject the unknown node at an address, and
+    /// otherwise 0.
     pub(super) fn room_flag_at(&self, address: SocketAddr) -> u8 {
         let is_unknown = self.ctx.members.by_address(address).is_none();
         if is_unknown && self.has_no_room() { NO_ROOM } else { 0 }
     }
 
-    /// Handles the flags of a message of another node, a short id, in a table exchange.
+    /// Warns, at most once a minute, if the flags of a table exchange show that its sender rejects
+    /// this node.
     pub(super) fn note_room(&mut self, now: Time, speaker: u32, from: SocketAddr, flags: u8) {
         if flags & NO_ROOM == 0 || speaker == self.ctx.short_id() {
             return;

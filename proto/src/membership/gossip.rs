@@ -20,15 +20,17 @@ use crate::wire::{
 
 /// Number of members that one gossip round reaches.
 const FANOUT: usize = 3;
-/// The same for a round with a refutation, which must arrive before the suspicion timeout.
+/// Number of members that a round with a refutation reaches. It must arrive before the suspicion
+/// timeout.
 const REFUTATION_FANOUT: usize = 8;
 /// Number of datagrams per member and round while many broadcasts wait, because one datagram would
-/// carry fewer than the program adds.
+/// carry fewer than the application adds.
 const CROWDED_DATAGRAMS: usize = 4;
-/// Number of waiting broadcasts from which this applies: more than two datagrams of short ones.
-const CROWD: usize = 32;
+/// Number of waiting broadcasts above which a round sends more datagrams. That many short ones fill
+/// more than two.
+const MANY_BROADCASTS: usize = 32;
 /// Interval between the later rounds of an update.
-const TICK: Duration = Duration::from_millis(100);
+const LATER_ROUNDS: Duration = Duration::from_millis(100);
 /// Delay before the second round of an update. The first round misses about one member in four.
 const SECOND_ROUND: Duration = Duration::from_millis(40);
 /// Percentage of each datagram that is reserved for broadcasts while any wait, so that neither they
@@ -36,7 +38,7 @@ const SECOND_ROUND: Duration = Duration::from_millis(40);
 const BROADCAST_SHARE: usize = 40;
 
 /// Shortest member record. With less room in a datagram, no update fits.
-const LEAST_RECORD_BYTES: usize = 20;
+const MIN_RECORD_BYTES: usize = 20;
 /// Number of updates that may be too long for the rest of a datagram before it counts as full. Without
 /// this limit, each datagram would try the whole queue.
 const MAX_MISFITS: usize = 16;
@@ -70,6 +72,7 @@ pub(super) struct Attachments {
 }
 
 impl Membership {
+    /// Returns whether no member update is being gossiped.
     pub(super) fn is_quiet(&self) -> bool {
         self.ctx.updates.is_empty()
     }
@@ -80,13 +83,15 @@ impl Membership {
         if self.is_split() && alone { 0 } else { retransmit_limit(self.near()) }
     }
 
+    /// Sends the waiting records to a few members, and schedules the next round if any remain.
     pub(super) fn gossip_round(&mut self, layers: &mut impl Layers, now: Time) {
         self.ctx.last_gossip = now;
         let fanout = if self.gossip.refuting { REFUTATION_FANOUT } else { FANOUT };
         self.gossip.refuting = false;
         let targets = self.gossip_targets(fanout);
-        // No member is there. A node that joins receives the whole table. But one that answers this
-        // node now does not know what has changed since the request.
+        // Without other members the backlog is useless, because a node that joins receives the
+        // whole table. But the peer of an exchange in progress lacks what has changed since the
+        // request.
         if targets.is_empty() && !self.syncs.any_under_way() {
             self.ctx.updates.clear();
             self.datacenters.reports.clear();
@@ -99,18 +104,21 @@ impl Membership {
                     break;
                 }
                 self.send_gossip(layers, now, to);
-                if layers.backlog().total <= CROWD {
+                if layers.backlog().total <= MANY_BROADCASTS {
                     break;
                 }
             }
         }
         self.gossip_across(layers, now);
-        let across = !self.datacenters.across.is_empty() || layers.backlog().far > 0;
-        if self.has_updates(layers) || across {
-            let pause = match std::mem::take(&mut self.ctx.has_new_updates) {
-                _ if layers.backlog().total > CROWD => GOSSIP_INTERVAL,
-                true => SECOND_ROUND,
-                false => TICK,
+        let has_updates_across = !self.datacenters.across.is_empty() || layers.backlog().far > 0;
+        if self.has_updates(layers) || has_updates_across {
+            let was_first_round = std::mem::take(&mut self.ctx.has_new_updates);
+            let pause = if layers.backlog().total > MANY_BROADCASTS {
+                GOSSIP_INTERVAL
+            } else if was_first_round {
+                SECOND_ROUND
+            } else {
+                LATER_ROUNDS
             };
             self.ctx.schedule_gossip_at(now + pause);
         }
@@ -189,15 +197,15 @@ impl Membership {
         message: &Message,
         Attachments { link, repeat, watch, first, digest, piggyback, is_response }: Attachments,
     ) {
-        // Do not use up the limited number of transmissions on nodes that are not members.
         let receiver = self.ctx.members.by_address(to);
-        let living = receiver.and_then(|id| self.ctx.members.get(id));
-        let living = living.filter(|member| member.is_healthy());
-        let since = living.map_or(Time::ZERO, Member::joined);
+        let healthy = receiver.and_then(|id| self.ctx.members.get(id));
+        let healthy = healthy.filter(|member| member.is_healthy());
+        // A member gets only the broadcasts since it joined.
+        let joined = healthy.map_or(Time::ZERO, Member::joined);
 
-        let most = self.ctx.settings.max_datagram_bytes as usize;
+        let max_bytes = self.ctx.settings.max_datagram_bytes as usize;
         let mut bytes = self.ctx.spare.take();
-        let mut packet = PacketWriter::new(&mut bytes, self.ctx.cluster_tag, message, most);
+        let mut packet = PacketWriter::new(&mut bytes, self.ctx.cluster_tag, message, max_bytes);
         if let Some(link) = link {
             packet.push(&link.into());
         }
@@ -210,7 +218,7 @@ impl Membership {
             if receiver.is_none() {
                 record.tags = None;
             }
-            self.push_news(layers, &mut packet, &record, since);
+            self.push_news(layers, &mut packet, &record, joined);
         }
         if watch {
             packet.push(&Record::Watch);
@@ -223,17 +231,18 @@ impl Membership {
             layers.write_first(
                 self,
                 now,
-                Piggyback { to, member: living, is_probe, is_response },
+                Piggyback { to, member: healthy, is_probe, is_response },
                 &mut packet,
             );
-            let is_living = living.is_some();
+            let is_healthy = healthy.is_some();
             let far = receiver.and_then(|id| self.far_of(id)).is_some();
             if !far {
                 self.write_datacenter_records(&mut packet);
             }
-            self.write_updates(layers, &mut packet, first, far, since);
-            layers.write_last(far, since, &mut packet);
-            if !far && is_living {
+            self.write_updates(layers, &mut packet, first, far, joined);
+            layers.write_last(far, joined, &mut packet);
+            // Tombstones do not use up their transmissions on nodes that are not members.
+            if !far && is_healthy {
                 self.forgotten.write(now, &mut packet);
             }
         }
@@ -278,19 +287,22 @@ impl Membership {
         since: Time,
     ) {
         let (mut sent, mut misfits) = (Vec::new(), 0);
-        let kept = match layers.backlog().total {
+        // Updates leave part of the datagram to waiting broadcasts.
+        let reserved_bytes = match layers.backlog().total {
             0 => 0,
             _ => packet.remaining() * BROADCAST_SHARE / 100,
         };
         let updates = if far { &self.datacenters.across } else { &self.ctx.updates };
+        // The datagram already has the record of `first`.
         for id in updates.keys().filter(|id| Some(*id) != first && !layers.withholds_record(*id)) {
-            if packet.remaining() < kept + LEAST_RECORD_BYTES || misfits == MAX_MISFITS {
+            if packet.remaining() < reserved_bytes + MIN_RECORD_BYTES || misfits == MAX_MISFITS {
                 break;
             }
             let Some(record) = self.update_about(id) else {
                 continue;
             };
-            if packet.remaining() > kept && self.push_news(layers, packet, &record, since) {
+            if packet.remaining() > reserved_bytes && self.push_news(layers, packet, &record, since)
+            {
                 sent.push(id);
             } else if !sent.is_empty() {
                 misfits += 1;

@@ -3,6 +3,9 @@
 //!
 //! The asking node watches the member: if an ACK is late, it starts a probe. A member of version
 //! 0.1.0 does not promise heartbeats, and is pinged instead.
+//!
+//! A node at rest pings the shuffled round only in every fifth interval, so finding a one-way link
+//! takes 2.5 times as long. Members with much longer probe intervals are pinged as usual.
 
 use std::time::Duration;
 
@@ -20,11 +23,11 @@ use crate::wire::{Record, Status};
 /// interval, a death is noticed as early in the median.
 const INTERVAL_TENTHS: u32 = 14;
 /// Number of heartbeats that follow one PING. The next PING measures the ping time again.
-const TIMES: u8 = 64;
-/// Number of outstanding heartbeats from which on the next PING is due.
+const HEARTBEATS_PER_PING: u8 = 64;
+/// The next PING is due when no more than this number of promised heartbeats remain.
 const RENEWED_AT: u32 = 3;
-/// Part of the probe interval after which a heartbeat is late.
-const LATE_PART: u32 = 10;
+/// A heartbeat is late once the probe interval divided by this number has passed after its time.
+const LATENESS_DIVISOR: u32 = 10;
 
 /// A request for heartbeats, or the promise to send them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -91,7 +94,7 @@ impl Heartbeats {
     /// Stores a record of the packet that is being handled, for the methods that handle its
     /// message.
     pub(super) fn on_record(&mut self, millis: u32, times: u8) {
-        self.received = Some(Repeat { millis, times }).filter(|_| !self.is_disabled);
+        self.received = (!self.is_disabled).then_some(Repeat { millis, times });
     }
 
     /// Whether the packet that is being handled promises heartbeats.
@@ -104,10 +107,11 @@ impl Heartbeats {
 impl Membership {
     /// Returns the request that goes with the PING of a probe, if its target is to be watched.
     pub(super) fn heartbeat_request(&self, layers: &impl Layers, probe: &Probe) -> Option<Repeat> {
-        let next = self.probing.successor.and_then(|(_, next)| next);
-        let asks =
-            probe.kind == ProbeKind::Periodic && probe.target == next && self.is_at_rest(layers);
-        asks.then_some(Repeat { millis: self.rest_interval_millis(), times: TIMES })
+        let successor = self.probing.successor.and_then(|(_, successor)| successor);
+        let asks = probe.kind == ProbeKind::Periodic
+            && probe.target == successor
+            && self.is_at_rest(layers);
+        asks.then_some(Repeat { millis: self.rest_interval_millis(), times: HEARTBEATS_PER_PING })
     }
 
     /// Whether heartbeats of this member are expected, so that it need not be pinged.
@@ -132,10 +136,11 @@ impl Membership {
         self.expect_heartbeat(now, interval);
     }
 
+    /// Sets the timer that starts a probe if the next heartbeat is late.
     fn expect_heartbeat(&mut self, now: Time, interval: Duration) {
         self.ctx
             .timers
-            .arm(now + interval + self.probe_interval() / LATE_PART, MembershipTimer::Watch);
+            .arm(now + interval + self.probe_interval() / LATENESS_DIVISOR, MembershipTimer::Watch);
     }
 
     /// Handles an ACK without an open probe. Returns the member if the ACK is a heartbeat.
@@ -148,7 +153,7 @@ impl Membership {
         let watched = self
             .heartbeats
             .watched
-            .filter(|it| it.sequence == sequence && it.short_id == short_id)?;
+            .filter(|watched| watched.sequence == sequence && watched.short_id == short_id)?;
         self.ctx.stats.acks_received += 1;
         self.expect_heartbeat(now, watched.interval);
         Some(watched.id)
@@ -160,7 +165,7 @@ impl Membership {
         let member = self.ctx.members.instance(watched.id, watched.short_id);
         let is_alive = member.is_some_and(|member| member.status == Status::Alive);
         if is_alive && self.leaving.is_none() {
-            self.probe_overdue(layers, now, watched.id, self.probe_interval() / LATE_PART);
+            self.probe_overdue(layers, now, watched.id, self.probe_interval() / LATENESS_DIVISOR);
         }
     }
 }
@@ -172,9 +177,10 @@ impl Membership {
         self.ctx.settings.heartbeat_millis * INTERVAL_TENTHS / 10
     }
 
-    /// Returns the time until the next probe interval starts. At rest it is as long as that between
-    /// two heartbeats, because each time at which a process wakes up costs processor time.
+    /// Returns the time until the next probe interval starts. At rest it equals the interval of the
+    /// heartbeats, because each wake-up costs processor time.
     pub(super) fn next_interval(&self, layers: &impl Layers) -> Duration {
+        // A bridge probes another datacenter in each interval, so it keeps the configured one.
         let is_bridge = self.is_split() && self.datacenters.is_bridge();
         let is_calm = self.is_at_rest(layers) && self.heartbeats.watched.is_some() && !is_bridge;
         let millis = self.ctx.settings.heartbeat_millis;
@@ -193,7 +199,9 @@ impl Membership {
         let Repeat { millis, times } = self.heartbeats.received.take()?;
         let short_id = self.ctx.members.get_healthy(id)?.short_id;
         let own = self.rest_interval_millis();
-        // A member that probes much more often is served better by the answers to its pings.
+        // `millis` is `INTERVAL_TENTHS` tenths of the member's probe interval, and the member
+        // ignores heartbeats that are more than two such intervals apart (`begin_watch`). It keeps
+        // pinging then.
         if u64::from(own) * u64::from(INTERVAL_TENTHS) > u64::from(millis) * 20 {
             return None;
         }
@@ -218,16 +226,12 @@ impl Membership {
         let member = self.ctx.members.instance(watcher.id, watcher.short_id);
         let to =
             member.filter(|member| member.is_healthy() && watcher.left > 0).map(Member::address);
-        self.heartbeats.watcher = to.map(|to| {
-            self.send_ack(
-                layers,
-                now,
-                to,
-                watcher.sequence,
-                Some(watcher.id),
-                Attachments::default(),
-            );
-            Watcher { left: watcher.left - 1, due: now + watcher.interval, ..watcher }
-        });
+        let Some(to) = to else {
+            self.heartbeats.watcher = None;
+            return;
+        };
+        self.send_ack(layers, now, to, watcher.sequence, Some(watcher.id), Attachments::default());
+        self.heartbeats.watcher =
+            Some(Watcher { left: watcher.left - 1, due: now + watcher.interval, ..watcher });
     }
 }

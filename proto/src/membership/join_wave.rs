@@ -7,6 +7,9 @@
 //!
 //! If the seed fails, the next member in the table replaces it. The seed's table has given all its newcomers
 //! the same order, so they choose the same member, which learns of them from their requests.
+//!
+//! A node that newcomers contact keeps gossiping, unless its timers are late. A node with late
+//! timers waits for a silent seed, and returns to gossip if the seed is gone.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -18,10 +21,11 @@ use super::probe::ProbeKind;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
 
-/// Number of joins at once that are a wave, or half of the table if that is more. Requests then cost the
-/// seed about as much as the joins do.
+/// Minimum number of recent joins that are a wave; half of the table if that is more. Requests then
+/// cost the seed about as much as the joins do.
 const MIN_JOINS: usize = 128;
-/// Time in which as many joins fade away again. A late timer counts for as long.
+/// Time in which the joins of a whole wave stop counting as recent. A late timer counts for as
+/// long.
 const FADING: Duration = Duration::from_secs(2);
 /// Age up to which a process in the first table of a node counts as a join.
 const RECENT_MILLIS: u64 = 5000;
@@ -49,7 +53,8 @@ pub(super) struct JoinWave {
     is_seed_new: bool,
     /// Until when this node counts as the seed of others, whom only it may know.
     serves_until: Time,
-    /// When all joins so far have faded away.
+    /// When all joins so far stop counting as recent. There is a wave while this is more than
+    /// [`FADING`] ahead.
     fades: Time,
     /// Until when this node counts as short of processor time.
     late_until: Time,
@@ -76,25 +81,29 @@ impl JoinWave {
 
     /// Returns whether this node is the seed of others, and has the processor time to announce them.
     fn announces(&self, now: Time) -> bool {
-        (self.late_until..self.serves_until).contains(&now)
+        self.late_until <= now && now < self.serves_until
     }
 
-    /// Notes a table that this node has received as an answer, and whether it changed the node's own.
+    /// Handles a table that this node has requested. The first one selects the seed, and a later
+    /// one of the seed can show that the wave has passed.
     pub(super) fn note_table(&mut self, now: Time, from: u32, is_first: bool, has_news: bool) {
         let is_calm = self.youngest.saturating_add(CALM_MILLIS) < self.requested_millis;
         if is_first {
             self.seed = Some(from);
         } else if self.seed == Some(from) {
-            let is_complete = !std::mem::take(&mut self.is_seed_new) && !self.announces(now);
+            // The first table of a replacement lacks newcomers that have not contacted it yet.
+            let was_seed_new = std::mem::take(&mut self.is_seed_new);
+            let is_complete = !was_seed_new && !self.announces(now);
             if is_complete && (is_calm || !has_news) {
                 self.requests = 0;
             }
         }
     }
 
-    fn count(&mut self, now: Time, generation: u64, members: usize) {
-        let joins = MIN_JOINS.max(members / 2) as u32;
-        self.fades = (self.fades.max(now) + FADING / joins).min(now + FADING * 2);
+    /// Counts a join in a leaky bucket: each one postpones `fades` by its share of a wave.
+    fn count_join(&mut self, now: Time, generation: u64, members: usize) {
+        let joins_per_wave = MIN_JOINS.max(members / 2) as u32;
+        self.fades = (self.fades.max(now) + FADING / joins_per_wave).min(now + FADING * 2);
         self.youngest = self.youngest.max(generation);
     }
 }
@@ -107,7 +116,7 @@ impl Membership {
         let (generation, is_near) = (member.identity.generation, self.is_near(member));
         let age_millis = self.ctx.wall_millis(now).saturating_sub(generation);
         if is_near && (gossips || age_millis <= RECENT_MILLIS) {
-            self.join_wave.count(now, generation, self.ctx.members.healthy());
+            self.join_wave.count_join(now, generation, self.ctx.members.healthy());
         }
         if gossips && is_near && self.waits_for_wave(now) {
             // The seed has known it since its start, so the broadcasts from then on are meant for it.
@@ -128,8 +137,9 @@ impl Membership {
     /// Begins to request the seed's table if there is a wave.
     pub(super) fn follow_wave(&mut self, now: Time) {
         let JoinWave { fades, late_until, .. } = self.join_wave;
-        let is_costly = now < late_until || self.ctx.members.healthy() >= LARGE_TABLE;
-        if fades > now + FADING && is_costly && !self.is_in_wave() && self.wave_seed().is_some() {
+        let has_many_joins = fades > now + FADING;
+        let is_gossip_costly = now < late_until || self.ctx.members.healthy() >= LARGE_TABLE;
+        if has_many_joins && is_gossip_costly && !self.is_in_wave() && self.wave_seed().is_some() {
             self.join_wave.requests = MAX_INTERVALS;
             self.schedule_table_request(now);
         }
@@ -140,15 +150,16 @@ impl Membership {
     }
 
     fn schedule_table_request(&mut self, now: Time) {
-        let least = if now < self.join_wave.late_until { MAX_INTERVAL } else { MIN_INTERVAL };
+        let shortest = if now < self.join_wave.late_until { MAX_INTERVAL } else { MIN_INTERVAL };
         let interval =
-            (INTERVAL_PER_MEMBER * self.ctx.members.healthy() as u32).clamp(least, MAX_INTERVAL);
+            (INTERVAL_PER_MEMBER * self.ctx.members.healthy() as u32).clamp(shortest, MAX_INTERVAL);
         self.ctx.timers.arm(now + interval, MembershipTimer::JoinWave);
     }
 
     /// Replaces a seed that is gone or has not responded for an interval, and requests the next table.
     pub(super) fn join_wave_timer(&mut self, layers: &mut impl Layers, now: Time) {
         let is_late = now < self.join_wave.late_until;
+        // With late timers, a missing response may be this node's own fault.
         let is_silent = |(_, address)| !is_late && self.syncs.is_under_way(address);
         if self.wave_seed().is_none_or(is_silent) {
             self.replace_seed(layers, now);
@@ -171,15 +182,17 @@ impl Membership {
 
     /// Requests the table of the seed, or stops to wait if the wave has passed or there is no seed.
     fn request_seed_table(&mut self, admission: &mut dyn Admission, now: Time) {
-        let goes_on = self.join_wave.requests > 0 && self.leaving.is_none();
-        let Some((_, seed)) = self.wave_seed().filter(|_| goes_on) else {
+        let keeps_waiting = self.join_wave.requests > 0 && self.leaving.is_none();
+        let Some((_, seed)) = self.wave_seed().filter(|_| keeps_waiting) else {
             self.join_wave.fades = now;
             return self.ctx.timers.disarm(MembershipTimer::JoinWave);
         };
         self.join_wave.requests -= 1;
+        // A node that is short of processor time runs one exchange at a time.
         if now >= self.join_wave.late_until || !self.syncs.any_under_way() {
             self.join_wave.requested_millis = self.ctx.wall_millis(now);
             if self.join_wave.announces(now) {
+                // Only this node may know its own newcomers, so it sends its whole table.
                 self.sync_with(admission, now, seed);
             } else {
                 self.request_table(admission, now, seed);

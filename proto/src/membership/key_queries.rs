@@ -1,4 +1,4 @@
-//! Key rotation: the calls of the host program, and the queries and answers of members.
+//! Key rotation: the calls of the application, and the queries and answers of members.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -34,6 +34,7 @@ impl Membership {
         Ok(())
     }
 
+    /// Advances a survey, and switches this node's key when a rotation is ready for that.
     pub(super) fn advance_key_survey(
         &mut self,
         layers: &mut impl Layers,

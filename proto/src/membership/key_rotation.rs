@@ -42,7 +42,7 @@ pub enum Goal {
 /// The surveys of this node that are not finished.
 #[derive(Default)]
 pub(crate) struct KeyRotation {
-    /// By the ticket that the host program chose.
+    /// By the ticket that the caller chose.
     surveys: SortedMap<Ticket, RunningSurvey>,
     last_sequence: u32,
 }
@@ -96,7 +96,7 @@ impl KeyRotation {
         Ok(())
     }
 
-    /// Ends a survey that only lists keys.
+    /// Ends a survey that only lists keys. A rotation continues.
     pub(crate) fn cancel(&mut self, ctx: &mut Context, ticket: Ticket) {
         if self.surveys.get(&ticket).is_some_and(|survey| survey.goal == Goal::Report) {
             self.surveys.remove(&ticket);
@@ -189,9 +189,11 @@ impl RunningSurvey {
         members.map(|(id, _)| id).collect()
     }
 
+    /// Returns whether a member's last response is what this phase of the survey waits for.
     fn is_satisfied_by(&self, member: &Member) -> bool {
         self.answer_of(member).is_some_and(|ids| match self.goal {
             Goal::Report => true,
+            // The first key of a member is the one that encrypts.
             Goal::Rotate(key) if self.is_switching => ids.as_slice().first() == Some(&key.0),
             Goal::Rotate(key) => ids.as_slice().contains(&key.0),
         })
@@ -203,6 +205,7 @@ impl RunningSurvey {
 
     /// Sends queries to the next batch of these members.
     fn ask(&mut self, ctx: &mut Context, now: Time, members: &[MemberId]) {
+        // The key with which the member must encrypt from now on, or 0 for a mere query.
         let first = match self.goal {
             Goal::Rotate(key) if self.is_switching => key.0,
             Goal::Rotate(_) | Goal::Report => 0,
@@ -267,7 +270,7 @@ impl RunningSurvey {
         let parts = [("it is missing on", without_key), ("no answer from", silent)];
         let parts = parts.iter().filter(|(_, names)| !names.is_empty());
         let parts = parts.map(|(what, names)| format!("{what} {}", listed(names)));
-        let members = Vec::from_iter(parts).join("; ");
+        let members = parts.collect::<Vec<_>>().join("; ");
         let text = if self.is_switching {
             format!(
                 "some members do not encrypt with key {key} yet: {members}; rotate again before \
@@ -280,6 +283,7 @@ impl RunningSurvey {
     }
 }
 
+/// Joins names for an error text, and counts those beyond [`NAMES_SHOWN`].
 fn listed(names: &[&str]) -> String {
     match names.split_at_checked(NAMES_SHOWN) {
         Some((shown, more)) if !more.is_empty() => {

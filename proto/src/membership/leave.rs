@@ -1,4 +1,8 @@
 //! Leaving the cluster: the node sends LEFT to a few members, which acknowledge it and gossip it.
+//!
+//! A silent member is replaced by another one. The node does not wait for members that leave too.
+//! Until one member has acknowledged, it also waits for its table exchanges, which can add a
+//! member.
 
 use std::time::Duration;
 
@@ -14,28 +18,29 @@ use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::{Evidence, Status};
 
-/// Number of members that are told at once.
-const TOLD: usize = 5;
+/// Number of members that get the LEFT concurrently.
+const FANOUT: usize = 5;
 /// Number of acknowledgements that complete the leave, or all members in a smaller cluster.
-const HEARD: usize = 3;
+const ENOUGH_ACKS: usize = 3;
 /// Number of attempts, of three datagrams each, after which the node no longer waits for a member.
 const TRIES: u8 = 3;
 
 /// Upper bound of an attempt's ping timeout. Late acknowledgements count, so slow members do not
 /// matter.
-const TIMEOUT: Duration = Duration::from_millis(250);
+const MAX_PING_TIMEOUT: Duration = Duration::from_millis(250);
 /// Time for which the node waits for table exchanges, which can add a member that must be told. It equals the
 /// time for a silent member. Seeds and stored peers often name hosts that no longer exist.
-const SYNC_TIMEOUT: Duration = TIMEOUT.saturating_mul(2 * TRIES as u32);
+const SYNC_TIMEOUT: Duration = MAX_PING_TIMEOUT.saturating_mul(2 * TRIES as u32);
 
 /// A leave in progress.
 #[derive(Debug, Default)]
 pub(super) struct Leaving {
-    /// Number of failed attempts by short id, or `None` after an acknowledgement.
-    told: SortedMap<u32, Option<u8>>,
+    /// The state of each member that was sent the LEFT, by short id: the number of failed attempts,
+    /// or `None` after an acknowledgement.
+    attempts: SortedMap<u32, Option<u8>>,
     awaits_syncs_until: Time,
-    /// Whether the delivery of messages has used up the timeout. The member that took none must not make the leave
-    /// fail as well.
+    /// Whether the delivery of messages has used up the timeout. A member that has acknowledged no
+    /// message must not delay the announcement too.
     is_late: bool,
     done: bool,
 }
@@ -43,12 +48,13 @@ pub(super) struct Leaving {
 impl Leaving {
     /// Returns the number of failed attempts, or `None` if the member need not be told again.
     fn tries(&self, short_id: u32) -> Option<u8> {
-        let tries = self.told.get(&short_id).copied().unwrap_or(Some(0));
+        let tries = self.attempts.get(&short_id).copied().unwrap_or(Some(0));
         tries.filter(|tries| *tries < TRIES)
     }
 
-    fn heard(&self) -> usize {
-        self.told.values().filter(|tries| tries.is_none()).count()
+    /// Returns the number of members that have acknowledged the leave.
+    fn acknowledgements(&self) -> usize {
+        self.attempts.values().filter(|tries| tries.is_none()).count()
     }
 }
 
@@ -80,7 +86,7 @@ impl Membership {
     /// Tells a few members. Called again when a table exchange ends, because the other node then
     /// lists this one as alive.
     pub(super) fn announce_leaving(&mut self, layers: &mut impl Layers, now: Time) {
-        self.announce_leaving_to(layers, now, TOLD);
+        self.announce_leaving_to(layers, now, FANOUT);
         self.check_leave_progress(layers, now);
     }
 
@@ -88,22 +94,23 @@ impl Membership {
     /// first.
     fn announce_leaving_to(&mut self, layers: &mut impl Layers, now: Time, most: usize) {
         let Some(leaving) = self.leaving.as_ref().filter(|leaving| !leaving.done) else { return };
-        let told = self.probing.waiting.values().filter(|probe| probe.kind == ProbeKind::Leave);
-        let told: Vec<_> = told.map(|probe| probe.short_id).collect();
+        let probes = self.probing.waiting.values().filter(|probe| probe.kind == ProbeKind::Leave);
+        let in_flight: Vec<_> = probes.map(|probe| probe.short_id).collect();
         let others = self.ctx.members.healthy_others();
         let mut others: Vec<_> = others
-            .filter(|(_, other)| !told.contains(&other.short_id))
+            .filter(|(_, other)| !in_flight.contains(&other.short_id))
             .filter_map(|(id, other)| {
                 // Voters that leave together must learn of each other before they exit.
                 let is_urgent = other.is_lighthouse && layers.may_delay_exit(now);
-                let turn = (leaving.tries(other.short_id)?, !is_urgent, !self.is_near(other));
-                Some((turn, id, other.short_id, other.address()))
+                let priority = (leaving.tries(other.short_id)?, !is_urgent, !self.is_near(other));
+                Some((priority, id, other.short_id, other.address()))
             })
             .collect();
+        // The sort is stable, so members of equal priority stay in random order.
         self.ctx.shuffle(&mut others);
-        others.compact_sort_by_key(|(turn, ..)| *turn);
+        others.compact_sort_by_key(|(priority, ..)| *priority);
         for (_, id, short_id, address) in others.into_iter().take(most) {
-            let timeout = self.timeout_of(Some(id)).min(TIMEOUT);
+            let timeout = self.timeout_of(Some(id)).min(MAX_PING_TIMEOUT);
             let to = Addressee { member: Some(id), short_id, address };
             self.begin_probe(layers, now, to, timeout, ProbeKind::Leave);
         }
@@ -116,7 +123,7 @@ impl Membership {
         short_id: u32,
     ) {
         if let Some(leaving) = &mut self.leaving {
-            leaving.told.insert(short_id, None);
+            leaving.attempts.insert(short_id, None);
         }
         self.check_leave_progress(layers, now);
     }
@@ -134,7 +141,7 @@ impl Membership {
             self.keep_late(sequence, target, probe);
         }
         let Some(leaving) = &mut self.leaving else { return };
-        if let Some(tries) = leaving.told.get_or_insert_with(probe.short_id, || Some(0)) {
+        if let Some(tries) = leaving.attempts.get_or_insert_with(probe.short_id, || Some(0)) {
             match probe.evidence {
                 // A paused process receives the datagram when it resumes. A connection can also be
                 // accepted by a proxy whose process has ended.
@@ -150,15 +157,18 @@ impl Membership {
     /// expected. If all members leave at once, the last ones have no member to wait for.
     pub(crate) fn check_leave_progress(&mut self, layers: &mut impl Layers, now: Time) {
         let Some(leaving) = self.leaving.as_ref().filter(|leaving| !leaving.done) else { return };
-        let is_open = |short_id| leaving.tries(short_id).is_some();
-        let (heard, is_late) = (leaving.heard(), leaving.is_late);
-        let open = self.ctx.members.healthy_others().any(|(_, other)| {
-            is_open(other.short_id) && (!is_late || (heard == 0 && other.status == Status::Alive))
+        let (acknowledgements, is_late) = (leaving.acknowledgements(), leaving.is_late);
+        let awaits_member = self.ctx.members.healthy_others().any(|(_, other)| {
+            // A late leave waits only for its first acknowledgement, and for no suspected member.
+            let is_worth_waiting =
+                !is_late || (acknowledgements == 0 && other.status == Status::Alive);
+            leaving.tries(other.short_id).is_some() && is_worth_waiting
         });
         let awaits_syncs =
             !is_late && self.syncs.any_under_way() && now < leaving.awaits_syncs_until;
-        let all = !open && (heard > 0 || !awaits_syncs);
-        if heard >= HEARD || all {
+        // An exchange can add a member. Once any member has the LEFT, gossip carries it there.
+        let expects_no_more = !awaits_member && (acknowledgements > 0 || !awaits_syncs);
+        if acknowledgements >= ENOUGH_ACKS || expects_no_more {
             if layers.delays_exit(self, now) {
                 return;
             }
@@ -166,7 +176,7 @@ impl Membership {
             self.ctx.notices.push_back(Notice::Left);
         } else if !self.probing.waiting.values().any(|probe| probe.kind == ProbeKind::Leave) {
             // The remaining members have joined since the last announcement.
-            self.announce_leaving_to(layers, now, TOLD);
+            self.announce_leaving_to(layers, now, FANOUT);
         }
     }
 }

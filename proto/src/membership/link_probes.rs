@@ -26,7 +26,8 @@ impl Membership {
         self.ctx.members.by_address(from).is_none_or(|other| other == id)
     }
 
-    /// Handles the path that an answer to one of this node's own probes took.
+    /// Passes a response to the link monitor. A relayed response to a routine probe starts the
+    /// monitoring, and one to a probe of the link counts as a failed round.
     pub(super) fn note_path(
         &mut self,
         layers: &mut impl Layers,
@@ -49,15 +50,20 @@ impl Membership {
 
     /// Whether the messages of groups pass although datagrams do not, as with a version without tunnels.
     fn is_reached_by_tcp(&self, layers: &impl Layers, now: Time, id: MemberId) -> bool {
-        let member =
-            self.ctx.members.get(id).filter(|_| self.is_connected_without_tunnel(layers, id));
-        member.is_some_and(|member| self.departures.has_recent_exchange(now, member.short_id))
+        self.ctx.members.get(id).is_some_and(|member| {
+            self.is_connected_without_tunnel(layers, id)
+                && self.departures.has_recent_exchange(now, member.short_id)
+        })
     }
 
+    /// Returns whether a group connection is open to a member before version 0.3.0, which has no
+    /// tunnels.
     fn is_connected_without_tunnel(&self, layers: &impl Layers, id: MemberId) -> bool {
         !self.ctx.roles_of(id).has_revision_3 && layers.is_connected(id)
     }
 
+    /// Starts the next round of a monitored link, or reports that the member behind a failing link
+    /// is gone.
     pub(super) fn link_timer(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         let (was_broken, was_failing) = (self.links.is_broken(id), self.links.is_failing(id));
         if self.links.on_timer(&mut self.ctx, now, id, self.leaving.is_some()) {

@@ -101,7 +101,7 @@ struct MonitoredLink {
     rounds: u32,
     /// Time at which a datagram from this node last arrived directly, according to the member.
     reached: Time,
-    /// The one-way direction that was reported to the program.
+    /// The one-way direction that was reported to the application.
     reported: Option<LinkDirection>,
     /// Whether neither direction works.
     is_cut: bool,
@@ -146,6 +146,7 @@ impl LinkMonitor {
         self.links.get(&id).is_some_and(|link| link.is_broken() || link.failed >= LASTING_ROUNDS)
     }
 
+    /// Returns whether the next round is the first of a series.
     pub(crate) fn begins_series(&self, id: MemberId) -> bool {
         self.links.get(&id).is_some_and(|link| link.failed == 0)
     }
@@ -176,8 +177,8 @@ impl LinkMonitor {
     }
 
     /// Handles a PING. If it carries a query, returns the reply and monitors the link to the node
-    /// that sent the query. `is_member`: a member sent the PING from an address that belongs to it.
-    /// Others get no reply.
+    /// that sent the query. `is_member` must be true only if a member sent the PING from its own
+    /// address; others get no reply.
     pub(crate) fn on_ping(
         &mut self,
         ctx: &mut Context,
@@ -218,7 +219,9 @@ impl LinkMonitor {
     /// Discards the failed and the good rounds so far. After a process pause, or while this node is
     /// isolated, missing answers say nothing about a link.
     pub(crate) fn restart(&mut self) {
-        self.links.values_mut().for_each(|link| (link.failed, link.good) = (0, 0));
+        for link in self.links.values_mut() {
+            (link.failed, link.good) = (0, 0);
+        }
     }
 
     /// Starts the next round. Returns whether the caller must probe the member.
@@ -264,12 +267,15 @@ impl LinkMonitor {
             }
             self.unwatch(ctx, id);
         } else if link.good == 1 {
+            // The link may be back, so the next round does not wait for `STEADY_INTERVAL`.
             ctx.timers.arm(now + INTERVAL, MembershipTimer::Link(id));
         }
     }
 
-    /// Handles an answer to a round that only a relay received. Returns true once in each series while
-    /// the link stays broken.
+    /// Handles a round whose response came only through a relay. At the end of a series, decides
+    /// which direction is broken.
+    ///
+    /// Returns true once in each series while the link stays broken, so that groups report it.
     pub(crate) fn on_relayed_answer(&mut self, ctx: &mut Context, now: Time, id: MemberId) -> bool {
         let Some(link) = self.links.get_mut(&id) else { return false };
         if let Some(LinkRecord::Reply { peer, millis }) = self.received
@@ -285,7 +291,9 @@ impl LinkMonitor {
         }
         link.failed = 0;
         let heard = ctx.members.get(id).map_or(Time::ZERO, |member| member.direct);
-        let direction = match (heard > link.series_start, link.reached > link.series_start) {
+        let receives_directly = heard > link.series_start;
+        let reaches_directly = link.reached > link.series_start;
+        let direction = match (receives_directly, reaches_directly) {
             (true, false) => LinkDirection::Inbound,
             (false, true) => LinkDirection::Outbound,
             (false, false) => {
@@ -303,7 +311,7 @@ impl LinkMonitor {
                 }
                 return false;
             }
-            // Packet loss.
+            // Both directions work at times, so the cause is packet loss.
             (true, true) => {
                 if !link.is_broken() {
                     self.unwatch(ctx, id);

@@ -59,9 +59,10 @@ impl Membership {
         self.emit_node(SELF);
     }
 
-    /// Changes this node's own record. The change has the version of the tags, not the incarnation:
-    /// an acknowledgement carries the incarnation alone, and a member that learned it there would
-    /// ignore the rest of the record.
+    /// Changes this node's own record, and gossips it.
+    ///
+    /// The change raises the version of the tags, not the incarnation. An ACK carries only the
+    /// incarnation, so a member that learned it there would ignore the rest of the record.
     pub(crate) fn update_self(&mut self, now: Time, change: impl FnOnce(&mut Member)) {
         self.ctx.members.update(SELF, |me| {
             change(me);
@@ -74,15 +75,15 @@ impl Membership {
     /// Overrides a record with a later version than this node ever published. Only a damaged or
     /// forged packet has one, and it would never be replaced.
     fn supersede(&mut self, now: Time, record: &MemberRecord) {
-        let said = version_of(record.tags.as_deref());
+        let record_version = version_of(record.tags.as_deref());
         let is_later =
-            |me: &Member| record.incarnation > me.incarnation || said > me.tags.version();
+            |me: &Member| record.incarnation > me.incarnation || record_version > me.tags.version();
         if !self.ctx.members.get(SELF).is_some_and(is_later) {
             return;
         }
         self.update_self(now, |me| {
             me.incarnation = me.incarnation.max(record.incarnation).saturating_add(1);
-            let version = me.tags.version().max(said);
+            let version = me.tags.version().max(record_version);
             me.tags = me.tags.with_version(version);
         });
     }
@@ -90,8 +91,8 @@ impl Membership {
     /// Returns whether `record` has an older tags version than the table. This happens when a
     /// member learns a new incarnation from an acknowledgement and gossips it with outdated fields.
     pub(super) fn is_behind(&self, id: MemberId, record: &MemberRecord) -> bool {
-        let said = version_of(record.tags.as_deref());
-        self.ctx.members.get(id).is_some_and(|member| said < member.tags.version())
+        let record_version = version_of(record.tags.as_deref());
+        self.ctx.members.get(id).is_some_and(|member| record_version < member.tags.version())
     }
 
     /// Returns whether `record` has newer tags that differ for the application.
@@ -102,8 +103,9 @@ impl Membership {
         })
     }
 
-    /// Applies newer tags of this instance, and the fields that have their version, from any
-    /// sender: only the member itself raises the version.
+    /// Applies newer tags of this instance, together with the address, voter flag and candidacy,
+    /// which share their version. Any sender is trusted, because only the member itself raises the
+    /// version.
     pub(super) fn take_tags(
         &mut self,
         layers: &mut impl Layers,
@@ -123,7 +125,8 @@ impl Membership {
         if theirs == ours || tags.bytes().is_none() {
             return;
         }
-        let shows = tags.map() != member.tags.map() || record.is_lighthouse != member.is_lighthouse;
+        let is_visible_change =
+            tags.map() != member.tags.map() || record.is_lighthouse != member.is_lighthouse;
         let moved = self.relocate(id, record.address);
         self.ctx.members.update(id, |member| {
             member.tags = tags;
@@ -131,7 +134,7 @@ impl Membership {
             member.candidacy = record.candidacy;
         });
         self.member_changed(layers, now, id);
-        if shows || moved {
+        if is_visible_change || moved {
             self.emit_node(id);
         }
         if source.gossips {
@@ -169,7 +172,7 @@ impl Membership {
         });
         self.emit_node(SELF);
         if before.ip().is_loopback() {
-            return; // it is still there, and so are those that listen there alone
+            return; // loopback still works, and members that listen only there have not moved
         }
         // Members that had the same IP address run on the same host and have moved as well. Nothing
         // else would tell them, so the nodes of a cluster on one laptop would lose each other. A
@@ -208,6 +211,7 @@ impl Membership {
         source: &mut UpdateSource,
     ) {
         let accuses = matches!(record.status, Status::Suspected | Status::Dead | Status::Left);
+        // A node that leaves must not refute its own LEFT.
         if self.leaving.is_some() {
             return;
         }
@@ -234,9 +238,12 @@ impl Membership {
     /// Refutes a suspicion of this node that has this incarnation (SWIM, section 4.2).
     fn refute(&mut self, now: Time, incarnation: u32) {
         self.ctx.stats.refutations += 1;
+        // Having to refute suggests that this node is slow (Lifeguard).
         self.awareness.worse();
         match incarnation.checked_add(1) {
-            Some(next) => drop(self.ctx.members.update(SELF, |me| me.incarnation = next)),
+            Some(next) => {
+                self.ctx.members.update(SELF, |me| me.incarnation = next);
+            }
             // No higher incarnation exists. A higher generation overrides the suspicion.
             None => self.rise_above(self.ctx.me().identity.generation),
         }

@@ -22,7 +22,7 @@ use crate::wire::{Identity, MemberRecord, Status};
 
 /// How far another node's generation, a wall clock time, may be ahead of this node's clock: 139
 /// years.
-const FARTHEST_MILLIS: u64 = 1 << 42;
+const MAX_CLOCK_LEAD_MILLIS: u64 = 1 << 42;
 
 /// Where a member record came from.
 #[derive(Clone, Copy, Debug)]
@@ -49,8 +49,8 @@ pub(super) fn instance_rank(identity: &Identity) -> (u64, u64) {
     (identity.generation, identity.instance)
 }
 
-/// Returns whether another member reports that an instance has ended.
-fn is_past(record: &MemberRecord, speaker: u32) -> bool {
+/// Returns whether a record reports that an instance is DEAD or LEFT, and comes from another node.
+fn is_exit_reported_by_other(record: &MemberRecord, speaker: u32) -> bool {
     matches!(record.status, Status::Dead | Status::Left) && speaker != record.identity.short_id()
 }
 
@@ -66,7 +66,8 @@ impl Membership {
         self.apply_next_update(layers, now, record, &mut source);
     }
 
-    /// The same for one of several records of a datagram, which share their `source`.
+    /// Applies one of several records of a datagram. They share `source`, so that the datagram
+    /// causes at most one correction.
     pub(super) fn apply_next_update(
         &mut self,
         layers: &mut impl Layers,
@@ -91,25 +92,13 @@ impl Membership {
         };
         let Some(member) = self.ctx.members.existing(id) else { return };
         match instance_rank(&record.identity).cmp(&instance_rank(&member.identity)) {
-            Ordering::Less => {
-                // A process whose clock was set back must learn which generation it has to exceed.
-                // For a lost member, this node would send nothing.
-                if member.lost && record.status == Status::Alive {
-                    self.ctx.members.update(id, |member| member.lost = false);
-                }
-                self.correct(layers, now, id, record, source);
-                // Such a process must also learn of a later instance that has ended. Other members ignore
-                // it, and across datacenters few probe dead members.
-                let has_ended = self.ctx.members.get(id).is_some_and(|member| !member.is_healthy());
-                if source.reply_to.is_none() && record.status == Status::Alive && has_ended {
-                    self.send_update(layers, now, record.address, id);
-                }
-            }
+            Ordering::Less => self.answer_older_instance(layers, now, id, record, source),
             // A wall clock that was set back gives a new process a lower generation than one that
             // has ended. The end of that earlier process must not end the running one, which soon
             // learns that it must raise its generation. If the running one is really the older
             // process, its own failed probes will show it.
-            Ordering::Greater if member.is_healthy() && is_past(record, source.speaker) => {}
+            Ordering::Greater
+                if member.is_healthy() && is_exit_reported_by_other(record, source.speaker) => {}
             Ordering::Greater => self.replace_instance(layers, now, id, record, *source),
             Ordering::Equal => {
                 // A member sets its last tags before it departs, and only a healthy one has `node` events.
@@ -122,12 +111,36 @@ impl Membership {
         }
     }
 
+    /// Handles a record of an older instance than the one in the table. It may be a running process
+    /// whose clock was set back, which must learn which generation it has to exceed.
+    fn answer_older_instance(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        record: &MemberRecord,
+        source: &mut UpdateSource,
+    ) {
+        // The record of a lost member is sent to nobody.
+        let is_lost = self.ctx.members.get(id).is_some_and(|member| member.lost);
+        if is_lost && record.status == Status::Alive {
+            self.ctx.members.update(id, |member| member.lost = false);
+        }
+        self.correct_accusation(layers, now, id, record, source);
+        // The process must also learn of a later instance that has exited. Other members ignore the
+        // process, and across datacenters few probe dead members.
+        let has_ended = self.ctx.members.get(id).is_some_and(|member| !member.is_healthy());
+        if source.reply_to.is_none() && record.status == Status::Alive && has_ended {
+            self.send_update(layers, now, record.address, id);
+        }
+    }
+
     /// Returns false, and counts the record, if a generation is in the far future. Such a node could
     /// never be replaced, and its name would be blocked. The bound moves with time, so the real node
     /// overrides even a false record just below it.
     pub(super) fn is_plausible(&mut self, now: Time, identity: &Identity) -> bool {
         let is_far =
-            identity.generation > self.ctx.wall_millis(now).saturating_add(FARTHEST_MILLIS);
+            identity.generation > self.ctx.wall_millis(now).saturating_add(MAX_CLOCK_LEAD_MILLIS);
         self.ctx.stats.dropped_malformed += u64::from(is_far);
         !is_far
     }
@@ -141,19 +154,21 @@ impl Membership {
         source: UpdateSource,
     ) {
         let healthy = record.status.is_healthy();
-        let speaks_itself = record.identity.short_id() == source.speaker;
-        let buried = !speaks_itself
+        let is_own_record = record.identity.short_id() == source.speaker;
+        // A tombstone blocks gossip about a removed member, but not the member itself.
+        let has_tombstone = !is_own_record
             && (self.ctx.members.has_tombstone(&record.identity, now)
                 || self.forgotten.covers(now, &record.identity, record.incarnation));
-        if buried && healthy && record.datacenter != self.ctx.settings.datacenter {
+        if has_tombstone && healthy && record.datacenter != self.ctx.settings.datacenter {
             // A record from the member itself would remove the tombstone, but members of other
             // datacenters do not send theirs here.
             self.ask_unknown_sender(layers.admission(), now, record.address);
         }
-        if !healthy || buried || !self.admit(layers, now, record, source) {
+        if !healthy || has_tombstone || !self.admit(layers, now, record, source) {
             return;
         }
-        let mut member = self.member_of(now, record);
+        let mut member = self.new_member(now, record);
+        // A suspected member enters as ALIVE. Its suspicion is applied below, like any other.
         member.status = Status::Alive;
         layers.on_event(self, now, MembershipEvent::Joining(member.short_id));
         let id = self.ctx.members.insert(member);
@@ -182,18 +197,19 @@ impl Membership {
     ) -> bool {
         let full = self.ctx.members.len() >= self.ctx.settings.max_members as usize;
         let has_room = !full || self.evict(layers, now);
-        let joins = !source.gossips;
+        let is_first_table = !source.gossips;
         if !has_room {
             self.warn_of_full_table(now, record);
         }
-        if !has_room || !(joins || self.discovery.admissions.take(now)) {
+        if !has_room || !(is_first_table || self.discovery.admissions.take(now)) {
             self.ctx.stats.members_refused += 1;
             return false;
         }
         true
     }
 
-    /// Removes the DEAD or LEFT member that was heard least recently.
+    /// Removes the DEAD or LEFT member that has been silent for longest. Returns false if there is
+    /// none.
     fn evict(&mut self, layers: &mut impl Layers, now: Time) -> bool {
         let gone =
             self.ctx.members.iter().filter(|(id, member)| *id != SELF && !member.is_healthy());
@@ -204,7 +220,8 @@ impl Membership {
         true
     }
 
-    fn member_of(&self, now: Time, record: &MemberRecord) -> Member {
+    /// Creates the table entry for a record.
+    fn new_member(&self, now: Time, record: &MemberRecord) -> Member {
         let mut member = Member::of(record, now, self.ctx.wall_millis(now));
         if record.source != 0 {
             member.stated_by(record.source, Some(self.ctx.members.name_of(record.source)));
@@ -224,19 +241,22 @@ impl Membership {
     ) {
         let Some(old) = self.ctx.members.existing(id) else { return };
         debug_assert_ne!(id, SELF, "no record replaces the local node");
-        let (was, old_address) = (public_status(old.status), old.address());
-        let before = (old.healthy_since, old.head_start);
+        let (old_status, old_address) = (public_status(old.status), old.address());
+        let old_start = (old.healthy_since, old.head_start);
         // The process has only raised its generation, to override an earlier instance. It keeps
         // running.
-        let goes_on = old.identity.instance == record.identity.instance;
+        let is_same_process = old.identity.instance == record.identity.instance;
+        // The old process may have run and broadcast behind a cut.
         if !old.has_exited() {
             self.absence.replaced = self.absence.replaced.max(self.separated_since(id));
         }
-        // A leave has its own, earlier time. With this one, the successor would get a needless `lagged`.
-        if !goes_on && was != NodeStatus::Left {
-            if was.is_healthy() {
+        // The application sees the old process die before the new one appears. A member that has
+        // left keeps its earlier time of departure: a later one would give its successor a needless
+        // `lagged`.
+        if !is_same_process && old_status != NodeStatus::Left {
+            if old_status.is_healthy() {
                 self.set_status(layers, now, id, Status::Dead, old.incarnation, 0);
-                self.emit_status(layers, now, id, was);
+                self.emit_status(layers, now, id, old_status);
             }
             self.ctx.last_departure = now;
         }
@@ -244,9 +264,9 @@ impl Membership {
             channel.on_new_process(record.address);
         }
         self.forget_probes(id);
-        let mut fresh = self.member_of(now, record);
-        if goes_on {
-            (fresh.healthy_since, fresh.head_start) = before;
+        let mut fresh = self.new_member(now, record);
+        if is_same_process {
+            (fresh.healthy_since, fresh.head_start) = old_start;
         }
         layers.on_event(self, now, MembershipEvent::Joining(fresh.short_id));
         fresh.status = Status::Alive;
@@ -283,15 +303,16 @@ impl Membership {
         let Some(member) = self.ctx.members.existing(id) else { return };
         let (status, incarnation) = (member.status, member.incarnation);
         if record.incarnation < incarnation {
-            return self.correct(layers, now, id, record, source);
+            return self.correct_accusation(layers, now, id, record, source);
         }
         let newer = record.incarnation > incarnation;
         match record.status {
             Status::Unknown => {}
             Status::Alive => {
+                // Only a higher incarnation refutes, and LEFT is final for an instance.
                 if newer && status != Status::Left {
                     self.accept_alive(layers, now, id, record, *source);
-                } else if self.is_restored_by_word(id) {
+                } else if self.is_restored_by_record(id) {
                     self.restore(layers, now, id);
                     self.enqueue_update(now, id);
                 }
@@ -328,6 +349,7 @@ impl Membership {
         debug_assert_ne!(member.status, Status::Left, "an instance that has left never returns");
         let (before, datacenter) = (public_status(member.status), member.datacenter);
         let (since, separated) = (member.since, self.separated_since(id));
+        // A record with older tags can have an outdated address.
         let moved = !self.is_behind(id, record) && self.relocate(id, record.address);
         let changed = moved || datacenter != record.datacenter;
         if before == NodeStatus::Dead {
@@ -341,7 +363,7 @@ impl Membership {
             self.probing.flaps.note(now, id);
         }
         if before == NodeStatus::Dead {
-            self.ctx.members.update(id, |member| member.timeouts = 0); // they were of the outage
+            self.ctx.members.update(id, |member| member.timeouts = 0); // they count the outage
             self.settle_named(id);
             self.probe_soon(id);
             self.note_reconnected(now);
@@ -358,6 +380,8 @@ impl Membership {
         }
     }
 
+    /// Applies a member's LEFT. Messaging can postpone the event until the member's last broadcasts
+    /// have arrived.
     fn accept_left(
         &mut self,
         layers: &mut impl Layers,
@@ -367,7 +391,8 @@ impl Membership {
     ) {
         let before = self.ctx.members.status_of(id).map_or(NodeStatus::Unknown, public_status);
         if let Some(since) = self.separated_since(id) {
-            self.report_absence(layers, now, since); // it has run behind a cut, and sends no further tally
+            // The member has run behind a cut, and will send no tally that could show a loss.
+            self.report_absence(layers, now, since);
         }
         self.set_status(layers, now, id, Status::Left, record.incarnation, 0);
         self.ctx.last_departure = now;
@@ -381,7 +406,7 @@ impl Membership {
 
     /// Tells the sender of an outdated suspicion or death that the member is alive, so that the
     /// member itself need not.
-    fn correct(
+    fn correct_accusation(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
@@ -426,6 +451,7 @@ impl Membership {
         let wall = self.ctx.wall_millis(now);
         let source_name = (source != 0).then(|| self.ctx.members.name_of(source));
         self.ctx.members.update(id, |member| {
+            // A member that returns starts a new healthy period.
             if !member.is_healthy() {
                 (member.healthy_since, member.head_start) = (now, HeadStart::RETURNED);
             }
@@ -456,6 +482,7 @@ impl Membership {
         layers.on_event(self, now, MembershipEvent::RecordChanged(id));
     }
 
+    /// Updates the state that is derived from a member's record: its roles and its exit mark.
     fn follow_member(&mut self, now: Time, id: MemberId) {
         self.ctx.follow_roles(now, id);
         self.follow_exit_mark(now, id);
@@ -473,7 +500,7 @@ impl Membership {
         let Some(node) = self.ctx.node(id).invariant("only a member has a status") else { return };
         let (status, source) = (node.status, Arc::clone(&node.status_source));
         if status != previous {
-            self.tell_datacenter(id);
+            self.emit_datacenter_change(id);
             self.ctx.emit(Event::Status { node, status, previous, source });
         }
     }

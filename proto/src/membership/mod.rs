@@ -117,6 +117,7 @@ pub(crate) struct Membership {
     no_verdict_until: Time,
     /// Whether other nodes may know this instance. From then on, its generation is fixed.
     pub(crate) established: bool,
+    /// Whether another process keeps this node's name.
     pub(crate) name_taken: bool,
     pub(crate) own_name: name_conflict::OwnName,
     /// The warnings about packets of another cluster, key and version.
@@ -139,7 +140,8 @@ impl Membership {
         let secure = |ring| {
             Box::new(SecureChannel::new(now, ring, cluster_tag, &settings.cluster_name, entropy))
         };
-        let channel = Some(KeyRing::new(&settings.keys)).filter(|it| !it.is_empty()).map(secure);
+        let ring = KeyRing::new(&settings.keys);
+        let channel = (!ring.is_empty()).then(|| secure(ring));
         let mut ctx = Context::new(with_room(settings, channel.is_some()), seed);
         ctx.wall_offset_micros = wall_millis.saturating_sub(now.millis()).saturating_mul(1000);
         let record = MemberRecord {
@@ -252,13 +254,13 @@ impl Membership {
             self.histories.clear(); // what was measured is measured again within seconds
         }
         timers.arm_by(next_probe, MembershipTimer::ProbeInterval); // it may have been a minute away
-        let interval = |it: &Settings| it.multicast_announce_interval_seconds;
+        let interval = |settings: &Settings| settings.multicast_announce_interval_seconds;
         if interval(earlier) != interval(settings) && settings.multicast_enabled {
             timers.arm(now, MembershipTimer::Announce);
         }
     }
 
-    /// Applies the keys that `Settings` lacks, before any input.
+    /// Applies the settings that the released type `Settings` lacks. Call it before any input.
     pub(crate) const fn use_later_settings(&mut self, settings: &AllSettings) {
         self.tunnels.is_udp_off = !settings.udp;
         self.own_name.waits = settings.wait_for_name;

@@ -1,4 +1,8 @@
 //! Multicast announcements, by which nodes without seeds find each other.
+//!
+//! A node announces itself at its start, at intervals, and when its host gets a new address. Three
+//! members that a hash selects respond within a probe interval. So does the member whose IP address
+//! is nearest, immediately if it is on the same host.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -23,7 +27,7 @@ const ANSWERERS: usize = 3;
 /// Factor by which that number grows with each further announcement of a node that is still unknown.
 const WIDENING: usize = 8;
 /// Maximum number of such nodes whose announcements are counted.
-const ANNOUNCERS: usize = 256;
+const MAX_ANNOUNCERS: usize = 256;
 
 /// The unknown nodes whose announcements this node has received, by instance id.
 #[derive(Default)]
@@ -43,7 +47,7 @@ impl Announcers {
     /// A node announces itself again if no selected member has heard it, so the selection widens. Each further
     /// member answers only once, because some nodes can never join.
     fn count(&mut self, now: Time, instance: u64) -> usize {
-        if self.0.len() >= ANNOUNCERS && !self.0.contains_key(&instance) {
+        if self.0.len() >= MAX_ANNOUNCERS && !self.0.contains_key(&instance) {
             self.0.clear();
         }
         let new = || Announcer { counted: now, answerers: ANSWERERS, is_answered: false };
@@ -93,10 +97,12 @@ impl Membership {
             self.send_announcement();
         }
         self.discovery.announce_due = false;
-        let pause = match () {
-            () if !interval.is_zero() => interval,
-            () if is_alone => self.discovery.announce_pause,
-            () => LONGEST_ANNOUNCE_PAUSE,
+        let pause = if !interval.is_zero() {
+            interval
+        } else if is_alone {
+            self.discovery.announce_pause
+        } else {
+            LONGEST_ANNOUNCE_PAUSE
         };
         self.discovery.announce_pause = match is_alone {
             true => (self.discovery.announce_pause * 2).min(LONGEST_ANNOUNCE_PAUSE),
@@ -151,7 +157,7 @@ impl Membership {
         };
         let me = self.ctx.me();
         if record.identity == me.identity {
-            return; // one's own voice
+            return; // this node's own announcement
         }
         if !self.is_reachable(record.address, from) {
             self.ctx.stats.multicast_ignored += 1;
@@ -159,15 +165,16 @@ impl Membership {
         }
         self.ctx.stats.multicast_received += 1;
         let known = self.ctx.members.with_name(&record.identity.name);
-        if known.is_some_and(|m| m.identity == record.identity && m.is_healthy()) {
+        if known.is_some_and(|known| known.identity == record.identity && known.is_healthy()) {
             return;
         }
         self.answer_if_selected(admission, now, from, &record);
     }
 
-    /// Only a few members answer, at random times within a probe interval, so that a joining node is not
-    /// flooded: the nearest one, and those that a hash selects. With random selection, one announcement
-    /// in twenty would get no answer.
+    /// Responds to an announcement if this node is the nearest member, or one of the few that a
+    /// hash selects. With random selection, one announcement in twenty would get no response.
+    ///
+    /// The responses are spread over a probe interval, so that the new node is not flooded.
     fn answer_if_selected(
         &mut self,
         admission: &mut dyn Admission,
@@ -186,7 +193,8 @@ impl Membership {
         }
         let score = |name: &str| hash::score(&instance.to_le_bytes(), name);
         let mine = score(&me.identity.name);
-        let scores = self.ctx.members.healthy_others().map(|(_, it)| score(&it.identity.name));
+        let scores =
+            self.ctx.members.healthy_others().map(|(_, other)| score(&other.identity.name));
         let rank = scores.filter(|score| *score > mine).take(answerers).count();
         let is_selected = rank < answerers || (is_nearest && !is_immediate);
         if is_selected && self.discovery.answers.take(now) {
@@ -218,6 +226,8 @@ impl Membership {
         })
     }
 
+    /// Starts a table exchange with a node that has announced itself, unless this node is outside
+    /// the cluster.
     pub(super) fn answer_announcement(
         &mut self,
         admission: &mut dyn Admission,

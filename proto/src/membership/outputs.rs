@@ -58,13 +58,13 @@ impl Membership {
             || self.channel.as_ref().is_some_and(|channel| channel.has_out())
     }
 
-    /// Returns the next output for the host program.
+    /// Returns the next output for the application.
     pub(crate) fn poll_notice(&mut self) -> Option<Notice> {
         let line = self.channel.as_mut().and_then(|channel| channel.poll_log());
         let line = line.map(|(level, text)| Notice::Log(level, text));
         let notice = line.or_else(|| self.ctx.notices.pop_front());
         if notice.is_none() && self.ctx.notices.capacity() > FEW_NOTICES {
-            self.ctx.notices = VecDeque::new(); // after a start, it had room for all members
+            self.ctx.notices = VecDeque::new(); // a join grows it to one entry for each member
         }
         notice
     }
@@ -83,7 +83,7 @@ impl Membership {
         let id = self.ctx.members.pop_dirty()?; // only members that are in the table are dirty
         let name = self.ctx.members.get(id).map(|member| &member.identity.name);
         if name.is_some_and(|name| self.discovery.named.contains_key(name)) {
-            return self.poll_change(); // an added node that has not answered yet stands in its place
+            return self.poll_change(); // an added node that has not responded yet is listed instead
         }
         let heard = self.ctx.members.get(id).map_or(Time::NEVER, |member| member.heard);
         let node = self.ctx.members.snapshot(id, self.ctx.updates.left(id))?;

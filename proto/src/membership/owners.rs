@@ -15,6 +15,7 @@ pub fn owner_indexes<'a>(
     tags: &BTreeMap<String, String>,
 ) -> impl Iterator<Item = usize> + use<'a> {
     let score = hash::scorer(key);
+    // The top of the heap is the worst of the best members so far.
     let mut best = BinaryHeap::new();
     for (index, node) in members {
         if !tags.is_empty() && !has_tags(node, tags) {
@@ -31,7 +32,8 @@ pub fn owner_indexes<'a>(
     best.into_sorted_vec().into_iter().map(|(_, _, index)| index)
 }
 
-/// Nodes of version 0.1.0 keep white space around values.
+/// Returns whether a node has all these tags. Values are trimmed, because nodes of version 0.1.0
+/// keep white space around them.
 fn has_tags(node: &Node, tags: &BTreeMap<String, String>) -> bool {
     tags.iter()
         .all(|(name, value)| node.tags.get(name).is_some_and(|own| own.trim() == value.trim()))

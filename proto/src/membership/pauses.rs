@@ -11,10 +11,11 @@ use crate::context::Context;
 use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 
-/// Delay of a timer that is no pause yet. It counts as running time, so that even a starved process gets some.
+/// Longest delay of a timer that is not a pause. This much of each pause counts as running time, so
+/// that the timeouts of a starved process still advance.
 const TOLERATED: Duration = Duration::from_millis(100);
 /// Number of pauses that are remembered.
-const KEPT: usize = 64;
+const MAX_PAUSES: usize = 64;
 /// A process is overloaded if at least [`OVERLOAD_PAUSES`] pauses took a third of this time.
 const OVERLOAD_WINDOW: Duration = Duration::from_secs(15);
 const OVERLOAD_PAUSES: usize = 4;
@@ -32,9 +33,12 @@ pub(crate) struct Pauses {
 impl Context {
     /// Records a pause if the timers are late, and returns their delay. Call this before they are handled.
     pub(crate) fn detect_pause(&mut self, now: Time) -> Option<Duration> {
-        let late = Some(now.since(self.timers.next())).filter(|late| *late > TOLERATED)?;
+        let late = now.since(self.timers.next());
+        if late <= TOLERATED {
+            return None;
+        }
         self.stats.stalls += 1;
-        if self.pauses.recent.len() == KEPT {
+        if self.pauses.recent.len() == MAX_PAUSES {
             self.pauses.recent.pop_front();
         }
         self.pauses.recent.push_back((now - late, now));
@@ -56,9 +60,12 @@ impl Context {
     /// Returns for how long this process was paused after `since`.
     pub(crate) fn paused_since(&self, now: Time, since: Time) -> Duration {
         // Datagrams are read before the timers run, so the last pause may not be recorded yet.
-        let recorded = self.pauses.recent.back().map_or(since, |(_, end)| since.max(*end));
-        let open = now.since(self.timers.next().max(recorded));
-        self.pauses_since(since).chain([open]).map(|pause| pause.saturating_sub(TOLERATED)).sum()
+        let recorded_until = self.pauses.recent.back().map_or(since, |(_, end)| since.max(*end));
+        let unrecorded = now.since(self.timers.next().max(recorded_until));
+        self.pauses_since(since)
+            .chain([unrecorded])
+            .map(|pause| pause.saturating_sub(TOLERATED))
+            .sum()
     }
 
     /// Returns for how long this process has run after `since`.

@@ -43,7 +43,7 @@ const CHANGED_INTERVALS: u32 = 10;
 /// Number of probe intervals for which a late acknowledgement is still matched to its ping.
 const LATE_INTERVALS: u32 = 8;
 /// Maximum number of times that the timeout of an unresponsive member is doubled.
-const MOST_DOUBLINGS: u32 = 4;
+const MAX_DOUBLINGS: u32 = 4;
 /// At rest, the next member in turn is probed in one probe interval of this many.
 const TURN_AT_REST: u64 = 5;
 
@@ -66,7 +66,7 @@ pub(crate) enum ProbeKind {
     Introduction,
     /// Delivers this node's own LEFT.
     Leave,
-    /// The program called `ping_node`.
+    /// The application called `ping_node`.
     User {
         /// Identifies the call.
         ticket: Ticket,
@@ -97,7 +97,7 @@ impl ProbeKind {
         matches!(self, Self::Periodic | Self::CrossDatacenter)
     }
 
-    /// Whether the ping carries this node's own record, and a call waits for the result.
+    /// Whether the PING carries this node's own record, and a call waits for the result.
     const fn delivers_record(self) -> bool {
         matches!(self, Self::Introduction | Self::Leave)
     }
@@ -115,8 +115,11 @@ pub(super) struct Probe {
     /// The time from which the timeouts count. It is earlier than `sent` if a heartbeat was late.
     pub(super) begun: Time,
     pub(super) timeout: Duration,
+    /// Number of retransmissions of the PING so far, at most 2.
     pub(super) repeats: u32,
-    pub(super) helpers: u32,
+    /// Number of relays that were asked.
+    pub(super) relays: u32,
+    /// Number of NACKs that the relays have sent.
     pub(super) nacks: u32,
     /// Short ids of the relays, or 0. Bit n of `nacked` is set if relay n could not reach the
     /// target.
@@ -144,7 +147,7 @@ impl Probe {
             begun: now,
             timeout,
             repeats: 0,
-            helpers: 0,
+            relays: 0,
             nacks: 0,
             asked: [0; RELAYS],
             nacked: 0,
@@ -182,7 +185,8 @@ pub(super) struct Late {
     interval: Duration,
     /// Time of the first acknowledgement that came from the target's own address.
     answered: Option<Time>,
-    /// Whether that one promised heartbeats, which repeat it without the promise.
+    /// Whether that acknowledgement promised heartbeats. They have the same sequence number, but no
+    /// promise.
     promises: bool,
     /// The ping carried this node's LEFT.
     pub(super) leaves: bool,
@@ -245,7 +249,7 @@ impl Membership {
     /// member on a ring shortens the longest detection times. Heartbeats of that member make these
     /// probes unnecessary.
     pub(super) fn probe_tick(&mut self, layers: &mut impl Layers, now: Time) {
-        let heartbeat = self.probe_interval();
+        let probe_interval = self.probe_interval();
         let next = self.next_interval(layers);
         self.ctx.timers.arm(now + next, MembershipTimer::ProbeInterval);
         self.send_heartbeat(layers, now, next);
@@ -255,8 +259,9 @@ impl Membership {
         }
         self.probing.intervals += 1;
         self.watch_digest(now);
-        let forgotten = now - heartbeat * LATE_INTERVALS;
-        self.probing.late.retain(|late| late.sent >= forgotten);
+        let oldest_kept = now - probe_interval * LATE_INTERVALS;
+        self.probing.late.retain(|late| late.sent >= oldest_kept);
+        // Even intervals probe along the ring. Odd ones follow the shuffled round, except at rest.
         if self.probing.intervals.is_multiple_of(2) {
             let next = self.successor_on_ring().filter(|id| !self.is_watched(now, *id));
             self.probe_periodically(layers, now, next);
@@ -296,7 +301,8 @@ impl Membership {
         self.is_calm() && layers.allows_rest(self)
     }
 
-    /// Whether membership alone would be [at rest](Self::is_at_rest).
+    /// Whether membership alone would be [at rest](Self::is_at_rest). Updates travel on PINGs, so
+    /// the table must not have changed recently, and no member may be suspected.
     pub(crate) fn is_calm(&self) -> bool {
         let datacenter = self.ctx.settings.datacenter;
         !self.heartbeats.is_disabled
@@ -307,6 +313,8 @@ impl Membership {
             && self.histories.get(&datacenter).is_some_and(PingHistory::is_measured)
     }
 
+    /// Notices a change of the member table. The next PINGs then carry its digest, and exchanges
+    /// may follow sooner.
     fn watch_digest(&mut self, now: Time) {
         let digest = self.ctx.members.digest();
         if digest == self.probing.digest {
@@ -322,11 +330,12 @@ impl Membership {
     /// so that many unresponsive members do not delay the others.
     fn next_in_turn(&mut self) -> Option<MemberId> {
         let busy = self.being_probed(ProbeKind::Periodic);
+        // First the rest of this round, and then a new one.
         for _ in 0..2 {
             while let Some(id) = self.probing.order.pop() {
                 let member = self.ctx.members.get(id).filter(|member| self.is_near(member));
-                let fits = member.is_some_and(Member::is_healthy);
-                if id != SELF && fits && !busy.contains(&id) {
+                let is_healthy = member.is_some_and(Member::is_healthy);
+                if id != SELF && is_healthy && !busy.contains(&id) {
                     return Some(id);
                 }
             }
@@ -344,16 +353,22 @@ impl Membership {
     /// Returns the next member on the ring that is neither suspected nor being probed.
     fn successor_on_ring(&mut self) -> Option<MemberId> {
         let stamp = self.ctx.members.stamp;
-        let known = self.probing.successor.filter(|(of, _)| *of == stamp).map(|(_, id)| id);
-        let next = known.unwrap_or_else(|| self.nearest_on_ring(|_| true));
+        let cached = self
+            .probing
+            .successor
+            .filter(|(cached_stamp, _)| *cached_stamp == stamp)
+            .map(|(_, id)| id);
+        let next = cached.unwrap_or_else(|| self.nearest_on_ring(|_| true));
         self.probing.successor = Some((stamp, next));
-        let probed = |id| {
+        let is_probed = |id| {
             let mut probes = self.probing.waiting.values();
             probes.any(|probe| probe.kind == ProbeKind::Periodic && probe.target == Some(id))
         };
-        next.filter(|id| !probed(*id)).or_else(|| self.nearest_on_ring(|id| !probed(id)))
+        next.filter(|id| !is_probed(*id)).or_else(|| self.nearest_on_ring(|id| !is_probed(id)))
     }
 
+    /// Returns the first ALIVE member of this datacenter after this node on the ring that is
+    /// `wanted`.
     fn nearest_on_ring(&self, wanted: impl Fn(MemberId) -> bool) -> Option<MemberId> {
         let mine = self.ctx.members.get(SELF)?.ring;
         let alive = self.near_others().filter(|(_, member)| member.status == Status::Alive);
@@ -378,23 +393,25 @@ impl Membership {
         self.histories.get_or_insert_with(datacenter, || PingHistory::shared(frontload))
     }
 
-    /// Returns the ping timeout of a member.
+    /// Returns the ping timeout of a member. It follows the member's own ping times once there are
+    /// enough, and until then those of its datacenter. This node's health score and the member's
+    /// failed probes lengthen it.
     pub(crate) fn timeout_of(&mut self, id: Option<MemberId>) -> Duration {
         let member = id.and_then(|id| self.ctx.members.get(id));
-        let own = member.filter(|member| member.history.is_settled());
-        let doublings =
-            member.map_or(0, |m| u32::from(m.timeouts.saturating_sub(1)).min(MOST_DOUBLINGS));
+        let measured = member.filter(|member| member.history.is_settled());
+        let doublings = member
+            .map_or(0, |member| u32::from(member.timeouts.saturating_sub(1)).min(MAX_DOUBLINGS));
         let datacenter = member.map_or(self.ctx.settings.datacenter, |member| member.datacenter);
-        let millis = match own {
+        let millis = match measured {
             Some(member) => member.history.timeout_millis(),
             None => self.history_of(datacenter).timeout_millis(),
         };
-        let least = self.ctx.settings.min_ping_time_millis;
-        let millis = millis.max(f64::from(least));
+        let min_millis = self.ctx.settings.min_ping_time_millis;
+        let millis = millis.max(f64::from(min_millis));
         let factor = self.awareness.factor() << doublings;
         let timeout = Duration::from_secs_f64(millis / 1000.0);
-        let slowest = least.max(self.ctx.settings.frontload_millis());
-        (timeout * factor).min(LONGEST_TIMEOUT.max(from_millis(slowest)))
+        let configured_millis = min_millis.max(self.ctx.settings.frontload_millis());
+        (timeout * factor).min(LONGEST_TIMEOUT.max(from_millis(configured_millis)))
     }
 
     /// Starts a probe, unless one of the same kind is in progress.
@@ -430,10 +447,11 @@ impl Membership {
         id: MemberId,
         late: Duration,
     ) {
-        let before = self.probing.sequence;
+        let last_sequence = self.probing.sequence;
         self.probe(layers, now, id, ProbeKind::Periodic);
         let sequence = self.probing.sequence;
-        if sequence != before
+        // If a probe was already in progress, no new one has started.
+        if sequence != last_sequence
             && let Some(probe) = self.probing.waiting.get_mut(sequence)
         {
             probe.begun = now - late;
@@ -442,6 +460,7 @@ impl Membership {
         }
     }
 
+    /// Sends the first PING of a probe, and sets its timer.
     pub(super) fn begin_probe(
         &mut self,
         layers: &mut impl Layers,
@@ -450,21 +469,23 @@ impl Membership {
         timeout: Duration,
         kind: ProbeKind,
     ) {
-        // The number of this node's own probes is bounded by one per member and kind. Probes on
-        // behalf of others must not take their place.
-        let guest = matches!(kind, ProbeKind::User { .. } | ProbeKind::Indirect { .. });
-        if guest && self.probing.waiting.len() >= limits::PROBES_WAITING {
+        // Probes for the application and for other members must not displace the failure
+        // detector's, so only they are limited. Its own are bounded by one per member and kind.
+        let is_for_others = matches!(kind, ProbeKind::User { .. } | ProbeKind::Indirect { .. });
+        if is_for_others && self.probing.waiting.len() >= limits::PROBES_WAITING {
             return;
         }
         let probe = Probe::new(kind, to, now, timeout);
         let sequence = self.probing.add(probe);
         self.send_ping(layers, now, sequence, &probe);
+        // A confirmation needs its evidence quickly, so the TCP probe starts immediately.
         if kind == ProbeKind::Confirm {
             self.start_tcp_probe(sequence, &probe);
         }
         self.ctx.timers.arm(now + timeout / 2, MembershipTimer::ProbeTimeout(sequence));
     }
 
+    /// Sends or retransmits the PING of a probe, with the records that suit its kind.
     pub(super) fn send_ping(
         &mut self,
         layers: &mut impl Layers,
@@ -478,20 +499,24 @@ impl Membership {
         // Buddy System).
         let accused = probe.target.filter(|id| self.is_accused(*id));
         let first = if probe.kind.delivers_record() { Some(SELF) } else { accused };
-        let due = self.probing.digest_intervals > 0
+        let is_digest_due = self.probing.digest_intervals > 0
             || self.probing.intervals.is_multiple_of(DIGEST_EVERY);
-        let digest = probe.kind.is_routine() && due;
-        let member = probe.target.is_some();
+        let digest = probe.kind.is_routine() && is_digest_due;
+        let is_member = probe.target.is_some();
         let mut attached =
-            Attachments { first, digest, piggyback: member, ..Attachments::default() };
+            Attachments { first, digest, piggyback: is_member, ..Attachments::default() };
         attached.repeat = self.heartbeat_request(layers, probe);
         attached.watch = self.asks_to_watch(now, probe);
-        if let ProbeKind::Indirect { asker: peer @ 1.., .. } = probe.kind {
-            attached.link = Some(LinkRecord::Query { peer });
+        if let ProbeKind::Indirect { asker, .. } = probe.kind
+            && asker != 0
+        {
+            attached.link = Some(LinkRecord::Query { peer: asker });
         }
         self.send_with(layers, now, probe.address, &message, attached);
     }
 
+    /// Returns whether a member is SUSPECTED or DEAD and must learn of that. A lost member returns
+    /// without a refutation.
     fn is_accused(&self, id: MemberId) -> bool {
         self.ctx.members.get(id).is_some_and(|member| member.status.is_accusation() && !member.lost)
     }
@@ -531,7 +556,8 @@ impl Membership {
                 self.ask_relays(layers, now, sequence, &mut probe);
             }
             // The TCP probe starts earlier if a call waits for the result.
-            if is_last && kind.is_routine() || !is_last && kind.delivers_record() {
+            let starts_tcp_probe = if is_last { kind.is_routine() } else { kind.delivers_record() };
+            if starts_tcp_probe {
                 self.start_tcp_probe(sequence, &probe);
             }
         }
@@ -544,6 +570,7 @@ impl Membership {
         probe.target.map_or(Duration::ZERO, |id| self.ctx.members.mean_ping(id))
     }
 
+    /// Asks up to [`RELAYS`] random ALIVE members to ping the target of a probe.
     fn ask_relays(
         &mut self,
         layers: &mut impl Layers,
@@ -556,27 +583,28 @@ impl Membership {
             .members
             .healthy_others()
             .filter(|(id, member)| Some(*id) != probe.target && member.status == Status::Alive);
-        let there = probe.target.and_then(|id| self.far_of(id));
+        let target_datacenter = probe.target.and_then(|id| self.far_of(id));
         // To reach another datacenter, prefer relays in a third one: they may have a route that
         // this node lacks.
-        let rank = |member: &Member| match there {
-            Some(there) if member.datacenter == there => 2,
+        let rank = |member: &Member| match target_datacenter {
+            Some(target_datacenter) if member.datacenter == target_datacenter => 2,
             Some(_) => u8::from(self.is_near(member)),
             None => u8::from(!self.is_near(member)),
         };
-        let mut helpers: Vec<_> = others.map(|(_, m)| (rank(m), m.short_id, m.address())).collect();
-        self.ctx.shuffle(&mut helpers);
-        helpers.compact_sort_by_key(|(rank, ..)| *rank);
+        let mut relays: Vec<_> =
+            others.map(|(_, member)| (rank(member), member.short_id, member.address())).collect();
+        self.ctx.shuffle(&mut relays);
+        relays.compact_sort_by_key(|(rank, ..)| *rank);
         let from = self.ctx.short_id();
         let message =
             Message::PingReq { sequence, from, to: probe.short_id, target: probe.address };
         let link = (probe.kind == ProbeKind::Link).then_some(LinkRecord::Query { peer: from });
         let attached = Attachments { link, piggyback: true, ..Attachments::default() };
-        for (place, (_, short_id, helper)) in probe.asked.iter_mut().zip(helpers) {
+        for (place, (_, short_id, relay)) in probe.asked.iter_mut().zip(relays) {
             *place = short_id;
-            probe.helpers += 1;
+            probe.relays += 1;
             self.ctx.stats.indirect_probes_sent += 1;
-            self.send_with(layers, now, helper, &message, attached);
+            self.send_with(layers, now, relay, &message, attached);
         }
     }
 
@@ -597,8 +625,8 @@ impl Membership {
         }
     }
 
-    /// Gives the failure detector's probes the time back that a pause has taken. Their pings are repeated, or
-    /// this node would fall silent.
+    /// Extends the failure detector's probes by the duration of a pause. It also retransmits their
+    /// PINGs, because this node would otherwise send nothing meanwhile.
     pub(super) fn extend_own_probes(
         &mut self,
         layers: &mut impl Layers,
@@ -618,8 +646,9 @@ impl Membership {
         }
     }
 
-    pub(super) fn drop_probes(&mut self, which: impl Fn(&Probe) -> bool) {
-        for (sequence, probe) in self.probing.waiting.take_out(which) {
+    /// Ends the selected probes without a verdict. Late ACKs to them still count.
+    pub(super) fn drop_probes(&mut self, is_selected: impl Fn(&Probe) -> bool) {
+        for (sequence, probe) in self.probing.waiting.take_out(is_selected) {
             self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
             if let Some(target) = probe.target {
                 self.keep_late(sequence, target, &probe);
@@ -629,11 +658,12 @@ impl Membership {
 }
 
 impl Membership {
-    pub(super) fn handle_nack(&mut self, sequence: u32, helper: u32) {
+    /// Records that a relay could not reach the target of a probe.
+    pub(super) fn handle_nack(&mut self, sequence: u32, relay: u32) {
         self.ctx.stats.nacks_received += 1;
         if let Some(probe) = self.probing.waiting.get_mut(sequence) {
             probe.nacks += 1;
-            if let Some(place) = probe.asked.iter().position(|asked| *asked == helper) {
+            if let Some(place) = probe.asked.iter().position(|asked| *asked == relay) {
                 probe.nacked |= 1 << place;
             }
         }
@@ -687,6 +717,8 @@ impl Membership {
         self.send_with(layers, now, to, &message, attached);
     }
 
+    /// Handles an ACK: the response to a probe, a heartbeat, a check of a tunnel, or a late
+    /// response.
     pub(super) fn handle_ack(
         &mut self,
         layers: &mut impl Layers,
@@ -705,7 +737,7 @@ impl Membership {
             return;
         };
         if probe.short_id != 0 && probe.short_id != short_id {
-            return;
+            return; // another instance has responded
         }
         self.probing.waiting.remove(sequence);
         self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
@@ -719,15 +751,19 @@ impl Membership {
             self.send_with(layers, now, requester, &message, attached);
             return;
         }
-        // Earlier probes no longer show a problem, and one with a long timeout could still run for many seconds.
-        self.drop_probes(|it| {
-            it.short_id == probe.short_id && it.sent < probe.sent && it.kind.judges()
+        // The member responds, so its earlier probes must not raise a suspicion. One with a long
+        // timeout could still run for many seconds.
+        self.drop_probes(|other| {
+            other.short_id == probe.short_id && other.sent < probe.sent && other.kind.judges()
         });
         if let Some(id) = probe.target {
-            let timed = from == probe.address && !probe.is_ambiguous();
+            // The time of a relayed ACK includes the detour.
+            let is_measurable = from == probe.address && !probe.is_ambiguous();
             let in_time = self.is_in_time(&probe, round_trip);
-            self.note_answer(layers, now, id, short_id, (timed && in_time).then_some(round_trip));
-            if timed && !in_time {
+            let ping_time = (is_measurable && in_time).then_some(round_trip);
+            self.note_answer(layers, now, id, short_id, ping_time);
+            if is_measurable && !in_time {
+                // The ACKs to the retransmitted PINGs will show whether the link is slow.
                 self.keep_late(sequence, id, &probe);
                 if let Some(late) = self.probing.late.get_mut(sequence) {
                     (late.answered, late.promises) = (Some(now), self.heartbeats.has_promise());
@@ -761,10 +797,10 @@ impl Membership {
     /// Returns whether an answer came as soon as expected. The time of a later one is measured only
     /// if [`Late::ping_time`] confirms it. After failed probes, the timeout is longer than expected.
     fn is_in_time(&self, probe: &Probe, round_trip: Duration) -> bool {
-        let least = from_millis(self.ctx.settings.min_ping_time_millis);
+        let min_timeout = from_millis(self.ctx.settings.min_ping_time_millis);
         let member = probe.target.and_then(|id| self.ctx.members.get(id));
         let has_failed = member.is_some_and(|member| member.timeouts > 0);
-        round_trip <= least || !has_failed && round_trip <= probe.timeout
+        round_trip <= min_timeout || (!has_failed && round_trip <= probe.timeout)
     }
 
     /// Records that a member answered, either itself or through a relay. A relayed answer has no
@@ -821,8 +857,8 @@ impl Membership {
     /// Keeps a ping that timed out, so that late acknowledgements can be matched. Drops the oldest
     /// one if there are too many.
     pub(super) fn keep_late(&mut self, sequence: u32, target: MemberId, probe: &Probe) {
-        let most = self.most_probes();
-        while self.probing.late.len() >= most && self.probing.late.pop_first().is_some() {}
+        let max_probes = self.most_probes();
+        while self.probing.late.len() >= max_probes && self.probing.late.pop_first().is_some() {}
         let leaves = probe.kind == ProbeKind::Leave;
         let (short_id, sent, interval) = (probe.short_id, probe.sent, probe.timeout / 2);
         let late =
@@ -830,6 +866,8 @@ impl Membership {
         self.probing.late.insert(sequence, late);
     }
 
+    /// Handles an ACK to a probe that has ended. The first one shows that the member runs, and a
+    /// second one can show that its link is slow.
     fn handle_late_ack(
         &mut self,
         layers: &mut impl Layers,
@@ -881,21 +919,25 @@ impl Membership {
         let Some(id) = self.ctx.members.by_address(target) else {
             return;
         };
-        let known = self.probing.waiting.values().any(|probe| probe.kind == kind);
-        if known || self.probing.waiting.len() >= limits::PROBES_WAITING {
+        // The kind includes the requester and its sequence number, so this finds a duplicate
+        // request.
+        let is_duplicate = self.probing.waiting.values().any(|probe| probe.kind == kind);
+        if is_duplicate || self.probing.waiting.len() >= limits::PROBES_WAITING {
             return;
         }
         self.ctx.stats.indirect_probes_served += 1;
         let timeout = self.timeout_of(Some(id));
         let to = Addressee { member: Some(id), short_id, address: target };
         self.begin_probe(layers, now, to, timeout, kind);
-        // The requester does not wait longer if this node is unhealthy or has measured a slow
-        // target, so the plain timeout counts.
-        let plain = from_millis(self.ctx.settings.min_ping_time_millis);
-        let at = now + plain.min(timeout).mul_f64(0.8);
+        // The NACK must arrive before the requester's probe ends. The requester does not wait
+        // longer if this node is unhealthy or has measured a slow target, so the minimum timeout
+        // counts.
+        let min_timeout = from_millis(self.ctx.settings.min_ping_time_millis);
+        let at = now + min_timeout.min(timeout).mul_f64(0.8);
         self.ctx.timers.arm(at, MembershipTimer::Nack(self.probing.sequence));
     }
 
+    /// Tells the requester of a relayed ping that the target has not responded yet.
     pub(super) fn nack_timer(&mut self, layers: &mut impl Layers, now: Time, sequence: u32) {
         let Some(probe) = self.probing.waiting.get(sequence) else {
             return;
@@ -941,6 +983,7 @@ impl Membership {
         self.begin_ping(layers, now, to, Ticket(ticket), timeout)
     }
 
+    /// Starts a ping of the application. [`Notice::Pong`] reports its result.
     fn begin_ping(
         &mut self,
         layers: &mut impl Layers,
@@ -965,18 +1008,18 @@ impl Membership {
         Ok(())
     }
 
-    /// Redirects the program's pings of a member to its new instance.
+    /// Redirects the application's pings of a member to its new instance.
     pub(super) fn repeat_pings(&mut self, now: Time, id: MemberId) {
         let Some((short_id, address)) =
-            self.ctx.members.existing(id).map(|m| (m.short_id, m.address()))
+            self.ctx.members.existing(id).map(|member| (member.short_id, member.address()))
         else {
             return;
         };
-        let is_one = |probe: &Probe| {
-            let pings = matches!(probe.kind, ProbeKind::User { .. });
-            pings && probe.target == Some(id) && probe.short_id != 0
+        let is_ping_by_name = |probe: &Probe| {
+            let is_user_ping = matches!(probe.kind, ProbeKind::User { .. });
+            is_user_ping && probe.target == Some(id) && probe.short_id != 0
         };
-        for (sequence, probe) in self.probing.waiting.take_out(is_one) {
+        for (sequence, probe) in self.probing.waiting.take_out(is_ping_by_name) {
             let probe = Probe { short_id, address, sent: now, begun: now, repeats: 0, ..probe };
             self.probing.waiting.insert(sequence, probe);
             self.ctx.timers.arm(now, MembershipTimer::ProbeTimeout(sequence));
@@ -985,11 +1028,12 @@ impl Membership {
 }
 
 /// Health score from which on this node does not confirm suspicions of others (Lifeguard).
-const SICK: u32 = 2;
+const UNHEALTHY_SCORE: u32 = 2;
 /// Number of members that are probed together if a whole set of them may have exited.
-const SAMPLE: usize = 3;
+const SAMPLE_SIZE: usize = 3;
 
 impl Membership {
+    /// Handles a probe that has ended without an ACK.
     pub(super) fn end_probe(
         &mut self,
         layers: &mut impl Layers,
@@ -1052,28 +1096,31 @@ impl Membership {
             member.timeouts = member.timeouts.saturating_add(1);
         });
         self.note_unanswered(id, probe.sent);
-        if probe.kind == ProbeKind::CrossDatacenter && !self.end_across(id, probe) {
+        if probe.kind == ProbeKind::CrossDatacenter && !self.on_failed_probe_across(id, probe) {
             return;
         }
-        if probe.evidence == Evidence::Silent && probe.nacks < probe.helpers {
-            self.awareness.worse(); // helpers that can reach nobody say so; silence is our own
+        if probe.evidence == Evidence::Silent && probe.nacks < probe.relays {
+            // A relay that cannot reach the target sends a NACK. If that is missing too, the fault
+            // is probably this node's own (Lifeguard).
+            self.awareness.worse();
         }
         // An unhealthy node does not confirm suspicions (Lifeguard).
-        if probe.kind == ProbeKind::Confirm && self.awareness.score() >= SICK {
+        if probe.kind == ProbeKind::Confirm && self.awareness.score() >= UNHEALTHY_SCORE {
             return;
         }
         if self.is_damped(layers, now, id, probe) {
             return;
         }
-        let alone = self.running_beside(id) <= 2;
-        let told = probe.evidence != Evidence::Silent; // the target's own host was heard
-        let heard = self.heard_other_than(id) > probe.sent;
-        if alone || told || heard {
+        // With two members, no third one could show that this node's network works.
+        let is_pair = self.running_members(id) <= 2;
+        let has_host_responded = probe.evidence != Evidence::Silent;
+        let has_other_responded = self.heard_other_than(id) > probe.sent;
+        if is_pair || has_host_responded || has_other_responded {
             self.suspect(layers, now, id, probe.evidence);
             self.note_failure(id, probe);
             if probe.refused {
                 self.note_refusal(now, id);
-                if !heard {
+                if !has_other_responded {
                     self.probe_others(layers, now);
                 }
             }
@@ -1099,7 +1146,7 @@ impl Membership {
         mut members: Vec<MemberId>,
     ) {
         self.ctx.shuffle(&mut members);
-        for id in members.into_iter().take(SAMPLE) {
+        for id in members.into_iter().take(SAMPLE_SIZE) {
             self.probe(layers, now, id, ProbeKind::Confirm);
         }
     }

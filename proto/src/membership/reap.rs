@@ -27,6 +27,7 @@ impl Membership {
         now: Time,
         id: MemberId,
     ) -> Option<Member> {
+        // A LEFT member's departure was recorded when its record arrived.
         if self.ctx.members.get(id).is_some_and(|member| member.status != Status::Left) {
             self.ctx.last_departure = now;
         }
@@ -56,9 +57,10 @@ impl Membership {
         members.at_address(&address).any(may_run) || channel.free_session(now, address)
     }
 
-    /// Removes DEAD members that were forgotten, or have been dead for the configured time. If every
-    /// process has a new name, as containers do, ended ones would fill the table. They get no
-    /// tombstone, because the two sides of a long partition must find each other again.
+    /// Removes DEAD members that were forgotten, or have been dead for the configured time.
+    /// Otherwise they would fill the table if every process has a new name, as containers do.
+    ///
+    /// They get no tombstone, because the two sides of a long partition must find each other again.
     pub(super) fn reap_dead(&mut self, layers: &mut impl Layers, now: Time) {
         if self.forgotten.len() > 0 {
             let dead: Vec<_> = self.ctx.members.dead().map(|(id, _)| id).collect();
@@ -77,11 +79,14 @@ impl Membership {
         }
     }
 
-    /// Removes LEFT nodes and tombstones whose time has passed. One timer serves all; it is set for the
-    /// first one.
+    /// Removes expired LEFT members and tombstones, and frees the sessions of exited processes. One
+    /// timer serves all of them, and is set for the earliest.
     pub(super) fn reap_tick(&mut self, layers: &mut impl Layers, now: Time) {
-        let left =
-            self.ctx.members.iter().filter(|(id, m)| *id != SELF && m.status == Status::Left);
+        let left = self
+            .ctx
+            .members
+            .iter()
+            .filter(|(id, member)| *id != SELF && member.status == Status::Left);
         let left = left.map(|(id, member)| (id, member.since + limits::LEFT_LISTED));
         let (gone, listed): (Vec<_>, Vec<_>) = left.partition(|(_, until)| *until <= now);
         for (id, _) in gone {
@@ -91,7 +96,8 @@ impl Membership {
             self.ctx.timers.arm_once(first, MembershipTimer::Reap);
         }
         self.ctx.members.forget_tombstones(now);
-        let dead = Vec::from_iter(self.ctx.members.dead().map(|(id, it)| (id, it.address())));
+        let dead: Vec<_> =
+            self.ctx.members.dead().map(|(id, member)| (id, member.address())).collect();
         for (id, address) in dead {
             if !self.free_session(now, address) {
                 self.plan_session_removal(now, id);

@@ -65,6 +65,7 @@ impl Membership {
         self.handle_plain(layers, now, from, packet);
     }
 
+    /// Decodes and handles a packet that is decrypted, or was never encrypted.
     fn handle_plain(
         &mut self,
         layers: &mut impl Layers,
@@ -86,7 +87,7 @@ impl Membership {
     pub(crate) fn refuse_plain(&mut self, now: Time, from: SocketAddr, error: DecodeError) {
         self.count_refused(error);
         let [cluster, key, version] = &mut self.refusal_warnings;
-        let (warning, why) = match error {
+        let (warning, reason) = match error {
             DecodeError::ForeignCluster => (cluster, "with another cluster_name"),
             DecodeError::Sealed => (key, "with encryption, but this node has no key"),
             DecodeError::BadVersion => {
@@ -98,11 +99,12 @@ impl Membership {
             | DecodeError::BadField(_) => return,
         };
         if warning.take(now) {
-            let text = format!("{from} speaks to this node {why}, so its packets are dropped");
+            let text = format!("{from} speaks to this node {reason}, so its packets are dropped");
             self.ctx.warn(text);
         }
     }
 
+    /// Handles a decoded packet, and asks an unknown sender for its table.
     fn handle_packet(
         &mut self,
         layers: &mut impl Layers,
@@ -118,6 +120,7 @@ impl Membership {
         let known = self.note_sender(layers, now, sender, from);
         if known.is_none() && !self.trusts_sender(layers.admission(), sender, receiver_of(&message))
         {
+            // Skips the records: a stranger must be admitted by a table exchange first.
             records.by_ref().for_each(drop);
         }
         self.handle_message(layers, now, Origin { from, sender, known }, &message, records);
@@ -212,11 +215,11 @@ impl Membership {
                     self.compare_digest(layers.admission(), now, speaker, digest);
                 }
                 Ok(Record::About(bytes)) => about = Some(bytes),
-                Ok(Record::Tombstone(it)) => {
+                Ok(Record::Tombstone(tombstone)) => {
                     self.apply_tombstone(
                         layers,
                         now,
-                        it,
+                        tombstone,
                         UpdateSource { reply_to: None, ..source },
                     );
                 }
@@ -227,7 +230,9 @@ impl Membership {
                 }
                 Ok(Record::Repeat { millis, times }) => self.heartbeats.on_record(millis, times),
                 Ok(Record::Watch) => self.watch_connections.has_record = true,
-                Ok(Record::Datacenter(word)) => self.apply_datacenter_record(layers, now, &word),
+                Ok(Record::Datacenter(report)) => {
+                    self.apply_datacenter_record(layers, now, &report);
+                }
                 Ok(other) => layers.on_record(self, now, from, speaker, other, &payload),
                 Err(error) => {
                     self.count_refused(error);
@@ -250,12 +255,13 @@ impl Membership {
         payload
     }
 
-    /// Returns the member with this short id if it uses the address. As with acknowledgements, only
-    /// such a sender gets more than it sent.
+    /// Returns the member with this short id if it uses the address. Only such a sender may get a
+    /// response that is longer than its request, because a source address can be forged.
     pub(crate) fn member_at(&self, speaker: u32, from: SocketAddr) -> Option<MemberId> {
         self.ctx.members.by_short_id(speaker).filter(|id| *id != SELF && self.speaks_at(*id, from))
     }
 
+    /// Counts a rejected packet by its reason.
     pub(crate) fn count_refused(&mut self, error: DecodeError) {
         let stats = &mut self.ctx.stats;
         match error {
@@ -268,7 +274,8 @@ impl Membership {
         }
     }
 
-    /// Records that a member was heard. Returns its id if it is known.
+    /// Records that a member has sent a datagram, which can end an isolation or a silence. Returns
+    /// `None` if the sender is not another member.
     fn note_sender(
         &mut self,
         layers: &mut impl Layers,
@@ -277,7 +284,7 @@ impl Membership {
         from: SocketAddr,
     ) -> Option<MemberId> {
         let id = self.ctx.members.other_by_short_id(short_id)?;
-        let was_deaf = self.is_isolated(now);
+        let was_isolated = self.is_isolated(now);
         let last_heard = self.heard_other_than(SELF);
         let direct = self.is_direct(id, from);
         self.ctx.members.update(id, |member| {
@@ -290,12 +297,13 @@ impl Membership {
             self.heard[1] = self.heard[0];
         }
         self.heard[0] = (id, now);
-        if was_deaf {
+        if was_isolated {
             self.end_isolation(layers, now);
         }
         // If all members were isolated, no table lists the others, so each must look for them itself.
-        let is_lost = self.ctx.members.get(id).is_some_and(|it| it.lost && self.is_near(it));
-        if was_deaf || is_lost && !self.disputes.contains(id) {
+        let is_lost =
+            self.ctx.members.get(id).is_some_and(|member| member.lost && self.is_near(member));
+        if was_isolated || (is_lost && !self.disputes.contains(id)) {
             self.disputes.recall_lost(&self.ctx);
         }
         if now.since(last_heard) > self.isolation_delay() {
@@ -327,11 +335,13 @@ impl Membership {
         answer: &Result<Vec<u8>, StreamFailure>,
     ) -> Option<Vec<u8>> {
         // Earlier versions close the connection without an answer.
-        let bytes = answer.as_ref().ok().filter(|bytes| !bytes.is_empty());
-        let payload = bytes.map(|bytes| match from_stream(self.ctx.cluster_tag, bytes)? {
-            (Message::ReportTell { .. }, payload) => Ok(payload),
-            _ => Err(DecodeError::BadField("message kind")),
-        });
-        payload?.map_err(|error| self.count_refused(error)).ok()
+        let bytes = answer.as_ref().ok().filter(|bytes| !bytes.is_empty())?;
+        let error = match from_stream(self.ctx.cluster_tag, bytes) {
+            Ok((Message::ReportTell { .. }, payload)) => return Some(payload),
+            Ok(_) => DecodeError::BadField("message kind"),
+            Err(error) => error,
+        };
+        self.count_refused(error);
+        None
     }
 }

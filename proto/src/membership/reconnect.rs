@@ -1,4 +1,8 @@
 //! Probing dead and [disputed](super::disputes) members, so that the two sides of a healed partition find each other.
+//!
+//! A DEAD member is pinged again after 0.5, 1, 2 and 4 s. After that, each node pings one random
+//! DEAD member every second, and prefers recent deaths. In a large datacenter only about ten nodes
+//! send each of these pings, so a host that returns is not flooded.
 
 use std::time::Duration;
 
@@ -39,31 +43,36 @@ const RETURNS_PER_STRAGGLER: usize = 8;
 pub(super) struct Reconnection {
     /// When a random dead member was last probed.
     last_random_probe: Time,
-    /// Number of members that returned from death within a short time, and when the last one did.
-    returned: (u32, Time),
+    /// Number of members that have returned from DEAD within a short time.
+    returned: u32,
+    /// When the last of them returned.
+    last_return: Time,
 }
 
 impl Membership {
     /// Records that a DEAD member has returned as the same instance.
     pub(super) fn note_reconnected(&mut self, now: Time) {
-        self.reconnection.returned = (self.reconnection.returned.0 + 1, now);
+        self.reconnection.returned += 1;
+        self.reconnection.last_return = now;
         self.ctx.timers.arm(now + MERGED_DELAY, MembershipTimer::Merged);
     }
 
-    /// Returns whether this node's ping has found a member that returns, before any other one has returned.
+    /// Returns whether a returning member is the first one back, and this node's own ping has found
+    /// it.
     pub(super) fn has_found(&self, id: MemberId) -> bool {
-        self.reconnection.returned.0 == 0 && self.being_probed(ProbeKind::Reconnect).contains(&id)
+        self.reconnection.returned == 0 && self.being_probed(ProbeKind::Reconnect).contains(&id)
     }
 
     /// Pings the last members of a cut once most have returned, because gossip is slow to bring the last
     /// of many updates. `died` is when one of the others was declared dead.
     pub(super) fn ping_stragglers(&mut self, layers: &mut impl Layers, now: Time, died: Time) {
-        let most = self.reconnection.returned.0 as usize / RETURNS_PER_STRAGGLER;
-        let is_missing =
-            |it: &Member| it.since >= died - SAME_CUT && self.retries(it) && !it.has_exited();
+        let max_stragglers = self.reconnection.returned as usize / RETURNS_PER_STRAGGLER;
+        let is_missing = |member: &Member| {
+            member.since >= died - SAME_CUT && self.retries(member) && !member.has_exited()
+        };
         let missing = self.ctx.members.dead().filter(|(_, member)| is_missing(member));
-        let missing = Vec::from_iter(missing.map(|(id, _)| id).take(most + 1));
-        if missing.len() <= most {
+        let missing: Vec<_> = missing.map(|(id, _)| id).take(max_stragglers + 1).collect();
+        if missing.len() <= max_stragglers {
             for id in missing {
                 self.probe(layers, now, id, ProbeKind::Reconnect);
             }
@@ -73,9 +82,8 @@ impl Membership {
     /// Publishes `merged` if several members returned together: they were not dead, but separated
     /// by a network partition.
     pub(super) fn merged_timer(&mut self, now: Time) {
-        let (members, last) = self.reconnection.returned;
-        if now >= last + MERGED_DELAY {
-            self.reconnection.returned.0 = 0;
+        if now >= self.reconnection.last_return + MERGED_DELAY {
+            let members = std::mem::take(&mut self.reconnection.returned);
             if members > 1 {
                 self.ctx.emit(Event::Merged { members });
             }
@@ -104,11 +112,13 @@ impl Membership {
         let dead: Vec<_> = dead.collect();
         let due = dead.iter().filter(|(_, member)| member.retry_at() <= now).map(|(id, _)| *id);
         let due: Vec<_> = due.collect();
-        let age =
-            |it: &Member| now.since(it.since) * if it.has_exited() { EXITED_AGE_FACTOR } else { 1 };
-        let resting = dead.iter().filter(|(_, member)| member.retry_at() == Time::NEVER);
-        let resting: Vec<_> = resting.map(|(id, member)| (age(member), *id)).collect();
-        let any =
+        let age = |member: &Member| {
+            now.since(member.since) * if member.has_exited() { EXITED_AGE_FACTOR } else { 1 }
+        };
+        // Members whose planned probes are used up share one random probe per second.
+        let unplanned = dead.iter().filter(|(_, member)| member.retry_at() == Time::NEVER);
+        let unplanned: Vec<_> = unplanned.map(|(id, member)| (age(member), *id)).collect();
+        let needs_timer =
             self.ctx.members.status_count(Status::Dead) > 0 || !self.discovery.named.is_empty();
         for id in due {
             self.ctx.members.update(id, |member| {
@@ -119,32 +129,34 @@ impl Membership {
                     retries => now + FIRST_DELAY * (1 << retries),
                 };
             });
-            if self.tries_again(id) {
+            if self.draws_probe(id) {
                 self.probe(layers, now, id, ProbeKind::Reconnect);
             }
         }
-        if !resting.is_empty() && now.since(self.reconnection.last_random_probe) >= INTERVAL * 2 {
+        if !unplanned.is_empty() && now.since(self.reconnection.last_random_probe) >= INTERVAL * 2 {
             self.reconnection.last_random_probe = now;
             // One member of this datacenter, and one of those for which this node is a bridge.
             let (far, near): (Vec<_>, Vec<_>) =
-                resting.into_iter().partition(|(_, id)| self.far_of(*id).is_some());
-            for mut some in [near, far].into_iter().filter(|some| !some.is_empty()) {
-                let rank = draw_rank(&mut self.ctx, some.len());
-                let (_, id) = *some.select_nth_unstable(rank).1;
-                if self.tries_again(id) {
+                unplanned.into_iter().partition(|(_, id)| self.far_of(*id).is_some());
+            for mut candidates in
+                [near, far].into_iter().filter(|candidates| !candidates.is_empty())
+            {
+                let rank = draw_rank(&mut self.ctx, candidates.len());
+                let (_, id) = *candidates.select_nth_unstable(rank).1;
+                if self.draws_probe(id) {
                     self.probe(layers, now, id, ProbeKind::Reconnect);
                 }
             }
         }
         self.retry_named(layers.admission(), now);
-        if any {
+        if needs_timer {
             self.arm_retry(now);
         }
     }
 
-    /// Decides at random whether this node probes a dead member. Few nodes can do so across
-    /// datacenters.
-    fn tries_again(&mut self, id: MemberId) -> bool {
+    /// Decides at random whether this node probes a dead member, so that about [`PROBING_MEMBERS`]
+    /// nodes do. Across datacenters only the few bridges ask, so each of them probes.
+    fn draws_probe(&mut self, id: MemberId) -> bool {
         self.far_of(id).is_some() || self.ctx.below(self.near() as u64) < PROBING_MEMBERS
     }
 }
@@ -155,12 +167,15 @@ impl Membership {
     pub(super) fn weigh_disputes(&mut self, layers: &mut impl Layers, now: Time) {
         let alive = self.disputes.listed_as_alive();
         if alive.len() > self.ctx.members.healthy() {
-            alive.into_iter().for_each(|id| self.withhold_death(id));
+            for id in alive {
+                self.withhold_death(id);
+            }
         }
         self.ping_disputed(layers, now);
     }
 
-    /// Keeps the death of a member of this datacenter from all other nodes, and from the member itself.
+    /// Makes the death of a member of this datacenter private: no other node learns of it, and the
+    /// member returns without a refutation.
     pub(super) fn withhold_death(&mut self, id: MemberId) {
         if self.ctx.members.status_of(id) == Some(Status::Dead) && self.far_of(id).is_none() {
             self.ctx.members.update(id, |member| member.lost = true);
@@ -174,18 +189,23 @@ impl Membership {
         while self.leaving.is_none()
             && let Some(id) = self.disputes.next_ping(&self.ctx.members)
         {
-            // An earlier ping may have been lost in the cut, whose failed probes must not lengthen this one.
+            // The probes that failed during the cut must not lengthen the timeout of this one.
             self.ctx.members.update(id, |member| {
                 if !member.is_healthy() {
                     member.timeouts = 0;
                 }
             });
-            self.drop_probes(|it| it.kind == ProbeKind::Reconnect && it.target == Some(id));
+            // An earlier PING may have been lost in the cut, so its failure must not settle the
+            // dispute.
+            self.drop_probes(|probe| {
+                probe.kind == ProbeKind::Reconnect && probe.target == Some(id)
+            });
             self.probe(layers, now, id, ProbeKind::Reconnect);
         }
     }
 
-    /// Handles a member's response to a ping of any kind.
+    /// Ends the dispute about a member that has responded to any ping, and restores it if its death
+    /// was private.
     pub(super) fn settle_by_response(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         if self.ctx.members.get(id).is_some_and(|member| member.lost && self.is_near(member)) {
             self.exchange_after_return(layers.admission(), now, id, true);

@@ -66,9 +66,9 @@ impl PeerTimes {
     pub(crate) fn record(&mut self, round_trip: Duration) {
         self.count = (self.count + 1).min(OWN_SAMPLES);
         let weight = 1.0 / f32::from(self.count);
-        let off = round_trip.as_secs_f32() * 1000.0 - self.mean_millis;
-        self.mean_millis += weight * off;
-        self.variance = (1.0 - weight) * (self.variance + weight * off * off);
+        let deviation = round_trip.as_secs_f32() * 1000.0 - self.mean_millis;
+        self.mean_millis += weight * deviation;
+        self.variance = (1.0 - weight) * (self.variance + weight * deviation * deviation);
     }
 
     /// Whether there are enough measurements to use this history.

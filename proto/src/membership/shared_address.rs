@@ -17,7 +17,7 @@ use crate::wire::Evidence;
 const IN_FLIGHT: Duration = Duration::from_secs(2);
 /// Maximum number of healthy members at one address that are probed. More of them are an error in
 /// the records.
-const MOST_THERE: usize = 4;
+const MAX_MEMBERS_AT_ADDRESS: usize = 4;
 
 impl Membership {
     /// Handles a member that appears at an address. If other healthy members have the same address,
@@ -29,21 +29,22 @@ impl Membership {
         address: SocketAddr,
     ) {
         let is_healthy = |id: &MemberId| self.ctx.members.get(*id).is_some_and(Member::is_healthy);
-        let there = self.ctx.members.at_address(&address).filter(is_healthy);
-        let there: Vec<_> = there.take(MOST_THERE + 1).collect();
-        if !(2..=MOST_THERE).contains(&there.len()) {
+        let members = self.ctx.members.at_address(&address).filter(is_healthy);
+        let members: Vec<_> = members.take(MAX_MEMBERS_AT_ADDRESS + 1).collect();
+        if !(2..=MAX_MEMBERS_AT_ADDRESS).contains(&members.len()) {
             return;
         }
         if let Some(channel) = &mut self.channel {
             channel.on_new_process(address); // the session may be that of the process before
         }
-        for id in there.into_iter().filter(|id| *id != SELF) {
+        for id in members.into_iter().filter(|id| *id != SELF) {
             self.plan_confirmation(layers, now, id);
         }
     }
 
-    /// Ends the probes of other members at the address from which `sender` wrote. Those members
-    /// have ended, unless they were heard after `sender` appeared.
+    /// Handles a datagram that `sender` has sent from an address at which other members are being
+    /// probed. Their probes fail as GONE if `sender` has replaced them. Otherwise both run, and
+    /// this node warns.
     pub(super) fn on_answer_from_shared_address(
         &mut self,
         layers: &mut impl Layers,
@@ -51,50 +52,52 @@ impl Membership {
         from: SocketAddr,
         sender: u32,
     ) {
-        let is_one = |probe: &Probe| {
+        let is_for_other_instance = |probe: &Probe| {
             probe.address == from && probe.short_id != sender && probe.kind.judges()
         };
-        if !self.probing.waiting.values().any(is_one) {
+        if !self.probing.waiting.values().any(is_for_other_instance) {
             return;
         }
-        let there = self.ctx.members.by_short_id(sender);
-        let Some(there) =
-            there.filter(|id| self.ctx.members.get(*id).is_some_and(|m| m.is_at(from)))
+        let responder = self.ctx.members.by_short_id(sender);
+        let Some(responder) = responder
+            .filter(|id| self.ctx.members.get(*id).is_some_and(|member| member.is_at(from)))
         else {
             return;
         };
-        let probed = self.probing.waiting.values().filter(|probe| is_one(probe));
+        let probed = self.probing.waiting.values().filter(|probe| is_for_other_instance(probe));
         let gone: Vec<_> = probed
             .filter_map(|probe| probe.target)
-            .filter(|id| self.is_replaced_by(*id, there))
+            .filter(|id| self.is_replaced_by(*id, responder))
             .collect();
-        let is_gone =
-            |probe: &Probe| is_one(probe) && probe.target.is_some_and(|id| gone.contains(&id));
+        let is_gone = |probe: &Probe| {
+            is_for_other_instance(probe) && probe.target.is_some_and(|id| gone.contains(&id))
+        };
         for (sequence, mut probe) in self.probing.waiting.take_out(is_gone) {
             self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
             (probe.evidence, probe.hint) = (Evidence::Gone, Hint::Gone);
             self.end_probe(layers, now, sequence, &probe);
         }
-        let shared = self.probing.waiting.values().find(|probe| is_one(probe));
+        let shared = self.probing.waiting.values().find(|probe| is_for_other_instance(probe));
         if let Some(other) = shared.and_then(|probe| probe.target) {
-            self.warn_of_shared_address(now, other, there);
+            self.warn_of_shared_address(now, other, responder);
         }
     }
 
-    /// Returns whether the process `there`, which has the address of `id`, shows that `id` has
-    /// ended. Two running hosts behind address translation can advertise one address; then the
-    /// other one is heard again after `there` appeared.
-    fn is_replaced_by(&self, id: MemberId, there: MemberId) -> bool {
-        let (Some(member), Some(there_now)) =
-            (self.ctx.members.get(id), self.ctx.members.get(there))
+    /// Returns whether the process `responder`, which has the address of `id`, shows that `id` has
+    /// exited. Two running hosts behind address translation can advertise one address; then `id`
+    /// still sends after `responder` has appeared.
+    fn is_replaced_by(&self, id: MemberId, responder: MemberId) -> bool {
+        let (Some(member), Some(successor)) =
+            (self.ctx.members.get(id), self.ctx.members.get(responder))
         else {
             return false;
         };
-        if there == SELF {
+        // At this node's own address, a member that has never sent to it is a predecessor.
+        if responder == SELF {
             return !member.spoke;
         }
-        member.healthy_since <= there_now.healthy_since
-            && member.heard <= there_now.healthy_since + IN_FLIGHT
+        member.healthy_since <= successor.healthy_since
+            && member.heard <= successor.healthy_since + IN_FLIGHT
     }
 
     /// Warns that two running processes advertise one address, so that other members reach only one

@@ -1,4 +1,5 @@
-//! The suspicion timeout (Lifeguard, LHA-Suspicion; section IV-B).
+//! Suspicions: how they are raised and confirmed, their timeout (Lifeguard, LHA-Suspicion; section
+//! IV-B), and the verdict. Also what a node does while it is isolated.
 
 use std::time::Duration;
 
@@ -17,15 +18,15 @@ use crate::wire::{Evidence, MemberRecord, Status, WitnessSet};
 
 /// Suspicion timeout without any confirmation, before the health score and the configured minimum
 /// are applied.
-pub(super) const LONGEST: Duration = Duration::from_secs(10);
+pub(super) const MAX_SUSPICION: Duration = Duration::from_secs(10);
 
 /// Maximum number of witnesses that a suspicion waits for, including the first one.
-pub(super) const MOST_WITNESSES: usize = 4;
+pub(super) const MAX_WITNESSES: usize = 4;
 
 /// Returns how many confirmations shorten the timeout to its minimum: 3, or fewer in a small
 /// cluster.
-fn confirmations_wanted(living: usize) -> usize {
-    living.saturating_sub(2).min(MOST_WITNESSES - 1)
+fn confirmations_wanted(healthy: usize) -> usize {
+    healthy.saturating_sub(2).min(MAX_WITNESSES - 1)
 }
 
 /// Returns the suspicion timeout. It falls from `longest` to `floor` as confirmations arrive, and
@@ -49,13 +50,18 @@ pub(super) fn suspicion_timeout(
     (time.max(floor) * health_factor).min(longest)
 }
 
-/// Returns whether a change of the witnesses is worth another round of gossip. One that replaces an equal
-/// one in a full set changes no timeout. After an exit it still counts: that timeout is so short that the
-/// additional copies speed up the verdict.
+/// Returns whether a change of the witnesses is worth another round of gossip.
+///
+/// A witness that replaces an equal one in a full set changes no timeout. After an exit it still
+/// counts: that timeout is so short that the additional copies speed up the verdict.
 fn is_news(earlier: &WitnessSet, later: &WitnessSet) -> bool {
     later.len() > earlier.len()
         || later.count(Evidence::Hung) > earlier.count(Evidence::Hung)
         || later.count(Evidence::Gone) > 0
+}
+
+fn single_witness(short_id: u32, evidence: Evidence) -> WitnessSet {
+    std::iter::once((short_id, evidence)).collect()
 }
 
 /// A node that has heard no other member for this long assumes that it is isolated. The limit is
@@ -91,12 +97,12 @@ impl Membership {
         evidence: Evidence,
     ) {
         let me = self.ctx.short_id();
-        let witnesses = WitnessSet::from_iter([(me, evidence)]);
+        let witnesses = single_witness(me, evidence);
         if self.ctx.members.status_of(id) == Some(Status::Alive) {
             self.ctx.stats.suspicions_raised += 1;
         }
         self.merge_suspicion(layers, now, id, witnesses, me);
-        self.ctx.members.update_suspicion(id, |held| held.own_failed = true);
+        self.ctx.members.update_suspicion(id, |suspicion| suspicion.own_failed = true);
         self.suspicion_timer(layers, now, id);
     }
 
@@ -111,19 +117,18 @@ impl Membership {
     ) {
         let Some(member) = self.ctx.members.get(id) else { return };
         let incarnation = member.incarnation;
-        if member.status != Status::Alive
-            || self.ctx.ran_since(now, self.heard_other_than(id))
-                <= MIN_ISOLATED_SUSPICION.max(self.probe_interval() * 4)
-        {
+        let silence = self.ctx.ran_since(now, self.heard_other_than(id));
+        let min_silence = MIN_ISOLATED_SUSPICION.max(self.probe_interval() * 4);
+        if member.status != Status::Alive || silence <= min_silence {
             return;
         }
         self.ctx.stats.suspicions_raised += 1;
         let me = self.ctx.short_id();
-        let deadline = now + LONGEST;
+        let deadline = now + MAX_SUSPICION;
         self.set_status(layers, now, id, Status::Suspected, incarnation, me);
-        let witnesses = WitnessSet::from_iter([(me, Evidence::Silent)]);
+        let witnesses = single_witness(me, Evidence::Silent);
         self.note_witnesses(now, id, &witnesses, me);
-        let held = Suspicion {
+        let suspicion = Suspicion {
             since: now,
             witnesses,
             own_failed: true,
@@ -131,7 +136,7 @@ impl Membership {
             private: true,
             claimed: false,
         };
-        self.ctx.members.update(id, |member| member.fault_state().suspicion = Some(held));
+        self.ctx.members.update(id, |member| member.fault_state().suspicion = Some(suspicion));
         self.ctx.timers.arm(deadline, MembershipTimer::Suspicion(id));
         self.emit_status(layers, now, id, NodeStatus::Alive);
     }
@@ -141,7 +146,7 @@ impl Membership {
     pub(super) fn end_isolation(&mut self, layers: &mut impl Layers, now: Time) {
         self.restart_probes(now);
         self.no_verdict_until = now + self.ctx.settings.suspicion_floor();
-        let private = |held: Suspicion| held.private;
+        let private = |suspicion: Suspicion| suspicion.private;
         let withdrawn: Vec<_> = self
             .ctx
             .members
@@ -161,10 +166,10 @@ impl Membership {
     /// never end.
     fn restart_probes(&mut self, now: Time) {
         self.links.restart();
-        let first = |probe: &Probe| probe.kind.judges() && !probe.again;
-        let open = self.probing.waiting.values().filter(|probe| first(probe));
+        let needs_restart = |probe: &Probe| probe.kind.judges() && !probe.again;
+        let open = self.probing.waiting.values().filter(|probe| needs_restart(probe));
         let open: Vec<_> = open.copied().collect();
-        self.drop_probes(first);
+        self.drop_probes(needs_restart);
         for probe in open {
             let sequence = self.probing.add(probe.restarted(now));
             // Through the timer, so that one received datagram does not trigger many at once.
@@ -183,6 +188,7 @@ impl Membership {
         self.is_isolated_except(now, SELF)
     }
 
+    /// Returns whether no member other than `id` has sent anything for a while.
     fn is_isolated_except(&self, now: Time, id: MemberId) -> bool {
         self.ctx.ran_since(now, self.heard_other_than(id)) > self.isolation_delay()
     }
@@ -217,15 +223,19 @@ impl Membership {
     /// Returns how many confirmations a suspicion of this member needs beside the first witness.
     fn confirmations_needed(&self, id: MemberId) -> usize {
         let groups = &self.ctx.members.groups;
-        let number =
-            self.ctx.members.get(id).map_or(self.ctx.settings.datacenter, |m| m.datacenter);
+        let number = self
+            .ctx
+            .members
+            .get(id)
+            .map_or(self.ctx.settings.datacenter, |member| member.datacenter);
         let inside = groups.healthy(number);
         if !self.is_split() {
-            return confirmations_wanted(self.running_beside(id));
+            return confirmations_wanted(self.running_members(id));
         }
         if inside >= SMALL {
             return confirmations_wanted(inside);
         }
+        // A small datacenter has too few witnesses, so the bridges of the others count too.
         let outside = groups.iter().filter(|(other, _)| *other != number);
         let outside: usize = outside.map(|(_, group)| group.healthy.min(BRIDGES)).sum();
         confirmations_wanted(inside + outside)
@@ -252,15 +262,20 @@ impl Membership {
         self.ctx.members.get(id).filter(|member| member.status == Status::Suspected)?.suspicion()
     }
 
+    /// Probes a suspected member if its suspicion still needs this node's evidence.
     pub(super) fn confirm_timer(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        let held = self.open_suspicion(id);
+        let suspicion = self.open_suspicion(id);
         let wanted = self.confirmations_needed(id) + 1;
-        let judges = self.monitors(id);
-        let asks = |held: Suspicion| match held.own_failed {
-            true => !judges, // it asks on until others have judged
-            false => held.witnesses.len() < wanted,
+        let is_monitored = self.monitors(id);
+        let needs_probe = |suspicion: Suspicion| {
+            if suspicion.own_failed {
+                // A node that does not monitor the member probes on until its datacenter decides.
+                !is_monitored
+            } else {
+                suspicion.witnesses.len() < wanted
+            }
         };
-        if held.is_some_and(asks) {
+        if suspicion.is_some_and(needs_probe) {
             self.probe(layers, now, id, ProbeKind::Confirm);
         }
     }
@@ -277,16 +292,16 @@ impl Membership {
         let Some(member) = self.ctx.members.existing(id) else { return };
         let before = public_status(member.status);
         let incarnation = member.incarnation;
-        let mut held = match (member.status, member.suspicion()) {
+        let mut suspicion = match (member.status, member.suspicion()) {
             (Status::Alive, _) => {
                 Suspicion { since: now, deadline: Time::NEVER, ..Suspicion::default() }
             }
-            (Status::Suspected, Some(held)) => held,
+            (Status::Suspected, Some(suspicion)) => suspicion,
             (Status::Suspected | Status::Unknown | Status::Dead | Status::Left, _) => return,
         };
-        let earlier = held.witnesses;
-        let grew = held.witnesses.merge(&witnesses) && is_news(&earlier, &held.witnesses);
-        held.private = false;
+        let earlier = suspicion.witnesses;
+        let grew = suspicion.witnesses.merge(&witnesses) && is_news(&earlier, &suspicion.witnesses);
+        suspicion.private = false;
         if before == NodeStatus::Alive {
             self.set_status(layers, now, id, Status::Suspected, incarnation, source);
         }
@@ -294,18 +309,20 @@ impl Membership {
         if before != NodeStatus::Alive && !grew {
             return;
         }
-        self.shorten_suspicion(now, id, &mut held);
-        self.ctx.members.update(id, |member| member.fault_state().suspicion = Some(held));
+        self.shorten_suspicion(now, id, &mut suspicion);
+        self.ctx.members.update(id, |member| member.fault_state().suspicion = Some(suspicion));
         self.emit_status(layers, now, id, before);
         self.enqueue_update(now, id);
     }
 
     /// Shortens the timeout of a suspicion if its evidence now allows that.
-    fn shorten_suspicion(&mut self, now: Time, id: MemberId, held: &mut Suspicion) {
-        let deadline = (held.since + self.suspicion_timeout_of(id, held, 1) - FINAL_SUSPICIONS)
-            .max(held.since);
-        if deadline < held.deadline {
-            held.deadline = deadline;
+    fn shorten_suspicion(&mut self, now: Time, id: MemberId, suspicion: &mut Suspicion) {
+        // The timer fires at the earliest possible time: without the health factor, which can fall,
+        // and in time for the final messages. `suspicion_timer` checks the real timeout.
+        let timeout = self.suspicion_timeout_of(id, suspicion, 1);
+        let deadline = (suspicion.since + timeout - FINAL_SUSPICIONS).max(suspicion.since);
+        if deadline < suspicion.deadline {
+            suspicion.deadline = deadline;
             self.ctx.timers.arm(deadline.max(now), MembershipTimer::Suspicion(id));
         }
     }
@@ -319,33 +336,41 @@ impl Membership {
         {
             return;
         }
-        if self.running_beside(id) > MOST_WITNESSES + 1 {
+        if self.running_members(id) > MAX_WITNESSES + 1 {
             return; // enough others can confirm
         }
         let others = self.ctx.members.healthy_others().filter(|(other, _)| *other != id);
-        let held: Vec<_> =
+        let suspicions: Vec<_> =
             others.filter_map(|(id, member)| Some((id, member.suspicion()?))).collect();
-        for (id, mut held) in held {
-            self.shorten_suspicion(now, id, &mut held);
-            self.ctx.members.update_suspicion(id, |stored| stored.deadline = held.deadline);
+        for (id, mut suspicion) in suspicions {
+            self.shorten_suspicion(now, id, &mut suspicion);
+            self.ctx.members.update_suspicion(id, |stored| stored.deadline = suspicion.deadline);
         }
     }
 
-    fn suspicion_timeout_of(&self, id: MemberId, held: &Suspicion, health_factor: u32) -> Duration {
+    /// Returns the timeout of a suspicion, which depends on what the TCP probes of its witnesses
+    /// have found.
+    fn suspicion_timeout_of(
+        &self,
+        id: MemberId,
+        suspicion: &Suspicion,
+        health_factor: u32,
+    ) -> Duration {
         let wanted = self.confirmations_needed(id);
-        let gone = held.witnesses.count(Evidence::Gone);
-        let hung = held.witnesses.count(Evidence::Hung);
+        let gone = suspicion.witnesses.count(Evidence::Gone);
+        let hung = suspicion.witnesses.count(Evidence::Hung);
         if gone > wanted && hung == 0 {
             // The host's kernel has reported to several witnesses that the process has ended. Only
             // a refutation that is already on its way is waited for.
             return self.ctx.settings.refutation_floor() * health_factor;
         }
+        // The process exists, and is probably paused.
         if hung > 0 && gone == 0 {
             return self.ctx.settings.hung_patience();
         }
-        let confirmations = held.witnesses.len().saturating_sub(1).min(wanted);
+        let confirmations = suspicion.witnesses.len().saturating_sub(1).min(wanted);
         let floor = self.ctx.settings.suspicion_floor();
-        suspicion_timeout(confirmations, wanted, floor, LONGEST, health_factor)
+        suspicion_timeout(confirmations, wanted, floor, MAX_SUSPICION, health_factor)
     }
 
     /// Returns the position at which this node confirms a suspicion. A hash of suspect and observer
@@ -377,7 +402,7 @@ impl Membership {
     ) {
         let Some(member) = self.ctx.members.existing(id) else { return };
         let before = public_status(member.status);
-        let held = match member.status {
+        let suspicion = match member.status {
             Status::Dead => {
                 // A member of a lost datacenter has died alone meanwhile. In this datacenter, the
                 // record can come from a node that was cut off together with this one.
@@ -390,10 +415,12 @@ impl Membership {
             Status::Suspected => member.suspicion(),
         };
         let incarnation = record.incarnation.max(member.incarnation);
-        if held.is_some_and(|held| {
-            now.since(held.since) * 2
-                >= self.suspicion_timeout_of(id, &held, self.awareness.factor())
-        }) {
+        // One faulty observer must not remove a member before it had time to refute.
+        let has_suspected_long_enough = suspicion.is_some_and(|suspicion| {
+            now.since(suspicion.since) * 2
+                >= self.suspicion_timeout_of(id, &suspicion, self.awareness.factor())
+        });
+        if has_suspected_long_enough {
             self.ctx.stats.deaths_learned += 1;
             self.set_status(layers, now, id, Status::Dead, incarnation, record.source);
             self.emit_status(layers, now, id, before);
@@ -405,7 +432,7 @@ impl Membership {
         self.learn_suspicion(layers, now, id, record.witnesses, record.source);
         if !self.monitors(id) {
             // Its own datacenter decides.
-            self.ctx.members.update_suspicion(id, |held| held.claimed = true);
+            self.ctx.members.update_suspicion(id, |suspicion| suspicion.claimed = true);
         } else if before == NodeStatus::Alive {
             self.probe(layers, now, id, ProbeKind::Confirm);
         }
@@ -414,42 +441,47 @@ impl Membership {
     /// Checks a suspicion whose timeout may have ended, and declares the member dead if the
     /// evidence suffices.
     pub(super) fn suspicion_timer(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        let Some(held) = self.open_suspicion(id) else { return };
-        let timeout = self.suspicion_timeout_of(id, &held, self.awareness.factor());
-        let due = held.since + timeout + self.ctx.paused_since(now, held.since);
+        let Some(suspicion) = self.open_suspicion(id) else { return };
+        let timeout = self.suspicion_timeout_of(id, &suspicion, self.awareness.factor());
+        let due = suspicion.since + timeout + self.ctx.paused_since(now, suspicion.since);
         if now < due {
             // The timer was set for an earlier time than the one that now applies.
-            if held.deadline <= now {
-                let ending = now >= due - FINAL_SUSPICIONS;
-                if ending {
+            if suspicion.deadline <= now {
+                let is_ending = now >= due - FINAL_SUSPICIONS;
+                if is_ending {
                     self.send_final_suspicions(layers, now, id, due);
                 }
                 // In short steps, because this node's health score, which stretches the timeout,
                 // may improve.
-                let pause = if ending { FINAL_INTERVAL } else { RECHECK_INTERVAL };
+                let pause = if is_ending { FINAL_INTERVAL } else { RECHECK_INTERVAL };
                 self.recheck_suspicion(id, due.min(now + pause));
             }
             return;
         }
-        if let Some(later) = self.distrust(now, id, &held) {
+        if let Some(later) = self.postponed_until(now, id, &suspicion) {
             self.ctx.stats.verdicts_withheld += 1;
             self.recheck_suspicion(id, later);
             return;
         }
         let wanted = self.confirmations_needed(id) + 1;
-        let claimed = held.claimed && !self.monitors(id);
-        // While this node is isolated, its own failed probes are no evidence until the isolation
-        // timeout has passed.
-        let outlived = self.is_isolated_except(now, id)
+        // For a member that this node does not monitor, the verdict of its own datacenter suffices.
+        let is_decided_elsewhere = suspicion.claimed && !self.monitors(id);
+        // An isolated node gets no confirmations. `postponed_until` has made it wait for the
+        // isolation timeout, so its earlier failed probes now suffice.
+        let has_failed_in_isolation = self.is_isolated_except(now, id)
             && self.ctx.members.get(id).is_some_and(|member| member.timeouts > 0);
-        if held.own_failed || claimed || outlived || held.witnesses.len() >= wanted {
-            let was_in_doubt = self.may_be_cut_off(now, id, &held);
+        if suspicion.own_failed
+            || is_decided_elsewhere
+            || has_failed_in_isolation
+            || suspicion.witnesses.len() >= wanted
+        {
+            let was_in_doubt = self.may_be_cut_off(now, id, &suspicion);
             self.declare_dead(layers, now, id);
             if was_in_doubt {
-                self.withhold_death(id);
+                self.withhold_death(id); // this node may be the one that is cut off
             }
-        } else if !self.monitors(id) && now < due + LONGEST {
-            self.recheck_suspicion(id, due + LONGEST); // those who judge it have not ended yet
+        } else if !self.monitors(id) && now < due + MAX_SUSPICION {
+            self.recheck_suspicion(id, due + MAX_SUSPICION); // its own datacenter has not decided yet
         } else {
             // No member is declared dead on the report of others alone: this node probes it first.
             self.probe(layers, now, id, ProbeKind::Confirm);
@@ -468,39 +500,41 @@ impl Membership {
         id: MemberId,
         due: Time,
     ) {
-        let own = now >= due - OWN_SUSPICION;
-        let asks = own || self.confirmer_rank(id).is_some_and(|rank| rank < CONFIRMERS);
-        if asks && let Some(to) = self.ctx.members.address_of(id) {
+        let is_last_moment = now >= due - OWN_SUSPICION;
+        let must_send =
+            is_last_moment || self.confirmer_rank(id).is_some_and(|rank| rank < CONFIRMERS);
+        if must_send && let Some(to) = self.ctx.members.address_of(id) {
             self.send_update(layers, now, to, id);
         }
     }
 
     fn recheck_suspicion(&mut self, id: MemberId, at: Time) {
-        self.ctx.members.update_suspicion(id, |held| held.deadline = at);
+        self.ctx.members.update_suspicion(id, |suspicion| suspicion.deadline = at);
         self.ctx.timers.arm(at, MembershipTimer::Suspicion(id));
     }
 
     /// Returns until when this node must not declare `id` dead, or `None` if it may.
-    fn distrust(&self, now: Time, id: MemberId, held: &Suspicion) -> Option<Time> {
+    fn postponed_until(&self, now: Time, id: MemberId, suspicion: &Suspicion) -> Option<Time> {
         if self.leaving.is_some() {
-            return Some(now + LONGEST); // whoever knows that it left answers it no more
+            // Members that have this node's LEFT no longer respond, so their silence proves nothing.
+            return Some(now + MAX_SUSPICION);
         }
         if now < self.no_verdict_until {
             return Some(self.no_verdict_until);
         }
         // In a cluster of two, no third member could be heard.
-        let alone = self.running_beside(id) <= 2;
-        let deaf = self.is_isolated_except(now, id);
-        let outlived = self.ctx.ran_since(now, held.since) >= self.isolation_timeout(id);
-        (deaf && !alone && !outlived).then(|| now + RECHECK_INTERVAL)
+        let is_pair = self.running_members(id) <= 2;
+        let is_isolated = self.is_isolated_except(now, id);
+        let has_waited = self.ctx.ran_since(now, suspicion.since) >= self.isolation_timeout(id);
+        (is_isolated && !is_pair && !has_waited).then(|| now + RECHECK_INTERVAL)
     }
 
-    /// Returns whether the only evidence against a member is a silence in which this node has heard
-    /// nobody else either, although there were others.
-    fn may_be_cut_off(&self, now: Time, id: MemberId, held: &Suspicion) -> bool {
-        held.witnesses == WitnessSet::from_iter([(self.ctx.short_id(), Evidence::Silent)])
+    /// Returns whether this node's own isolation can explain a suspicion: it is the only witness,
+    /// the member's host was silent, and so were all other members.
+    fn may_be_cut_off(&self, now: Time, id: MemberId, suspicion: &Suspicion) -> bool {
+        suspicion.witnesses == single_witness(self.ctx.short_id(), Evidence::Silent)
             && self.is_isolated_except(now, id)
-            && (held.private || self.running_beside(id) > 2)
+            && (suspicion.private || self.running_members(id) > 2)
     }
 
     /// Returns how long an isolated node waits before it declares a member dead. If another host
@@ -508,7 +542,7 @@ impl Membership {
     /// applies. Otherwise this node is more likely cut off than the last survivor, and the more so
     /// the larger the cluster was.
     pub(super) fn isolation_timeout(&self, id: MemberId) -> Duration {
-        let longest = LONGEST.max(self.ctx.settings.suspicion_floor());
+        let longest = MAX_SUSPICION.max(self.ctx.settings.suspicion_floor());
         if self.tcp_probes.answered > self.heard_other_than(id) + self.isolation_delay() {
             return longest;
         }
@@ -525,7 +559,8 @@ impl Membership {
         self.enqueue_update(now, id);
     }
 
-    /// Reports a member's status.
+    /// Applies a status that the application reports for a member. It only starts a probe or a
+    /// suspicion, which the member can refute.
     pub(crate) fn update_node_status(
         &mut self,
         layers: &mut impl Layers,
@@ -567,11 +602,12 @@ mod tests {
 
     #[test]
     fn patience_falls_with_each_confirmation_to_the_floor() {
-        let times: Vec<_> = (0..=3).map(|c| suspicion_timeout(c, 3, FLOOR, LONGEST, 1)).collect();
-        assert_eq!(times[0], LONGEST);
+        let times: Vec<_> =
+            (0..=3).map(|c| suspicion_timeout(c, 3, FLOOR, MAX_SUSPICION, 1)).collect();
+        assert_eq!(times[0], MAX_SUSPICION);
         assert!(times.windows(2).all(|pair| pair[0] > pair[1]), "{times:?}");
         assert_eq!(times[3], FLOOR);
-        assert_eq!(suspicion_timeout(9, 3, FLOOR, LONGEST, 1), FLOOR);
+        assert_eq!(suspicion_timeout(9, 3, FLOOR, MAX_SUSPICION, 1), FLOOR);
     }
 
     #[test]
@@ -580,18 +616,18 @@ mod tests {
         assert_eq!(confirmations_wanted(0), 0);
         assert_eq!(confirmations_wanted(3), 1);
         assert_eq!(confirmations_wanted(100), 3);
-        assert_eq!(suspicion_timeout(0, 0, FLOOR, LONGEST, 1), FLOOR);
+        assert_eq!(suspicion_timeout(0, 0, FLOOR, MAX_SUSPICION, 1), FLOOR);
     }
 
     #[test]
     fn a_sick_observer_waits_longer_but_never_beyond_the_longest() {
-        assert_eq!(suspicion_timeout(3, 3, FLOOR, LONGEST, 2), FLOOR * 2);
-        assert_eq!(suspicion_timeout(3, 3, FLOOR, LONGEST, 9), LONGEST);
+        assert_eq!(suspicion_timeout(3, 3, FLOOR, MAX_SUSPICION, 2), FLOOR * 2);
+        assert_eq!(suspicion_timeout(3, 3, FLOOR, MAX_SUSPICION, 9), MAX_SUSPICION);
     }
 
     #[test]
     fn a_floor_above_the_longest_wins() {
         let floor = Duration::from_secs(60);
-        assert_eq!(suspicion_timeout(0, 3, floor, LONGEST, 1), floor);
+        assert_eq!(suspicion_timeout(0, 3, floor, MAX_SUSPICION, 1), floor);
     }
 }

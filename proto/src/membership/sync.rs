@@ -25,21 +25,21 @@ use crate::wire::{
 
 /// Minimum interval between exchanges caused by different digests, for each member in the table,
 /// because a whole table travels in both directions.
-const PAUSE_A_MEMBER: Duration = Duration::from_millis(1);
+const PAUSE_PER_MEMBER: Duration = Duration::from_millis(1);
 /// Lower bound of this interval.
-const LEAST_PAUSE: Duration = Duration::from_millis(100);
+const MIN_PAUSE: Duration = Duration::from_millis(100);
 /// Upper bound of this interval.
-const FULL_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// Upper bound to which the interval doubles while exchanges change nothing, for example because a
 /// member was removed by hand.
-const MOST_PAUSE: Duration = Duration::from_secs(64);
+const MAX_BACKOFF: Duration = Duration::from_secs(64);
 
-/// While updates are being gossiped all the time, tables always differ and digests prove nothing.
-/// Then tables are exchanged at this interval for each member, which costs a node some 250 bytes a
-/// second.
-const AMID_NEWS_A_MEMBER: Duration = Duration::from_millis(200);
+/// Interval between exchanges while updates are gossiped all the time, for each member in the
+/// table. Tables then always differ, so digests prove nothing. This costs about 250 bytes per
+/// second per node.
+const BUSY_INTERVAL_PER_MEMBER: Duration = Duration::from_millis(200);
 /// Lower bound of that interval.
-const AMID_NEWS: Duration = Duration::from_secs(10);
+const MIN_BUSY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Expected number of members in a datacenter that exchange tables with a member that returns.
 const EXCHANGES_PER_RETURN: u64 = 3;
@@ -52,7 +52,7 @@ const ALWAYS_FIT: usize = 2048;
 
 /// Returns the interval between two exchanges for this number of healthy members.
 fn pause_of(members: usize) -> Duration {
-    (PAUSE_A_MEMBER * members as u32).clamp(LEAST_PAUSE, FULL_PAUSE)
+    (PAUSE_PER_MEMBER * members as u32).clamp(MIN_PAUSE, MAX_PAUSE)
 }
 
 /// What a node sends in an exchange.
@@ -81,14 +81,15 @@ pub(super) struct Syncs {
     queries: PagedSet<u64>,
     /// Earliest time of the next exchange caused by a digest.
     not_before: Time,
+    /// The current minimum interval between such exchanges.
     pause: Duration,
-    /// When another member's table was last equal to this one, or was exchanged.
-    alike: Time,
+    /// When another member's digest last matched this node's, or an exchange last began.
+    last_in_sync: Time,
 }
 
 impl Syncs {
     pub(super) fn new(now: Time) -> Self {
-        Self { not_before: now, pause: LEAST_PAUSE, alike: now, ..Self::default() }
+        Self { not_before: now, pause: MIN_PAUSE, last_in_sync: now, ..Self::default() }
     }
 
     pub(super) fn any_under_way(&self) -> bool {
@@ -130,21 +131,24 @@ fn asks_for_statement(request: &[u8], cluster_tag: u32) -> bool {
     matches!(message, Some(Message::SyncRequest { flags, .. }) if flags & STATEMENT_ONLY != 0)
 }
 
-/// Returns the members for the response to `request`, this node first. If they may not all fit, their order
-/// depends on the time, so that later exchanges bring the rest.
+/// Returns the members for the response to `request`, this node first. It omits private deaths, and
+/// old ones that the request does not list.
 fn members_for<'a>(ctx: &'a Context, now: Time, request: &[u8]) -> Vec<(MemberId, &'a Member)> {
     let omitted = ctx.members.omitted_death();
     let mut listed = PagedSet::new();
     if omitted.is_some() {
         let packets = packets(request, ctx.cluster_tag).map_while(Result::ok);
         for record in packets.flat_map(|packet| packet.records.map_while(Result::ok)) {
-            if let Record::Member(it) | Record::Newcomer(it) = record {
-                listed.extend(ctx.members.by_name(&it.identity.name));
+            if let Record::Member(member) | Record::Newcomer(member) = record {
+                listed.extend(ctx.members.by_name(&member.identity.name));
             }
         }
     }
-    let mut members = Vec::from_iter(ctx.members.iter());
-    members.retain(|(id, it)| !it.lost && (!it.was_dead_at(omitted) || listed.contains(id)));
+    let mut members: Vec<_> = ctx.members.iter().collect();
+    members.retain(|(id, member)| {
+        !member.lost && (!member.was_dead_at(omitted) || listed.contains(id))
+    });
+    // If they may not all fit, the order depends on the time, so later exchanges bring the rest.
     if members.len() > ALWAYS_FIT {
         let first = now.0 as usize % members.len();
         members[1..].rotate_left(first);
@@ -193,9 +197,9 @@ impl Membership {
         self.begin_sync(admission, now, to, limits::SYNCS, offer);
     }
 
-    /// Decides whether this node exchanges tables with a DEAD member that returns, which may know others
-    /// that were cut off with it. All members learn of the return, so only a few do, and one whose
-    /// ping has found the member.
+    /// Decides whether this node exchanges tables with a DEAD member that returns, which may know
+    /// others that were cut off with it. All members learn of the return, so only a few random ones
+    /// do, and the one whose ping has found the member (`is_finder`).
     pub(super) fn exchange_after_return(
         &mut self,
         admission: &mut dyn Admission,
@@ -203,7 +207,7 @@ impl Membership {
         id: MemberId,
         is_finder: bool,
     ) {
-        // The ping of a dispute follows an exchange.
+        // If the ping settles a dispute, the tables have just been exchanged.
         if now >= self.syncs.not_before
             && !self.disputes.is_pinged(id)
             && (is_finder || self.ctx.below(self.near() as u64) < EXCHANGES_PER_RETURN)
@@ -226,6 +230,8 @@ impl Membership {
         }
     }
 
+    /// Starts an exchange with this offer, unless one with the address or `most` in all are in
+    /// progress.
     fn begin_sync(
         &mut self,
         admission: &mut dyn Admission,
@@ -244,10 +250,13 @@ impl Membership {
         }
         let token = self.ctx.next_token();
         syncs.under_way.insert(token, to);
-        syncs.queries.extend((offer == SyncOffer::Credential).then_some(token));
+        if offer == SyncOffer::Credential {
+            syncs.queries.insert(token);
+        }
+        // A statement transfers no table, so it must not postpone the exchange that a digest causes.
         if offer != SyncOffer::Statement {
             syncs.not_before = now + syncs.pause;
-            syncs.alike = now;
+            syncs.last_in_sync = now;
         }
         self.ctx.stats.syncs_started += 1;
         let flags = self.room_flag_at(to) | self.seed_flag() | offer.flags();
@@ -284,6 +293,8 @@ impl Membership {
         })
     }
 
+    /// Writes the reports about datacenters, the tombstones and the members. A node whose name is
+    /// not confirmed yet describes itself only in a request, as a newcomer.
     fn write_table(
         &self,
         now: Time,
@@ -292,9 +303,9 @@ impl Membership {
         frames: &mut FrameWriter<'_>,
     ) {
         let hides_self = self.hides_name(now);
-        // Before the members, which are judged by it.
-        for word in self.datacenters.reports_about(self.ctx.settings.datacenter) {
-            frames.push(&Record::Datacenter(word));
+        // The reports come first, because the receiver needs them to judge the members.
+        for report in self.datacenters.reports_about(self.ctx.settings.datacenter) {
+            frames.push(&Record::Datacenter(report));
         }
         for tombstone in self.forgotten.records(now) {
             frames.push(&tombstone);
@@ -325,13 +336,14 @@ impl Membership {
         // The answer is this node's table before the request is applied, so that the peer does not
         // get its own records back.
         let was_hidden = self.hides_name(now);
-        let is_brief = !was_hidden && asks_for_statement(request, self.ctx.cluster_tag);
-        let table = if is_brief { SyncOffer::Statement } else { SyncOffer::Table(request) };
-        let flags = self.flags_for(asker) | self.seed_flag() | table.flags();
+        let is_statement = !was_hidden && asks_for_statement(request, self.ctx.cluster_tag);
+        let offer = if is_statement { SyncOffer::Statement } else { SyncOffer::Table(request) };
+        let flags = self.flags_for(asker) | self.seed_flag() | offer.flags();
         let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
         if layers.admission().is_undecided() {
             return None;
         }
+        // A node that is not admitted gets no members.
         if layers.admission().admits(&mut self.ctx, now, from, request) == Some(false) {
             return Some(self.encode_offer(
                 layers.admission(),
@@ -343,23 +355,26 @@ impl Membership {
         if asker.is_some_and(|short_id| self.ctx.members.by_short_id(short_id).is_none()) {
             self.join_wave.note_newcomer(now);
         }
-        let mut answer = self.encode_offer(layers.admission(), now, &message, table);
-        let taken = self.take_frames(layers, now, request, true, None);
-        let (speaker, said) = taken.map_err(|error| self.refuse_plain(now, from, error)).ok()?;
+        let mut answer = self.encode_offer(layers.admission(), now, &message, offer);
+        let taken = self.apply_frames(layers, now, request, true, None);
+        let (speaker, request_flags) =
+            taken.map_err(|error| self.refuse_plain(now, from, error)).ok()?;
         self.ctx.stats.syncs_served += 1;
-        self.note_room(now, speaker, from, said);
-        self.note_seed_flag(layers, now, speaker, said);
+        self.note_room(now, speaker, from, request_flags);
+        self.note_seed_flag(layers, now, speaker, request_flags);
+        // Only applying the request shows whether the table has capacity for its sender.
         let no_room = self.room_flag_for(asker);
         if no_room != 0 {
             let flags = flags | no_room;
             let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
-            answer = self.encode_offer(layers.admission(), now, &message, table);
+            answer = self.encode_offer(layers.admission(), now, &message, offer);
         }
         if asker != Some(self.ctx.short_id()) {
             self.note_request(layers, now, request);
         }
         if was_hidden && !self.hides_name(now) {
-            // It knew nobody else.
+            // The request has settled this node's name. It knew no other member, so its own record
+            // is its whole table.
             answer = self.encode_offer(layers.admission(), now, &message, SyncOffer::OwnRecord);
         }
         Some(answer)
@@ -385,6 +400,7 @@ impl Membership {
             .ok()
             .and_then(|table| layers.admission().admits(&mut self.ctx, now, to, table));
         let is_query = self.syncs.queries.remove(&token);
+        // The credential matches, so the real exchange can follow.
         if is_query && verdict == Some(true) {
             self.sync_up_to(layers.admission(), now, to, limits::CONNECTING);
         }
@@ -395,20 +411,21 @@ impl Membership {
         }
         // The driver counts failures and contacts seeds again.
         if let Some(answer) = answer
-            && let Some((speaker, flags)) = self.take_answer(layers, now, &answer)
+            && let Some((speaker, flags)) = self.apply_response(layers, now, &answer)
         {
             self.note_room(now, speaker, to, flags);
             self.note_seed_flag(layers, now, speaker, flags);
             self.note_who_answered(layers, now, to, speaker, flags);
-            self.drop_named_at(to); // whoever answers there may be advertised under another address
+            self.drop_named_at(to); // the responding node may advertise another address
             self.note_alias(to, speaker);
         }
+        // If this node leaves, the peer now lists it as alive, and must get the LEFT.
         self.announce_leaving(layers, now);
     }
 
     /// Applies the table that a peer answered with. Returns the peer's short id and the flags of
     /// its answer.
-    fn take_answer(
+    fn apply_response(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
@@ -416,10 +433,10 @@ impl Membership {
     ) -> Option<(u32, u8)> {
         let before = self.ctx.members.digest();
         // All members already know what a joining node learns, so there is nothing to gossip.
-        let joins = self.ctx.members.len() == 1;
+        let is_joining = self.ctx.members.len() == 1;
         let mut listed = self.is_split().then(PagedSet::new);
         self.own_name.reads_answer = true;
-        let taken = self.take_frames(layers, now, answer, !joins, listed.as_mut());
+        let taken = self.apply_frames(layers, now, answer, !is_joining, listed.as_mut());
         self.own_name.reads_answer = false;
         let (speaker, flags) = taken.map_err(|error| self.count_refused(error)).ok()?;
         self.ctx.stats.syncs_completed += 1;
@@ -427,25 +444,26 @@ impl Membership {
             return Some((speaker, flags));
         }
         let changed = self.ctx.members.digest() != before;
-        self.join_wave.note_table(now, speaker, joins, changed);
-        if joins {
+        self.join_wave.note_table(now, speaker, is_joining, changed);
+        if is_joining {
             self.follow_wave(now); // the first table can show a wave
         }
+        // Back off while exchanges change nothing, because the digests may differ for good.
         self.syncs.pause = if changed {
             pause_of(self.ctx.members.healthy())
         } else {
-            (self.syncs.pause * 2).min(MOST_PAUSE)
+            (self.syncs.pause * 2).min(MAX_BACKOFF)
         };
         self.syncs.not_before = now + self.syncs.pause;
         layers.on_event(self, now, MembershipEvent::TableReceived(speaker));
         if let Some(listed) = listed {
-            self.look_at_unlisted(layers, now, &listed);
+            self.probe_unlisted(layers, now, &listed);
         }
         Some((speaker, flags))
     }
 
     /// Applies the frames of one side of an exchange. Returns the sender's short id and flags.
-    fn take_frames(
+    fn apply_frames(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
@@ -455,17 +473,17 @@ impl Membership {
     ) -> Result<(u32, u8), DecodeError> {
         self.check_name_first(layers, now, bytes);
         let was_alone = self.ctx.members.len() == 1;
-        let mut said = 0;
+        let mut sender_flags = 0;
         let mut source = UpdateSource { reply_to: None, speaker: 0, gossips };
-        let mut heard = true; // nobody speaks yet
+        let mut is_sender_noted = true; // false while the sender is not in the table
         for packet in packets(bytes, self.ctx.cluster_tag) {
             let packet = packet?;
             if let Message::SyncRequest { from, flags } | Message::SyncResponse { from, flags } =
                 packet.message
             {
-                (source.speaker, said) = (from, flags);
+                (source.speaker, sender_flags) = (from, flags);
                 self.departures.note_exchange(now, from);
-                heard = self.note_stream_sender(layers, now, from);
+                is_sender_noted = self.note_stream_sender(layers, now, from);
             }
             for record in packet.records {
                 #[expect(clippy::wildcard_enum_match_arm, reason = "a table has no other records")]
@@ -475,20 +493,27 @@ impl Membership {
                         if let Some(listed) = &mut listed {
                             listed.insert(member.identity.short_id());
                         }
-                        match self.disputes.note(&self.ctx, &member, said) {
+                        // A disputed accusation waits for a ping, unless the exit mark proves it
+                        // first.
+                        match self.disputes.note(&self.ctx, &member, sender_flags) {
                             Some(id) if member.status.is_accusation() => {
                                 self.exit_marks.recheck(id);
                             }
                             Some(_) | None => self.apply_update(layers, now, &member, source),
                         }
                         // An unknown sender becomes known by its own record.
-                        heard = heard || self.note_stream_sender(layers, now, source.speaker);
+                        is_sender_noted =
+                            is_sender_noted || self.note_stream_sender(layers, now, source.speaker);
                     }
-                    Record::Datacenter(word) => self.apply_datacenter_record(layers, now, &word),
+                    Record::Datacenter(report) => {
+                        self.apply_datacenter_record(layers, now, &report);
+                    }
                     Record::Heard { peer, millis } => {
                         self.read_departure(now, source.speaker, peer, millis);
                     }
-                    Record::Tombstone(it) => self.apply_tombstone(layers, now, it, source),
+                    Record::Tombstone(tombstone) => {
+                        self.apply_tombstone(layers, now, tombstone, source);
+                    }
                     _ => {}
                 }
             }
@@ -497,7 +522,7 @@ impl Membership {
         if was_alone {
             self.end_solitude(layers, now);
         }
-        Ok((source.speaker, said))
+        Ok((source.speaker, sender_flags))
     }
 
     /// Notes that a member was heard over TCP. Returns whether it is known.
@@ -522,23 +547,26 @@ impl Membership {
     ) {
         if digest == self.ctx.members.digest() {
             self.syncs.pause = pause_of(self.ctx.members.healthy());
-            self.syncs.alike = now;
+            self.syncs.last_in_sync = now;
             return;
         }
         self.ctx.stats.digests_differing += 1;
         let Some(address) = self.ctx.members.with_short_id(speaker).map(Member::address) else {
             return;
         };
-        let patience = (AMID_NEWS_A_MEMBER * self.ctx.members.healthy() as u32).max(AMID_NEWS);
-        let due = self.is_quiet() || now >= self.syncs.alike + patience;
+        let busy_interval =
+            (BUSY_INTERVAL_PER_MEMBER * self.ctx.members.healthy() as u32).max(MIN_BUSY_INTERVAL);
+        let due = self.is_quiet() || now >= self.syncs.last_in_sync + busy_interval;
         if due && now >= self.syncs.not_before && !self.waits_for_wave(now) {
             self.sync_with(admission, now, address);
         }
     }
 
-    /// Returns whether the records of a packet count, outside of a table exchange. A node that addresses
-    /// this very instance has it in its table, so it has passed the check. Any other stranger may have meant
-    /// an earlier user of this address.
+    /// Returns whether the records of a packet count, outside of a table exchange.
+    ///
+    /// If admission is required, a stranger counts only if it addresses this very instance: it then
+    /// has this node in its table, so it has passed the check. Any other stranger may have meant an
+    /// earlier user of this address.
     pub(crate) fn trusts_sender(
         &self,
         admission: &dyn Admission,

@@ -46,7 +46,8 @@ impl Membership {
         });
     }
 
-    /// Handles an accepted connection.
+    /// Handles an accepted connection: the process exists, but is paused or gets no datagrams.
+    /// Returns whether the probe is still in progress.
     pub(crate) fn tcp_probe_accepted(
         &mut self,
         layers: &mut impl Layers,
@@ -59,6 +60,7 @@ impl Membership {
         self.ctx.stats.knocks_accepted += 1;
         (probe.evidence, probe.hint) = (Evidence::Hung, Hint::Hung);
         let probe = *probe;
+        // UDP may be blocked, so the PING is sent again, now through the tunnel too.
         if self.doubt_udp(now, probe.address) {
             self.send_ping(layers, now, sequence, &probe);
         }
@@ -75,11 +77,12 @@ impl Membership {
     ) {
         let sequence = self.tcp_probes.under_way.get(&token).copied();
         let probe = sequence.and_then(|sequence| self.probing.waiting.get(sequence));
-        let is_known = probe.is_some_and(|probe| probe.evidence == Evidence::Hung);
-        if answer == TcpProbeResult::Accepted && !is_known {
-            self.tcp_probe_accepted(layers, now, token); // the driver did not say so before
+        let was_accepted = probe.is_some_and(|probe| probe.evidence == Evidence::Hung);
+        if answer == TcpProbeResult::Accepted && !was_accepted {
+            self.tcp_probe_accepted(layers, now, token); // the driver has not reported it yet
         }
         let Some(sequence) = self.tcp_probes.under_way.remove(&token) else { return };
+        // `Closed` does not show that the network works, because a local proxy can cause it.
         if answer == TcpProbeResult::Refused {
             self.tcp_probes.answered = now;
         }
@@ -106,7 +109,7 @@ impl Membership {
     ///
     /// When most processes of a cluster die at once, the others cannot wait for confirmations by
     /// dead members. Only a refused connection counts, so lost datagrams never change this number.
-    pub(super) fn running_beside(&self, id: MemberId) -> usize {
+    pub(super) fn running_members(&self, id: MemberId) -> usize {
         let ended =
             self.tcp_probes.refused.len() - usize::from(self.tcp_probes.refused.contains(&id));
         self.ctx.members.healthy().saturating_sub(ended)

@@ -3,6 +3,16 @@
 //! While UDP to an address is in doubt, each datagram takes both paths. A check sends one PING on each path. The
 //! sequence number of an ACK shows which PING has arrived, however the ACK returns, so each node decides about its own
 //! direction. One PING that arrives by UDP ends the doubt.
+//!
+//! UDP to an address is in doubt after any of these:
+//!
+//! - A PING gets no direct response, although the member accepts a TCP probe, sends its table or
+//!   responds to relays.
+//! - A datagram arrives through a tunnel from that address.
+//! - Another address needs a tunnel, and no UDP has arrived from any other host for
+//!   [`UDP_SILENCE`].
+//!
+//! With `udp = false`, there are only tunnels, and no checks.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -18,12 +28,13 @@ use crate::wire::{HEADER_BYTES, Message, PacketWriter, kind};
 
 /// Number of checks that only the tunnel passes until UDP counts as blocked.
 const BLOCKED_AFTER: u32 = 6;
-/// Minimum interval between two checks, before and after that.
+/// Minimum interval between two checks.
 const INTERVAL: Duration = Duration::from_millis(400);
+/// Interval between two checks once UDP counts as blocked.
 const STEADY_INTERVAL: Duration = Duration::from_secs(5);
 /// Time for which an address stays in doubt although the tunnel passes no check either.
 const TRIAL: Duration = Duration::from_secs(5);
-/// Time for which a working address is not doubted again because its node still uses the tunnel.
+/// Time after a successful UDP check in which packets from the peer's tunnel raise no new doubt.
 const TRUST: Duration = Duration::from_secs(1);
 /// Time without UDP from other hosts after which a node that needs one tunnel doubts all addresses.
 const UDP_SILENCE: Duration = Duration::from_secs(2);
@@ -144,16 +155,17 @@ impl Tunnels {
             self.doubt_unless_trusted(ctx, now, to);
         }
         let doubt = self.doubts.get_mut(&to);
-        if self.is_enabled && self.is_udp_off || doubt.is_some() {
+        if (self.is_enabled && self.is_udp_off) || doubt.is_some() {
             self.tunneled.push_back((to, packet.to_vec()));
         }
         if let Some(doubt) = doubt {
+            // ACKs do not count, because the checks of two idle nodes would keep each other going.
             doubt.is_used |= packet.get(HEADER_BYTES) != Some(&kind::ACK);
         }
         !self.is_udp_off
     }
 
-    /// As [`doubt`](Self::doubt), without a failed PING of this node.
+    /// Doubts an address without a failed PING of this node, unless UDP has just reached it.
     fn doubt_unless_trusted(&mut self, ctx: &Context, now: Time, address: SocketAddr) {
         if !self.trusted.contains_key(&address) {
             self.doubt(ctx, now, address);
@@ -177,7 +189,7 @@ impl Tunnels {
         }
     }
 
-    /// Handles an ACK that belongs to no probe.
+    /// Handles an ACK that belongs to no probe, and may therefore respond to a check.
     pub(crate) fn on_ack(&mut self, ctx: &mut Context, now: Time, sequence: u32) {
         let is_own = |doubt: &DoubtedAddress| {
             [doubt.udp_sequence, doubt.tunnel_sequence].contains(&sequence)
@@ -209,14 +221,16 @@ impl Tunnels {
         self.trusted.retain(|_, until| now < *until);
         self.doubts.retain(|address, doubt| {
             let is_needed = doubt.passed > 0 && ctx.members.by_address(*address).is_some();
-            is_needed || doubt.next_check < doubt.since + TRIAL && !doubt.is_blocked()
+            let is_on_trial = doubt.next_check < doubt.since + TRIAL && !doubt.is_blocked();
+            is_needed || is_on_trial
         });
         let is_silent = self.udp_received.is_none_or(|at| at + UDP_SILENCE <= now);
         let has_tunnel = self.doubts.values().any(|doubt| doubt.passed > 0);
         self.doubts_all = (is_silent && has_tunnel).then_some(now);
         for (address, doubt) in self.doubts.iter_mut() {
             let is_steady = doubt.is_blocked() || doubt.next_check >= doubt.since + TRIAL;
-            if now < doubt.next_check || is_steady && !doubt.is_used {
+            // An unused tunnel gets no checks, so that it can close.
+            if now < doubt.next_check || (is_steady && !doubt.is_used) {
                 continue;
             }
             doubt.next_check = now + if is_steady { STEADY_INTERVAL } else { INTERVAL };
@@ -229,10 +243,12 @@ impl Tunnels {
     }
 }
 
+/// Returns whether an address has another IP address than this node.
 fn is_remote(ctx: &Context, address: SocketAddr) -> bool {
     ctx.members.address_of(SELF).is_some_and(|own| own.ip() != address.ip())
 }
 
+/// Encodes the PING of a check. Any instance at the address may respond.
 fn ping(ctx: &Context, sequence: u32) -> Vec<u8> {
     let message = Message::Ping { sequence, from: ctx.short_id(), to: 0 };
     let mut packet = Vec::new();

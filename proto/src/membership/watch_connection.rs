@@ -4,6 +4,10 @@
 //! The end of a connection is no evidence, because proxies and firewalls close connections too. It
 //! only starts a probe. A node has at most one outgoing and one incoming connection, so both of its
 //! neighbours watch it.
+//!
+//! A node connects only after the member has agreed in an ACK. It accepts a connection from the
+//! nearest member before it on the ring. After a lost connection it sends two PINGs with a short
+//! timeout, and then starts the TCP probe.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -121,7 +125,7 @@ impl Membership {
     ) {
         let WatchConnections { outgoing, incoming, .. } = &mut self.watch_connections;
         let mut peer = incoming.take_if(|(_, own)| *own == token).map(|(peer, _)| peer);
-        if let Some(outgoing) = outgoing.as_mut().filter(|it| it.token == Some(token)) {
+        if let Some(outgoing) = outgoing.as_mut().filter(|outgoing| outgoing.token == Some(token)) {
             (outgoing.token, peer) = (None, Some(outgoing.peer));
             if now.since(outgoing.since) >= LONGEST_PAUSE {
                 outgoing.pause = FIRST_PAUSE;
@@ -132,19 +136,22 @@ impl Membership {
         }
     }
 
-    /// Starts an ordinary probe whose TCP probe comes early. If one is in progress, it gets that.
+    /// Probes a member whose connection was lost, with an early retransmission and TCP probe. A
+    /// probe that is already in progress gets these too.
     fn probe_after_loss(&mut self, layers: &mut impl Layers, now: Time, peer: WatchedInstance) {
         self.exit_marks.recheck(peer.id);
         self.exit_marks.watched = Some(peer.id);
         self.probe(layers, now, peer.id, ProbeKind::Periodic);
-        let is_it = |it: &Probe| it.kind == ProbeKind::Periodic && it.short_id == peer.short_id;
-        for sequence in self.probing.waiting.keys_of(is_it) {
+        let is_for_peer =
+            |probe: &Probe| probe.kind == ProbeKind::Periodic && probe.short_id == peer.short_id;
+        for sequence in self.probing.waiting.keys_of(is_for_peer) {
             self.ctx
                 .timers
                 .arm(now + self.early_step(peer.id), MembershipTimer::EarlyPing(sequence));
         }
     }
 
+    /// Returns the time that each PING after a lost connection has for its response.
     fn early_step(&self, id: MemberId) -> Duration {
         PING_MARGIN + self.ctx.members.mean_ping(id)
     }
@@ -179,7 +186,9 @@ impl Membership {
         let is_nearest = |peer: &WatchedInstance| {
             next.is_none_or(|next| self.distance(SELF, next.id) >= self.distance(SELF, peer.id))
         };
-        if !outgoing.is_some_and(|it| self.is_current(&it.peer) && is_nearest(&it.peer)) {
+        if !outgoing
+            .is_some_and(|outgoing| self.is_current(&outgoing.peer) && is_nearest(&outgoing.peer))
+        {
             self.watch_connections.close_outgoing();
             self.watch_connections.outgoing =
                 next.map(|peer| Outgoing { peer, token: None, since: now, pause: FIRST_PAUSE });
@@ -188,9 +197,9 @@ impl Membership {
 
     /// Returns whether the PING of a probe asks its target to accept a connection.
     pub(super) fn asks_to_watch(&self, now: Time, probe: &Probe) -> bool {
-        self.watch_connections.outgoing.is_some_and(|it| {
-            let is_due = it.token.is_none() && now >= it.since + it.pause;
-            is_due && probe.kind == ProbeKind::Periodic && probe.short_id == it.peer.short_id
+        self.watch_connections.outgoing.is_some_and(|outgoing| {
+            let is_due = outgoing.token.is_none() && now >= outgoing.since + outgoing.pause;
+            is_due && probe.kind == ProbeKind::Periodic && probe.short_id == outgoing.peer.short_id
         })
     }
 
@@ -214,19 +223,23 @@ impl Membership {
         self.watch_connections.actions.push_back(action);
     }
 
+    /// Returns a member if it may connect. It may not while a nearer predecessor on the ring holds
+    /// the connection.
     fn acceptable_watcher(&self, id: MemberId) -> Option<WatchedInstance> {
         let peer = self.peer(id).filter(|_| self.watch_connections.is_enabled)?;
-        let is_nearer = |held: &WatchedInstance| {
-            self.distance(held.id, SELF) < self.distance(id, SELF) && self.is_current(held)
+        let is_nearer = |current: &WatchedInstance| {
+            self.distance(current.id, SELF) < self.distance(id, SELF) && self.is_current(current)
         };
-        let is_taken = self.watch_connections.incoming.is_some_and(|(held, _)| is_nearer(&held));
+        let is_taken =
+            self.watch_connections.incoming.is_some_and(|(current, _)| is_nearer(&current));
         (!is_taken).then_some(peer)
     }
 
     /// Returns `None` unless the member is ALIVE and in this datacenter.
     fn peer(&self, id: MemberId) -> Option<WatchedInstance> {
-        let fits = |it: &&Member| id != SELF && it.status == Status::Alive && self.is_near(it);
-        let member = self.ctx.members.get(id).filter(fits)?;
+        let is_eligible =
+            |member: &&Member| id != SELF && member.status == Status::Alive && self.is_near(member);
+        let member = self.ctx.members.get(id).filter(is_eligible)?;
         Some(WatchedInstance { id, short_id: member.short_id, address: member.address() })
     }
 
@@ -239,6 +252,8 @@ impl Membership {
     /// Returns whether the table still lists the peer as a healthy member of this datacenter.
     fn is_current(&self, peer: &WatchedInstance) -> bool {
         let member = self.ctx.members.instance(peer.id, peer.short_id);
-        member.is_some_and(|it| it.is_at(peer.address) && it.is_healthy() && self.is_near(it))
+        member.is_some_and(|member| {
+            member.is_at(peer.address) && member.is_healthy() && self.is_near(member)
+        })
     }
 }

@@ -75,7 +75,7 @@ impl Membership {
     pub(super) fn note_failure(&mut self, id: MemberId, probe: &Probe) {
         let asked = probe.asked.iter().enumerate().filter(|(_, short_id)| **short_id != 0);
         let (failed, silent): (Vec<_>, Vec<_>) =
-            asked.partition(|(place, _)| probe.nacked & 1 << place != 0);
+            asked.partition(|(place, _)| probe.nacked & (1 << place) != 0);
         let names = |helpers: Vec<(usize, &u32)>| -> Vec<Arc<str>> {
             helpers.into_iter().map(|(_, short_id)| self.ctx.members.name_of(*short_id)).collect()
         };
@@ -107,8 +107,8 @@ impl Membership {
             return Err(self.unknown(node));
         };
         let source = Arc::clone(member.source_name());
-        let mut why = self.nothing_against(node, source, whole_millis(now.since(member.since)));
-        why.own_ping_failed = member.suspicion().is_some_and(|held| held.own_failed);
+        let mut why = self.empty_report(node, source, whole_millis(now.since(member.since)));
+        why.own_ping_failed = member.suspicion().is_some_and(|suspicion| suspicion.own_failed);
         why.heard_millis = whole_millis(now.since(member.heard));
 
         if let Some(report) = member.suspicion_report() {
@@ -118,10 +118,10 @@ impl Membership {
             why.own_hint = report.own_hint;
             why.helpers_failed.clone_from(&report.helpers_failed);
             why.helpers_silent.clone_from(&report.helpers_silent);
-            for each in &report.confirmations {
-                why.witnesses.push(Arc::clone(&each.name));
-                why.witness_hints.push(each.evidence.into());
-                why.witness_millis.push(whole_millis(now.since(each.heard)));
+            for confirmation in &report.confirmations {
+                why.witnesses.push(Arc::clone(&confirmation.name));
+                why.witness_hints.push(confirmation.evidence.into());
+                why.witness_millis.push(whole_millis(now.since(confirmation.heard)));
             }
         }
         Ok(why)
@@ -130,10 +130,11 @@ impl Membership {
     /// Returns the report for an added node that has not answered yet.
     fn why_unanswered(&self, now: Time, node: &Node) -> Why {
         let since = self.ctx.wall_millis(now).saturating_sub(node.timestamp_millis);
-        self.nothing_against(Arc::new(node.clone()), Arc::clone(&node.status_source), since)
+        self.empty_report(Arc::new(node.clone()), Arc::clone(&node.status_source), since)
     }
 
-    fn nothing_against(&self, node: Arc<Node>, source: Arc<str>, since_millis: u64) -> Why {
+    /// Returns a report without a suspicion, witnesses or failed probes.
+    fn empty_report(&self, node: Arc<Node>, source: Arc<str>, since_millis: u64) -> Why {
         Why {
             node,
             since_millis,

@@ -49,9 +49,9 @@ impl HashIndex {
         key: &'a K,
         has: impl Fn(&Member, &K) -> bool + 'a,
     ) -> impl Iterator<Item = MemberId> + 'a {
-        let alike = self.table.iter_hash(key.hash(self.secret));
-        let found =
-            alike.filter(move |id| member_at(slots, **id).is_some_and(|member| has(member, key)));
+        let same_hash = self.table.iter_hash(key.hash(self.secret));
+        let found = same_hash
+            .filter(move |id| member_at(slots, **id).is_some_and(|member| has(member, key)));
         found.map(|id| *id as MemberId)
     }
 
@@ -65,7 +65,8 @@ impl HashIndex {
     ) {
         let Ok(id) = u32::try_from(id) else { return }; // the table is far smaller
         let secret = self.secret;
-        let hash_of = |id: &u32| member_at(slots, *id).map_or(0, |it| key_of(it).hash(secret));
+        let hash_of =
+            |id: &u32| member_at(slots, *id).map_or(0, |member| key_of(member).hash(secret));
         self.table.insert_unique(hash_of(&id), id, hash_of);
     }
 

@@ -39,9 +39,11 @@ pub(crate) struct Member {
     pub(crate) tags: Tags,
     /// Short id of the member that first reported the status; 0 = the member itself.
     pub(crate) source: u32,
+    /// When the member last sent anything, directly or through a relay.
     pub(crate) heard: Time,
     /// Time of the last datagram without a relay; [`Time::ZERO`] = never.
     pub(crate) direct: Time,
+    /// When the member got its status.
     pub(crate) since: Time,
     /// Start of the time for which the member has been healthy without interruption.
     pub(crate) healthy_since: Time,
@@ -294,7 +296,9 @@ impl Member {
             candidacy: self.candidacy,
             tags: self.tags.bytes().cloned(),
             source: self.source,
-            witnesses: self.suspicion().map_or_else(WitnessSet::new, |held| held.witnesses),
+            witnesses: self
+                .suspicion()
+                .map_or_else(WitnessSet::new, |suspicion| suspicion.witnesses),
         }
     }
 
@@ -336,7 +340,7 @@ impl Digested {
 
 /// Rounds milliseconds to whole microseconds. This removes the digits that the conversion from
 /// `f32` adds.
-fn whole_micros(millis: f32) -> f64 {
+fn round_to_micros(millis: f32) -> f64 {
     (f64::from(millis) * 1000.0).round() / 1000.0
 }
 
@@ -350,7 +354,7 @@ pub(crate) const fn public_status(status: Status) -> NodeStatus {
     }
 }
 
-/// A snapshot of a member for the host program.
+/// A snapshot of a member for the application.
 pub(crate) fn snapshot_of(member: &Member, emit_counter: u16) -> Node {
     Node {
         name: Arc::clone(&member.identity.name),
@@ -367,7 +371,7 @@ pub(crate) fn snapshot_of(member: &Member, emit_counter: u16) -> Node {
         datacenter: member.datacenter,
         generation: member.identity.generation,
         incarnation: member.incarnation,
-        ping_millis: whole_micros(member.ping_millis),
+        ping_millis: round_to_micros(member.ping_millis),
         age_millis: 0,
         timestamp_millis: member.timestamp_millis,
         emit_counter,
@@ -383,8 +387,8 @@ mod tests {
     #[test]
     fn a_ping_time_has_no_additional_digits() {
         let stored = Duration::from_micros(321).as_secs_f32() * 1000.0;
-        let text = whole_micros(stored).to_string();
-        assert_eq!((text.as_str(), whole_micros(NO_DATA)), ("0.321", PING_NO_DATA));
+        let text = round_to_micros(stored).to_string();
+        assert_eq!((text.as_str(), round_to_micros(NO_DATA)), ("0.321", PING_NO_DATA));
     }
 
     #[test]

@@ -310,8 +310,8 @@ impl Members {
     /// Whether no other member of the local node's datacenter is healthy. `datacenter` is the local
     /// node's.
     pub(crate) fn is_alone_in(&self, datacenter: u8) -> bool {
-        let me = self.get(SELF).is_some_and(Member::is_healthy);
-        self.groups.healthy(datacenter) == usize::from(me)
+        let is_self_healthy = self.get(SELF).is_some_and(Member::is_healthy);
+        self.groups.healthy(datacenter) == usize::from(is_self_healthy)
     }
 
     /// Number of healthy members, the local node included.
@@ -379,6 +379,7 @@ impl Members {
         Duration::from_secs_f64(millis / 1000.0)
     }
 
+    /// Adds `by` to the number of members with a status.
     fn count(&mut self, status: Status, by: isize) {
         let count = &mut self.counts[status as usize];
         *count = count.checked_add_signed(by).invariant("each member was counted").unwrap_or(0);
@@ -411,6 +412,7 @@ impl Members {
         Some(*deaths.select_nth_unstable(place).1)
     }
 
+    /// Adds a member to the indexes whose keys can change: short id and address.
     fn index(&mut self, id: MemberId) {
         self.short_ids.insert(&self.slots, id, |member| &member.short_id);
         self.addresses.insert(&self.slots, id, Member::at);

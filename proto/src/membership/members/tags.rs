@@ -48,7 +48,7 @@ impl Tags {
             return Self::default();
         }
         let mut bytes = version.max(1).to_le_bytes().to_vec();
-        let groups_pair = Some(("", groups)).filter(|_| !groups.is_empty());
+        let groups_pair = (!groups.is_empty()).then_some(("", groups));
         let pairs = map.iter().map(|(key, value)| (&**key, &**value));
         for (key, value) in groups_pair.into_iter().chain(pairs) {
             // The limit on tags (api::rules) is far below that of the lengths.
@@ -89,6 +89,7 @@ pub(crate) fn version_of(bytes: Option<&[u8]>) -> u32 {
     bytes.and_then(<[u8]>::first_chunk).copied().map_or(0, u32::from_le_bytes)
 }
 
+/// Decodes the pairs that follow the version. Returns `None` if one is truncated or not UTF-8.
 fn decode(bytes: &[u8]) -> Option<BTreeMap<String, String>> {
     let (mut fields, mut map) = (Reader::new(bytes.get(VERSION_BYTES..)?), BTreeMap::new());
     while !fields.rest().is_empty() {

@@ -18,10 +18,10 @@ use crate::wire::report::to_stream;
 use crate::wire::roles::{ROLES_REQUEST, RoleRecord};
 
 /// Maximum number of requests in flight.
-const REQUESTS: usize = 8;
+const MAX_REQUESTS: usize = 8;
 /// Minimum interval between two requests to a member. It doubles with each failure.
 const INTERVAL: Duration = Duration::from_millis(50);
-const DOUBLINGS: u32 = 6;
+const MAX_DOUBLINGS: u32 = 6;
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What this node knows of the roles of one member.
@@ -45,9 +45,10 @@ impl MemberRoles {
 
     /// Returns the name of each group once.
     pub(crate) fn names(&self) -> impl Iterator<Item = &Arc<str>> {
-        let is_new =
-            |name: &&Arc<str>| self.record.as_ref().is_none_or(|it| !it.contains_key(*name));
-        let tagged = self.tagged.iter().flat_map(|roles| roles.keys()).filter(is_new);
+        let is_only_tagged = |name: &&Arc<str>| {
+            self.record.as_ref().is_none_or(|record| !record.contains_key(*name))
+        };
+        let tagged = self.tagged.iter().flat_map(|roles| roles.keys()).filter(is_only_tagged);
         self.record.iter().flat_map(|roles| roles.keys()).chain(tagged)
     }
 }
@@ -95,14 +96,14 @@ impl Context {
         let tag = member.tags.groups();
         // A record is obsolete once the tag is complete again, or the member has restarted.
         let fetched = self.roles.others.get(&id);
-        let fetched =
-            fetched.filter(|it| tag.is_incomplete && it.instance == member.identity.instance);
+        let fetched = fetched
+            .filter(|source| tag.is_incomplete && source.instance == member.identity.instance);
         let record = if id == SELF {
             Some(&self.roles.own)
         } else {
-            fetched.and_then(|it| it.record.as_ref()).map(|record| &record.roles)
+            fetched.and_then(|source| source.record.as_ref()).map(|record| &record.roles)
         };
-        let is_current = id == SELF || fetched.is_some_and(|it| it.is_current(member));
+        let is_current = id == SELF || fetched.is_some_and(|source| source.is_current(member));
         MemberRoles {
             record: record.cloned(),
             tagged: (!is_current).then(|| Arc::clone(&tag.roles)),
@@ -158,7 +159,8 @@ impl Context {
 
     /// Fetches the roles of a member that has changed, if its tag lacks some.
     pub(crate) fn follow_roles(&mut self, now: Time, id: MemberId) {
-        let member = self.members.get(id).filter(|it| id != SELF && it.tags.groups().is_incomplete);
+        let member =
+            self.members.get(id).filter(|member| id != SELF && member.tags.groups().is_incomplete);
         let Some(instance) = member.map(|member| member.identity.instance) else {
             return self.roles.remove(id);
         };
@@ -174,8 +176,10 @@ impl Context {
         let in_flight =
             self.roles.others.values().filter(|source| source.request.is_some()).count();
         let outdated = self.roles.others.iter().filter_map(|(id, source)| {
-            let member =
-                self.members.get(*id).filter(|it| it.is_healthy() && !source.is_current(it))?;
+            let member = self
+                .members
+                .get(*id)
+                .filter(|member| member.is_healthy() && !source.is_current(member))?;
             source
                 .request
                 .is_none()
@@ -183,7 +187,8 @@ impl Context {
         });
         let mut outdated: Vec<_> = outdated.collect();
         outdated.compact_sort();
-        for (at, id, to, short_id) in outdated.into_iter().take(REQUESTS.saturating_sub(in_flight))
+        for (at, id, to, short_id) in
+            outdated.into_iter().take(MAX_REQUESTS.saturating_sub(in_flight))
         {
             if at > now {
                 return self.timers.arm(at, MembershipTimer::Roles);
@@ -210,7 +215,8 @@ impl Context {
     /// Handles the record of a member, or `None` if the request has failed.
     pub(crate) fn on_role_record(&mut self, now: Time, id: MemberId, record: Option<RoleRecord>) {
         if let Some(source) = self.roles.others.get_mut(&id) {
-            source.failures = if record.is_some() { 0 } else { DOUBLINGS.min(source.failures + 1) };
+            source.failures =
+                if record.is_some() { 0 } else { MAX_DOUBLINGS.min(source.failures + 1) };
             source.request = None;
             source.next_request = now + INTERVAL * (1 << source.failures);
             if record.is_some() {
