@@ -69,7 +69,7 @@ pub(crate) struct Context {
     pub(crate) transmits: VecDeque<Transmit>,
     /// Memory of datagrams that were sent.
     pub(crate) spare: Spare,
-    /// Outputs for the host program.
+    /// Outputs for the application.
     pub(crate) notices: VecDeque<Notice>,
 
     /// Difference between the wall clock and the engine's clock.
@@ -177,6 +177,7 @@ impl Context {
         Duration::from_micros(self.below(bound.as_micros() as u64))
     }
 
+    /// Shuffles with the engine's random numbers (Fisher-Yates).
     pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             let other = self.below(last as u64 + 1);
@@ -242,12 +243,10 @@ impl Context {
 
     /// Schedules a gossip round for this time, unless an earlier one is scheduled.
     pub(crate) fn schedule_gossip_at(&mut self, at: Time) {
-        if self.timers.when(MembershipTimer::Gossip).is_none_or(|armed| at < armed) {
-            self.timers.arm(at, MembershipTimer::Gossip);
-        }
+        self.timers.arm_by(at, MembershipTimer::Gossip);
     }
 
-    /// Publishes an event to the host program.
+    /// Publishes an event to the application.
     pub(crate) fn emit(&mut self, event: Event) {
         self.notices.push_back(Notice::Event(event));
     }
@@ -288,7 +287,7 @@ impl Context {
         Some(transmit)
     }
 
-    /// A snapshot of a member for the host program.
+    /// A snapshot of a member for the application.
     pub(crate) fn node(&self, id: MemberId) -> Option<Arc<Node>> {
         self.members.snapshot(id, self.updates.left(id)).map(Arc::new)
     }

@@ -30,7 +30,7 @@ impl Ticket {
     /// Returns the ticket of a request that the engine itself sends. The application numbers its calls
     /// from 0, so none has the same ticket.
     pub(crate) const fn of_engine(ctx: &mut Context) -> Self {
-        Self(ctx.next_token() | 1 << 63)
+        Self(ctx.next_token() | (1 << 63))
     }
 }
 

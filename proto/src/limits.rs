@@ -171,8 +171,8 @@ pub const GROUP_STALLED: Duration = Duration::from_secs(5);
 pub const GROUP_TURN: Duration = Duration::from_secs(2);
 /// Time after which a connection of a group is closed if it carries nothing.
 pub const GROUP_IDLE: Duration = Duration::from_secs(60);
-/// The same, if the connections of groups take more than half of the file descriptors that the process
-/// may have.
+/// Replaces [`GROUP_IDLE`] if the connections of groups take more than half of the file descriptors
+/// that the process may have.
 pub const GROUP_BRIEFLY_IDLE: Duration = Duration::from_secs(5);
 /// Maximum number of published messages that wait for the engine thread. A program that is further ahead
 /// passes them to the engine itself.
@@ -275,7 +275,8 @@ pub(crate) const PROMISED_REGISTERS: usize = 16_000;
 pub const REGISTER_ROWS: usize = 2 * REGISTERS;
 /// Maximum number of open calls for tasks and locks on one node, including the locks that it holds.
 pub const RUN_CALLS: usize = 4096;
-/// The same with the further calls that only tasks and jobs may open, so that the waiters for a lock cannot displace them.
+/// Maximum number of open calls, including those that only tasks and jobs may open, so that the
+/// waiters for a lock cannot displace them.
 pub(crate) const ALL_RUN_CALLS: usize = RUN_CALLS + 1024;
 /// Number of the latest runs, and of the latest locks, whose end a node can write again if the store loses it.
 pub(crate) const RECENT_ENDS: usize = 256;

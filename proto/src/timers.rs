@@ -183,6 +183,7 @@ pub(crate) struct Timers {
 }
 
 impl Timers {
+    /// Sets a timer, and replaces its earlier deadline.
     pub(crate) fn arm(&mut self, at: Time, timer: impl Into<Timer>) {
         let timer = timer.into();
         self.serial += 1; // timers with equal deadlines fire in the order in which they were set
@@ -221,6 +222,7 @@ impl Timers {
         self.armed.get(&timer.into()).map(|(at, _)| *at)
     }
 
+    /// Returns the earliest deadline, or [`Time::NEVER`].
     pub(crate) fn next(&self) -> Time {
         self.queue.first().map_or(Time::NEVER, |(at, ..)| *at)
     }
@@ -229,6 +231,7 @@ impl Timers {
         self.queue.len()
     }
 
+    /// Removes and returns the earliest timer if it is due.
     pub(crate) fn pop_due(&mut self, now: Time) -> Option<Timer> {
         if self.next() > now {
             return None;

@@ -100,6 +100,7 @@ impl ArbiterKind {
 fn has_libpq_keywords(text: &str) -> bool {
     let Some((before_last_value, _)) = text.rsplit_once('=') else { return false };
     let is_url = text.split('=').next().is_some_and(|start| start.contains(':'));
+    // A keyword is the last word before an `=`.
     let mut names =
         before_last_value.split('=').filter_map(|part| part.split_whitespace().next_back());
     !is_url && names.any(|name| matches!(name, "host" | "hostaddr" | "dbname" | "user" | "service"))

@@ -386,6 +386,8 @@ impl Config {
         Self::default()
     }
 
+    /// Stores a value without checking it. If it had quotes or white space around it, the original
+    /// text is kept too.
     fn insert(&mut self, name: &'static str, text: &str) {
         let value = value_of(name, text);
         self.values.insert(name, value.to_owned());
@@ -408,7 +410,7 @@ impl Config {
         let mut config = Self::new();
         for key in ALL_CONFIG_KEYS {
             let text = read_environment(&config.environment, key)
-                .map_err(|it| it.with_cause(Cause::Key(key.name)))?;
+                .map_err(|error| error.with_cause(Cause::Key(key.name)))?;
             if let Some(text) = text {
                 config.values.insert(key.name, text);
                 config.wrapped.extend(
@@ -486,6 +488,7 @@ impl Config {
         Ok(check(key, &text)?.into_bytes().into())
     }
 
+    /// Returns the value of a key from code, or else from the environment.
     fn given_text(&self, key: &ConfigKey) -> Result<Option<String>> {
         match self.values.get(key.name) {
             Some(text) => Ok(Some(text.clone())),
@@ -555,7 +558,7 @@ impl Config {
     /// Like [`resolve_all`](Self::resolve_all), but returns only the keys of version 0.1.0.
     ///
     /// # Errors
-    /// The same as those of `resolve_all`.
+    /// Those of `resolve_all`.
     pub fn resolve(&self) -> Result<Settings> {
         self.resolve_all().map(|settings| settings.base)
     }
@@ -695,7 +698,8 @@ pub fn find(name: &str) -> Result<&'static ConfigKey> {
     ALL_CONFIG_KEYS.iter().find(|key| key.name == name).ok_or_else(|| unknown(name))
 }
 
-/// Returns the value in a text that was given for a key.
+/// Returns the value in a text that was given for a key, without quotes and white space. Metadata
+/// stays as it is.
 fn value_of<'a>(name: &str, text: &'a str) -> &'a str {
     if name == META { text } else { bare(text) }
 }
@@ -713,6 +717,7 @@ fn read_environment(environment: &Environment, key: &ConfigKey) -> Result<Option
     key.canonical_text(bare(&text)).map(Some).ok_or_else(|| refused(key, &label, &text))
 }
 
+/// Returns the text of a key's variable if it has quotes or white space around it.
 fn wrapped_variable(environment: &Environment, key: &ConfigKey) -> Option<Zeroizing<String>> {
     let text = environment.read(key).ok()??.text;
     (bare(&text) != *text).then_some(text)
@@ -749,6 +754,7 @@ fn resolved<T: Setting>(name: &str, text: impl Fn(&ConfigKey) -> Result<String>)
     parsed(key, &text(key)?)
 }
 
+/// Returns the error for a value that is not accepted. It hides secrets.
 fn refused(key: &ConfigKey, name: &str, text: &str) -> Error {
     let (value, accepts) = (if key.secret { "(hidden)" } else { text }, key.accepts);
     // A value can be of any length. The message shows only its beginning.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
-use zeroize::Zeroizing;
+use zeroize::{Zeroize, Zeroizing};
 
 use super::config::ConfigKey;
 use super::error::{Result, invalid};
@@ -43,13 +43,15 @@ pub struct Environment {
 const PREFIXES: [&str; 4] = ["SEAFOAM_", "PG", "SSL_CERT_", "KUBERNETES_SERVICE_"];
 
 impl Environment {
+    /// Stores how a runtime's copy differs from the variables of the process, for those that
+    /// seafoam reads.
     pub(super) fn with_copy(copy: Vec<(String, String)>) -> Self {
         let own_names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
         let mut differences: BTreeMap<_, _> = own_names.map(|name| (name, None)).collect();
         differences.extend(copy.into_iter().map(|(name, text)| (name, Some(Zeroizing::new(text)))));
         differences.retain(|name, text| {
-            let unmarked = name.trim_start_matches('\u{feff}');
-            PREFIXES.iter().any(|prefix| unmarked.starts_with(prefix))
+            let without_bom = name.trim_start_matches('\u{feff}');
+            PREFIXES.iter().any(|prefix| without_bom.starts_with(prefix))
                 && std::env::var(name).ok().map(Zeroizing::new) != *text
         });
         Self { differences, prefers_copy: true }
@@ -121,7 +123,7 @@ impl Environment {
         match value.into_string().map(Zeroizing::new) {
             Ok(text) => Ok(Some(Variable { name, text })),
             Err(value) => {
-                drop(Zeroizing::new(OsString::into_encoded_bytes(value)));
+                value.into_encoded_bytes().zeroize(); // it may be a secret
                 refused(format!("{} is refused: its value is not UTF-8", label(key, &name)))
             }
         }

@@ -362,10 +362,12 @@ impl EventKinds {
         if bits == 0 { Self::ALL } else { Self::with_bits(bits) }
     }
 
+    /// Adds `lagged` and `closed`, which every reader gets, and remembers whether `lagged` was
+    /// selected.
     const fn with_bits(bits: u32) -> Self {
         let lagged = Self::bit(EventKind::Lagged);
         let selected = if bits & lagged == 0 { 0 } else { Self::SELECTS_LAGGED };
-        Self(bits & !Self::SELECTS_LAGGED | selected | lagged | Self::bit(EventKind::Closed))
+        Self((bits & !Self::SELECTS_LAGGED) | selected | lagged | Self::bit(EventKind::Closed))
     }
 
     /// Returns whether [`EventKind::Lagged`] was selected, by its name or with all kinds. Only such a

@@ -52,11 +52,13 @@ impl<'event> FlatEvent<'event> {
         put(&mut self.number, number.into());
     }
 
+    /// Stores a small value in `status`, or in `previous` if it is the second one.
     fn word(&mut self, word: impl Into<i32>) {
         let is_first = self.status.is_none();
         put(if is_first { &mut self.status } else { &mut self.previous }, word.into());
     }
 
+    /// Stores a text. A second one makes a pair with the first.
     fn text(&mut self, text: &'event str) {
         if let Some(FlatText::Bytes(first)) = self.text {
             self.text = Some(FlatText::Pair(first, text.as_bytes()));

@@ -41,8 +41,13 @@ impl LighthouseEntry {
     /// Returns the text of the entry. [`parse`](Self::parse) accepts it.
     #[must_use]
     pub fn render(&self) -> String {
-        let named = self.host.parse::<SocketAddr>().is_ok_and(|at| at.to_string() == self.name);
-        let entry = if named { self.host.clone() } else { format!("{}={}", self.name, self.host) };
+        let is_named_by_address =
+            self.host.parse::<SocketAddr>().is_ok_and(|at| at.to_string() == self.name);
+        let entry = if is_named_by_address {
+            self.host.clone()
+        } else {
+            format!("{}={}", self.name, self.host)
+        };
         match self.datacenter {
             Some(number) => format!("{entry}@{number}"),
             None => entry,
@@ -56,8 +61,8 @@ impl LighthouseEntry {
         let mut entries: Vec<_> =
             items.iter().map(|item| Self::parse(item.as_ref())).collect::<Option<_>>()?;
         entries.compact_sort();
-        let twice = entries.windows(2).any(|pair| pair[0].name == pair[1].name);
-        (!twice).then_some(entries)
+        let has_duplicate = entries.windows(2).any(|pair| pair[0].name == pair[1].name);
+        (!has_duplicate).then_some(entries)
     }
 }
 

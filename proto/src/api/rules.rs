@@ -14,6 +14,8 @@ use crate::limits::{META_BYTES, TAGS_AND_META_BYTES, TAGS_BYTES};
 use crate::secure::LONG_OVERHEAD_BYTES;
 use crate::wire::{Candidacy, SHORT_NAME_BYTES};
 
+/// Rejects combinations of settings that are insecure, contradict each other, or do not fit a
+/// datagram.
 pub(super) fn check(settings: &Settings) -> Result<()> {
     let listen = settings.listen_ip;
     let keyless = !has_keys(settings);
@@ -43,15 +45,20 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
             "multicast_address = {group} and listen_ip = {listen} are of different address families"
         )));
     }
+    check_datagram_size(settings)?;
+    check_lighthouses(settings)
+}
+
+/// Checks that the longest broadcast, and the tags, each fit into one datagram.
+fn check_datagram_size(settings: &Settings) -> Result<()> {
     let plain = BROADCAST_OVERHEAD_BYTES + long_name_bytes(settings);
     let overhead = plain + seal_bytes(settings);
     if settings.max_broadcast_bytes + overhead > settings.max_datagram_bytes {
         let most = |overhead| settings.max_datagram_bytes.saturating_sub(overhead);
-        let without_keys = match most(plain) {
-            most if !keyless && most >= settings.max_broadcast_bytes => {
-                format!(" with keys, which take {SEAL_BYTES} bytes of each datagram")
-            }
-            _ => String::new(),
+        let keys_hint = if has_keys(settings) && most(plain) >= settings.max_broadcast_bytes {
+            format!(" with keys, which take {SEAL_BYTES} bytes of each datagram")
+        } else {
+            String::new()
         };
         return Err(invalid(format!(
             "max_broadcast_bytes = {} does not fit max_datagram_bytes = {}: it takes at most {}{}; or set \
@@ -59,7 +66,7 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
             settings.max_broadcast_bytes,
             settings.max_datagram_bytes,
             most(overhead),
-            without_keys,
+            keys_hint,
             settings.max_broadcast_bytes + overhead,
         )));
     }
@@ -71,7 +78,7 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
             settings.max_datagram_bytes as usize - overhead,
         )));
     }
-    check_lighthouses(settings)
+    Ok(())
 }
 
 /// Rejects settings with which something else than the arbiter could decide too.
@@ -163,9 +170,9 @@ fn check_lighthouses(settings: &Settings) -> Result<()> {
             entries.len()
         )));
     }
-    let unplaced = entries.iter().find(|entry| entry.datacenter.is_none());
+    let without_datacenter = entries.iter().find(|entry| entry.datacenter.is_none());
     if settings.leader_scope == LeaderScope::Datacenter
-        && let Some(entry) = unplaced
+        && let Some(entry) = without_datacenter
     {
         return Err(invalid(format!(
             "leader_scope = datacenter needs the datacenter of each lighthouse: {:?} in lighthouses \
@@ -190,12 +197,12 @@ pub fn check_own_lighthouse(
     if entries.is_empty() {
         return Ok(());
     }
-    let is_here =
+    let has_address_under_other_name =
         |entry: &&LighthouseEntry| entry.host.parse() == Ok(address) && entry.name != name;
-    if let Some(entry) = entries.iter().find(is_here) {
+    if let Some(entry) = entries.iter().find(has_address_under_other_name) {
         let listed = &entry.name;
         // A node without a configured name uses its address as name.
-        let but = if name == address.to_string() {
+        let remedy = if name == address.to_string() {
             format!("but this node has no name: set `name` to {listed}")
         } else {
             format!(
@@ -204,7 +211,7 @@ pub fn check_own_lighthouse(
             )
         };
         return Err(invalid(format!(
-            "lighthouses has this node's address {address} under the name {listed:?}, {but}"
+            "lighthouses has this node's address {address} under the name {listed:?}, {remedy}"
         )));
     }
     let listed = entries.iter().find(|entry| entry.name == name);
@@ -243,8 +250,9 @@ pub fn tags_text(tags: &std::collections::BTreeMap<String, String>) -> Result<St
             TAGS_BYTES
         )));
     }
-    let back = Setting::parse(&text, &Accepts::Tags(TAGS_BYTES));
-    if back.as_ref() != Some(tags) {
+    // The text form represents the tags only if parsing it returns them.
+    let parsed = Setting::parse(&text, &Accepts::Tags(TAGS_BYTES));
+    if parsed.as_ref() != Some(tags) {
         return Err(invalid(format!(
             "tags {text:?}: keys must not be empty, contain = or a comma, or begin or end with \
              white space or quotes; values must not contain a comma"

@@ -56,44 +56,49 @@ pub fn suggestion(name: &str, names: &[&'static str]) -> String {
 
 /// Returns the names closest to a misspelled one, or nothing if more than two are equally close.
 pub fn closest(name: &str, names: &[&'static str]) -> Vec<&'static str> {
-    let wanted = words(name);
-    let synonym = SYNONYMS.iter().find(|(_, others)| others.split(' ').any(|it| it == wanted));
-    if let Some(known) = synonym.and_then(|(key, _)| names.iter().find(|it| words(it) == *key)) {
+    let wanted = snake_case(name);
+    let synonym =
+        SYNONYMS.iter().find(|(_, others)| others.split(' ').any(|other| other == wanted));
+    if let Some(known) =
+        synonym.and_then(|(key, _)| names.iter().find(|known| snake_case(known) == *key))
+    {
         return vec![known];
     }
-    let costs = names.iter().filter_map(|known| Some((cost(&wanted, &words(known))?, *known)));
+    let costs =
+        names.iter().filter_map(|known| Some((distance(&wanted, &snake_case(known))?, *known)));
     let mut costs: Vec<_> = costs.collect();
     costs.compact_sort();
     let least = costs.first().map(|(cost, _)| *cost);
     let best = costs.iter().filter(|(cost, _)| Some(*cost) == least).map(|(_, name)| *name);
-    Some(best.collect()).filter(|best: &Vec<_>| best.len() <= 2).unwrap_or_default()
+    let best: Vec<_> = best.collect();
+    if best.len() <= 2 { best } else { Vec::new() }
 }
 
 /// Returns the distance between a name and a known one, or `None` if they have too little in
 /// common. A name that consists of words of the known name (`port` for `listen_port`) is the most
 /// distant match.
-fn cost(name: &str, known: &str) -> Option<usize> {
-    let letters = strsim::osa_distance(name, known);
-    if letters <= (name.chars().count() / 3).clamp(1, 3) {
-        return Some(letters);
+fn distance(name: &str, known: &str) -> Option<usize> {
+    let edits = strsim::osa_distance(name, known);
+    if edits <= (name.chars().count() / 3).clamp(1, 3) {
+        return Some(edits);
     }
-    let of_known = |word: &str| known.split('_').any(|other| other == word);
-    (name.len() > 2 && name.split('_').all(of_known)).then_some(usize::MAX)
+    let is_word_of_known = |word: &str| known.split('_').any(|other| other == word);
+    (name.len() > 2 && name.split('_').all(is_word_of_known)).then_some(usize::MAX)
 }
 
 /// Converts a name to lower case with underscores and without the prefix of environment variables:
 /// `listenPort`, `SEAFOAM_LISTEN_PORT` and `listen-port` become `listen_port`.
-fn words(name: &str) -> String {
-    let mut made = String::new();
-    let mut after_small = false;
-    for each in name.chars().take(80) {
-        if each.is_uppercase() && after_small {
-            made.push('_');
+fn snake_case(name: &str) -> String {
+    let mut converted = String::new();
+    let mut follows_lowercase = false;
+    for character in name.chars().take(80) {
+        if character.is_uppercase() && follows_lowercase {
+            converted.push('_');
         }
-        after_small = each.is_lowercase() || each.is_numeric();
-        made.extend(if each == '-' { '_' } else { each }.to_lowercase());
+        follows_lowercase = character.is_lowercase() || character.is_numeric();
+        converted.extend(if character == '-' { '_' } else { character }.to_lowercase());
     }
-    made.strip_prefix("seafoam_").map(str::to_owned).unwrap_or(made)
+    converted.strip_prefix("seafoam_").map(str::to_owned).unwrap_or(converted)
 }
 
 #[cfg(test)]

@@ -130,7 +130,7 @@ macro_rules! whole_numbers {
             fn parse(text: &str, accepts: &Accepts) -> Option<Self> {
                 let number: u64 = text.trim().parse().ok()?;
                 let Accepts::Range(low, high) = *accepts else { return None };
-                (low..=high).contains(&number).then(|| Self::try_from(number).ok())?
+                if (low..=high).contains(&number) { Self::try_from(number).ok() } else { None }
             }
             fn render(&self) -> String {
                 self.to_string()
@@ -238,7 +238,7 @@ impl Setting for IpAddr {
 impl Setting for Vec<String> {
     fn parse(text: &str, accepts: &Accepts) -> Option<Self> {
         let items: Self = list_items(text).map(str::to_owned).collect();
-        let (most, sound) = if let Accepts::Lighthouses(most) = *accepts {
+        let (most, is_valid) = if let Accepts::Lighthouses(most) = *accepts {
             (most, LighthouseEntry::parse_all(&items).is_some())
         } else {
             let Accepts::Hosts(most) = *accepts else { return None };
@@ -246,7 +246,7 @@ impl Setting for Vec<String> {
                 |item: &String| split_host(item).is_some() || SeedSource::parse(item).is_some();
             (most, items.iter().all(is_seed))
         };
-        (items.len() <= most && sound).then_some(items)
+        (items.len() <= most && is_valid).then_some(items)
     }
     fn render(&self) -> String {
         self.join(",")
@@ -260,7 +260,7 @@ impl Setting for KeyList {
     }
     fn render(&self) -> String {
         let texts = self.0.iter().map(|key| key.secret_text().to_string());
-        Vec::from_iter(texts).join(",")
+        texts.collect::<Vec<_>>().join(",")
     }
 }
 
@@ -269,7 +269,7 @@ impl Setting for Vec<u8> {
         list_items(text).map(|item| item.parse().ok().filter(|number| *number != 255)).collect()
     }
     fn render(&self) -> String {
-        Vec::from_iter(self.iter().map(u8::to_string)).join(",")
+        self.iter().map(u8::to_string).collect::<Vec<_>>().join(",")
     }
 }
 
@@ -286,19 +286,20 @@ impl Setting for BTreeMap<String, String> {
             Some((bare(key).to_owned(), quoted(value).unwrap_or(value).to_owned()))
         };
         let pairs: Self = items.iter().map(pair).collect::<Option<_>>()?;
-        let sound = pairs.len() == items.len() && !pairs.contains_key("");
-        (sound && text.len() <= most).then_some(pairs)
+        // Fewer pairs than items mean a duplicate key. The empty key is reserved for the groups.
+        let is_valid = pairs.len() == items.len() && !pairs.contains_key("");
+        (is_valid && text.len() <= most).then_some(pairs)
     }
 
     /// Adds quotes to values that would lose white space or quotes of their own when they are
     /// parsed.
     fn render(&self) -> String {
         let pair = |(key, value): (&String, &String)| {
-            let kept =
+            let needs_no_quotes =
                 trimmed(value) == value && quoted(value).is_none() && !value.contains(LINE_ENDS);
-            if kept { format!("{key}={value}") } else { format!("{key}=\"{value}\"") }
+            if needs_no_quotes { format!("{key}={value}") } else { format!("{key}=\"{value}\"") }
         };
-        Vec::from_iter(self.iter().map(pair)).join(",")
+        self.iter().map(pair).collect::<Vec<_>>().join(",")
     }
 }
 
@@ -361,11 +362,12 @@ pub fn split_host(text: &str) -> Option<(&str, Option<u16>)> {
         Some((host, port)) => (host, Some(port_of(port)?)),
         None => (text, None),
     };
+    // Digits and dots must form an IPv4 address, so that a mistyped one is not taken for a name.
     let all_numeric = host.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
-    let named = (1..=253).contains(&host.len())
+    let is_valid_host = (1..=253).contains(&host.len())
         && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
         && (!all_numeric || host.parse::<Ipv4Addr>().is_ok());
-    named.then_some((host, port))
+    is_valid_host.then_some((host, port))
 }
 
 /// Argument of a typed setter. It converts from the type of the key, and from its text.

@@ -19,7 +19,7 @@ pub struct FramePath<'a> {
     now: Time,
 }
 
-/// Returns the lengths of the other outputs that groups can reach.
+/// Returns the lengths of the output queues that the driver does not poll after these inputs.
 fn other_outputs(engine: &Engine) -> [usize; 4] {
     let (ctx, work) = (&engine.membership.ctx, &engine.coordination.work.outputs);
     let leases = work.leases.as_ref().map_or(0, Vec::len);
@@ -54,6 +54,7 @@ impl FramePath<'_> {
     /// See [`Engine::group_frames_written`].
     pub fn frames_written(&mut self, token: u64) {
         self.engine.messaging.groups.written(ConnectionId(token));
+        // Continuing a leave here could cause other outputs, so a timer does it.
         if self.engine.messaging.groups.iter().any(Group::is_leaving) {
             self.engine.membership.ctx.timers.arm_by(self.now, Timer::LeaveGroups);
         }

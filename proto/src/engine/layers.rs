@@ -47,6 +47,7 @@ impl Layers for UpperLayers<'_> {
         } else if let MembershipEvent::Silent(id) = event
             && membership.is_at_rest(self)
         {
+            // The network may be cut, and a cluster at rest would probe the voters only much later.
             let lighthouses = self.coordination.lighthouses_to_confirm(membership, id);
             self.probe_all(membership, now, lighthouses, ProbeKind::Confirm);
         }
@@ -99,7 +100,9 @@ impl Layers for UpperLayers<'_> {
 
     fn on_keys_changed(&mut self, keys: &KeyList) {
         // The kernel lock excludes the nodes that have any of the present keys.
-        self.coordination.machine.iter_mut().for_each(|machine| machine.set_keys(keys));
+        if let Some(machine) = &mut self.coordination.machine {
+            machine.set_keys(keys);
+        }
         self.coordination.claims.are_marks_stale = true;
     }
 
@@ -110,6 +113,8 @@ impl Layers for UpperLayers<'_> {
         outgoing: Piggyback<'_>,
         packet: &mut PacketWriter<'_>,
     ) {
+        // In a large cluster at rest, beacons and announcements come from the hubs, so PINGs and
+        // heartbeats omit them.
         let relies_on_hub = outgoing.is_probe
             && !outgoing.is_response
             && self.coordination.has_hub(membership)

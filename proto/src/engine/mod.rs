@@ -161,16 +161,12 @@ impl Engine {
     /// Returns the counters and gauges of the engine. Those of the runtime are 0.
     #[must_use]
     pub fn stats(&self) -> Stats {
+        let wills = self.coordination.wills.as_ref();
         Stats {
             messages_waiting: self.messaging.unicast.waiting() as u64,
             broadcast_queue: self.messaging.broadcasts.queue.len() as u64,
             group_members_stuck: self.messaging.groups.stuck().count() as u64,
-            will_deposited: self
-                .coordination
-                .wills
-                .as_ref()
-                .is_some_and(|it| it.own.has_custodian())
-                .into(),
+            will_deposited: wills.is_some_and(|wills| wills.own.has_custodian()).into(),
             ..self.membership.stats()
         }
     }
@@ -181,6 +177,7 @@ impl Engine {
         let earlier = membership.replace_settings(settings);
         coordination.defer_retirement(&mut membership.ctx, now);
         let before = membership.ctx.me().candidacy;
+        // `seeks` follows the application's calls, not a setting.
         let candidacy = Candidacy { seeks: before.seeks, ..membership.ctx.settings.candidacy() };
         if before != candidacy {
             coordination.set_candidacy(membership, now, candidacy);
@@ -216,7 +213,8 @@ impl Engine {
         self.membership.ctx.members.with_name(name).map(Member::record)
     }
 
-    /// Applies the keys that `Settings` lacks. The driver calls this before any input.
+    /// Applies the settings that the released type `Settings` lacks. The driver calls this before
+    /// any input.
     pub(crate) fn apply_later_settings(&mut self, settings: &AllSettings) {
         self.membership.use_later_settings(settings);
 

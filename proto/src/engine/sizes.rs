@@ -20,7 +20,7 @@ const FILL_WARNING_INTERVAL: Duration = Duration::from_secs(600);
 /// Limits of the remaining timers: of key surveys and links, those that exist once, and those of
 /// announcements, of which two per second are answered within the longest probe interval of a
 /// minute.
-const OTHERS: usize = limits::SURVEYS + limits::LINKS + 10 + 128;
+const OTHER_TIMERS: usize = limits::SURVEYS + limits::LINKS + 10 + 128;
 
 /// Limits the warnings about each table that fills up.
 #[derive(Default)]
@@ -53,7 +53,7 @@ impl Engine {
     #[must_use]
     pub(crate) fn all_stats(&self) -> AllStats {
         let arbiter = self.coordination.arbiter.as_deref();
-        let (arbiter_requests, arbiter_failures) = arbiter.map_or((0, 0), |it| it.counts);
+        let (arbiter_requests, arbiter_failures) = arbiter.map_or((0, 0), |arbiter| arbiter.counts);
         let faults = self.link_faults();
         let without_udp = faults.iter().filter(|(_, fault)| !fault.is_severe()).count();
         AllStats {
@@ -88,16 +88,17 @@ impl Engine {
         .chain(self.maps.iter().flat_map(|maps| maps.fills()))
     }
 
+    /// Warns of each table that is nearly full, at most once per [`FILL_WARNING_INTERVAL`].
     pub(super) fn warn_of_full_tables(&mut self, now: Time) {
         if now < self.fill_warnings.next_check {
             return;
         }
         self.fill_warnings.next_check = now + FILL_CHECK_INTERVAL;
         // Filters first, so that an idle engine allocates nothing.
-        let fills = Vec::from_iter(self.iter_fills().filter(Fill::is_nearly_full));
+        let fills: Vec<_> = self.iter_fills().filter(Fill::is_nearly_full).collect();
         let mut muted = std::mem::take(&mut self.fill_warnings.muted);
         muted.retain(|(table, until)| {
-            now < *until && self.iter_fills().any(|it| it.table == *table)
+            now < *until && self.iter_fills().any(|fill| fill.table == *table)
         });
         for fill in fills {
             if muted.iter().all(|(table, _)| *table != fill.table) {
@@ -153,7 +154,7 @@ impl Engine {
                     + 2 * limits::ALL_RUN_CALLS
                     + messages
                     + 2 * requests
-                    + OTHERS,
+                    + OTHER_TIMERS,
             ),
         ];
         membership
@@ -171,7 +172,9 @@ impl Engine {
             self.membership.tunnels.blocked().filter_map(|address| members.by_address(address));
         let sender =
             self.membership.tunnels.blocked_sender.and_then(|address| members.by_address(address));
-        let mut faults = PagedMap::from_iter(sender.map(|id| (id, LinkFault::NoInboundUdp)));
+        // From the mildest fault to the worst, because a later entry replaces an earlier one.
+        let mut faults = PagedMap::new();
+        faults.extend(sender.map(|id| (id, LinkFault::NoInboundUdp)));
         faults.extend(blocked.map(|id| (id, LinkFault::NoUdp)));
         faults.extend(self.messaging.groups.unreachable().map(|id| (id, LinkFault::NoTcp)));
         faults.extend(self.membership.links.cut().map(|id| (id, LinkFault::Cut)));

@@ -14,6 +14,8 @@ impl Engine {
     /// Answers a TCP request that was read to its end. Returns `None` if the connection is to be
     /// closed without an answer.
     pub fn serve_stream(&mut self, now: Time, from: SocketAddr, request: &[u8]) -> Option<Vec<u8>> {
+        // With keys, the driver consumes the greeting. One that arrives here comes from a peer that
+        // encrypts, although this node does not.
         if Greeting::is_one(request) {
             self.membership.refuse_plain(now, from, DecodeError::Sealed);
             return None;
@@ -39,6 +41,7 @@ impl Engine {
 
     /// Handles the end of the TCP exchange with this token.
     pub fn handle_stream(&mut self, now: Time, token: u64, answer: Result<Vec<u8>, StreamFailure>) {
+        // Each component returns whether the token is one of its own. Table exchanges come last.
         if self.messaging.unicast.on_stream_ended(&mut self.membership.ctx, now, token, &answer) {
             return;
         }

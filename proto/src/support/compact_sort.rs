@@ -31,6 +31,7 @@ impl<T> CompactSort<T> for [T] {
     }
 }
 
+/// A slice with its comparison, without their types, so that `sort` is compiled only once.
 trait Items {
     fn compare(&self, one: usize, other: usize) -> Ordering;
     fn swap(&mut self, one: usize, other: usize);
@@ -51,12 +52,13 @@ fn sort(len: usize, items: &mut dyn Items) {
     let sources: &mut [usize] = if len <= SHORT {
         &mut std::array::from_fn::<_, SHORT, _>(|index| index)[..len]
     } else {
-        &mut Vec::from_iter(0..len)
+        &mut (0..len).collect::<Vec<_>>()
     };
     sources.sort_by(|one, other| items.compare(*one, *other));
     for start in 0..len {
         let mut target = start;
         loop {
+            // A finished position points to itself, so a later `start` skips its cycle.
             let source = std::mem::replace(&mut sources[target], target);
             if source == start {
                 break;
@@ -75,7 +77,7 @@ mod tests {
     fn it_has_the_result_of_the_stable_sort() {
         for (len, keys) in (0..4 * SHORT).flat_map(|len| [(len, 1), (len, 5), (len, 101)]) {
             let mut items =
-                Vec::from_iter((0..len).map(|index| ((index + len).pow(3) % keys, index)));
+                (0..len).map(|index| ((index + len).pow(3) % keys, index)).collect::<Vec<_>>();
             let mut expected = items.clone();
             items.compact_sort_by_key(|(key, _)| *key);
             expected.sort_by_key(|(key, _)| *key);

@@ -16,6 +16,7 @@ pub(crate) fn retransmit_limit(members: usize) -> u16 {
 pub(crate) struct GossipQueue {
     order: BTreeMap<(u16, u64), usize>,
     entries: BTreeMap<usize, GossipEntry>,
+    /// Number of calls of `begin` so far, from which the rank of an entry follows.
     begun: u64,
     oldest_first: bool,
 }
@@ -50,6 +51,7 @@ impl GossipQueue {
         self.entries.insert(key, entry);
     }
 
+    /// Cancels the remaining transmissions of `key`.
     pub(crate) fn end(&mut self, key: usize) {
         if let Some(entry) = self.entries.remove(&key) {
             self.order.remove(&(entry.sent, entry.rank));

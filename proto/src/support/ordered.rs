@@ -20,8 +20,9 @@ impl<K, V> Default for Ordered<K, V> {
 }
 
 impl<K: Ord + Copy + Into<u64>, V> Ordered<K, V> {
+    /// Returns the position of a key, or else where to insert it.
     fn find(&self, key: K) -> Result<usize, usize> {
-        // Keys are often consecutive.
+        // Keys are often consecutive. The distance from the first key is then the position.
         let distance = self.row.front().map(|(first, _)| key.into().wrapping_sub((*first).into()));
         if let Some(place) = distance.and_then(|distance| usize::try_from(distance).ok())
             && self.row.get(place).is_some_and(|(found, _)| *found == key)
@@ -70,13 +71,13 @@ impl<K: Ord + Copy + Into<u64>, V> Ordered<K, V> {
         self.shrink();
     }
 
-    /// Removes and returns the entries whose value `goes`, in the order of their keys.
-    pub(crate) fn take_out(&mut self, goes: impl Fn(&V) -> bool) -> Vec<(K, V)> {
-        if !self.values().any(&goes) {
+    /// Removes and returns the entries whose value is selected, in the order of their keys.
+    pub(crate) fn take_out(&mut self, is_selected: impl Fn(&V) -> bool) -> Vec<(K, V)> {
+        if !self.values().any(&is_selected) {
             return Vec::new();
         }
         let all = std::mem::take(&mut self.row);
-        let (gone, kept) = all.into_iter().partition(|(_, value)| goes(value));
+        let (gone, kept) = all.into_iter().partition(|(_, value)| is_selected(value));
         self.row = kept;
         Vec::from(gone)
     }

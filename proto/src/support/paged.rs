@@ -78,6 +78,7 @@ impl<K, V> PagedMap<K, V> {
         }
     }
 
+    /// Takes the predicate as a trait object, so that the loop is not compiled for each closure.
     fn retain_dyn(&mut self, wanted: &mut dyn FnMut(&K, &mut V) -> bool) {
         self.len = 0;
         self.pages.retain_mut(|page| {
@@ -126,6 +127,7 @@ impl<K: Ord, V> PagedMap<K, V> {
         K: Borrow<Q>,
     {
         let Some(later) = self.pages.get(1..) else { return Err((0, 0)) };
+        // The last page whose first key is not above `key`, or else the first page.
         let page = later.partition_point(|page| page.row[0].0.borrow() <= key);
         match self.pages[page].find(key) {
             Ok(index) => Ok((page, index)),
@@ -210,7 +212,11 @@ impl<K: Ord, V> PagedMap<K, V> {
 
 /// Turns the end of a page into the start of the next one.
 fn wrapped<K, V>(pages: &[SortedMap<K, V>], (page, index): Position) -> Position {
-    if pages.get(page).is_some_and(|it| it.len() == index) { (page + 1, 0) } else { (page, index) }
+    if pages.get(page).is_some_and(|entries| entries.len() == index) {
+        (page + 1, 0)
+    } else {
+        (page, index)
+    }
 }
 
 pub(crate) struct Iter<'a, K, V> {
@@ -431,7 +437,7 @@ mod tests {
             assert!(map.pages.iter().all(|page| (1..=PAGE_ENTRIES).contains(&page.len())));
             if step % 100 == 0 {
                 assert!(map.iter_mut().eq(&mut tree) && map.clone().into_iter().eq(tree.clone()));
-                assert_eq!(map, PagedMap::from_iter(tree.clone()));
+                assert_eq!(map, tree.clone().into_iter().collect::<PagedMap<_, _>>());
             }
             most_pages = most_pages.max(map.pages.len());
             times_empty += usize::from(map.is_empty());

@@ -100,6 +100,7 @@ impl<K, V> SortedMap<K, V> {
         self.row.insert(place, entry);
     }
 
+    /// Frees memory once less than a quarter of it is used.
     fn shrink(&mut self) {
         let wanted = (self.row.len() * 2).max(KEPT_CAPACITY);
         if self.row.capacity() > wanted * 2 {

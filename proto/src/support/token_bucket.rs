@@ -23,18 +23,21 @@ impl WarningLimit {
     }
 }
 
+/// The bucket counts millionths of a token, so that each microsecond adds a whole number.
+const UNITS_PER_TOKEN: u64 = 1_000_000;
+
 /// A token bucket: `per_second` tokens are added each second, up to `burst`.
 pub(crate) struct TokenBucket {
-    tokens: u64,
-    most: u64,
+    units: u64,
+    max_units: u64,
     per_second: u64,
-    filled: Time,
+    refilled_at: Time,
 }
 
 impl TokenBucket {
     pub(crate) const fn new(now: Time, per_second: u32, burst: u32) -> Self {
-        let most = burst as u64 * 1_000_000;
-        Self { tokens: most, most, per_second: per_second as u64, filled: now }
+        let max_units = burst as u64 * UNITS_PER_TOKEN;
+        Self { units: max_units, max_units, per_second: per_second as u64, refilled_at: now }
     }
 
     /// Takes one token. Returns `false` if there is none.
@@ -44,15 +47,15 @@ impl TokenBucket {
 
     /// Takes one token if at least `left` tokens remain afterwards.
     pub(crate) fn take_above(&mut self, now: Time, left: u32) -> bool {
-        let micros = now.0.saturating_sub(self.filled.0);
-        self.filled = now;
-        self.tokens =
-            self.tokens.saturating_add(micros.saturating_mul(self.per_second)).min(self.most);
-        let has = self.tokens >= (u64::from(left) + 1) * 1_000_000;
-        if has {
-            self.tokens -= 1_000_000;
+        let micros = now.0.saturating_sub(self.refilled_at.0);
+        self.refilled_at = now;
+        self.units =
+            self.units.saturating_add(micros.saturating_mul(self.per_second)).min(self.max_units);
+        let has_token = self.units >= (u64::from(left) + 1) * UNITS_PER_TOKEN;
+        if has_token {
+            self.units -= UNITS_PER_TOKEN;
         }
-        has
+        has_token
     }
 }
 

@@ -34,6 +34,8 @@ impl Window {
     pub(crate) fn take(&mut self, number: u32) -> Seen {
         let newest = *self.newest.get_or_insert(number);
         if is_newer(number, newest) {
+            // The bits form a ring. Those that the window advances over still belong to old
+            // numbers.
             for passed in 0..number.wrapping_sub(newest).min(NUMBER_WINDOW) {
                 self.set(number.wrapping_sub(passed), false);
             }
@@ -51,7 +53,7 @@ impl Window {
         };
         let place = (number % NUMBER_WINDOW) as usize;
         let word = self.seen[place / 64];
-        newest.wrapping_sub(number) >= NUMBER_WINDOW || word & 1 << (place % 64) != 0
+        newest.wrapping_sub(number) >= NUMBER_WINDOW || word & (1 << (place % 64)) != 0
     }
 
     /// Sets the bit of a number and returns its old value.

@@ -65,6 +65,7 @@ impl Engine {
             .is_some_and(|arbiter| arbiter.identity.may_have_moved(now))
     }
 
+    /// Returns what is wrong with the arbiter, if anything.
     #[must_use]
     pub(crate) fn arbiter_trouble(&self) -> Option<ArbiterTrouble> {
         self.coordination.arbiter.as_ref()?.trouble(&self.membership.ctx)

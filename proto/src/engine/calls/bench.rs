@@ -42,7 +42,9 @@ impl Engine {
 pub fn age_engine(engine: &mut Engine, count: u32) {
     age_counters(&mut engine.membership, count);
     engine.messaging.broadcasts.age(count);
-    if let Some(voter) = engine.coordination.election.as_mut().and_then(|it| it.voter_mut()) {
+    if let Some(voter) =
+        engine.coordination.election.as_mut().and_then(|election| election.voter_mut())
+    {
         voter.acceptor.promised.counter = count;
     }
 }

@@ -9,7 +9,9 @@ impl Engine {
     ///
     /// An undecided claim is withdrawn. Messages are delivered, and a subscription, a write to a map or a key rotation continues.
     pub(crate) fn cancel_call(&mut self, now: Time, ticket: u64) {
-        self.maps.iter_mut().for_each(|maps| maps.cancel_waits(now, ticket));
+        if let Some(maps) = &mut self.maps {
+            maps.cancel_waits(now, ticket);
+        }
         let ticket = Ticket(ticket);
         self.messaging.groups.cancel(&mut self.membership.ctx, now, ticket);
         self.messaging.broadcasts.receipts.cancel(ticket);

@@ -1,4 +1,4 @@
-//! Descriptions of the processes behind members: the calls of the host program.
+//! Descriptions of the processes behind members: the calls of the application.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,6 +17,7 @@ impl Engine {
     pub fn set_about(&mut self, about: &About) {
         self.membership.descriptions.set_own(about);
         let me = self.membership.ctx.me();
+        // A node that is named by its address is easier to recognise by its host.
         let is_unnamed = me.identity.name.starts_with(&me.address.to_string());
         self.coordination.set_host(
             (is_unnamed && is_valid_name(&about.host)).then(|| about.host.as_str().into()),
@@ -49,8 +50,8 @@ impl Engine {
     #[must_use]
     pub fn abouts(&self) -> BTreeMap<Arc<str>, About> {
         let Membership { ctx, descriptions, .. } = &self.membership;
-        let named = |(id, it): (_, &Member)| {
-            Some((Arc::clone(&it.identity.name), descriptions.get(ctx, id)?))
+        let named = |(id, member): (_, &Member)| {
+            Some((Arc::clone(&member.identity.name), descriptions.get(ctx, id)?))
         };
         ctx.members.iter().filter_map(named).collect()
     }

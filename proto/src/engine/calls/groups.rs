@@ -32,11 +32,9 @@ impl Engine {
     /// `invalid_config` for a name that is not accepted, `conflict` if this node is in the group,
     /// `busy` if it is in 1024 groups.
     pub fn join_group(&mut self, now: Time, name: &str, shares_state: bool) -> Result<u64> {
-        self.join_group_as(
-            now,
-            name,
-            if shares_state { Participation::StateSharer } else { Participation::Reader },
-        )
+        let participation =
+            if shares_state { Participation::StateSharer } else { Participation::Reader };
+        self.join_group_as(now, name, participation)
     }
 
     /// Joins a group only to send. Other members send nothing to this node, and the engine drops or
@@ -48,15 +46,22 @@ impl Engine {
         self.join_group_as(now, name, Participation::Sender)
     }
 
-    fn join_group_as(&mut self, now: Time, name: &str, how: Participation) -> Result<u64> {
-        // The application can join again while the node still leaves the group, or stays for its entries.
-        let earlier = self.messaging.groups.find(name).filter(|it| it.is_leaving() || it.is_orphan);
+    fn join_group_as(
+        &mut self,
+        now: Time,
+        name: &str,
+        participation: Participation,
+    ) -> Result<u64> {
+        // The node may still be leaving this group, or have stayed in it for its presence entries.
+        // The new membership replaces that one, and takes over the entries.
+        let earlier =
+            self.messaging.groups.find(name).filter(|group| group.is_leaving() || group.is_orphan);
         let entries = earlier.map(orphan::entries).unwrap_or_default();
         if let Some(earlier) = earlier.map(Group::id) {
             self.with_group(now, earlier, Group::skip_missing_reader);
             self.leave_group_now(now, earlier);
         }
-        let id = self.with_groups(now, |groups, env| groups.join(env, name, how))?;
+        let id = self.with_groups(now, |groups, env| groups.join(env, name, participation))?;
         self.with_group(now, id, |group, io| orphan::adopt(group, io, &entries));
         self.publish_groups(now);
         self.with_groups(now, |groups, env| groups.meet_members(env, id));
@@ -183,6 +188,7 @@ impl Engine {
         )
     }
 
+    /// Returns the member with this name or address as the audience, or all members for `None`.
     fn audience(&self, node: Option<&str>) -> Result<Audience<'static>> {
         node.map_or(Ok(Audience::All), |node| self.membership.find(node).map(Audience::One))
     }
@@ -240,6 +246,7 @@ impl Engine {
         if self.messaging.groups.awaits_reply(id) {
             return self.with_groups(now, |groups, env| groups.reply(env, id, reply));
         }
+        // Any other id belongs to an event about the work of a group.
         self.coordination.work.on_reply(&mut self.membership.ctx, now, id, reply.err());
         Ok(())
     }
@@ -283,8 +290,9 @@ impl Engine {
         self.release_group(now, group, false);
     }
 
-    /// [Abandons](Self::abandon_group) a group. If its handle `is_collected` by a garbage collector and this
-    /// node has presence entries there, the node stays for these, and the result is true.
+    /// [Abandons](Self::abandon_group) a group. If a garbage collector has dropped its handle
+    /// (`is_collected`) and this node has presence entries there, the node stays in the group for
+    /// them, and the result is true.
     pub(crate) fn release_group(&mut self, now: Time, group: u64, is_collected: bool) -> bool {
         for id in self.messaging.groups.unanswered(GroupId(group)) {
             let _ = self.reply(now, id, Err("its program has left the group")); // this cannot be too large
@@ -330,6 +338,7 @@ impl Engine {
         let opening = opening.map_err(|error| self.membership.count_refused(error)).ok()?;
         let is_trusted =
             self.membership.trusts_sender(&self.coordination, opening.from, Some(opening.to));
+        // The opening carries member records, because the peer may not be in the table yet.
         for member in opening.members.iter().filter(|_| is_trusted) {
             let source = UpdateSource::stream(opening.from);
             self.with_layers(|membership, layers| {
@@ -415,8 +424,8 @@ impl Engine {
         self.messaging.on_group_batch(&mut self.membership.ctx, None, token, batch, &[])
     }
 
-    /// Does the same as [`handle_group_run`](Self::handle_group_run), and also accepts messages to subjects.
-    /// `frames` has the bytes in which the batch was found.
+    /// Handles a batch of messages like [`handle_group_run`](Self::handle_group_run), including
+    /// messages to subjects. `frames` has the bytes in which the batch was found.
     pub(crate) fn handle_group_batch(
         &mut self,
         now: Time,

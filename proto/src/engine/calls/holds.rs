@@ -29,13 +29,15 @@ impl Engine {
     /// Advances the holds, and returns one that may have changed. After each input, call this until it
     /// returns `None`, and only then take the other outputs.
     pub(crate) fn advance_holds(&mut self, now: Time) -> Option<HoldKey> {
-        self.coordination.work.outputs.leases.as_ref()?;
+        self.coordination.work.outputs.leases.as_ref()?; // `None` without `use_holds`
         self.coordination.read_deciders(&mut self.membership.ctx, now);
-        let (key, orders) = self.coordination.holds.advance(&mut self.membership.ctx, now)?;
+        let (key, actions) = self.coordination.holds.advance(&mut self.membership.ctx, now)?;
         let has_stopped = self.coordination.holds.has_stopped();
-        for order in orders {
-            match order {
-                HoldAction::Withdraw(key) => _ = self.request_hold(now, &key, false), // this cannot fail
+        for action in actions {
+            match action {
+                HoldAction::Withdraw(key) => {
+                    let _ = self.request_hold(now, &key, false); // a withdrawal cannot fail
+                }
                 HoldAction::ReleaseJob { name, token } => self.resign_job(now, &name, token),
                 HoldAction::Resign(resignation) => {
                     self.coordination.complete_resignation(&mut self.membership, now, resignation);
@@ -43,7 +45,8 @@ impl Engine {
             }
         }
         self.on_hold_changed(now, has_stopped);
-        self.coordination.read_deciders(&mut self.membership.ctx, now); // the caller must not see a lease that an order has just ended
+        // The caller must not see a lease that one of these actions has just ended.
+        self.coordination.read_deciders(&mut self.membership.ctx, now);
         Some(key)
     }
 
@@ -59,6 +62,7 @@ impl Engine {
         Ok(())
     }
 
+    /// Starts or ends this node's candidacy for the lead or a job. A run has its own call.
     fn request_hold(&mut self, now: Time, key: &HoldKey, wants: bool) -> Result<()> {
         match key {
             HoldKey::Lead => self.set_wants_leadership(now, wants),

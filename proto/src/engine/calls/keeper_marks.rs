@@ -29,14 +29,16 @@ pub fn keeper_state(engine: &Engine) -> Option<KeeperState> {
         return None;
     }
     let mut keys: Vec<_> = membership.ring().list().0.iter().map(digest_of).collect();
-    keys.extend(keys.is_empty().then_some(0));
+    if keys.is_empty() {
+        keys.push(0);
+    }
     let instance = membership.ctx.me().identity.instance;
     let mut state =
         KeeperState { keys, instance, local_members: Vec::new(), has_remote_member: false };
-    let own = membership.ctx.me().address.ip();
+    let own_ip = membership.ctx.me().address.ip();
     for (_, member) in membership.ctx.members.healthy_others() {
         let ip = member.address().ip();
-        if ip == own || ip.is_loopback() {
+        if ip == own_ip || ip.is_loopback() {
             state.local_members.push(member.identity.instance);
         } else {
             state.has_remote_member = true;

@@ -34,6 +34,7 @@ impl Engine {
         }
     }
 
+    /// Stops using the lock of this machine, because `seed` is on another one.
     pub(crate) fn rule_out_lock(&mut self, now: Time, seed: &str) {
         self.coordination.rule_out_lock(&mut self.membership, now, seed);
     }
@@ -61,10 +62,12 @@ impl Engine {
         )
     }
 
+    /// Encrypts a status for another process that uses the lock. Returns `None` without keys.
     pub(crate) fn seal_status(&mut self, to: u64, status: &[u8]) -> Option<Vec<u8>> {
         self.membership.channel.as_mut()?.seal_local(STATUS_PLACE, to, status)
     }
 
+    /// Decrypts the result of another process's [`seal_status`](Self::seal_status).
     pub(crate) fn open_status(&self, me: u64, sealed: &[u8]) -> Option<Vec<u8>> {
         self.membership.channel.as_ref()?.open_local(STATUS_PLACE, me, sealed)
     }

@@ -27,6 +27,7 @@ impl Engine {
         let group = match &self.maps {
             Some(maps) => maps.group,
             None => {
+                // The first map joins the group that carries the packets of all maps.
                 self.coordination.join_machine(&mut self.membership, now);
                 GroupId(self.join_group_for_sending(now, GROUP)?)
             }
@@ -42,7 +43,9 @@ impl Engine {
     }
 
     pub(crate) fn serve_map_as_cache(&mut self, map: MapId, has_terminal: bool) {
-        self.maps.iter_mut().for_each(|maps| maps.mark_cache(map, has_terminal));
+        if let Some(maps) = &mut self.maps {
+            maps.mark_cache(map, has_terminal);
+        }
     }
 
     /// Starts a call, whose result [`poll_map_result`](Self::poll_map_result) returns.

@@ -24,7 +24,7 @@ impl Engine {
         scheduled_millis: Option<u64>,
         options: TaskOptions,
     ) -> Result<RunId> {
-        self.with_tasks(now, |it, io| it.begin_task(io, name, scheduled_millis, options))
+        self.with_tasks(now, |tasks, io| tasks.begin_task(io, name, scheduled_millis, options))
     }
 
     /// Starts a call for a lock, as [`begin_task`](Self::begin_task) does for a task.
@@ -63,6 +63,7 @@ impl Engine {
         self.coordination.tasks.has_recorded_miss(id)
     }
 
+    /// Returns for how long a run or lock is held without a renewal.
     pub(crate) fn run_remaining(&self, now: Time, id: RunId) -> Duration {
         self.coordination.tasks.held_until(id).since(now)
     }

@@ -90,6 +90,7 @@ impl Engine {
                     });
                 }
             }
+            // The records before a malformed frame have been applied, as in a datagram.
             if !has_frame? {
                 return reader.finish();
             }

@@ -31,9 +31,10 @@ impl Engine {
     /// the time of its own clock. For simulators.
     #[must_use]
     pub fn work_of(engines: &[(&Self, Time)], query: WorkQuery) -> WorkReport {
-        let own = |engine: &Self| engine.coordination.survey_peer(&engine.membership.ctx, SELF);
-        let peers: Vec<_> = engines.iter().filter_map(|(engine, _)| own(engine)).collect();
-        let by_name: PagedMap<_, _> = peers.iter().map(|it| it.name.clone()).zip(engines).collect();
+        let as_peer = |engine: &Self| engine.coordination.survey_peer(&engine.membership.ctx, SELF);
+        let peers: Vec<_> = engines.iter().filter_map(|(engine, _)| as_peer(engine)).collect();
+        let by_name: PagedMap<_, _> =
+            peers.iter().map(|peer| peer.name.clone()).zip(engines).collect();
         let mut survey = Survey::new(query, Time::ZERO, Duration::ZERO, None, peers);
         while let Some(request) = survey.next_request(Time::ZERO, 0) {
             let answer = |(engine, now): &&(&Self, Time)| {

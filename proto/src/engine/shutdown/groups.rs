@@ -14,17 +14,19 @@ use crate::wire::Record;
 
 /// Maximum number of members of a group that learn from the node itself that it leaves. The others learn
 /// it by gossip.
-const TOLD: usize = 12;
+const DIRECT_RECEIVERS: usize = 12;
 
 fn ids_of(groups: &Groups, is_selected: fn(&Group) -> bool) -> Vec<GroupId> {
     groups.iter().filter(|group| is_selected(group)).map(Group::id).collect()
 }
 
 impl Engine {
+    /// Publishes that this node leaves a group, and sends its record directly to a few members.
     pub(in crate::engine) fn begin_leaving_group(&mut self, now: Time, group: GroupId) {
         self.with_group(now, group, Group::begin_leaving);
         self.publish_groups(now);
-        let members: Vec<MemberId> = self.messaging.other_members(group).take(TOLD).collect();
+        let members: Vec<MemberId> =
+            self.messaging.other_members(group).take(DIRECT_RECEIVERS).collect();
         for id in members {
             let ctx = &mut self.membership.ctx;
             if let Some(address) = ctx.members.address_of(id) {
@@ -38,11 +40,12 @@ impl Engine {
         let is_urgent = self.shutdown.phase.has_deadline();
         if is_urgent {
             for group in ids_of(&self.messaging.groups, |group| !group.is_leaving()) {
-                // Work that stops can still send to the other groups. Its own group lasts until it confirms.
-                // The group of the maps carries their handover.
-                if (phase != Phase::StoppingKeys || self.coordination.work.is_stopping(group))
-                    && self.maps.as_ref().is_none_or(|maps| maps.group != group)
-                {
+                // Work that is stopping may still send to other groups, so these stay until it has
+                // stopped. The group of the maps stays for their handover.
+                let may_leave =
+                    phase != Phase::StoppingKeys || self.coordination.work.is_stopping(group);
+                let carries_maps = self.maps.as_ref().is_some_and(|maps| maps.group == group);
+                if may_leave && !carries_maps {
                     self.begin_leaving_group(now, group);
                 }
             }
@@ -50,8 +53,11 @@ impl Engine {
         let awaits_holds = phase == Phase::StoppingWork;
         for group in ids_of(&self.messaging.groups, Group::is_leaving) {
             let is_done = self
-                .with_group(now, group, |it, io| it.continue_leaving(io, is_urgent, awaits_holds));
-            if is_done != Some(false) || phase == Phase::GivingUp {
+                .with_group(now, group, |group, io| {
+                    group.continue_leaving(io, is_urgent, awaits_holds)
+                })
+                .unwrap_or(true);
+            if is_done || phase == Phase::GivingUp {
                 self.leave_group_now(now, group);
             } else if !self.coordination.work.is_stopping(group) {
                 self.coordination.work.give_back(&mut self.membership.ctx, now, group);
@@ -60,6 +66,7 @@ impl Engine {
         self.messaging.groups.iter().any(Group::is_leaving)
     }
 
+    /// Drops a group without waiting, and warns of its unacknowledged messages.
     pub(in crate::engine) fn leave_group_now(&mut self, now: Time, id: GroupId) {
         if let Some((name, counts)) = self.with_groups(now, |groups, env| groups.leave(env, id)) {
             let warning = warn_of_undelivered(

@@ -99,10 +99,12 @@ impl Engine {
             return;
         }
         let is_first = !self.shutdown.phase.has_deadline();
+        // A second call gets no time, so it ends all waiting.
         self.shutdown.deadlines =
             if is_first { Deadlines::within(timeout) } else { Deadlines::default() };
         self.shutdown.phase = Phase::Draining;
         self.shutdown.deadlines.restart(now);
+        // Work that still runs keeps its jobs: giving them back would start them elsewhere.
         if is_first && self.coordination.holds.has_overdue_work() {
             self.with_tasks(now, Tasks::interrupt);
         } else {

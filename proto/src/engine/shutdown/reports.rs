@@ -12,7 +12,7 @@ use crate::timers::Timer;
 use crate::wire::Status;
 
 /// Maximum number of members that a warning names.
-const NAMED: usize = 5;
+const MAX_NAMED_MEMBERS: usize = 5;
 /// Age of a shutdown at its first report. It doubles for each further one.
 const FIRST_REPORT: Duration = Duration::from_secs(2);
 
@@ -66,10 +66,13 @@ pub(super) fn warn_of_undelivered(
     if counts.is_empty() {
         return None;
     }
-    let mut parts: Vec<_> =
-        counts.iter().take(NAMED).map(|(name, count)| format!("{count} for {name}")).collect();
-    if counts.len() > NAMED {
-        parts.push(format!("and some for {} other members", counts.len() - NAMED));
+    let mut parts: Vec<_> = counts
+        .iter()
+        .take(MAX_NAMED_MEMBERS)
+        .map(|(name, count)| format!("{count} for {name}"))
+        .collect();
+    if counts.len() > MAX_NAMED_MEMBERS {
+        parts.push(format!("and some for {} other members", counts.len() - MAX_NAMED_MEMBERS));
     }
     let advice = match ctx.me().status == Status::Left {
         true => {

@@ -42,7 +42,7 @@ pub(in crate::engine) enum Phase {
 pub(super) struct Pending {
     /// The application's work has neither stopped nor used up `work_timeout_millis`.
     pub(super) stopping_work: bool,
-    /// The same for the work on exclusive keys.
+    /// The work on exclusive keys has neither stopped nor used up `work_timeout_millis`.
     pub(super) stopping_keys: bool,
     /// Work has used up that time, and the node keeps its hold.
     pub(super) kept_work: bool,
@@ -110,6 +110,8 @@ pub(super) struct Deadlines {
 }
 
 impl Deadlines {
+    /// Returns the deadlines for a timeout. The announcement gets its reserve, but at most half of
+    /// the time.
     pub(super) fn within(timeout: Duration) -> Self {
         let budget = timeout.saturating_sub(ANNOUNCEMENT_RESERVE.min(timeout / 2));
         Self { budget: Some(budget), ..Self::default() }
