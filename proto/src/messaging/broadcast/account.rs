@@ -2,6 +2,16 @@
 //!
 //! The broadcasts of an instance have consecutive indexes, so a loss is the difference between the two. Indexes wrap
 //! around, and are compared as in RFC 1982.
+//!
+//! Three things show how far an origin has got:
+//!
+//! - a copy of a broadcast;
+//! - an offer of any member, unless the broadcast may precede this node's start;
+//! - the origin's tally, which names its last broadcast that is 15 s old.
+//!
+//! The first tally states where the account begins: after the last broadcast before the origin knew
+//! this node. Until it arrives, the account begins at the lowest known index, or at 1 if the origin
+//! has started after this node.
 
 use std::time::Duration;
 

@@ -6,6 +6,14 @@
 //! request the missing ones ([`repair`]). The origin can ask for receipts ([`receipt`]).
 //! A member keeps an [`account`] of each origin, which the origin's [`tally`] completes, and reports its [`losses`].
 //! An origin that leaves ends with a [`handover`].
+//!
+//! Members keep broadcasts for 10 s. Each second, a member also requests its oldest gaps on a
+//! probe, because a busy cluster can drop a broadcast before any offer has named it. A response has
+//! up to 32 datagrams, the oldest broadcasts first.
+//!
+//! With a receipt, the origin sends the broadcast every 400 ms to up to 64 members that have not
+//! confirmed it. After a leave, `close` repeats the handover for up to 400 ms if the application
+//! has broadcast since, and warns of the rest.
 
 mod account;
 mod handover;

@@ -1,8 +1,8 @@
 //! The origin of broadcasts tells each member which ones were meant for it, once gossip and repair have
 //! had their time. The member then knows exactly whether it has missed any.
 //!
-//! A tally travels on PINGs and ACKs, and in a datagram of its own to members that those do not reach. It is
-//! repeated until the member confirms it, so it costs nothing at rest.
+//! A tally travels on PINGs and ACKs. Every 5 s it is also sent to up to 64 members that have not
+//! confirmed it, because some never probe the origin. After the confirmations it costs nothing.
 //!
 //! The first tally for a member has an empty range. It names the last broadcast before the origin learned of the
 //! member, which decides whether it was ready by then. Versions before 0.3.0 only confirm it.

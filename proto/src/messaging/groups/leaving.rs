@@ -5,6 +5,8 @@
 //! is on its way (`farewell`). Then the program gets its last event. The node gives up the group when the
 //! program has handled everything, and other members have its messages, answers and state.
 //! Its last frame to each member marks the end of its messages (`losses`).
+//!
+//! It waits for 10 s at most.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,14 @@
 //! Members that are healthy, but that this node cannot reach: other members relay probes, but no messages.
 //!
 //! Calls stop waiting for such a member. Its messages stay queued, and arrive when the link works again.
+//!
+//! An ALIVE member is unreachable if it has owed an acknowledgement for 3.5 s without progress,
+//! plus 1 s per MiB of the oldest message. A long frame that is still arriving from the member
+//! counts as progress. A new connection does not: with a wrong MTU, it opens but carries no long
+//! packet.
+//!
+//! The node then examines the link immediately. After 5 s it informs the member by a datagram, in
+//! case only TCP is cut.
 
 use std::time::Duration;
 

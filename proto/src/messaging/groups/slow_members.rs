@@ -3,6 +3,10 @@
 //!
 //! The member itself reports that its program has no room ([`Full`](GroupFrameKind::Full)), so a slow network
 //! is not mistaken for a program that hangs. Calls do not wait for suspected members either.
+//!
+//! `publish` waits 80 ms for a member with a full queue, and `send` not at all, so that two
+//! handlers cannot block each other. After a second, the member misses what exceeds the limit, and
+//! learns how many messages that were.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,8 @@
 //! The exchanges of state of a group: its events, requests and timer. `exchange` decides with whom.
+//!
+//! Two members exchange the states of their applications, which merge them. A newcomer does so
+//! immediately, and again after 1 s. If there are only newcomers, the oldest begins with its own
+//! state. Members also exchange after a cut, and with a random member every 60 s.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,7 @@
 //! The place of a subscriber in the order in which requests to subjects choose one.
+//!
+//! A subscriber that has left a request without a response gets a trial request when all others
+//! have two outstanding.
 
 use std::time::Duration;
 

@@ -2,6 +2,10 @@
 //!
 //! An introduction is a PING with this node's record. Every version applies the record before it sends the ACK.
 //! A member that does not respond fails no call. What it sends without knowing this node causes `lagged`.
+//!
+//! The call waits for one such probe, at most 1 s and never beyond its timeout. Among more than 64
+//! members, only those of the group get the PING. Without `ready`, the reports of `lagged` begin
+//! after 5 s, or in a group 2 s after its first member.
 
 use std::time::Duration;
 

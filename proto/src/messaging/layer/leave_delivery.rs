@@ -1,5 +1,9 @@
 //! A leave delivers what the node has accepted until each healthy member has acknowledged it or the time is up,
 //! and reports the rest.
+//!
+//! That includes the broadcasts of the last 10 s. If gossip has finished with all of them, or one
+//! member has acknowledged them all, the node waits only one probe for a silent member, and leaves
+//! the repair to the others.
 
 use super::Messaging;
 use crate::context::Context;

@@ -3,6 +3,11 @@
 //! Each member sends its subscriptions and presence entries to all others. A sender that is not sure of a member's
 //! subscriptions sends it every message, and the receiver drops those that it does not want. A newcomer therefore
 //! neither waits nor loses a message.
+//!
+//! A member first sends a snapshot, and then the changes. A sender is not sure before the snapshot,
+//! or while its own queue is full, because updates then wait behind messages. Changes go over TCP,
+//! and those within one round trip travel together. A new member loads about 1 MiB per round trip
+//! from each other member.
 
 mod inbound;
 mod log;

@@ -1,5 +1,8 @@
 //! Messages for members that were declared dead. Such a member may only be cut off or paused. If the same
 //! process returns soon, it gets what was sent meanwhile; otherwise it learns how much it has missed.
+//!
+//! The sender keeps 4 MiB for 10 s, and after that only counts. The receiver remembers the last
+//! number of 1024 former senders, so a sender that returns delivers nothing twice.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -7,6 +7,11 @@
 //!
 //! Small frames also travel as datagrams (`copies`): immediately while no connection is open, and otherwise
 //! if their acknowledgement is late. Their responses return on both paths.
+//!
+//! No message waits for later ones: messages share a packet only if the application sends them
+//! faster than the node can write. A large message takes the receiver's memory as its bytes arrive,
+//! and no more than its share, so a sender that is paused in the middle of one delays no other
+//! sender.
 
 mod absent;
 mod batch;

@@ -1,5 +1,11 @@
 //! Detection of dead group connections. TCP reports nothing for many minutes after an address has
 //! changed or a firewall has dropped its state, and all messages to the member wait meanwhile.
+//!
+//! The sender reconnects within 0.5 s if either address has changed, or if an ALIVE member has owed
+//! a frame for 3 s, plus 1 s per MiB of the oldest message. It doubles this timeout after each
+//! reconnection that delivers nothing, and waits 30 s for a member that has reported a full queue.
+//! A receiver retransmits its last acknowledgement every 0.5 s while a frame is arriving. TCP
+//! keepalive starts after 30 s.
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -3,6 +3,11 @@
 //! A message that fits into one datagram is sent as a datagram, and a longer one over a TCP stream.
 //! The sender repeats it until the receiver acknowledges it or [`limits::MESSAGE_TIME`] has passed.
 //! The receiver remembers the sequence numbers of each sender and delivers no message twice.
+//!
+//! In a call, an address means the ALIVE member there, else the SUSPECTED one, else the one that
+//! sent something last. If no member is known at an address, the process there receives the
+//! message. A receiver that does not know the sender first asks for its table, and delivers the
+//! retransmitted message.
 
 mod send_queues;
 mod stream;
