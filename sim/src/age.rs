@@ -1,4 +1,8 @@
 //! Clusters that have a past when the simulation begins.
+//!
+//! The first nodes get an uptime of up to ten years, and counters that are about to wrap or change their sign.
+//! Except in the scenarios `swarm` and `programs`, they also know up to 300 dead members. Processes that start
+//! later have no past.
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -2,6 +2,13 @@
 //!
 //! The seed determines all delays, losses and random numbers of the engines. Each run with the same
 //! seed produces the same [`World::trace`].
+//!
+//! Odd seeds write and read the frames of groups in batches, as the runtime does when it can, and even seeds one at
+//! a time.
+//!
+//! The scenarios with random faults configure their engines with `configure_engine`, as the runtime and the fuzzer
+//! do. `World::new` and the scenario `workers` keep the bare engine, without holds and tunnels, which drivers of
+//! earlier versions use.
 
 mod age;
 #[cfg(feature = "command")]

@@ -1,4 +1,10 @@
 //! Attaches the maps to the layers below: a group carries their packets, and coordination has their registers.
+//!
+//! All maps of a node share one group. A group loses frames when a member is declared dead, so each member has a
+//! numbered session with the primary, and begins another one after a gap. The primary has a session with itself.
+//!
+//! Maps do not use the log of presence. That log skips replaced changes, so a backup could not commit a prefix of
+//! it, and it would store each key twice more.
 
 use super::io::RegisterAccess;
 use super::map::MapDecider;

@@ -4,6 +4,23 @@
 //! Each process gets a new address, and finds the others through DNS, which can be late or stale. The
 //! checkers compare what the applications observe with `docs/reference/guarantees.md`.
 //!
+//! The seed modulo 3 selects voters with disks, voters without disks, or no voters. A seed also draws packet loss
+//! of up to 3 %, DNS records that are up to 6 s late or stale and are cached for up to 30 s, work that takes up to
+//! 18 s to stop, and drifting clocks. The engine is the real one, but the scenario models the runtime around it:
+//! seeds, stored peers, and closing after a name conflict.
+//!
+//! | `--only` | deployment |
+//! | --- | --- |
+//! | `rolling`, `bluegreen`, `restartall` | replicas or voters are replaced one at a time, as a whole, or after all have stopped |
+//! | `scale` | the number of replicas changes, between 0 and 10 |
+//! | `overlap` | a process starts under the name of one that still runs |
+//! | `commands` | short-lived members claim one name and leave |
+//! | `outage` | one or two processes are cut off before a rolling update |
+//! | `bycall`, `byconfiguration` | voters are added, removed, replaced or lost, as the manual describes |
+//! | `mistaken` | the configuration replaces a voter or adds two, which the manual forbids |
+//! | `switchjobleases` | only in the scenario `jobs`: the setting is switched off or on by a rolling update |
+//! | `kills`, `pauses`, `storeoutage`, `lostrecord` | only in the scenarios `arbiter`, `tasks` and `jobs`: processes are killed or paused; the store is down, stalls, or loses the record or its last writes |
+//!
 //! This module is public only for the command and the tests of this crate. Any release can change it.
 
 mod application;

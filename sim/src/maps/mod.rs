@@ -1,4 +1,18 @@
 //! Applications that call and watch a shared map, during [`deployments`](crate::deployments).
+//!
+//! Porcupine judges their histories key by key, with the model in `testing/histories`. Fifteen wrong histories are
+//! its controls.
+//!
+//! - A failed write may take effect until 1 s after its timeout. An entry may expire 10 ms early or 1 s late.
+//! - The map may start empty only where the history says so: in the simulator at a new generation, and on the rig
+//!   after the exit of the last replica.
+//! - Versions must rise, except at a reset in which the register may have been lost too.
+//! - If voters without disks lose the list and find no copy, the map starts empty beside its old primary. Each of
+//!   the two sides is then judged separately.
+//!
+//! The simulator also checks that an orderly deployment fails no call and resets nothing, that copies and watches
+//! converge, and that no listed copy is running and reachable at a reset. It excuses a copy that was paused for 8 s
+//! or more on one machine, and voters that have lost their memory before the new primary has met a listed copy.
 
 mod checks;
 mod history;
