@@ -25,7 +25,7 @@ TREE = Path(__file__).resolve().parents[1]
 BASELINE = TREE / "testing" / "bench" / "gate.json"
 # A count may be so many times what it was.
 MARGIN = 1.05
-# The same for messages between processes, whose threads do not interleave in a fixed order.
+# Messages between processes get a wider margin, because threads do not interleave in a fixed order.
 MESSAGE_MARGIN = 1.2
 NAMES = ("decode", "apply", "encode", "seal", "open", "second", "second-sealed")
 _BUILD = (

@@ -116,7 +116,7 @@ def retry(url: str) -> float:
 
 
 def rival(words: list[str], sign: str, how: signal.Signals) -> float:
-    """The same for a program that prints `sign` when it leads."""
+    """Return the seconds from a signal to the leader until another process prints `sign`."""
     start = partial(Process, words, stderr=subprocess.STDOUT, env=ENVIRONMENT)
     with start() as first:
         first.read_line(sign)

@@ -48,7 +48,7 @@ BREAKS = [
     ("pub const It: [u8; 1] = [0];", "pub const It: [u8; 2] = [0, 0];"),
     ("mod a { pub struct It; } pub use a::*;", "mod a { pub struct It; }"),
 ]
-# The same for changes that break none.
+# A crate before and after a change that breaks no application.
 COMPATIBLE = [
     ("pub fn It(a: u8) {}", "#[deprecated] #[doc(hidden)] pub const fn It(b: u8) {}"),
     ("pub fn It<T: Send>(_: T) {}", "pub fn It<T>(_: T) where T: Send {}"),

@@ -105,7 +105,8 @@ _RESULTS = {
         "python": _Form("list[Node]"),
     },
 }
-# The same for calls that wait. Go and Java name the function that takes the result.
+# How each language returns the result of a call that waits, by the type of the result.
+# Go and Java name the function that takes the result.
 _AWAITED = {
     "nothing": {
         **_RESULTS["nothing"],

@@ -23,7 +23,7 @@ fn received(world: &World, node: usize) -> (usize, usize) {
     (messages.count(), lagged.count())
 }
 
-/// The same for broadcasts.
+/// Returns the numbers of broadcasts and of `lagged` events that a node has reported.
 fn heard(world: &World, node: usize) -> (usize, usize) {
     let count = |kind| world.events_at(node).filter(|event| event.kind() == kind).count();
     (count(EventKind::Broadcast), count(EventKind::Lagged))

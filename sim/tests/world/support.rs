@@ -59,7 +59,7 @@ pub fn started(seed: u64, config: Config, count: usize) -> World {
     world
 }
 
-/// The same for nodes with disks.
+/// Starts `count` nodes with disks, and lets no time pass.
 pub fn with_disks(seed: u64, config: Config, count: usize) -> World {
     let mut world = World::new(seed, config);
     world.give_disks();
