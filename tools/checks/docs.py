@@ -109,15 +109,6 @@ def _node(api: Row) -> Iterator[tuple[str, ...]]:
     yield (_names(api["node_fields"]),)
 
 
-def _calls(owner: str) -> Table:
-    def table(api: Row) -> Iterator[tuple[str, ...]]:
-        yield owner, "what it does"
-        for row in api[f"{owner}_calls"]:
-            yield _code(row["name"]) + ("†" if row["waits"] else ""), row["doc"]
-
-    return table
-
-
 def _words(key: str) -> Table:
     def table(api: Row) -> Iterator[tuple[str, ...]]:
         yield "word", "number", "meaning"
@@ -132,11 +123,6 @@ TABLES: dict[str, Table] = {
     "other-keys": _other_keys,
     "events": _events,
     "node": _node,
-    "calls": _calls("cluster"),
-    "group-calls": _calls("group"),
-    "map-calls": _calls("map"),
-    "keyring-calls": _calls("keyring"),
-    "process-calls": _calls("process"),
     "statuses": _words("node_statuses"),
     "join-reasons": _words("join_reasons"),
 }
