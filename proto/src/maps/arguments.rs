@@ -68,7 +68,8 @@ pub(super) fn check_key(key: &str) -> Result<()> {
     check_prefix(key)
 }
 
-/// The errors omit the text, which is often a secret. C could not name a key with a NUL.
+/// Checks the length of a prefix or key, and rejects a NUL, which C strings cannot contain. The
+/// errors do not quote the text, because it is often a secret.
 pub(super) fn check_prefix(prefix: &str) -> Result<()> {
     check_range("the length of the prefix in bytes", &prefix.len(), &(0..=map::KEY_BYTES))?;
     prefix.find('\0').map_or(Ok(()), |place| {

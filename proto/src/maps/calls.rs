@@ -30,6 +30,8 @@ impl OpenCall {
         self.operation.len() + ENTRY_BYTES
     }
 
+    /// Converts the primary's outcome into the result of this call. `max_bytes` is for error
+    /// messages.
     fn reply(&self, outcome: CallOutcome, clock: Time, max_bytes: u64) -> Result<MapReply> {
         let rejected =
             |code, why: &str| Err(Error::new(code, format!("{why}; nothing was changed")));
@@ -98,7 +100,8 @@ impl OpenCalls {
             return Err(Error::busy(text));
         }
         let awaits_copy = operation.is_none();
-        // The primary sends a response after the changes that precede it. No entry has this key.
+        // A call without an operation reads a key that no entry can have. The primary sends the
+        // response after all earlier changes, so the local copy is current when it arrives.
         let (key, operation) = operation.unwrap_or(("\0", MapOperation::Get));
         let is_write = operation != MapOperation::Get;
         let call = OpenCall {
@@ -116,6 +119,7 @@ impl OpenCalls {
         Ok(())
     }
 
+    /// Marks all open calls as unsent, for a new session.
     pub(super) const fn send_all_again(&mut self) {
         (self.last_sent, self.cost_in_flight) = (0, 0);
     }
@@ -138,6 +142,7 @@ impl OpenCalls {
         out
     }
 
+    /// Removes a call, and frees its share of the limit and of the window.
     fn take(&mut self, number: u64) -> Option<OpenCall> {
         let call = self.open.remove(&number)?;
         self.cost -= call.cost();
@@ -164,6 +169,7 @@ impl OpenCalls {
         }
     }
 
+    /// Fails the calls whose deadline has passed. `why` begins their error message.
     pub(super) fn fail_overdue(&mut self, io: &mut MapIo<'_>, why: &str) {
         let now = io.now;
         self.fail_selected(io, ErrorCode::Timeout, why, |call| call.deadline <= now);
@@ -181,6 +187,7 @@ impl OpenCalls {
         self.fail_selected(io, error.code(), error.message(), |_| true);
     }
 
+    /// Fails the selected calls. The error says whether a write may have taken effect.
     fn fail_selected(
         &mut self,
         io: &mut MapIo<'_>,

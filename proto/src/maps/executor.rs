@@ -24,6 +24,7 @@ pub(super) struct Uncommitted {
 }
 
 impl Uncommitted {
+    /// Forgets the effects up to this version, which the table now has.
     pub(super) fn on_commit(&mut self, version: u64) {
         self.effects.retain(|_, effect| effect.row.version() > version);
         self.next_victim = Default::default();
@@ -45,6 +46,7 @@ pub(super) struct Executor<'a> {
 }
 
 impl Executor<'_> {
+    /// Returns whether this step is still within its limits for work and for uncommitted bytes.
     pub(super) const fn can_continue(&self) -> bool {
         self.work < SLICE && self.replica.uncommitted_bytes() < UNCOMMITTED_BYTES
     }
@@ -56,7 +58,8 @@ impl Executor<'_> {
         if let Some(result) = results.get(&id) {
             return Some(result.outcome.clone());
         }
-        // A relay can deliver a call after its retry has ended, and the result is forgotten.
+        // A relay can deliver a call after its retry has completed and its result was dropped. The
+        // caller no longer waits for it, and it must not be executed a second time.
         (call.number < latest.call.oldest_open).then_some(CallOutcome::Nothing)
     }
 
@@ -136,6 +139,7 @@ impl Executor<'_> {
         true
     }
 
+    /// Returns the row of a key after all uncommitted changes, even if it has expired.
     fn stored(&self, key: &[u8]) -> Option<&Row> {
         match self.uncommitted.effects.get(key) {
             Some(effect) => (!effect.is_removal).then_some(&effect.row),
@@ -177,10 +181,12 @@ impl Executor<'_> {
         Some((Some(EntryChange { row: row.clone(), is_removal: false }), outcome(row)))
     }
 
+    /// Returns the committed row that has expired first, other than that of the key `spared`.
     fn expired(&mut self, spared: &[u8]) -> Option<Row> {
         self.victim(RemovalOrder::Expiry, spared).filter(|row| row.expires() <= self.clock)
     }
 
+    /// Returns the least recently used committed row, other than that of the key `spared`.
     fn least_recent(&mut self, spared: &[u8]) -> Option<Row> {
         let firsts = [RemovalOrder::Age, RemovalOrder::Use].map(|order| self.victim(order, spared));
         firsts.into_iter().flatten().min_by_key(|row| self.replica.table.last_use(row))
@@ -209,6 +215,8 @@ impl Executor<'_> {
         }
     }
 
+    /// Appends a change to the log, and notes its effect as uncommitted. `replaced` is the cost of
+    /// the row that it overwrites or removes.
     fn append(
         &mut self,
         effect: Option<EntryChange>,

@@ -63,7 +63,7 @@ pub(super) struct Feed {
 }
 
 impl Feed {
-    /// `report` is the first packet of a session.
+    /// Creates the feed of a session whose first packet is `report`.
     pub(super) fn starting_with(report: ToPrimary, progress_at: Time) -> Self {
         Self {
             report,
@@ -74,6 +74,7 @@ impl Feed {
         }
     }
 
+    /// Stores a member's packet. It counts as progress only if it acknowledges something new.
     pub(super) fn note_report(&mut self, now: Time, report: ToPrimary) {
         if report.round > self.report.round || report.received_bytes > self.report.received_bytes {
             self.progress_at = now;
@@ -89,7 +90,8 @@ impl Feed {
         self.report.matched != 0 && self.snapshot.is_none()
     }
 
-    /// Sends what is due. `head` has the fields that are equal for all packets.
+    /// Sends the changes, responses and snapshot parts that are due, as far as the window allows.
+    /// `head` has the fields that are equal for all members.
     pub(super) fn send_due(
         &mut self,
         io: &mut MapIo<'_>,
@@ -105,8 +107,9 @@ impl Feed {
         let is_certain = |response: &PendingResponse| {
             response.version <= replica.committed() && response.round <= due.confirmed_round
         };
-        let is_awaited = self.responses.front().is_some_and(is_certain);
-        let is_due = must_send || is_awaited || self.is_behind || due.occasion == Occasion::Changes;
+        let has_response = self.responses.front().is_some_and(is_certain);
+        let is_due =
+            must_send || has_response || self.is_behind || due.occasion == Occasion::Changes;
         if !self.has_session() || !is_due {
             return;
         }
@@ -116,9 +119,9 @@ impl Feed {
             if !self.is_behind {
                 wants_ack |= self.put_changes(&mut items, replica) && due.is_required;
                 // A response follows its change, so that the caller finds that in its copy.
-                let known = if self.report.wants_copy { self.sent_commit } else { u64::MAX };
+                let max_version = if self.report.wants_copy { self.sent_commit } else { u64::MAX };
                 self.put_responses(&mut items, |response| {
-                    is_certain(response) && response.version <= known
+                    is_certain(response) && response.version <= max_version
                 });
                 wants_ack |= self.put_snapshot(&mut items, replica);
                 if head.state.has_resigned {
@@ -179,7 +182,8 @@ impl Feed {
         }
     }
 
-    /// Responses have their own share of a packet, so that the writes of others cannot starve them.
+    /// Adds the responses that are due, in order. They have their own share of a packet, so that
+    /// the writes of other members cannot starve them.
     fn put_responses(&mut self, items: &mut Vec<u8>, is_due: impl Fn(&PendingResponse) -> bool) {
         let end = items.len() + PACKET_BYTES;
         while let Some(response) =

@@ -77,6 +77,7 @@ pub(crate) struct Outputs {
 }
 
 impl Outputs {
+    /// Schedules the next slice of long work.
     pub(super) fn continue_soon(&mut self, now: Time) {
         self.wake_at = self.wake_at.min(now + SLICE_PAUSE);
     }
@@ -91,6 +92,7 @@ pub(super) struct MapIo<'a> {
 }
 
 impl MapIo<'_> {
+    /// Queues a packet for this node's own session, for the relay to `to`, or for `to` directly.
     pub(super) fn send_packet(&mut self, to: u32, packet: &MapPacket<'_>) {
         let bytes = packet.encode(self.map.0);
         if to == self.ctx.short_id() {
@@ -107,7 +109,7 @@ impl MapIo<'_> {
         self.out.results.push_back((ticket, result));
     }
 
-    /// Returns whether a time has come. Otherwise the map advances again then.
+    /// Returns whether `time` has been reached. If not, schedules a step of the maps for that time.
     pub(super) fn has_come(&mut self, time: Time) -> bool {
         if self.now < time {
             self.out.wake_at = self.out.wake_at.min(time);

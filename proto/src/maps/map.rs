@@ -22,11 +22,13 @@ use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::DecodeError;
 
-/// Longer than a failover. After that, the node warns, and calls with a shorter timeout fail immediately.
+/// Time without service after which the node warns, and calls with a shorter timeout fail
+/// immediately. It is longer than a failover.
 const OUTAGE: Duration = Duration::from_secs(5);
 
-/// If the machine has had no leader for this long, its holder is probably paused. That process releases the lock when
-/// it resumes, before it has met this node, and then gets as long to report its map.
+/// Time without a leader on this machine after which the holder of its lock is probably paused.
+/// When that process resumes, it releases the lock before it has met this node. The node therefore
+/// waits as long again before it creates a map.
 const MEETING_TIME: Duration = Duration::from_secs(2);
 
 /// Age from which a process that has not called `ready` no longer counts as a script.
@@ -119,6 +121,7 @@ impl OpenMap {
         self.options.copy && self.stage == LeaveStage::Staying
     }
 
+    /// Checks and queues a call of the application. Its result follows under `ticket`.
     pub(super) fn begin_call(
         &mut self,
         io: &mut MapIo<'_>,
@@ -190,7 +193,7 @@ impl OpenMap {
         packet: MapPacket<'_>,
     ) -> Result<(), DecodeError> {
         let epoch = self.register.record.epoch;
-        let is_of_primary = self.register.record.primary() == Some(from);
+        let is_from_primary = self.register.record.primary() == Some(from);
         match packet {
             MapPacket::Status { is_request, abilities, machine, record } => {
                 let final_log = abilities.has_final_log.then_some(record.epoch);
@@ -202,7 +205,7 @@ impl OpenMap {
                 if is_request {
                     self.peers.send_status(io, from, &self.register.record, false);
                 }
-                if is_of_primary && !self.session.is_confirmed() {
+                if is_from_primary && !self.session.is_confirmed() {
                     self.session.probe_primary();
                 }
             }
@@ -212,7 +215,7 @@ impl OpenMap {
                     && report.epoch == epoch
                 {
                     // The member may have missed the record that lists it.
-                    if report.index == 0 && !is_of_primary {
+                    if report.index == 0 && !is_from_primary {
                         let is_unknown = self.peers.machine_of(from).is_none();
                         self.peers.send_status(io, from, record, is_unknown);
                     }
@@ -223,7 +226,7 @@ impl OpenMap {
                     self.peers.send_status(io, from, record, report.epoch > epoch);
                 }
             }
-            MapPacket::FromPrimary(head, items) if is_of_primary => {
+            MapPacket::FromPrimary(head, items) if is_from_primary => {
                 if head.state.has_diverged && self.session.is_first_packet(&head) {
                     let what = "has lost writes: the store had lost its record, and an outdated copy took over";
                     self.reset(io, what);
@@ -234,7 +237,7 @@ impl OpenMap {
                     self.worked_at = io.now;
                 }
             }
-            MapPacket::UnknownSession(session) if is_of_primary => {
+            MapPacket::UnknownSession(session) if is_from_primary => {
                 self.session.on_unknown_session(io, session);
             }
             // An earlier primary gets no acknowledgement, so it can complete no call.
@@ -335,6 +338,8 @@ impl OpenMap {
         }
     }
 
+    /// Discards the local copy and fails the writes in flight, because the map's history has ended.
+    /// `what` completes the warning.
     fn reset(&mut self, io: &mut MapIo<'_>, what: &str) {
         let text = format!("the map {:?} {what}", self.register.name);
         self.session.calls.fail_sent_writes(io, &text);
@@ -401,11 +406,14 @@ impl OpenMap {
             self.adopt(io, record);
             self.has_handed_over = true;
         }
+        // The primary stops waiting for a copy that has resigned. That is safe only if no undecided
+        // proposal of this node can still add a copy or remove a running one.
         if self.register.keeps_running_copies(io.ctx) {
             self.session.announce_resignation();
         }
     }
 
+    /// Completes the calls of `ready` that have succeeded or timed out.
     fn complete_ready_calls(&mut self, io: &mut MapIo<'_>) {
         let is_ready =
             self.works(io.now) && self.session.latest.state.is_ready && !self.session.is_loading();
@@ -441,6 +449,8 @@ impl OpenMap {
         self.peers.end_poll();
     }
 
+    /// Does the periodic work: heartbeats, probes of a silent primary, and warnings about an
+    /// outage.
     fn tick(&mut self, io: &mut MapIo<'_>) {
         // All maps of a node tick together, which saves wake-ups and packets.
         self.next_tick = Time((io.now.0 + 1).next_multiple_of(TICK.as_micros() as u64));
@@ -476,7 +486,7 @@ impl OpenMap {
         let is_listed = record.lists(io.ctx.short_id());
         // Nobody can succeed the only listed copy.
         self.doubtful_since.take_if(|_| !is_listed || record.copies.len() == 1);
-        // Any other copy may lack committed changes.
+        // Only a listed copy, or one with the final log, is known to have all committed changes.
         let may_lead = (is_listed || self.session.has_final_log) && self.doubtful_since.is_none();
         if let Some(replica) = self.session.replica.as_ref().filter(|_| may_lead) {
             let may_release = self.stage >= LeaveStage::Closing && is_idle;
@@ -539,7 +549,7 @@ impl OpenMap {
             && now < self.opened + self.options.lease
     }
 
-    /// Returns whether the leave must still wait for this map.
+    /// Enters this stage of the leave. Returns whether the leave must still wait for this map.
     pub(super) fn advance_leave(&mut self, io: &MapIo<'_>, stage: LeaveStage) -> bool {
         if self.stage < stage {
             self.stage = stage;

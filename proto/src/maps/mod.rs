@@ -76,6 +76,8 @@ impl Maps {
         }
     }
 
+    /// Passes an input to a map, and marks the map as due for a step. Returns `None` if it is not
+    /// open.
     fn with_map<R>(
         &mut self,
         ctx: &mut Context,
@@ -88,6 +90,7 @@ impl Maps {
         Some(input(map, &mut MapIo { ctx, now, map: id, out: &mut self.out, local: &self.local }))
     }
 
+    /// Passes an input to all maps, and marks them as due for a step.
     fn with_each(
         &mut self,
         ctx: &mut Context,
@@ -100,7 +103,8 @@ impl Maps {
         }
     }
 
-    /// The name and the options must have passed [`check_options`].
+    /// Opens a map, or returns the id of the open one. The name and the options must have passed
+    /// [`check_options`].
     pub(crate) fn add_map(
         &mut self,
         ctx: &mut Context,
@@ -139,7 +143,8 @@ impl Maps {
         }
     }
 
-    /// Returns the maps that reject writes when they are full. Only a node with a copy has the options for that.
+    /// Returns how full each map is that rejects writes at its capacity. Only a node with a copy
+    /// has the options that decide this, so other maps are omitted.
     pub(crate) fn fills(&self) -> impl Iterator<Item = Fill> {
         self.open.values().filter(|map| map.can_be_listed() && !map.options.evict).map(|map| Fill {
             table: FilledTable::Map(std::sync::Arc::clone(&map.register.name)),
@@ -196,7 +201,8 @@ impl Maps {
         self.open.values().any(OpenMap::is_primary)
     }
 
-    /// Call this after any change of a member, with the short ids of those in the group.
+    /// Updates the maps after any change of a member. `members` has the short ids of those in the
+    /// group.
     fn set_members(&mut self, ctx: &mut Context, now: Time, mut members: Vec<u32>) {
         members.compact_sort();
         let met: Vec<_> =
@@ -231,6 +237,8 @@ impl Maps {
                 self.out.continue_soon(now);
             }
         }
+        // A primary exchanges packets with its own session. Several turns let a local call complete
+        // in one step, and their limit lets the engine handle other inputs.
         for turn in 1..=LOCAL_TURNS {
             while let Some(packet) = self.out.local_packets.pop_front() {
                 self.receive_packet(ctx, now, ctx.short_id(), &packet);

@@ -56,6 +56,8 @@ impl MapPeers {
         self.peers.iter().any(|(id, peer)| peer.final_log == Some(epoch) && is_healthy(io.ctx, *id))
     }
 
+    /// Updates what this node reports in its status. A change of the final log goes to all members,
+    /// because they must not start the map empty while a healthy member has that log.
     pub(super) fn set_abilities(
         &mut self,
         io: &mut MapIo<'_>,
@@ -88,6 +90,7 @@ impl MapPeers {
         self.peer_ids().for_each(|id| self.send_status(io, id, record, is_request));
     }
 
+    /// Removes the members that have left, or have not been healthy for [`DEAD_COUNTS`].
     pub(super) fn forget_departed(&mut self, io: &MapIo<'_>) {
         self.peers.retain(|id, peer| {
             if is_healthy(io.ctx, *id) {
@@ -111,6 +114,8 @@ impl MapPeers {
         2 * this_side > self.peers.len() || io.has_come(polled_at + HEAD_START)
     }
 
+    /// Ends the count of responding members that [`permit_exclusion`](Self::permit_exclusion) has
+    /// begun.
     pub(super) const fn end_poll(&mut self) {
         self.polled_at = None;
     }

@@ -112,7 +112,8 @@ impl Primary {
         self.renew_at = basis + (self.options.lease / 4).min(io.ctx.lease() * 2 / 5);
     }
 
-    /// Continues the lease of the last primary. A backup's estimate of the map's clock lags by the delay of a packet.
+    /// Continues the previous primary's lease, which lasts until `end` by the map's clock. This
+    /// node's estimate of that clock lags by the delay of a packet, so it subtracts a margin.
     pub(super) fn inherit_lease(&mut self, end: Time) {
         let rest = end.since(self.first_clock);
         self.lease_until = self.since + rest.saturating_sub(PATIENCE);
@@ -159,6 +160,7 @@ impl Primary {
         self.feeds.values_mut().for_each(|feed| feed.progress_at = now);
     }
 
+    /// Drops the calls that have timed out and the sessions of silent members, and begins a round.
     pub(super) fn begin_heartbeat(&mut self, now: Time, register: &MapRegister) {
         let clock = self.clock(now);
         self.queue.retain(|call| clock < call.head.deadline);
@@ -196,6 +198,7 @@ impl Primary {
                 // A new session is no progress: only an acknowledgement is.
                 let progress_at = feed.map_or(io.now, |feed| feed.progress_at);
                 let has_diverged = replica.contradicts(report.matched, report.first_epoch);
+                // With 0, the member gets a snapshot, because the log cannot continue its copy.
                 let matched = if has_diverged || replica.has_gap_after(report.matched) {
                     0
                 } else {
@@ -336,15 +339,18 @@ impl Primary {
         }
     }
 
-    /// Returns whether it has done anything that the backups must confirm.
+    /// Executes queued calls, and removes expired entries. Returns whether it has done anything
+    /// that the backups must confirm.
     fn execute_queue(&mut self, io: &mut MapIo<'_>, replica: &mut Replica) -> bool {
+        // After the lease, a newcomer may have started the map empty. Before the barrier is
+        // committed, a retried call would not find its result, and would be applied twice.
         if !self.has_lease(io.now)
             || replica.committed() < self.barrier
             || self.round >= self.confirmed_round + OPEN_ROUNDS
         {
             return false;
         }
-        let (clock, before, waiting) =
+        let (clock, version_before, queued_before) =
             (self.clock(io.now), replica.last_version(), self.queue.len());
         let Self { uncommitted, options, .. } = self;
         let mut executor = Executor {
@@ -376,10 +382,12 @@ impl Primary {
             self.queue.pop_front();
         }
         // Calls wait behind removals, so only one slice of them is uncommitted at a time.
-        if self.may_have_expired && before < executor.replica.committed() + SLICE as u64 / 2 {
+        if self.may_have_expired && version_before < executor.replica.committed() + SLICE as u64 / 2
+        {
             self.may_have_expired = executor.remove_expired();
         }
-        let has_progressed = self.queue.len() < waiting || replica.last_version() > before;
+        let has_progressed =
+            self.queue.len() < queued_before || replica.last_version() > version_before;
         if has_progressed && (self.may_have_expired || !self.queue.is_empty()) {
             io.out.continue_soon(io.now);
         }
@@ -405,7 +413,8 @@ impl Primary {
         }
         let wanted = &self.backups.wanted;
         let is_listed = |copy: &ListedCopy| record.copies.contains(copy);
-        // An earlier primary can still commit what precedes the first version.
+        // A new backup is listed only when it has all committed changes. It also needs the first
+        // change of this epoch, because an earlier primary can still commit what precedes that.
         let is_complete = |copy: &ListedCopy| {
             self.feeds
                 .get(&copy.id)
@@ -445,13 +454,15 @@ impl Primary {
                 && peers.peer_ids().any(|id| may_run(io, id) && !has_session(id)))
     }
 
+    /// Returns whether a member wants a copy, is not leaving, and may still be running.
     fn may_keep_copy(&self, io: &MapIo<'_>, id: u32) -> bool {
         let stays = |feed: &Feed| feed.report.wants_copy && !feed.report.is_leaving;
         self.feeds.get(&id).is_some_and(stays) && may_run(io, id)
     }
 }
 
-/// A member that is DEAD without having exited may return before a leave times out.
+/// Returns whether a member is not known to have exited. One that is only DEAD may return before a
+/// leave times out.
 fn may_run(io: &MapIo<'_>, id: u32) -> bool {
     member(io.ctx, id).is_some_and(|member| !member.has_exited())
 }

@@ -79,6 +79,7 @@ impl MapRegister {
         self.open.is_none() && io.has_come(self.not_before)
     }
 
+    /// Submits a request to the register. No other request may be open.
     pub(super) fn propose(
         &mut self,
         io: &mut MapIo<'_>,
@@ -118,7 +119,8 @@ impl MapRegister {
         io.out.accesses.push_back((io.map, hash::claim(&format!("map {}", self.name)), access));
     }
 
-    /// Returns what the register has now, and when the request began.
+    /// Handles the response to the open request. Returns the register's content and when the
+    /// request began, or `None` if it has failed.
     pub(super) fn take_reading(
         &mut self,
         now: Time,
@@ -128,6 +130,8 @@ impl MapRegister {
         self.trouble = response.result.as_ref().err().map(|error| error.message().to_owned());
         let Ok(Verdict::Map(reading)) = response.result else {
             self.not_before = now + RETRY;
+            // A failed write may still take effect, so its request stays open until a retry settles
+            // it.
             self.open = response.has_written.then_some(OpenRequest { needs_retry: true, ..open });
             return None;
         };

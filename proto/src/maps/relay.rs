@@ -64,6 +64,7 @@ impl OpenMap {
         }
     }
 
+    /// Routes the packets for a silent primary through `relay`, unless they already have a relay.
     pub(super) fn on_relay_offer(&mut self, io: &mut MapIo<'_>, relay: u32) {
         if let Some(primary) = self.silent_primary(io) {
             self.next_route_search = io.now + SILENCE;

@@ -28,6 +28,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
+    /// Creates a copy without entries whose log begins after this version.
     pub(super) fn empty_at(version: u64, epoch: u64) -> Self {
         Self { forgotten: version, forgotten_epoch: epoch, committed: version, ..Self::default() }
     }
@@ -53,7 +54,7 @@ impl Replica {
         self.log.get(usize::try_from(version.checked_sub(self.forgotten + 1)?).ok()?)
     }
 
-    /// The version must be in the log, or directly precede it.
+    /// Returns the epoch of a change. Its version must be in the log, or directly precede it.
     pub(super) fn epoch_at(&self, version: u64) -> u64 {
         self.change_at(version).map_or(self.forgotten_epoch, |change| change.epoch)
     }
@@ -85,6 +86,7 @@ impl Replica {
         self.append_change(change);
     }
 
+    /// Applies the changes up to this version to the table, and trims the backlog.
     pub(super) fn commit_up_to(&mut self, version: u64) {
         while self.committed < version
             && let Some(change) = self.change_at(self.committed + 1).cloned()

@@ -64,13 +64,13 @@ impl Session {
         head.session == self.report.session && !self.is_confirmed()
     }
 
-    /// Discards everything of a history that has ended.
+    /// Discards the copy and the map's clock, because the map was reset.
     pub(super) fn forget_generation(&mut self, io: &mut MapIo<'_>) {
         discard(io, self.replica.take());
         (self.sample, self.latest, self.has_final_log) = (None, FromPrimary::default(), false);
     }
 
-    /// Ends the session for good, and begins one with the primary of another epoch.
+    /// Ends the current session, and begins one with the primary of a new epoch.
     pub(super) fn follow_primary(
         &mut self,
         io: &mut MapIo<'_>,
@@ -111,12 +111,16 @@ impl Session {
         self.owes_report = true;
     }
 
+    /// Reports to the primary that this process is no short script, and optionally that it is a
+    /// server.
     pub(super) const fn announce_lasting(&mut self, is_server: bool) {
         self.owes_report |= !self.report.is_lasting || (is_server && !self.report.is_server);
         self.report.is_lasting = true;
         self.report.is_server |= is_server;
     }
 
+    /// Returns whether this node is ready to be a backup, and the primary has not confirmed its
+    /// place.
     pub(super) const fn awaits_listing(&self) -> bool {
         self.report.is_lasting && !self.latest.state.is_ready
     }
@@ -129,6 +133,7 @@ impl Session {
         self.owes_report |= !mem::replace(&mut self.report.has_resigned, true);
     }
 
+    /// Sends the unsent calls and the acknowledgement to the primary, if either is due.
     pub(super) fn send_report(&mut self, io: &mut MapIo<'_>) {
         let Some(primary) = self.primary else { return };
         // The deadlines of calls are in the map's clock, so they wait for the primary's first
@@ -145,6 +150,7 @@ impl Session {
         }
     }
 
+    /// Applies a packet of the primary. A gap or a malformed item begins a new session.
     pub(super) fn on_items(
         &mut self,
         io: &mut MapIo<'_>,
@@ -230,6 +236,7 @@ impl Session {
     }
 }
 
+/// Queues the table of a copy to be freed in slices, because freeing it all would stall the engine.
 fn discard(io: &mut MapIo<'_>, replica: Option<Replica>) {
     if let Some(replica) = replica {
         io.out.discarded.push(replica.table);

@@ -57,6 +57,7 @@ impl MapSuccession {
         self.next_read = now + READ_INTERVAL;
     }
 
+    /// Notes that the TCP probe with this token was refused, so no process has that copy's port.
     pub(super) fn note_refusal(&mut self, token: u64) {
         self.refused
             .extend(self.probes.iter().filter(|(_, probe)| **probe == token).map(|(id, _)| *id));
@@ -80,6 +81,8 @@ impl MapSuccession {
                 return None;
             }
         }
+        // Backups take turns in the order of the list, so that they do not compete for the
+        // register.
         let ahead =
             record.backups().take_while(|id| *id != me).filter(|id| is_healthy(io.ctx, *id));
         let turn = *self.due_since.get_or_insert(io.now) + TURN * ahead.count() as u32;
@@ -109,6 +112,7 @@ impl MapSuccession {
             return None;
         }
         let most_held = self.tolerable_lease(io, record, is_one_machine)?;
+        // Unless any lease is tolerable, a read must have shown that little enough of it remains.
         (most_held == Duration::MAX || self.held? <= most_held)
             .then_some(MapIntent::Restart { most_held })
     }
@@ -143,8 +147,9 @@ impl MapSuccession {
         (are_silent && self.expired_for >= reprieve).then_some(Duration::ZERO)
     }
 
-    /// Other members may have a final log, or a record that the register has lost. They get time to say so after the
-    /// register has responded, because a request that waits there cannot be withdrawn.
+    /// Returns whether other members have had time to report a final log, or a record that the
+    /// register has lost. That time begins with the register's first response, because a request
+    /// that waits there cannot be withdrawn.
     fn has_heard_peers(&self, io: &mut MapIo<'_>) -> bool {
         let me = io.ctx.short_id();
         let is_alone =

@@ -110,11 +110,12 @@ impl Table {
         }
     }
 
-    /// The write of a row is its first use.
+    /// Returns when a row was last used. Its write counts as a use.
     pub(super) fn last_use(&self, row: &Row) -> UseTime {
         self.use_times.get(&row.version()).copied().unwrap_or((row.version(), 0))
     }
 
+    /// Moves a row to the end of the order in which entries are evicted.
     pub(super) fn note_use(&mut self, key: &[u8], last_version: u64) {
         let Some(row) = self.get(key).cloned() else { return };
         self.forget_use(row.clone());
@@ -123,6 +124,7 @@ impl Table {
         self.by_use.insert((last_version, self.uses), row);
     }
 
+    /// Removes a row from `by_use` or `by_age`. Each row is in exactly one of the two.
     fn forget_use(&mut self, row: Row) {
         match self.use_times.remove(&row.version()) {
             Some(time) => _ = self.by_use.remove(&time),

@@ -84,6 +84,7 @@ struct OpenWatch {
 }
 
 impl OpenWatch {
+    /// Returns whether the log still has all changes after the cursor.
     const fn can_continue(&self, replica: &Replica, generation: u64) -> bool {
         self.cursor.generation == generation && !replica.has_gap_after(self.cursor.version)
     }
@@ -162,6 +163,8 @@ impl Watches {
         self.waiting.len()
     }
 
+    /// Begins a call that waits for the events after the cursor `reported`. It continues the idle
+    /// watch that has read ahead from that cursor, if there is one.
     pub(super) fn add_watch(&mut self, ticket: u64, prefix: &str, reported: &[u8]) -> Result<()> {
         let Some(cursor) = Cursor::decode(reported) else {
             let text = "the cursor must be empty, or the result of an earlier call";
@@ -181,6 +184,7 @@ impl Watches {
         Ok(())
     }
 
+    /// Makes the watch of a call idle, so that it reads ahead until the next call.
     pub(super) fn end_call(&mut self, now: Time, ticket: u64) {
         self.idle.extend(self.waiting.remove(&ticket).map(|watch| (now, watch)));
         if self.idle.len() > IDLE_WATCHES {
@@ -192,6 +196,7 @@ impl Watches {
         self.waiting.into_keys()
     }
 
+    /// Completes the calls that have new events, and lets the idle watches read ahead.
     pub(super) fn report_changes(
         &mut self,
         io: &mut MapIo<'_>,

@@ -212,6 +212,7 @@ impl SecureChannel {
         if body.first() == Some(&kind::PING) && peer.unanswered_since.is_none() {
             peer.unanswered_since = Some(now);
         }
+        // After a long gap, the peer could expand the counter of a short packet wrongly.
         let gap = self.counter - mem::replace(&mut peer.last_sent, self.counter);
         peer.knows_this_session &= gap < MAX_COUNTER_GAP;
         if peer.knows_this_session && !may_have_restarted {
@@ -223,6 +224,7 @@ impl SecureChannel {
         if let Some((_, cookie)) = cookie.filter(|_| !may_have_restarted) {
             return self.long(&nonce, session, Some(&cookie), body);
         }
+        // The receiver may respond with a challenge, so the packet is kept for a retransmission.
         self.handshakes.add_packet(now, to, body);
         self.handshakes.on_sent(now, to, nonce.fresh);
         self.long(&nonce, session, None, body)
@@ -243,6 +245,8 @@ impl SecureChannel {
         self.long(&nonce, 0, None, &body)
     }
 
+    /// Returns the nonce of the next packet, or `None` if no random bytes are available. It also
+    /// draws the session and the cookie secret if there were none at the start.
     fn nonce(&mut self) -> Option<Nonce> {
         let fresh = draw(&mut *self.entropy)?;
         if self.session == 0 {
@@ -379,26 +383,28 @@ impl SecureChannel {
             return Err(DropReason::Replayed); // a packet of this node that came back
         }
         let is_for_me = to == self.session;
-        let is = |wanted: u8| body.first() == Some(&wanted);
-        if is(kind::CHALLENGE) {
+        let has_kind = |wanted: u8| body.first() == Some(&wanted);
+        if has_kind(kind::CHALLENGE) {
             return if is_for_me {
                 self.on_challenge(from, &nonce, body).map(|()| None)
             } else {
                 Err(DropReason::Replayed)
             };
         }
+        // A packet for another session may be a recording from before this process started.
         if is_for_me && self.sessions.get_mut(nonce.session).is_some() {
             self.accept(from, nonce.session, nonce.counter, body)?;
             if self.sessions.id_at(from).is_none() {
                 self.sessions.assign_address(self.now, from, nonce.session, self.now);
             }
-            return Ok((!is(kind::HELLO)).then_some(body));
+            return Ok((!has_kind(kind::HELLO)).then_some(body));
         }
-        if let (true, Some(cookie)) = (is_for_me, cookie)
+        if is_for_me
+            && let Some(cookie) = cookie
             && let Some(created_at) = self.check_cookie(&cookie, from, nonce.session)
         {
             self.on_cookie(from, &nonce, created_at)?;
-            return Ok((!is(kind::HELLO)).then_some(body));
+            return Ok((!has_kind(kind::HELLO)).then_some(body));
         }
         self.send_challenge(from, &nonce, bytes.len())?;
         Ok(None)
@@ -443,6 +449,7 @@ impl SecureChannel {
         if !peer.window.take(counter, now.since(peer.last_received)) {
             return Err(DropReason::Replayed);
         }
+        // Bulk traffic cannot use the reserve, so it cannot displace probes.
         let reserved = if is_bulk(body) { limits::SESSION_PACKETS_RESERVED } else { 0 };
         if !peer.packet_limit.take_above(now, reserved) {
             return Err(DropReason::RateLimited);

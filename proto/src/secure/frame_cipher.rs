@@ -79,8 +79,8 @@ impl FrameCipher {
         self.new_aes = Some(new);
     }
 
-    /// Whether the next frame can use AES. The first one cannot, so a peer that has not proved that it has
-    /// the key gets no room for a long frame.
+    /// Returns whether the next frame can use AES. The first one cannot: AES frames are longer, and
+    /// a peer must prove that it has the key before this node buffers one.
     const fn has_aes(&self) -> bool {
         self.new_aes.is_some() && self.frames > 0
     }

@@ -1,7 +1,7 @@
 //! Encryption and authentication of the traffic between members, with keys that all of them share.
 //!
 //! [`KeyRing`] has the keys of one node. `channel` encrypts and decrypts datagrams, and rejects
-//! replayed ones. [`StreamKeys`] does the same for TCP streams. `packet` and `stream` specify the
+//! replayed ones. [`StreamKeys`] protects TCP streams. `packet` and `stream` specify the
 //! bytes, and `docs/internals/protocol.md` gives the reasons. Nothing here reads a clock or draws
 //! random bytes by itself.
 

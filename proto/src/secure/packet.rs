@@ -282,6 +282,8 @@ pub fn open_short<'a>(
     Some(into)
 }
 
+/// Decrypts a ciphertext and its tag into `into`. Returns `None`, and leaves no plaintext there, if
+/// they are not authentic.
 fn decrypt(
     key: &Key,
     nonce: &Nonce,

@@ -102,16 +102,15 @@ impl KeyList {
         if let Some(text) = utf16(bytes)? {
             return Self::parse(&text);
         }
-        let text = std::str::from_utf8(bytes);
         let is_binary = bytes
             .iter()
             .any(|byte| byte.is_ascii_control() && !b"\t\r\n\x0c\x1a\x1b".contains(byte));
-        if text.is_ok_and(|_| !is_binary) {
-            return Self::parse(text.unwrap_or_default());
+        if !is_binary && let Ok(text) = std::str::from_utf8(bytes) {
+            return Self::parse(text);
         }
         // A passphrase in an old encoding may also have 32 bytes, but most of them are ASCII.
         let is_random = is_binary || bytes.iter().filter(|byte| !byte.is_ascii()).count() >= 8;
-        if let (Ok(key), true) = (<[u8; KEY_BYTES]>::try_from(bytes), is_random) {
+        if is_random && let Ok(key) = <[u8; KEY_BYTES]>::try_from(bytes) {
             return Key::from_bytes(key).map(|key| Self(vec![key]));
         }
         if is_binary {

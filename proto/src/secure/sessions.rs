@@ -15,7 +15,8 @@ use crate::time::Time;
 /// Time without a packet after which a full table may drop a session. Far longer than the life of a
 /// cookie, so that an old cookie cannot add the session again.
 const IDLE: Duration = Duration::from_secs(600);
-/// The same for a session whose process is gone. A cookie lives for a third of this time.
+/// Time without a packet after which the session of a process that is gone is dropped. It is three
+/// times the life of a cookie, so that an old cookie cannot add the session again.
 const SILENT: Duration = Duration::from_secs(30);
 /// Time for which a session at an address counts as new.
 ///

@@ -304,7 +304,8 @@ impl StreamOpener {
                 (self.prefix, next) = (Some(prefix), next + Prefix::BYTES);
                 continue;
             };
-            let frame = rest.get_mut(..prefix.length()).and_then(|it| it.split_last_chunk_mut());
+            let frame =
+                rest.get_mut(..prefix.length()).and_then(|frame| frame.split_last_chunk_mut());
             let Some((text, tag)) = frame else { break Ok(()) };
             if !self.cipher.open(prefix, text, tag) {
                 break Err(StreamError::Forged);

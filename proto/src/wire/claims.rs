@@ -416,6 +416,8 @@ fn put_bid(out: &mut impl Sink, bid: Bid) {
     out.put_u32(bid.attempt);
 }
 
+/// Reads a bid. It rejects the caller [`RowId::TAKEN`], whose vote would read as a claim that was
+/// won.
 fn take_bid(fields: &mut Reader<'_>) -> Result<Bid, DecodeError> {
     match (fields.u64()?, fields.u32()?) {
         (RowId::TAKEN, _) => Err(DecodeError::BadField("caller")),

@@ -286,8 +286,12 @@ impl<'a> CheckedRecord<'a> {
             Record::Newcomer(member) => {
                 return Self::with_member(member, RecordContent::Record(record));
             }
-            Record::Tombstone(it) => {
-                return Self::identified(RecordContent::Record(record), &it.address, &it.identity);
+            Record::Tombstone(tombstone) => {
+                return Self::identified(
+                    RecordContent::Record(record),
+                    &tombstone.address,
+                    &tombstone.identity,
+                );
             }
             Record::TimedBeacon { interval, .. } => BEACON_INTERVALS.contains(interval),
             Record::TimedAnnouncement { lease, .. } => ANNOUNCED_LEASES.contains(lease),
@@ -324,6 +328,7 @@ impl<'a> CheckedRecord<'a> {
             .filter(|_| member.tags.as_ref().is_none_or(|tags| tags.len() <= MAX_TAGS_BYTES))
     }
 
+    /// Checks a record that contains an address and an identity.
     fn identified(
         content: RecordContent<'a>,
         address: &SocketAddr,
@@ -333,6 +338,7 @@ impl<'a> CheckedRecord<'a> {
             .then(|| Self::measured(content, identity_flags(address, identity)))
     }
 
+    /// Finds the kind and the length of a record by encoding it into a byte counter.
     fn measured(content: RecordContent<'a>, identity_flags: u8) -> Self {
         let mut length = 0;
         let kind = put_content(&mut length, identity_flags, content);
@@ -378,7 +384,9 @@ fn put_content(out: &mut impl Sink, identity_flags: u8, content: RecordContent<'
     };
     match record {
         Record::Member(member) => put_content(out, identity_flags, RecordContent::Member(member)),
-        Record::Broadcast(it) => put_content(out, identity_flags, RecordContent::Broadcast(it)),
+        Record::Broadcast(broadcast) => {
+            put_content(out, identity_flags, RecordContent::Broadcast(broadcast))
+        }
         Record::Newcomer(member) => {
             put_member(out, identity_flags, member);
             if is_long(&member.identity) {

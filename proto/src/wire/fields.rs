@@ -82,7 +82,7 @@ impl<'a> Reader<'a> {
         Err(DecodeError::BadField("varint"))
     }
 
-    /// Reads a varint that is too low to overflow by counting on.
+    /// Reads a varint below 2^62, so that later increments cannot overflow it.
     pub fn counter(&mut self) -> Result<u64, DecodeError> {
         let value = self.varint()?;
         if value < 1 << 62 { Ok(value) } else { Err(DecodeError::BadField("counter")) }

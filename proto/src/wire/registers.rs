@@ -129,10 +129,14 @@ pub struct RegisterRow {
 }
 
 impl RegisterMessage {
+    /// Returns the message that wakes the waiter of a lock. It has the form of a response to round
+    /// 0, which older versions ignore.
     pub(crate) const fn turn(key: ClaimKey, waiter: u64) -> Self {
         Self { key, round: 0, sent: waiter, body: Body::Response(Vote::Copying) }
     }
 
+    /// Returns the request to enter a waiter into the queue of a lock. It has the form of a
+    /// rejection in round 0, which older versions ignore.
     pub(crate) const fn entry(key: ClaimKey, waiter: u64, rank: u64) -> Self {
         let vote = Vote::Rejected(Ballot { counter: rank, proposer: 0 });
         Self { key, round: 0, sent: waiter, body: Body::Response(vote) }
@@ -265,7 +269,7 @@ fn put_content(out: &mut Vec<u8>, content: &Content) {
 
 fn take_content(fields: &mut Reader<'_>) -> Result<Content, DecodeError> {
     let mut time =
-        || fields.varint().map(|it| Duration::from_millis(it).min(limits::TASK_REMEMBER));
+        || fields.varint().map(|millis| Duration::from_millis(millis).min(limits::TASK_REMEMBER));
     Ok(Content { held: time()?, kept: time()?, value: fields.shared(VALUE_BYTES)? })
 }
 

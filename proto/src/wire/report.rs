@@ -303,12 +303,17 @@ fn put_statement(out: &mut Vec<u8>, name: &str, fact: &Fact) {
             6
         }
         Fact::More => 7,
-        Fact::Failure(it) => {
-            body.push(it.kind as u8);
-            body.put_flags(&[it.is_blocked, it.is_running, it.is_passed_over, it.is_recent]);
-            body.put_varint(it.count.into());
-            body.put_varint(it.since_millis);
-            body.put_prefixed(it.text.as_bytes());
+        Fact::Failure(failure) => {
+            body.push(failure.kind as u8);
+            body.put_flags(&[
+                failure.is_blocked,
+                failure.is_running,
+                failure.is_passed_over,
+                failure.is_recent,
+            ]);
+            body.put_varint(failure.count.into());
+            body.put_varint(failure.since_millis);
+            body.put_prefixed(failure.text.as_bytes());
             8
         }
     };

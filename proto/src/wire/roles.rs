@@ -55,6 +55,7 @@ pub(crate) struct Role {
 impl Role {
     /// Returns whether the division of the work can depend on the difference between two roles.
     pub(crate) fn differs_in_work(self, other: Self) -> bool {
+        // Compares all fields except these three, which do not affect the work.
         Self { state: other.state, origin: other.origin, only_sends: other.only_sends, ..self }
             != other
     }
@@ -75,6 +76,7 @@ impl Role {
     }
 }
 
+/// Returns whether a character can be part of a group's name.
 pub(crate) fn is_allowed(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || "._:/@-".contains(letter)
 }
@@ -117,7 +119,9 @@ impl RoleRecord {
         let (mut reader, mut roles) = (Reader::new(bytes), Roles::new());
         let version = reader.u32()?;
         while !reader.rest().is_empty() {
-            let name = str::from_utf8(reader.prefixed()?).ok().filter(|it| is_valid_group_name(it));
+            let name =
+                str::from_utf8(reader.prefixed()?).ok().filter(|name| is_valid_group_name(name));
+            // Names must ascend, which also excludes duplicates.
             let is_next = |name: &&str| roles.keys().next_back().is_none_or(|last| **last < **name);
             let name = name.filter(is_next).ok_or(DecodeError::BadField("group"))?;
             let [

@@ -76,9 +76,12 @@ impl BroadcastHandover {
     /// Returns the broadcasts that are meant for a member, and that it has not acknowledged.
     fn owed(&self, member: &Member) -> impl Iterator<Item = &BroadcastRecord> {
         let progress = self.members.get(&member.short_id);
+        let records = self
+            .records
+            .range(progress.map_or(0, |progress| progress.next)..)
+            .map(|(_, entry)| entry);
         let records =
-            self.records.range(progress.map_or(0, |it| it.next)..).map(|(_, entry)| entry);
-        let records = records.take_while(move |_| progress.is_none_or(|it| !it.is_abandoned));
+            records.take_while(move |_| progress.is_none_or(|progress| !progress.is_abandoned));
         records.filter(|(at, _)| *at >= member.joined()).map(|(_, record)| record)
     }
 
@@ -87,7 +90,7 @@ impl BroadcastHandover {
     fn offer(&mut self, ctx: &mut Context, now: Time, id: MemberId) -> Option<bool> {
         let member = ctx.members.get(id)?;
         let mut indexes: Vec<_> =
-            self.owed(member).take(INDEXES_PER_OFFER as usize).map(|it| it.index).collect();
+            self.owed(member).take(INDEXES_PER_OFFER as usize).map(|record| record.index).collect();
         let position = |index: &u32| index.wrapping_sub(self.base);
         let first = *indexes.first()?;
         let (next, mark) = (position(&first), first.wrapping_add(MARK_DISTANCE));
@@ -132,7 +135,8 @@ impl BroadcastHandover {
 
     fn send_burst(&self, ctx: &mut Context, id: MemberId, is_wanted: impl Fn(u32) -> bool) {
         let Some(member) = ctx.members.get(id) else { return };
-        let wanted: Vec<_> = self.owed(member).filter(|it| is_wanted(it.index)).cloned().collect();
+        let wanted: Vec<_> =
+            self.owed(member).filter(|record| is_wanted(record.index)).cloned().collect();
         send_burst(ctx, member.address(), wanted.iter(), BURST);
     }
 }
@@ -158,8 +162,8 @@ impl Broadcasts {
         // After a change of the generation, members count earlier broadcasts for another origin.
         let me = ctx.me().identity;
         records.extend(
-            own.filter(|(_, it)| it.origin == me)
-                .map(|(at, it)| (it.index.wrapping_sub(*base), (at, it.clone()))),
+            own.filter(|(_, record)| record.origin == me)
+                .map(|(at, record)| (record.index.wrapping_sub(*base), (at, record.clone()))),
         );
         while records.len() > limits::NUMBER_WINDOW as usize {
             records.pop_first(); // members no longer accept it
@@ -171,10 +175,13 @@ impl Broadcasts {
     pub(crate) fn hand_over(&mut self, ctx: &mut Context, now: Time) -> Option<Vec<MemberId>> {
         let handover = &mut self.handover;
         handover.members.retain(|member, _| ctx.members.by_short_id(*member).is_some());
-        let lacking =
-            ctx.members.healthy_others().filter(|(_, it)| handover.owed(it).next().is_some());
-        let due_at =
-            |member| handover.members.get(&member).map_or(Time::ZERO, |it| it.resend.deadline());
+        let lacking = ctx
+            .members
+            .healthy_others()
+            .filter(|(_, member)| handover.owed(member).next().is_some());
+        let due_at = |member| {
+            handover.members.get(&member).map_or(Time::ZERO, |delivery| delivery.resend.deadline())
+        };
         let mut lacking: Vec<_> =
             lacking.map(|(id, member)| (due_at(member.short_id), id)).collect();
         lacking.compact_sort();
@@ -217,8 +224,9 @@ impl Broadcasts {
     /// broadcasts, and can repair what it lacks.
     pub(crate) fn on_silent_receiver(&mut self, member: u32, has_exited: bool) {
         let BroadcastHandover { records, has_unsent, members, .. } = &mut self.handover;
-        let has_all =
-            |it: &MemberDelivery| it.next != EXITED && records.range(it.next..).next().is_none();
+        let has_all = |delivery: &MemberDelivery| {
+            delivery.next != EXITED && records.range(delivery.next..).next().is_none()
+        };
         let can_others_repair = !*has_unsent || members.values().any(has_all);
         if let Some(progress) = members.get_mut(&member) {
             progress.is_abandoned |= can_others_repair;

@@ -38,7 +38,7 @@ struct Load {
 }
 
 impl Load {
-    /// Whether there is no room for a payload of `more` bytes.
+    /// Whether there is no capacity for a payload of `more` bytes.
     const fn is_full(self, more: usize) -> bool {
         self.count >= limits::BROADCAST_QUEUE || self.bytes + more > limits::BROADCAST_QUEUE_BYTES
     }
@@ -90,12 +90,12 @@ impl BroadcastQueue {
         self.own.count
     }
 
-    /// Whether there is no room for a payload of `more` bytes of this node.
+    /// Whether there is no capacity for a payload of `more` bytes of this node.
     pub(super) const fn is_full(&self, more: usize) -> bool {
         self.own.is_full(more)
     }
 
-    /// Drops broadcasts of others until there is room for another one with `more` bytes. Returns
+    /// Drops broadcasts of others until there is capacity for another one with `more` bytes. Returns
     /// their number.
     pub(super) fn make_room(&mut self, more: usize) -> u64 {
         let mut dropped = 0;
@@ -161,7 +161,8 @@ impl BroadcastQueue {
 
     /// Cancels the transmissions to other datacenters, or those to members of the same one.
     pub(crate) fn clear(&mut self, far: bool) {
-        if far { &mut self.far } else { &mut self.near }.clear();
+        let queue = if far { &mut self.far } else { &mut self.near };
+        queue.clear();
         let is_finished = |key: &usize| self.near.left(*key) == 0 && self.far.left(*key) == 0;
         let finished: Vec<_> = self.payloads.keys().copied().filter(is_finished).collect();
         finished.into_iter().for_each(|key| self.finish(key));
@@ -211,8 +212,8 @@ impl BroadcastQueue {
     pub(super) fn own(&self) -> impl Iterator<Item = (Time, &BroadcastRecord)> {
         self.payloads
             .values()
-            .filter(|one| one.source == Source::Own)
-            .map(|one| (one.at, &one.record))
+            .filter(|queued| queued.source == Source::Own)
+            .map(|queued| (queued.at, &queued.record))
     }
 }
 
@@ -224,7 +225,7 @@ mod tests {
 
     const OWN: Source = Source::Own;
 
-    /// The indexes in the next packet with room for `max_bytes`.
+    /// The indexes in the next packet with capacity for `max_bytes`.
     fn next(queue: &mut BroadcastQueue, max_bytes: usize, far: bool, since: Time) -> Vec<u32> {
         let mut bytes = Vec::new();
         let message = Message::Gossip { from: 1 };

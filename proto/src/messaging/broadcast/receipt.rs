@@ -133,7 +133,7 @@ impl Receipts {
         }
     }
 
-    /// Reports the result to the host program after the timeout, or as soon as no healthy member is
+    /// Reports the result to the application after the timeout, or as soon as no healthy member is
     /// missing.
     fn report_if_done(&mut self, ctx: &mut Context, now: Time, index: u32) {
         let Some(pending) = self.pending.get(&index) else { return };

@@ -132,7 +132,9 @@ impl RepairBuffer {
         origin: u32,
     ) -> impl Iterator<Item = (Time, &BroadcastRecord)> {
         self.drop_expired(now);
-        self.stored.range((origin, 0)..=(origin, u32::MAX)).map(|(_, it)| (it.at, &it.record))
+        self.stored
+            .range((origin, 0)..=(origin, u32::MAX))
+            .map(|(_, stored)| (stored.at, &stored.record))
     }
 
     /// The next broadcast to offer: below the last offered one of the same origin, or the newest of

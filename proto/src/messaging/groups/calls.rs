@@ -39,9 +39,9 @@ impl Delivery {
 /// For whom a call waits that sends a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum AwaitedMembers {
-    /// For all members whose programs read.
+    /// For all members whose applications read.
     Readers,
-    /// For one member. If its program has no room, the message counts as delivered as soon as less than
+    /// For one member. If its application has no capacity, the message counts as delivered as soon as less than
     /// the limit waits for the member.
     Reader,
     /// For every member, until a timer ends the call.
@@ -52,7 +52,7 @@ pub(super) enum AwaitedMembers {
 pub(super) struct Calls {
     deliveries: Ordered<Ticket, Delivery>,
     /// The number of deliveries that a timer ends.
-    limited: usize,
+    with_timeout: usize,
     requests: Ordered<Ticket, OutgoingRequest>,
 }
 
@@ -75,7 +75,7 @@ impl Calls {
     ) {
         let (confirmed, missing) = (Vec::with_capacity(receivers), Vec::new());
         let delivery = Delivery { number, waiting: receivers, confirmed, missing, wait };
-        self.limited += usize::from(wait == AwaitedMembers::All);
+        self.with_timeout += usize::from(wait == AwaitedMembers::All);
         self.deliveries.insert(ticket, delivery);
         self.finish_delivery(ctx, ticket);
     }
@@ -100,7 +100,7 @@ impl Calls {
         }
     }
 
-    /// A member has acknowledged a message.
+    /// Notes that a member has acknowledged a message.
     pub(super) fn confirm(&mut self, ctx: &mut Context, ticket: Ticket, node: &Arc<Node>) {
         if let Some(delivery) = self.deliveries.get_mut(ticket) {
             delivery.count_one();
@@ -109,9 +109,9 @@ impl Calls {
         }
     }
 
-    /// The number of calls that a timer ends.
-    pub(super) const fn limited(&self) -> usize {
-        self.limited
+    /// Returns the number of deliveries that have a timeout.
+    pub(super) const fn with_timeout(&self) -> usize {
+        self.with_timeout
     }
 
     /// Returns for whom a call waits.
@@ -123,13 +123,14 @@ impl Calls {
     pub(super) fn give_up(&mut self, ctx: &mut Context, ticket: Ticket, node: &Arc<Node>) {
         let Some(delivery) = self.deliveries.get_mut(ticket) else { return };
         delivery.count_one();
-        let is_enough = delivery.wait == AwaitedMembers::Reader;
-        let nodes = if is_enough { &mut delivery.confirmed } else { &mut delivery.missing };
+        let counts_as_delivered = delivery.wait == AwaitedMembers::Reader;
+        let nodes =
+            if counts_as_delivered { &mut delivery.confirmed } else { &mut delivery.missing };
         nodes.push(Arc::clone(node));
         self.finish_delivery(ctx, ticket);
     }
 
-    /// A member is gone that a call waits for.
+    /// Ends a call's wait for a member that is gone.
     pub(super) fn fail(
         &mut self,
         ctx: &mut Context,
@@ -166,7 +167,7 @@ impl Calls {
         is_call
     }
 
-    /// A member has answered a request, or says why it does not.
+    /// Passes a member's response, or its reason for giving none, to the request that waits for it.
     pub(super) fn answer(
         &mut self,
         ctx: &mut Context,
@@ -218,18 +219,19 @@ impl Calls {
     pub(super) fn cancel(&mut self, ctx: &mut Context, ticket: Ticket) -> Option<OutgoingRequest> {
         if self.wait(ticket) == Some(AwaitedMembers::All) {
             self.deliveries.remove(ticket);
-            self.limited -= 1;
+            self.with_timeout -= 1;
             ctx.timers.disarm(MessagingTimer::GroupDelivery(ticket));
         }
         ctx.timers.disarm(MessagingTimer::GroupRequest(ticket));
         self.requests.remove(ticket)
     }
 
-    /// The number of requests without all answers.
+    /// The number of requests without all responses.
     pub(super) fn requests(&self) -> usize {
         self.requests.len()
     }
 
+    /// Reports the outcome of a request for one member, and ends the request after the last member.
     fn end_answer(
         &mut self,
         ctx: &mut Context,
@@ -255,6 +257,7 @@ impl Calls {
         ctx.notices.push_back(Notice::GroupAnswer { ticket: ticket.0, event, is_last });
     }
 
+    /// Reports the outcome of a delivery if no receiver is outstanding.
     fn finish_delivery(&mut self, ctx: &mut Context, ticket: Ticket) {
         let is_done = |delivery: &Delivery| delivery.waiting == 0;
         if !self.deliveries.get(ticket).is_some_and(is_done) {
@@ -262,7 +265,7 @@ impl Calls {
         }
         let Some(delivery) = self.deliveries.remove(ticket) else { return };
         if delivery.wait == AwaitedMembers::All {
-            self.limited -= 1;
+            self.with_timeout -= 1;
             ctx.timers.disarm(MessagingTimer::GroupDelivery(ticket));
         }
         let Delivery { number, mut confirmed, mut missing, .. } = delivery;

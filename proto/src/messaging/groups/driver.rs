@@ -46,7 +46,7 @@ impl Groups {
             group
                 .peers
                 .values_mut()
-                .for_each(|it| it.channel.advance(io.transport, io.ctx, io.now));
+                .for_each(|peer| peer.channel.advance(io.transport, io.ctx, io.now));
             super::reach::check(group, io);
         });
     }
@@ -65,7 +65,8 @@ impl Groups {
         self.update_member(env.reborrow(), id); // the record in the request may have added it to the group
         let group = self.find(&opening.group)?.id;
         let accepted = self.with(env.reborrow(), group, |group, io| {
-            // Only the caller's connection can carry a long response.
+            // A closed group accepts a connection only from a member that still waits for a
+            // response, because a long response can travel only on that member's connection.
             if group.is_closed() && !owes_response(group.peers.get(&id)?, io) {
                 return None;
             }
@@ -102,7 +103,9 @@ impl Groups {
 
     pub(crate) fn disconnected(&mut self, Env { ctx, now, .. }: Env<'_>, id: ConnectionId) {
         let transport = &mut self.shared.transport;
-        let Some(at) = transport.connections.get(id).map(|it| it.peer()) else { return };
+        let Some(at) = transport.connections.get(id).map(|connection| connection.peer()) else {
+            return;
+        };
         let Some(group) = group_of(&mut self.joined, at) else { return };
         group.inbox.held.retain(|held| *held != id);
         if let Some(peer) = group.known_peer(at.member) {
@@ -123,7 +126,8 @@ impl Groups {
 
     /// Returns whether a connection that has carried nothing for a while can be closed.
     pub(crate) fn is_idle(&self, id: ConnectionId) -> bool {
-        self.channel_of(id).is_none_or(|(it, is_incoming)| !is_incoming && !it.sending.is_busy())
+        self.channel_of(id)
+            .is_none_or(|(channel, is_incoming)| !is_incoming && !channel.sending.is_busy())
     }
 
     /// Returns the next frame to write to a connection.
@@ -141,15 +145,15 @@ impl Groups {
         }
     }
 
-    /// The driver has written all frames of a connection.
+    /// Notes that the driver has written all frames of a connection.
     pub(crate) fn written(&mut self, id: ConnectionId) {
         if let Some(connection) = self.shared.transport.connections.get_mut(id) {
             connection.note_written();
         }
     }
 
-    /// The driver is receiving a frame that takes long. The sender of a message learns this from a
-    /// repeated acknowledgement.
+    /// Notes that a long frame is still arriving. A repeated acknowledgement shows its sender that
+    /// the connection works.
     pub(crate) fn note_receiving(&mut self, id: ConnectionId) {
         let transport = &mut self.shared.transport;
         let Some(connection) = transport.connections.get_mut(id) else { return };
@@ -196,7 +200,8 @@ impl Groups {
         frames: &[u8],
     ) -> Option<(GroupId, Arc<Node>)> {
         let transport = &mut self.shared.transport;
-        let at = transport.connections.get(id).filter(|it| it.is_incoming())?.peer();
+        let at =
+            transport.connections.get(id).filter(|connection| connection.is_incoming())?.peer();
         let group = group_of(&mut self.joined, at)?;
         if !batch.has_only(frames, |subject| group.routing.subjects.is_subscribed(subject)) {
             return None;

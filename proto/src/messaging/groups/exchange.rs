@@ -50,11 +50,11 @@ const MAX_ATTEMPTS: usize = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ExchangeProgress {
-    /// The program was asked for its state.
+    /// The application was asked for its state.
     Asked,
-    /// The request with this ticket carries the program's state to the member.
+    /// The request with this ticket carries the application's state to the member.
     Sent(Ticket),
-    /// The member, or the program, has refused.
+    /// The member or the application has rejected the exchange.
     Failed,
 }
 
@@ -67,7 +67,7 @@ struct ExchangeAttempt {
 }
 
 impl ExchangeAttempt {
-    /// Returns whether the member may be asked again, although its answer still counts.
+    /// Returns whether the member may be asked again, although its response still counts.
     fn is_overdue(&self, now: Time) -> bool {
         matches!(self.progress, ExchangeProgress::Sent(_)) && now >= self.since + OVERDUE
     }
@@ -77,14 +77,14 @@ impl ExchangeAttempt {
 #[derive(Debug, Default)]
 pub(super) struct StateExchanges {
     pub(super) group: GroupId,
-    /// Whether the program shares its state.
+    /// Whether the application shares its state.
     pub(super) is_wanted: bool,
     /// Whether other members can take the state from this one.
     pub(super) has_state: bool,
     pub(super) origin: Option<u16>,
     /// The origins whose state the application has, as far as members still publish them.
     pub(super) merged: PagedSet<u16>,
-    /// Whether the program has merged the state of another member, or began when nobody had one.
+    /// Whether the application has merged the state of another member, or began when nobody had one.
     pub(super) is_current: bool,
     /// Whether an exchange is due that must not be with a newcomer: the second one after this node has
     /// joined, or one that replaces a failed one.
@@ -117,7 +117,7 @@ pub(super) struct Other {
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum ExchangeStep {
     Ask(MemberId),
-    /// Begin with the program's own state, because nobody else has one.
+    /// Begin with the application's own state, because nobody else has one.
     Begin,
     Wait(Time),
 }
@@ -127,7 +127,7 @@ impl StateExchanges {
         Self { group, is_wanted, is_current: !is_wanted, patience: PATIENCE, ..Self::default() }
     }
 
-    /// Returns what other members learn about the program's state.
+    /// Returns what other members learn about the application's state.
     pub(super) fn published(&self) -> SharedState {
         match (self.is_wanted, self.has_state) {
             (false, _) => SharedState::None,
@@ -142,7 +142,7 @@ impl StateExchanges {
         std::mem::replace(&mut self.patience, doubled)
     }
 
-    /// Returns whether an exchange waits for the answer to this request.
+    /// Returns whether an exchange waits for the response to this request.
     pub(super) fn awaits(&self, ticket: Ticket) -> bool {
         self.attempts.iter().any(|attempt| attempt.progress == ExchangeProgress::Sent(ticket))
     }
@@ -169,6 +169,7 @@ impl StateExchanges {
             None => *self.met.get_or_insert(now) + SEARCH,
         };
         let begin = if may_miss_members { begin.max(self.joined + LONG_SEARCH) } else { begin };
+        // The oldest newcomer begins first, and each younger one a turn later.
         let older = others.iter().filter(|other| other.began < me).count();
         let turn = begin + TURN * older as u32;
         if now >= turn { ExchangeStep::Begin } else { ExchangeStep::Wait(turn) }
@@ -229,8 +230,9 @@ impl StateExchanges {
 
     /// Begins an exchange with `member`. Returns the time of the next one.
     pub(super) fn begin(&mut self, now: Time, member: MemberId) -> Time {
-        // An exchange with a certain member does not replace the one that is due.
-        self.is_due &= self.with.take() == Some(member);
+        // An exchange with a chosen member does not replace the one that is due.
+        let was_chosen = self.with.take() == Some(member);
+        self.is_due &= was_chosen;
         self.attempts.retain(|attempt| attempt.member != member || attempt.is_overdue(now));
         if self.attempts.len() >= MAX_ATTEMPTS {
             self.attempts.remove(0);
@@ -261,7 +263,7 @@ impl StateExchanges {
         self.attempts.retain(|attempt| attempt.member != member);
     }
 
-    /// Notes the event with which the program gets the state of a member that began an exchange.
+    /// Notes the event with which the application gets the state of a member that began an exchange.
     pub(super) fn note_offer(&mut self, event: u64, state: SharedState) {
         if !self.is_current && state == SharedState::Present {
             self.offered = Some(event);
@@ -281,7 +283,8 @@ impl StateExchanges {
         true
     }
 
-    /// The program has merged the state of another member. Returns whether it was the first time.
+    /// Notes that the application has merged a member's state. Returns whether that was the first
+    /// time.
     pub(super) fn finish(&mut self, member: MemberId) -> bool {
         self.forget(member);
         (self.patience, self.has_state) = (PATIENCE, true);

@@ -18,13 +18,13 @@ use crate::wire::Record;
 
 /// Time for which the node waits for what members still send. TCP repeats a lost packet three times in it.
 const MESSAGE_PATIENCE: Duration = Duration::from_secs(2);
-/// Age up to which the node waits for the confirmation of an answer. Most callers have given up by then.
+/// Age up to which the node waits for the confirmation of a response. Most callers have given up by then.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
 /// Interval between two polls of a member.
 const INTERVAL: Duration = Duration::from_millis(40);
 /// Number of members up to which `INTERVAL` holds. It grows in proportion beyond that.
 const MEMBERS: usize = 64;
-/// Age up to which an answer is repeated without a request, because it may not have arrived.
+/// Age up to which a response is repeated without a request, because it may not have arrived.
 const REPEATED: Duration = Duration::from_secs(1);
 
 /// What a node that leaves still waits for.
@@ -40,6 +40,7 @@ fn can_reply(peer: &Peer, now: Time) -> bool {
     peer.channel.has_newer_frames && peer.suspected_since.is_none() && !peer.has_left_before(now)
 }
 
+/// Returns whether the application has yet to respond to a request of this member.
 fn has_open_request(peer: &Peer, io: &GroupIo<'_>) -> bool {
     io.questions.any(|question: &GroupQuestion| {
         matches!(question.purpose, Purpose::Answer(_)) && question.peer == peer.channel.peer()
@@ -62,14 +63,16 @@ impl Group {
         let receives = has_room && !leaving.is_closed && now < leaving.since + MESSAGE_PATIENCE;
         let interval = INTERVAL * self.peers.len().div_ceil(MEMBERS) as u32;
         for peer in self.peers.values_mut().filter(|peer| can_reply(peer, now)) {
-            let messages = receives && !peer.is_drained;
-            // A member that waits for another answer cannot confirm the earlier ones.
-            let confirmation = peer.channel.has_unconfirmed_response(now, ANSWER_PATIENCE)
+            let awaits_messages = receives && !peer.is_drained;
+            // A member that waits for another response cannot confirm the earlier ones.
+            let awaits_confirmation = peer.channel.has_unconfirmed_response(now, ANSWER_PATIENCE)
                 && !has_open_request(peer, io);
-            awaited.messages |= messages;
-            awaited.confirmations |= confirmation;
-            if (messages || confirmation) && peer.next_poll <= now {
+            awaited.messages |= awaits_messages;
+            awaited.confirmations |= awaits_confirmation;
+            if (awaits_messages || awaits_confirmation) && peer.next_poll <= now {
                 peer.next_poll = now + interval;
+                // A member replies only once it knows of the leave, so the own record precedes the
+                // poll.
                 if let Some(address) = io.ctx.members.address_of(peer.id()) {
                     let me = io.ctx.me();
                     io.ctx.send_records(address, [Record::Member(me)]);

@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// Number of members after which no further one gets the state, if all have it in their queues.
 const MAX_RECEIVERS: usize = 3;
 
-/// The state of a program that leaves, until another program has merged it.
+/// The state of an application that leaves, until another application has merged it.
 pub(super) struct LastState {
     state: Arc<[u8]>,
     /// The members to which it was sent, each once.
@@ -89,7 +89,8 @@ impl Group {
             let is_new = last.receivers.iter().all(|receiver| receiver.member != **id);
             is_new && peer.role.shares_state() && leaving.waits_for(peer, now)
         });
-        // In a rolling update, the youngest process stays longest.
+        // Prefers a member without a backlog, and then the youngest process, which stays longest in
+        // a rolling update.
         let started = |id| io.ctx.members.get(id).map(|member| member.identity.generation);
         let next =
             candidates.max_by_key(|(id, peer)| (!peer.channel.sending.has_queued(), started(**id)));

@@ -26,21 +26,21 @@ use crate::time::Time;
 /// Time without messages and requests after which no more are expected: the others know that this node
 /// has left.
 const QUIET: Duration = Duration::from_millis(250);
-/// Time after which a program that reads nothing counts as one that does not read at all.
+/// Time after which an application that reads nothing counts as one that does not read at all.
 const READ_PATIENCE: Duration = Duration::from_millis(500);
-/// Time for which a request can wait for its answer. Most callers have given up by then.
+/// Time for which a request can wait for its response. Most callers have given up by then.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
 /// Time for which a node without the newer frames accepts messages of a member that has left.
 const OLDER_PATIENCE: Duration = Duration::from_secs(1);
 /// Time for which the node waits for a stuck member, even if the leave has no timeout.
 const STUCK_PATIENCE: Duration = Duration::from_secs(60);
 
-/// The state of a group that the program leaves.
+/// The state of a group that the application leaves.
 pub(super) struct GroupLeave {
     pub(super) since: Time,
     /// When the last message or request arrived.
     pub(super) last_arrival: Time,
-    /// Whether the program has its last event. Nothing is delivered after that.
+    /// Whether the application has its last event. Nothing is delivered after that.
     pub(super) is_closed: bool,
     /// Whether the application can send nothing more.
     pub(super) is_sealed: bool,
@@ -48,7 +48,7 @@ pub(super) struct GroupLeave {
     progress_at: Time,
     /// How often it had read until then.
     reads: u64,
-    /// Whether the program has read its last event.
+    /// Whether the application has read its last event.
     is_read: bool,
     pub(super) last_state: Option<LastState>,
 }
@@ -71,11 +71,11 @@ impl GroupLeave {
             || (is_patient && lacks_messages(peer))
     }
 
-    /// Returns whether the node waits for the program's reply to a question.
+    /// Returns whether the node waits for the application's reply to a question.
     fn awaits(&self, asked: &GroupQuestion, now: Time) -> bool {
         match asked.purpose {
             Purpose::Answer(_) => now < asked.since + ANSWER_PATIENCE,
-            // The program first handles all earlier events.
+            // The application first handles all earlier events.
             Purpose::LastState => !self.is_read || now < self.progress_at + ANSWER_PATIENCE,
             Purpose::State | Purpose::Merged => false,
         }
@@ -109,7 +109,7 @@ impl Group {
         self.peers.values_mut().for_each(|peer| peer.channel.stop_delaying_acks(io.transport));
     }
 
-    /// The application has read its last event.
+    /// Notes that the application has read its last event.
     pub(crate) fn read_to_end(&mut self, _: &mut GroupIo<'_>) {
         if let Some(leaving) = &mut self.leaving {
             leaving.is_read = true;
@@ -135,9 +135,10 @@ impl Group {
         }
     }
 
-    /// Continues to leave. Returns whether nothing is left to do in the group. If the application leaves the
-    /// whole cluster, `is_urgent` says so: then the node waits for an application that does not read only
-    /// while it has exclusive keys. With `awaits_holds`, a shutdown waits for work that can still send.
+    /// Continues to leave. Returns whether nothing is left to do in the group. `is_urgent` is true
+    /// if the application leaves the whole cluster. The node then waits for an application that
+    /// does not read only while it has exclusive keys. With `awaits_holds`, a shutdown waits for
+    /// work that can still send.
     pub(crate) fn continue_leaving(
         &mut self,
         io: &mut GroupIo<'_>,
@@ -203,11 +204,14 @@ impl Group {
     /// Returns whether the application is still handling events, or members lack its responses.
     fn is_busy(&self, io: &GroupIo<'_>, is_urgent: bool) -> bool {
         let Some(leaving) = &self.leaving else { return true };
-        let reads = self.inbox.reads > 0 && io.now < leaving.progress_at + READ_PATIENCE;
-        let is_handling = reads && !leaving.is_read;
+        let is_reading = self.inbox.reads > 0 && io.now < leaving.progress_at + READ_PATIENCE;
+        let is_handling = is_reading && !leaving.is_read;
+        // A leave of the cluster does not wait for replies of an application that has stopped
+        // reading.
         let can_answer = leaving.is_read || is_handling || !is_urgent;
-        let awaits_reply =
-            |it: &GroupQuestion| it.peer.group == self.id && leaving.awaits(it, io.now);
+        let awaits_reply = |question: &GroupQuestion| {
+            question.peer.group == self.id && leaving.awaits(question, io.now)
+        };
         (is_urgent && is_handling)
             || (can_answer && io.questions.any(awaits_reply))
             || self.peers.values().any(|peer| peer.channel.has_waiting_responses(io.ctx))
@@ -220,6 +224,7 @@ fn is_work_stopping(io: &mut GroupIo<'_>, group: GroupId) -> bool {
     io.work.of_group(group).is_some_and(|work| work.is_stopping())
 }
 
+/// Returns whether the leave still waits for any member to acknowledge its queued frames.
 fn is_delivering(group: &Group, now: Time) -> bool {
     let Some(leaving) = &group.leaving else { return false };
     group.peers.values().any(|peer| leaving.delivers_to(peer, now))
@@ -239,7 +244,8 @@ pub(super) fn send_ends(group: &mut Group, io: &mut GroupIo<'_>) {
     }
 }
 
-/// Warns of messages for members that were declared dead during the leave. That is no error, because they may have crashed.
+/// Warns of messages for members that were declared dead during the leave. That is no error,
+/// because they may have crashed.
 pub(super) fn warn_of_dead_members(group: &Group, io: &mut GroupIo<'_>) {
     let Some(leaving) = &group.leaving else { return };
     let count = io.transport.absent.messages_since(group.id, leaving.since);
@@ -253,6 +259,8 @@ pub(super) fn warn_of_dead_members(group: &Group, io: &mut GroupIo<'_>) {
     }
 }
 
+/// Returns the number of unacknowledged messages for each member that stays, and counts them as
+/// missed.
 pub(super) fn count_undelivered(group: &Group, ctx: &mut Context) -> Undelivered {
     let count = |peer: &Peer| {
         let count = peer.channel.sending.queued_messages();

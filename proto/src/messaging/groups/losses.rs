@@ -61,7 +61,7 @@ pub(crate) fn on_ready(group: &mut Group, io: &GroupIo<'_>, ready: Ready, reache
     group.losses.ready = Some(ready);
     for peer in group.peers.values_mut().filter(|peer| peer.left.is_none()) {
         peer.is_unaware =
-            io.ctx.members.get(peer.id()).is_some_and(|it| !reached.contains(&it.short_id));
+            io.ctx.members.get(peer.id()).is_some_and(|member| !reached.contains(&member.short_id));
     }
 }
 
@@ -92,6 +92,7 @@ pub(super) fn on_sender_gone(group: &mut Group, io: &mut GroupIo<'_>, id: Member
     io.arm_within(RETURN_TIME, MessagingTimer::GroupAbsence(group.id));
 }
 
+/// Returns whether this process is regarded as dead, without a proof that it has exited.
 fn may_return(io: &GroupIo<'_>, id: MemberId, instance: u64) -> bool {
     let member = io.ctx.members.get(id).filter(|member| member.identity.instance == instance);
     member.is_some_and(|member| !member.is_healthy() && !member.has_exited())
@@ -109,6 +110,8 @@ pub(super) fn on_member_changed(group: &mut Group, io: &mut GroupIo<'_>, id: Mem
     group.losses.absent.remove(&id);
 }
 
+/// Reports a loss once a dead sender has used up its time to return. That report covers all absent
+/// senders.
 pub(super) fn absence_timer(group: &mut Group, io: &mut GroupIo<'_>) {
     match group.losses.absent.values().map(|(_, until)| *until).min() {
         Some(until) if until > io.now => {

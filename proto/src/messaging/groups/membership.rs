@@ -28,7 +28,10 @@ pub(super) struct MemberNews {
 
 impl MemberNews {
     pub(super) fn of(ctx: &Context, id: MemberId) -> Self {
-        let member = ctx.members.get(id).filter(|it| it.is_healthy() || it.status == Status::Left);
+        let member = ctx
+            .members
+            .get(id)
+            .filter(|member| member.is_healthy() || member.status == Status::Left);
         let healthy = member.filter(|member| member.is_healthy());
         Self {
             id,
@@ -80,6 +83,7 @@ impl Group {
         losses::on_member_changed(self, io, id);
     }
 
+    /// Opens the channel to a new member of the group, and reports the member to the application.
     fn add_peer(&mut self, io: &mut GroupIo<'_>, id: MemberId, role: Role, has_newer_frames: bool) {
         let member = io.ctx.members.get(id).map(|member| member.identity.instance);
         let found = member.zip(io.ctx.node(id)).invariant("a new peer is in the table");
@@ -105,8 +109,8 @@ impl Group {
         self.router().advance(io, Some(id));
     }
 
-    /// Adds the sender of a message that this node does not know as a member of the group: it has joined
-    /// just now, or has left again already, which is noted later.
+    /// Adds the sender of a message to the group if it is no member yet. It has either just joined,
+    /// or has already left again, which a timer checks later.
     pub(super) fn admit_sender(&mut self, io: &mut GroupIo<'_>, id: MemberId) {
         let member = io.ctx.members.get(id).filter(|member| member.is_healthy() && id != SELF);
         if let Some(member) = member.filter(|_| !self.peers.contains_key(&id)) {
@@ -120,6 +124,7 @@ impl Group {
         }
     }
 
+    /// Informs the state exchange and the shared work of a member's new role.
     fn on_role_changed(&mut self, io: &mut GroupIo<'_>, id: MemberId, before: Role, after: Role) {
         if (before.state != after.state || before.origin != after.origin) && after.shares_state() {
             self.meet_state(io, id, !before.shares_state());
@@ -132,8 +137,8 @@ impl Group {
         }
     }
 
-    /// A member has left the group, and `is_running` says whether it still belongs to the cluster. It
-    /// gets no further messages, but can finish what it has begun.
+    /// Handles a member that has left the group. It gets no further messages, but can finish what
+    /// it has begun. `is_running` is true if it still belongs to the cluster.
     fn on_left(&mut self, io: &mut GroupIo<'_>, id: MemberId, is_running: bool) {
         let Some(peer) = self.known_peer(id) else { return };
         peer.channel.stop_delaying_acks(io.transport);
@@ -154,7 +159,8 @@ impl Group {
         if peer.has_finished(io.now) {
             peer.report_left(io.ctx);
         }
-        // A member that only its last messages have shown had left before any call to it began.
+        // Calls stop waiting after a short time. They do so immediately for a member that is known
+        // only from its last messages, because it had left before they began.
         let is_over = |left: Left| io.now >= left.at + LAST_ANSWER_TIME;
         if peer.admitted.is_some() || peer.left.is_some_and(is_over) {
             peer.end_calls_after_leave(io);
@@ -191,7 +197,8 @@ impl Group {
         peer.report_left(io.ctx);
         self.exchange.forget(id);
         // The application still merges the state of a member that has left.
-        io.questions.retain(|it| it.peer != self.at(id) || it.purpose == Purpose::Merged);
+        io.questions
+            .retain(|question| question.peer != self.at(id) || question.purpose == Purpose::Merged);
         peer.close(io, was_reader);
     }
 }

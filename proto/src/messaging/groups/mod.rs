@@ -136,7 +136,7 @@ impl Groups {
         call: impl FnOnce(&mut Peer, &mut GroupIo<'_>),
     ) {
         self.with(env, at.group, |group, io| {
-            group.peers.get_mut(&at.member).map(|it| call(it, io))
+            group.peers.get_mut(&at.member).map(|peer| call(peer, io))
         });
     }
 
@@ -195,7 +195,8 @@ impl Groups {
         });
     }
 
-    /// Removes a group. Calls that wait for its members fail. Returns its name, and what they lack.
+    /// Removes a group, and fails the calls that wait for its members. Returns the group's name,
+    /// and how many messages each member has not acknowledged.
     pub(crate) fn leave(&mut self, env: Env<'_>, id: GroupId) -> Option<(Arc<str>, Undelivered)> {
         let mut group = self.joined.remove(&id)?;
         let io = &mut self.shared.io(env);
@@ -298,13 +299,15 @@ impl Groups {
     ) -> Result<()> {
         let group = self.shared.questions.get(id).map(|question| question.peer.group);
         let replied =
-            group.and_then(|it| self.with(env, it, |group, io| group.reply(io, id, reply)));
+            group.and_then(|group| self.with(env, group, |group, io| group.reply(io, id, reply)));
         replied.invariant("a question belongs to a joined group").unwrap_or(Ok(()))
     }
 
     /// Ends a call that has waited long enough for members to take its messages.
     pub(crate) fn delivery_timer(&mut self, env: Env<'_>, ticket: Ticket) {
-        self.each(env, |group, io| group.peers.values_mut().for_each(|it| it.give_up(io, ticket)));
+        self.each(env, |group, io| {
+            group.peers.values_mut().for_each(|peer| peer.give_up(io, ticket));
+        });
     }
 
     /// Ends a request whose time is up. Before that, writes to the log for whom it has waited long.
@@ -314,7 +317,7 @@ impl Groups {
         }
     }
 
-    /// Frees what a call has taken. What it has sent is still delivered.
+    /// Frees the resources of a cancelled call. What it has sent is still delivered.
     pub(crate) fn cancel(&mut self, ctx: &mut Context, now: Time, ticket: Ticket) {
         match self.shared.calls.cancel(ctx, ticket) {
             Some(request) => self.forget_request(now, request),

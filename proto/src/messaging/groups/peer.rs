@@ -19,13 +19,13 @@ use crate::support::invariant::Invariant;
 use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 
-/// Time for which a member that has left the cluster can still answer: its answers may arrive after
+/// Time for which a member that has left the cluster can still answer: its responses may arrive after
 /// the news that it has left.
 pub(super) const LAST_ANSWER_TIME: Duration = Duration::from_millis(100);
 /// Time in which a member that has left the group opens a connection for its last messages. It accepts
 /// those of others for as long.
 const LAST_MESSAGE_TIME: Duration = Duration::from_millis(250);
-/// Time for answers while the connection is open. Also for a member without the newer frames that has
+/// Time for responses while the connection is open. Also for a member without the newer frames that has
 /// left the group.
 const LAST_LONG_ANSWER_TIME: Duration = Duration::from_secs(1);
 /// Maximum time for which a datagram makes its sender a member of the group, although its record says
@@ -33,7 +33,7 @@ const LAST_LONG_ANSWER_TIME: Duration = Duration::from_secs(1);
 const RECORD_PATIENCE: Duration = Duration::from_secs(2);
 /// Time for the last frame of a member that has used all its time to leave.
 pub(super) const END_PATIENCE: Duration = Duration::from_secs(1);
-/// Time after which calls no longer wait at all for a member whose program has no room for messages,
+/// Time after which calls no longer wait at all for a member whose application has a full queue,
 /// or that is suspected.
 pub(super) const STUCK_AFTER: Duration = Duration::from_secs(1);
 
@@ -72,7 +72,7 @@ pub(super) struct Left {
     pub(super) at: Time,
     /// Whether the member still belongs to the cluster.
     pub(super) is_running: bool,
-    /// Whether the program knows that the member is gone.
+    /// Whether the application knows that the member is gone.
     pub(super) is_reported: bool,
 }
 
@@ -139,7 +139,7 @@ impl Peer {
     /// Reports that the member is gone, once.
     pub(super) fn report_left(&mut self, ctx: &mut Context) {
         let is_reported =
-            self.left.as_mut().is_some_and(|it| std::mem::replace(&mut it.is_reported, true));
+            self.left.as_mut().is_some_and(|left| std::mem::replace(&mut left.is_reported, true));
         if let Some(node) = self.current_node(ctx).filter(|_| !is_reported) {
             let event = GroupEvent::Member { node, joined: false };
             ctx.notices.push_back(Notice::Group { group: self.channel.peer().group.0, event });

@@ -76,7 +76,7 @@ impl Reach {
 }
 
 impl Peer {
-    /// Whether the member owes something that only the network can delay.
+    /// Returns whether the member owes a frame that only the network can be delaying.
     fn is_cut_off(&self, now: Time) -> bool {
         let sending = &self.channel.sending;
         let owes_ack = sending.has_queued() && sending.full_since().is_none();
@@ -88,7 +88,9 @@ impl Peer {
         owes_ack || (sending.is_busy() && now < self.reach.broken_until)
     }
 
-    /// Whether requests and `send` fail. Version 0.2.0 has promised that they wait for a healthy member.
+    /// Returns whether the member has been unreachable for so long that requests and `send` fail.
+    /// That depends on the policy, because version 0.2.0 has promised that they wait for a healthy
+    /// member.
     pub(super) fn has_lasting_cut(&self, ctx: &Context) -> bool {
         ctx.policy.fail_undelivered
             && self.is_unreachable()
@@ -169,7 +171,8 @@ impl Groups {
         peers.filter(|peer| peer.is_unreachable()).map(Peer::id)
     }
 
-    /// Gives connections time to recover before members are informed, because this node hears nobody at present.
+    /// Postpones the reports of a blockage, because this node currently receives from no member.
+    /// Its connections then have time to recover.
     pub(crate) fn on_isolation(&mut self, env: Env<'_>) {
         self.each(env, |group, _| {
             for peer in group.peers.values_mut() {

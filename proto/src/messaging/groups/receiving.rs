@@ -292,7 +292,8 @@ impl Group {
         };
         if self.exchange.awaits(ticket) {
             self.on_state(io, member, node, response.ok());
-        } else if let Some(work) = io.work.of_group(self.id).filter(|it| it.awaits_key_list(ticket))
+        } else if let Some(work) =
+            io.work.of_group(self.id).filter(|work| work.awaits_key_list(ticket))
         {
             let list = response.ok();
             let requests =

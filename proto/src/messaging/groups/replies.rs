@@ -35,7 +35,8 @@ impl Group {
                 if self.exchange.is_offer(id) && reply.is_ok() {
                     state::on_merged(self, io, peer.member, true);
                 }
-                self.known_peer(peer.member).map_or(Ok(()), |it| it.respond(io, number, reply))?;
+                self.known_peer(peer.member)
+                    .map_or(Ok(()), |peer| peer.respond(io, number, reply))?;
             }
             Purpose::State => {
                 self.inbox.reads += 1; // a newcomer may have read nothing else when it leaves
@@ -54,6 +55,8 @@ impl Group {
 }
 
 impl Peer {
+    /// Sends the response to the member's request with this number. Fails with `busy` if too many
+    /// wait.
     fn respond(
         &mut self,
         io: &mut GroupIo<'_>,

@@ -148,6 +148,7 @@ impl Routing {
     }
 }
 
+/// Returns how a call of `subscribe` or `announce` must treat a member.
 fn condition(peers: &SortedMap<MemberId, Peer>, now: Time, id: MemberId) -> Condition {
     match peers.get(&id).invariant("subjects know only the members of their group") {
         Some(peer) if peer.channel.sending.is_held() => Condition::Full,
@@ -190,6 +191,7 @@ impl Group {
 }
 
 impl Router<'_> {
+    /// Begins to exchange subscriptions and presence with all members, at their first use.
     pub(super) fn activate(&mut self, io: &mut GroupIo<'_>) {
         if !std::mem::replace(&mut self.routing.is_active, true) {
             self.advance(io, None);
@@ -221,7 +223,7 @@ impl Router<'_> {
                     routing.send_update(io, peer);
                 }
             }
-            None => peers.values_mut().for_each(|it| routing.send_update(io, it)),
+            None => peers.values_mut().for_each(|peer| routing.send_update(io, peer)),
         }
         self.complete_changes(io);
     }
@@ -233,7 +235,7 @@ impl Router<'_> {
             let (version, _) = changes.front()?;
             let is_complete =
                 subjects.complete(now, *version, |id| condition(self.sender.peers, now, id));
-            is_complete.then(|| changes.pop_front())?
+            if is_complete { changes.pop_front() } else { None }
         });
         let slice = &mut Slice::new();
         let sent = |(_, Ticket(ticket))| Notice::Sent { ticket, acknowledged: true };
@@ -258,6 +260,7 @@ impl Router<'_> {
         self.retry_queries(io);
     }
 
+    /// Continues the waiting requests and lists. All lists share one slice.
     fn retry_queries(&mut self, io: &mut GroupIo<'_>) {
         let slice = &mut Slice::new();
         for mut query in std::mem::take(&mut self.routing.queries) {
@@ -302,7 +305,7 @@ impl Router<'_> {
         // A member whose snapshot is still loading may have the subscription, or further entries.
         let is_awaited = |(id, since): (MemberId, Time)| {
             io.now < since + PATIENCE
-                && self.sender.peers.get(&id).is_some_and(|it| !it.is_stuck(io.now))
+                && self.sender.peers.get(&id).is_some_and(|peer| !peer.is_stuck(io.now))
         };
         if self.routing.subjects.loading().any(is_awaited) {
             let until = request.as_ref().map_or(Time::NEVER, |(_, until)| *until);
@@ -379,6 +382,6 @@ impl Router<'_> {
         if !self.routing.awaits_timer {
             self.retry_queries(io);
         }
-        has_missed.map(drop)
+        has_missed.map(|_| ())
     }
 }

@@ -17,7 +17,7 @@ use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::timers::MessagingTimer;
 
-/// The members for which the program means a message.
+/// The members for which the application means a message.
 #[derive(Clone, Copy)]
 pub(crate) enum Audience<'a> {
     All,
@@ -53,9 +53,9 @@ impl Audience<'_> {
 
 /// The members to which a message goes.
 struct Receivers {
-    /// Members with room for the message.
+    /// Members with capacity for the message.
     ready: Vec<MemberId>,
-    /// Members without, whose programs do not read. They miss the message.
+    /// Members without, whose applications do not read. They miss the message.
     full: Vec<MemberId>,
 }
 
@@ -63,7 +63,7 @@ struct Receivers {
 #[derive(Clone, Copy)]
 pub(crate) struct SendCall {
     pub(crate) ticket: Ticket,
-    /// Time after which the call ends. Until then, it waits also for programs that do not read.
+    /// Time after which the call ends. Until then, it waits also for applications that do not read.
     pub(crate) timeout: Option<Duration>,
 }
 
@@ -88,8 +88,8 @@ impl Group {
         requests: Vec<KeyListRequest>,
     ) {
         for KeyListRequest { member, ticket, .. } in requests {
-            self.sender().each_peer([member], |it| {
-                it.request(io, GroupFrameKind::Keys, &Arc::default(), ticket);
+            self.sender().each_peer([member], |peer| {
+                peer.request(io, GroupFrameKind::Keys, &Arc::default(), ticket);
             });
         }
     }
@@ -117,7 +117,7 @@ impl Sender<'_> {
         let is_behind =
             |peer: &&Peer| peer.channel.sending.waiting_calls() >= limits::GROUP_RESERVED_CALLS;
         if has_timeout
-            && io.calls.limited() >= limits::GROUP_REQUESTS
+            && io.calls.with_timeout() >= limits::GROUP_REQUESTS
             && let Some(peer) = ready.iter().filter_map(|id| self.peers.get(id)).find(is_behind)
         {
             return Err(too_many(io.ctx, "calls with a timeout wait, many of them for", peer.id()));
@@ -223,7 +223,7 @@ impl Sender<'_> {
     }
 
     /// Returns the receivers of messages, or the reason why they cannot be sent. `is_call` says whether
-    /// the program waits for the outcome.
+    /// the application waits for the outcome.
     fn receivers(
         &self,
         &GroupIo { ref ctx, now, .. }: &GroupIo<'_>,
@@ -237,8 +237,9 @@ impl Sender<'_> {
             lengths().try_for_each(check_payload)?; // the others were checked without their subjects
         }
         let cost = lengths().map(cost).sum();
-        let name =
-            |id| ctx.members.get(id).map_or_else(Arc::default, |it| it.identity.name.clone());
+        let name = |id| {
+            ctx.members.get(id).map_or_else(Arc::default, |member| member.identity.name.clone())
+        };
         if let Some(to) = to.one() {
             let (peer, group) = (self.peers.get(&to), self.name);
             if peer.is_none_or(|peer| peer.left.is_some()) {
@@ -264,10 +265,13 @@ impl Sender<'_> {
         let mut receivers = Receivers { ready: Vec::new(), full: Vec::new() };
         let has_subscribed = matches!(to, Audience::Subscribers { .. });
         for (id, peer) in chosen.filter(|(_, peer)| has_subscribed || peer.reads()) {
+            // A call may exceed the queue's limit, because its caller waits and so applies
+            // backpressure.
             let waits = is_call && peer.channel.sending.admits_call(cost) && !peer.is_stuck(now);
             if peer.channel.sending.has_room(cost) || waits {
                 receivers.ready.push(*id);
             } else if to.one().is_none() && peer.is_stuck(now) {
+                // A stuck member must not block a message to others, so it misses the message.
                 receivers.full.push(*id);
             } else {
                 let text = format!(
@@ -283,6 +287,7 @@ impl Sender<'_> {
     }
 }
 
+/// Returns the error `busy` for a member that has reached [`limits::GROUP_REQUESTS`].
 pub(super) fn too_many(ctx: &Context, what: &str, member: MemberId) -> Error {
     let name = ctx.members.get(member).map_or("", |member| &*member.identity.name);
     let most = limits::GROUP_REQUESTS;

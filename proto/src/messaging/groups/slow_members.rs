@@ -22,7 +22,7 @@ use crate::messaging::transport::GroupFrameKind;
 use crate::timers::MessagingTimer;
 use crate::wire::Status;
 
-/// Time for which a call waits for a member whose program has no room for messages. With the time on the
+/// Time for which a call waits for a member whose application has a full queue. With the time on the
 /// network, a call is a tenth of a second late at most.
 const FULL_PATIENCE: Duration = Duration::from_millis(80);
 
@@ -55,7 +55,7 @@ impl Peer {
         self.is_unreachable() && !self.takes_nothing(io.now) && !self.has_lasting_cut(io.ctx)
     }
 
-    /// Lets the member miss messages for which there is no room.
+    /// Drops messages for a member whose queue is full, and tells it how many it has missed.
     pub(super) fn skip(&mut self, io: &mut GroupIo<'_>, count: usize, ticket: Option<Ticket>) {
         self.channel.send_missed(io.ctx, io.now, count as u64);
         io.ctx.stats.group_messages_missed += count as u64;
@@ -79,7 +79,7 @@ impl Peer {
         }
     }
 
-    /// Handles the report of the member that its application has no room for messages.
+    /// Handles the report of the member that its application has a full queue.
     pub(super) fn on_full(&mut self, io: &mut GroupIo<'_>, delivered: u64) {
         self.channel.sending.note_full(io.now, delivered);
         // Two members that send to each other inside of their handlers must not wait for each other.
@@ -127,6 +127,7 @@ impl Peer {
         }
     }
 
+    /// Stops waiting for this member in the calls whose kind of wait `ends` selects.
     fn end_waits(&mut self, io: &mut GroupIo<'_>, ends: impl Fn(AwaitedMembers) -> bool) {
         let sending = &mut self.channel.sending;
         for ticket in sending.take_deliveries(|ticket| io.calls.wait(ticket).is_some_and(&ends)) {

@@ -29,7 +29,7 @@ const FIRST_DELAY: Duration = Duration::from_millis(20);
 /// Maximum additional delay for each member of the group, if all of them want to exchange their state
 /// with the same one.
 const SPREAD: Duration = Duration::from_millis(10);
-/// Maximum delay before a newcomer that waits for answers asks a member that has just got the state.
+/// Maximum delay before a newcomer that waits for responses asks a member that has just got the state.
 const NEW_SOURCE_DELAY: Duration = Duration::from_secs(5);
 /// A process of this age has not just started. If it has the state when this node finds it, it got the
 /// state elsewhere. This guess applies only to members that publish no origin.
@@ -57,7 +57,7 @@ impl StateExchanges {
         }
     }
 
-    /// Returns the time of the next exchange.
+    /// Begins an exchange with a member. Returns the time of the next exchange.
     fn begin_with(&mut self, io: &mut GroupIo<'_>, member: MemberId) -> Time {
         self.ask_for_state(io, member, Purpose::State);
         self.begin(io.now, member)
@@ -80,7 +80,7 @@ impl StateExchanges {
 }
 
 impl Group {
-    /// Another member that shares state has joined, or has got the state.
+    /// Schedules an exchange after a member that shares state has joined, or has got the state.
     pub(super) fn meet_state(&mut self, io: &mut GroupIo<'_>, id: MemberId, has_joined: bool) {
         let exchange = &self.exchange;
         let Some(peer) = self.peers.get(&id).filter(|_| exchange.is_wanted) else { return };
@@ -103,10 +103,12 @@ impl Group {
     }
 
     /// A member leaves the group. If this node has asked it for the state, it asks another one, although
-    /// the first answer may still come.
+    /// the first response may still come.
     ///
-    /// A newcomer whose second exchange is due asks a member that leaves in order once more. This member
-    /// may be the last one that has what was published while the newcomer joined.
+    /// Handles a member that leaves the group. If this node has asked it for the state, it asks
+    /// another one, although the first response may still come. A newcomer whose second exchange is
+    /// due asks the leaving member once more, because that may be the last one with what was
+    /// published while the newcomer joined.
     pub(super) fn miss_state(&mut self, io: &mut GroupIo<'_>, id: MemberId, state: SharedState) {
         let had_state = state == SharedState::Present;
         if had_state && !self.exchange.is_current {
@@ -175,7 +177,7 @@ impl Group {
         }
     }
 
-    /// Passes the state of another member to the application, or ends the exchange if the member has refused.
+    /// Passes the state of another member to the application, or ends the exchange if the member has rejected it.
     pub(super) fn on_state(
         &mut self,
         io: &mut GroupIo<'_>,
@@ -190,7 +192,8 @@ impl Group {
     }
 }
 
-/// Returns the origin of a state that this member begins. A newcomer can get it before the member's role.
+/// Returns the origin of a state that this member begins. Any node can compute it, because a
+/// newcomer can receive the state before the role that names its origin.
 fn origin_begun_by(ctx: &Context, id: MemberId) -> u16 {
     ctx.members.get(id).map_or(0, |member| (member.short_id & 0xffff) as u16)
 }
@@ -203,7 +206,8 @@ fn is_from_elsewhere(ctx: &Context, now: Time, id: MemberId) -> bool {
     })
 }
 
-/// The application has merged the state of another member, or could not do so. The member may be gone.
+/// Ends an exchange. `is_done` is false if the application could not merge the member's state. The
+/// member may be gone by now.
 pub(super) fn on_merged(group: &mut Group, io: &mut GroupIo<'_>, member: MemberId, is_done: bool) {
     if !is_done {
         return group.exchange.fail(io, member);

@@ -155,6 +155,7 @@ impl Router<'_> {
         Err(Error::new(code, text))
     }
 
+    /// Runs a request or a list, and queues it if it must wait.
     fn query(&mut self, io: &mut GroupIo<'_>, mut query: Query) -> Result<()> {
         self.activate(io);
         if self.try_query(io, &mut query, &mut Slice::new())? {
@@ -186,13 +187,14 @@ impl Router<'_> {
         if self.routing.subjects.route(message.subject, reads, &mut members) {
             self.advance(io, None);
         }
-        // Members send no updates to a node that leaves.
+        // Two kinds of members get the message regardless of their subscriptions: all of them while
+        // this node leaves, because they send it no more updates, and optionally those of version
+        // 0.1.0, which have no subscriptions.
         let (is_leaving, includes_older) = (self.is_leaving, self.routing.includes_older);
         if is_leaving || includes_older {
-            let unfiltered =
-                self.sender.peers.values().filter(|it| {
-                    if it.channel.has_revision_2 { is_leaving } else { includes_older }
-                });
+            let unfiltered = self.sender.peers.values().filter(|peer| {
+                if peer.channel.has_revision_2 { is_leaving } else { includes_older }
+            });
             members.extend(unfiltered.filter(|peer| peer.reads()).map(Peer::id));
         }
         members.compact_sort();

@@ -66,6 +66,8 @@ impl Messaging {
         let RepairRecords { offered, wanted, tally } = std::mem::take(&mut self.repair);
         let Some(id) = membership.member_at(speaker, from) else { return };
         self.broadcasts.request_missing(&mut membership.ctx, now, from, &offered);
+        // Requests either respond to an offer of this node's leave, or belong to an ordinary
+        // repair.
         if self.broadcasts.on_handover_response(&mut membership.ctx, now, id, &wanted).is_none() {
             self.broadcasts.send_requested(&mut membership.ctx, from, id, &wanted);
         }

@@ -47,7 +47,8 @@ impl Messaging {
     ) -> bool {
         let Some(id) = membership.ctx.role_source(token) else { return false };
         let record = membership.read_report(response).map(|payload| RoleRecord::decode(&payload));
-        let record = record.and_then(|it| it.map_err(|error| membership.count_refused(error)).ok());
+        let record = record
+            .and_then(|decoded| decoded.map_err(|error| membership.count_refused(error)).ok());
         membership.ctx.on_role_record(now, id, record);
         self.with_groups(&mut membership.ctx, work, now, |groups, env| {
             groups.update_member(env, id);
@@ -73,7 +74,7 @@ impl Messaging {
         groups
     }
 
-    /// Returns the groups from which programs do not read, by the names of the members.
+    /// Returns the groups from which applications do not read, by the names of the members.
     pub(crate) fn stuck_groups(&self, ctx: &Context) -> BTreeMap<Arc<str>, Vec<Arc<str>>> {
         let mut stuck: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (id, group) in self.groups.stuck() {
@@ -142,8 +143,8 @@ impl Messaging {
         {
             let copies = Copies::read(epoch, acknowledged, payload);
             copies.map(|copies| {
-                self.with_groups(&mut membership.ctx, work, now, |it, env| {
-                    it.on_copies(env, id, copies);
+                self.with_groups(&mut membership.ctx, work, now, |groups, env| {
+                    groups.on_copies(env, id, copies);
                 });
             })
         } else if let Message::GroupCopied { to, epoch, delivered, .. } = *message
@@ -151,8 +152,8 @@ impl Messaging {
         {
             let copied = Copied::read(epoch, delivered, payload);
             copied.map(|copied| {
-                self.with_groups(&mut membership.ctx, work, now, |it, env| {
-                    it.on_copied(env, id, copied);
+                self.with_groups(&mut membership.ctx, work, now, |groups, env| {
+                    groups.on_copied(env, id, copied);
                 });
             })
         } else {

@@ -82,8 +82,8 @@ impl Messaging {
             MembershipEvent::Publishing(id) => self.end_pending_leave(ctx, now, id),
             MembershipEvent::Removing(id) => {
                 self.unicast.fail_messages_to(ctx, now, id);
-                self.with_groups(ctx, work, now, |it, env| {
-                    it.each(env, |group, io| group.remove_peer(io, id));
+                self.with_groups(ctx, work, now, |groups, env| {
+                    groups.each(env, |group, io| group.remove_peer(io, id));
                 });
             }
             MembershipEvent::BeforeLeaveRecord(origin) => self.before_leave_record(ctx, origin),
@@ -96,7 +96,7 @@ impl Messaging {
             }
             MembershipEvent::Established => self.wake_introductions(ctx, now),
             MembershipEvent::LinkBroken(id) => {
-                self.with_groups(ctx, work, now, |it, env| it.on_broken_link(env, id));
+                self.with_groups(ctx, work, now, |groups, env| groups.on_broken_link(env, id));
             }
             MembershipEvent::ExitBehindBrokenLink => {
                 self.with_groups(ctx, work, now, reach::on_exit_behind_broken_link);
@@ -104,13 +104,13 @@ impl Messaging {
             MembershipEvent::Absent => self.broadcasts.report_unknown_loss(ctx, now),
             MembershipEvent::NameWaitEnded => self.broadcasts.on_late_join(ctx, now),
             MembershipEvent::UnseenDeparture(at) => {
-                self.with_groups(ctx, work, now, |it, env| {
-                    it.each(env, |group, io| losses::on_departure(group, io, at));
+                self.with_groups(ctx, work, now, |groups, env| {
+                    groups.each(env, |group, io| losses::on_departure(group, io, at));
                 });
             }
             MembershipEvent::CutEnded { departure } => {
-                self.with_groups(ctx, work, now, |it, env| {
-                    it.each(env, |group, io| losses::after_cut(group, io, departure));
+                self.with_groups(ctx, work, now, |groups, env| {
+                    groups.each(env, |group, io| losses::after_cut(group, io, departure));
                 });
             }
             MembershipEvent::Forgotten(_)
@@ -132,7 +132,9 @@ impl Messaging {
         id: MemberId,
     ) {
         self.wake_introductions(&mut membership.ctx, now);
-        self.with_groups(&mut membership.ctx, work, now, |it, env| it.update_member(env, id));
+        self.with_groups(&mut membership.ctx, work, now, |groups, env| {
+            groups.update_member(env, id);
+        });
     }
 
     /// Handles a record of a datagram. Returns it if it is not about messaging.

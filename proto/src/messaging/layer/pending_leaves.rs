@@ -77,7 +77,8 @@ impl Messaging {
         }
     }
 
-    /// Takes over the event that a member has left, unless its last broadcasts have arrived.
+    /// Postpones the event that a member has left, unless its last broadcasts have arrived. Returns
+    /// whether it did, in which case the caller must not emit the event.
     pub(crate) fn postpones_leave(
         &mut self,
         ctx: &mut Context,
@@ -116,7 +117,7 @@ impl Messaging {
     /// Publishes a postponed event if no listed broadcast is missing any more, and otherwise waits for the next one.
     pub(super) fn on_last_broadcast(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
         let pending = self.pending_leaves.waiting.get_mut(&id);
-        let Some(pending) = pending.filter(|it| it.missing.is_some()) else { return };
+        let Some(pending) = pending.filter(|pending| pending.missing.is_some()) else { return };
         pending.until = now + PATIENCE;
         let seen = |index| self.broadcasts.has_received(&pending.origin, index);
         if pending.listed().all(seen) {

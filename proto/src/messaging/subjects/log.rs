@@ -31,6 +31,7 @@ impl Log {
         self.forgotten
     }
 
+    /// Adds a change, which replaces the earlier change of the same item.
     pub(super) fn append(&mut self, change: TableChange) {
         self.latest += 1;
         if let Some(version) = self.versions.insert(change.item.clone(), self.latest)

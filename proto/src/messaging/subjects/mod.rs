@@ -141,7 +141,8 @@ impl Subjects {
     /// Removes all subscriptions and watches.
     pub(crate) fn stop_listening(&mut self) {
         let items = self.log.after(0).map(|(_, change)| change.item.clone());
-        let items: Vec<_> = items.filter(|it| matches!(it, UpdateItem::Subscription(_))).collect();
+        let items: Vec<_> =
+            items.filter(|item| matches!(item, UpdateItem::Subscription(_))).collect();
         items.into_iter().for_each(|item| self.log.append(TableChange { item, value: None }));
         self.subscriptions = PatternSet::default();
         self.tables.presence.unwatch_all();
@@ -228,8 +229,8 @@ impl Subjects {
     /// Begins the exchange with a member, unless it is under way.
     pub(crate) fn add_member(&mut self, now: Time, id: MemberId, instance: u64) {
         self.replicas.get_or_insert_with(id, || {
-            let position = self.former.iter().position(|it| it.instance == instance);
-            let (outbound, filtered) = match position.and_then(|it| self.former.remove(it)) {
+            let position = self.former.iter().position(|former| former.instance == instance);
+            let (outbound, filtered) = match position.and_then(|index| self.former.remove(index)) {
                 Some(former) => (former.outbound.resumed(self.subscribed), former.filtered),
                 None => (Outbound::new(), 0),
             };
@@ -238,7 +239,7 @@ impl Subjects {
     }
 
     pub(crate) fn has_subscriptions(&self, id: MemberId) -> bool {
-        self.replicas.get(&id).is_some_and(|it| it.inbound.has_subscriptions())
+        self.replicas.get(&id).is_some_and(|replica| replica.inbound.has_subscriptions())
     }
 
     pub(crate) fn remove_member(&mut self, now: Time, id: MemberId, node: Option<&Arc<Node>>) {
@@ -250,7 +251,8 @@ impl Subjects {
         self.former.push_back(replica);
     }
 
-    /// Must be called before this node reports to a member that its queue is full.
+    /// Sends a member all messages until its subscriptions are certain again. Call this before
+    /// reporting a full queue to that member, because its updates then wait behind its messages.
     pub(crate) fn stop_filtering(&mut self, id: MemberId) {
         if let Some(replica) = self.replicas.get_mut(&id) {
             replica.inbound.stop_filtering();
@@ -315,10 +317,10 @@ impl Subjects {
         version: u64,
         condition: impl Fn(MemberId) -> Condition,
     ) -> bool {
-        let is_awaited = |(id, it): (&MemberId, &SubjectExchange)| {
-            !it.outbound.covers(version)
+        let is_awaited = |(id, replica): (&MemberId, &SubjectExchange)| {
+            !replica.outbound.covers(version)
                 && condition(*id) == Condition::Healthy
-                && it.outbound.waiting_since().is_none_or(|since| now < since + PATIENCE)
+                && replica.outbound.waiting_since().is_none_or(|since| now < since + PATIENCE)
         };
         if self.replicas.iter().any(is_awaited) {
             return false;
@@ -335,6 +337,8 @@ impl Subjects {
 
     /// Returns the members whose snapshots are incomplete, each with the time of its last progress.
     pub(crate) fn loading(&self) -> impl Iterator<Item = (MemberId, Time)> {
-        self.replicas.iter().filter_map(|(id, it)| Some((*id, it.inbound.loading_since()?)))
+        self.replicas
+            .iter()
+            .filter_map(|(id, replica)| Some((*id, replica.inbound.loading_since()?)))
     }
 }

@@ -52,7 +52,8 @@ impl Outbound {
         Self { owed: flags::NEW | flags::RESET, ..Self::default() }
     }
 
-    /// Returns the state for a member that is back. `subscribed` is the version of the newest subscription.
+    /// Returns the state for a member that has returned. It owes `LATE` if the member may have
+    /// filtered by outdated subscriptions. `subscribed` is the version of the newest subscription.
     pub(super) fn resumed(&self, subscribed: u64) -> Self {
         let unconfirmed = self.in_flight.iter().fold(self.owed, |all, update| all | update.flags);
         let mut new = Self::new();

@@ -66,7 +66,7 @@ impl<'a> Pattern<'a> {
             let reason = format!("it has {} bytes, and the limit is {SUBJECT_BYTES}", text.len());
             return Err(invalid(text, &reason));
         }
-        if text.chars().any(|it| it.is_whitespace() || it.is_control()) {
+        if text.chars().any(|letter| letter.is_whitespace() || letter.is_control()) {
             return Err(invalid(text, "it must not contain whitespace or control characters"));
         }
         let (mut wildcards, mut count) = (0, 0);
@@ -141,7 +141,9 @@ impl Shapes {
     pub(super) fn remove(&mut self, shape: Shape) {
         match self.0.get_mut(&shape) {
             Some(count @ 2..) => *count -= 1,
-            _ => drop(self.0.remove(&shape)),
+            _ => {
+                self.0.remove(&shape);
+            }
         }
     }
 
@@ -215,7 +217,7 @@ impl PatternSet {
 
     fn texts(&self, fingerprint: Fingerprint) -> impl Iterator<Item = &str> {
         let from = self.patterns.range((fingerprint, Box::default())..);
-        from.take_while(move |(it, _)| *it == fingerprint).map(|(_, text)| &**text)
+        from.take_while(move |(other, _)| *other == fingerprint).map(|(_, text)| &**text)
     }
 }
 

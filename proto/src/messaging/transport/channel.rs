@@ -105,7 +105,8 @@ impl Channel {
         for id in self.sending.link.connection().into_iter().chain(self.receiving.connection) {
             transport.connections.close(id);
         }
-        // Also without an epoch: a member that returns has been cut off.
+        // The channel is recorded even if it has received nothing, because `has_known` then shows
+        // that a member which returns was cut off.
         if self.instance != 0 {
             transport.closed.add(self.numbering(), self.receiving.delivered());
         }
@@ -252,6 +253,7 @@ impl Channel {
         }
     }
 
+    /// Sends a delayed acknowledgement if it is due.
     pub(crate) fn ack_timer(&mut self, transport: &mut Transport, ctx: &mut Context, now: Time) {
         if self.receiving.owes_ack {
             self.acknowledge_soon(transport, ctx, now, 0);
@@ -286,7 +288,7 @@ impl Channel {
         self.flush_ack(transport);
     }
 
-    /// Tells the member that there is no room for its next frame.
+    /// Tells the member that there is no capacity for its next frame.
     pub(crate) fn report_full(&mut self, transport: &mut Transport, connection: ConnectionId) {
         self.receiving.pace.hurry(); // the next acknowledgement ends the backpressure
         if self.has_newer_frames {
@@ -330,6 +332,6 @@ impl Channel {
 
     /// Returns whether the member has not confirmed a response that is younger than `age`.
     pub(crate) fn has_unconfirmed_response(&self, now: Time, age: Duration) -> bool {
-        self.receiving.unconfirmed.is_some_and(|it| now < it.at + age)
+        self.receiving.unconfirmed.is_some_and(|response| now < response.at + age)
     }
 }

@@ -33,7 +33,7 @@ pub enum GroupAction {
         /// Id of the connection.
         token: u64,
     },
-    /// Pass the frame in again for which there was no room, and continue to read.
+    /// Pass the frame in again for which there was no capacity, and continue to read.
     Read {
         /// Id of the connection.
         token: u64,
@@ -51,7 +51,7 @@ pub enum GroupAction {
 pub enum GroupFlow {
     /// Read the next frame.
     Continue,
-    /// The program reads too slowly. Keep this frame and read nothing until
+    /// The application reads too slowly. Keep this frame and read nothing until
     /// [`GroupAction::Read`].
     Full(GroupFrame),
     /// Close the connection.
@@ -155,7 +155,9 @@ impl Connections {
 
     /// Returns whether the driver is writing a response to a member of a group.
     pub(crate) fn is_writing_response(&self, group: GroupId) -> bool {
-        self.open.values().any(|it| it.carries_answer && it.peer.group == group)
+        self.open
+            .values()
+            .any(|connection| connection.carries_answer && connection.peer.group == group)
     }
 
     pub(super) fn connect(

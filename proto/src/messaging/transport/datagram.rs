@@ -12,7 +12,7 @@ use crate::wire::{MAX_PIECE_BYTES, MIN_PACKET_BYTES};
 
 /// Minimum delay before the first copy. The acknowledgement or answer usually arrives earlier.
 ///
-/// Also the delay of the first connection. Only a connection reports that a program has no room.
+/// Also the delay of the first connection. Only a connection reports that an application has no capacity.
 pub(super) const FIRST_DELAY: Duration = Duration::from_millis(40);
 /// The delay for a member on this host. No packet is lost there, so a late acknowledgement means that the processors
 /// are busy, and copies would add to that.
@@ -55,7 +55,8 @@ impl Copied {
     /// Decodes the piece of a message with these fields. Returns `None` if it is malformed.
     pub(crate) fn read(epoch: u64, delivered: u64, piece: &[u8]) -> Option<Self> {
         let mut responses = read(piece)?;
-        responses.retain(|it| matches!(it.kind, GroupFrameKind::Answer | GroupFrameKind::Refusal));
+        responses
+            .retain(|frame| matches!(frame.kind, GroupFrameKind::Answer | GroupFrameKind::Refusal));
         Some(Self { epoch, delivered, responses })
     }
 }
@@ -63,13 +64,16 @@ impl Copied {
 /// Returns when to retransmit a frame that is sent to a member now: after its usual round trip time.
 pub(super) fn first_copy(ctx: &Context, now: Time, id: MemberId) -> Retransmit {
     let history = ctx.members.get(id).map(|member| member.history);
-    let millis = history.filter(|it| it.is_settled()).map_or(0.0, |it| it.timeout_millis());
+    let millis = history
+        .filter(|history| history.is_settled())
+        .map_or(0.0, |history| history.timeout_millis());
     let interval = (if is_on_this_host(ctx, id) { LOCAL_DELAY } else { FIRST_DELAY })
         .max(Duration::from_secs_f64(millis / 1000.0));
     Retransmit::doubling(interval, MAX_INTERVAL).starting_at(now + interval)
 }
 
-/// Members of version 0.1.0 do not count, because a new channel to one relies on datagrams.
+/// Returns whether another member has this node's IP address. Members of version 0.1.0 do not
+/// count, because a new channel to one relies on datagrams.
 pub(super) fn is_on_this_host(ctx: &Context, id: MemberId) -> bool {
     let both = ctx.members.get(id).filter(|_| id != SELF).zip(ctx.members.get(SELF));
     both.is_some_and(|(other, me)| {

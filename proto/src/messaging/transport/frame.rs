@@ -41,19 +41,19 @@ pub enum GroupFrameKind {
     Message = 1,
     /// A request, which the receiver answers.
     Request = 2,
-    /// The receiver's program has room for everything up to this number.
+    /// The receiver's application has capacity for everything up to this number.
     Ack = 3,
-    /// The answer to the request with this number.
+    /// The response to the request with this number.
     Answer = 4,
-    /// The program does not answer the request with this number. The payload says why.
+    /// The application does not answer the request with this number. The payload says why.
     Refusal = 5,
     /// The sender's state, a request for that of the receiver.
     State = 6,
-    /// The sender lacks the answer to the request with this number. On a connection, it instead allows (1)
+    /// The sender lacks the response to the request with this number. On a connection, it instead allows (1)
     /// or forbids (0) delayed acknowledgements.
     Want = 7,
-    /// The receiver's program has no room for messages after this number. The sender gets an
-    /// [`Ack`](Self::Ack) when there is room again. Older members lack this kind and those below.
+    /// The receiver's application has a full queue after this number. The sender gets an
+    /// [`Ack`](Self::Ack) when there is capacity again. Older members lack this kind and those below.
     Full = 8,
     /// The receiver has missed messages before this one. The payload is their number, a u64.
     Missed = 9,

@@ -30,10 +30,12 @@ struct History {
 }
 
 impl History {
+    /// Adds a response, and drops the oldest ones at a limit. The new one stays even if it is too
+    /// long.
     fn push(&mut self, kept: Kept) {
         self.bytes += kept.answer.payload.len();
         while self.kept.len() >= limits::GROUP_ANSWERS_KEPT
-            || self.bytes > limits::GROUP_ANSWERS_KEPT_BYTES && !self.kept.is_empty()
+            || (self.bytes > limits::GROUP_ANSWERS_KEPT_BYTES && !self.kept.is_empty())
         {
             self.drop_oldest();
         }

@@ -49,7 +49,9 @@ impl Channel {
 
     fn connect(&mut self, transport: &mut Transport, ctx: &mut Context, now: Time) {
         let member = ctx.members.get(self.peer.member).invariant("a channel leads to a member");
-        let Some((to, short_id)) = member.map(|it| (it.address(), it.short_id)) else { return };
+        let Some((to, short_id)) = member.map(|member| (member.address(), member.short_id)) else {
+            return;
+        };
         let id = ConnectionId(ctx.next_token());
         let request = opening::request(ctx, short_id, &self.sending, &self.group_name);
         self.sending.link = SendLink::Opening(id);
@@ -97,7 +99,8 @@ impl Channel {
         transport.connections.close(id);
     }
 
-    /// Lets a connection that only waits for responses stall, unless a frame arrives on it.
+    /// Starts the stall timeout of a connection that only waits for responses. Any frame on it ends
+    /// that.
     pub(crate) fn doubt_connection(&self, transport: &mut Transport) {
         let id = self.sending.link.connection().filter(|_| self.sending.is_busy());
         if let Some(connection) = id.and_then(|id| transport.connections.get_mut(id)) {
@@ -181,7 +184,10 @@ impl Channel {
     /// Passes the next frames of a connection to `take`, as long as that returns true.
     pub(crate) fn take_frames(&mut self, connection: &mut Connection, take: FrameSink<'_>) {
         if connection.is_incoming() {
-            while self.next_frame(connection).is_some_and(|it| take(&it.head(), &it.payload)) {}
+            while self
+                .next_frame(connection)
+                .is_some_and(|frame| take(&frame.head(), &frame.payload))
+            {}
             return;
         }
         if self.sending.has_unwritten() {

@@ -53,7 +53,7 @@ pub(crate) use receiving::Arrival;
 pub(crate) use sending::{cost, read_missed};
 pub(crate) use stall::CHECK_INTERVAL;
 
-/// Takes the encoded head and the payload of a frame, and returns whether it has room for another one.
+/// Takes the encoded head and the payload of a frame, and returns whether it has capacity for another one.
 pub(crate) type FrameSink<'a> = &'a mut dyn FnMut(&[u8], &Arc<[u8]>) -> bool;
 
 /// One series of frame numbers of a member.
@@ -84,7 +84,10 @@ impl ClosedChannels {
     }
 
     fn epochs_of(&self, instance: u64) -> impl Iterator<Item = u64> {
-        self.0.iter().filter(move |(it, _)| it.instance == instance).map(|(it, _)| it.epoch)
+        self.0
+            .iter()
+            .filter(move |(closed, _)| closed.instance == instance)
+            .map(|(closed, _)| closed.epoch)
     }
 }
 

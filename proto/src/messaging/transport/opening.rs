@@ -35,7 +35,7 @@ fn write(ctx: &Context, message: &Message, records: &[Record]) -> Vec<u8> {
     })
 }
 
-/// Returns whether the sender of a request or of its answer accepts frames that are encrypted with AES.
+/// Returns whether the sender of a request or of its response accepts frames that are encrypted with AES.
 pub(crate) fn offers_aes(sequence: &[u8], cluster_tag: u32) -> bool {
     first_packet(sequence, cluster_tag)
         .is_ok_and(|mut packet| packet.records.any(|record| record == Ok(Record::Aes)))
@@ -49,7 +49,7 @@ pub(crate) fn is_opening(first: Option<&Message>) -> bool {
 /// Decodes a request.
 ///
 /// # Errors
-/// The reason to refuse the request.
+/// The reason to reject the request.
 pub(crate) fn read(request: &[u8], cluster_tag: u32) -> Result<Opening, DecodeError> {
     let Packet { message, records, .. } = first_packet(request, cluster_tag)?;
     let Message::GroupOpen { from, to, epoch, acknowledged } = message else {
@@ -68,13 +68,13 @@ pub(crate) fn read(request: &[u8], cluster_tag: u32) -> Result<Opening, DecodeEr
     Ok(Opening { from, to, epoch, acknowledged, group, members })
 }
 
-/// Encodes the answer to a request. `delivered` is the number of the last message that the receiver
+/// Encodes the response to a request. `delivered` is the number of the last message that the receiver
 /// has from the sender.
 pub(super) fn answer(ctx: &Context, delivered: u64) -> Vec<u8> {
     write(ctx, &Message::GroupOpened { from: ctx.short_id(), delivered }, &[])
 }
 
-/// Returns the number in the answer to a request, or `None` if it is no such answer.
+/// Returns the number in the response to a request, or `None` if it is no such response.
 pub(super) fn read_answer(ctx: &Context, answer: &[u8]) -> Option<u64> {
     let packet = first_packet(answer, ctx.cluster_tag).ok()?;
     let Message::GroupOpened { delivered, .. } = packet.message else { return None };

@@ -34,7 +34,8 @@ impl DelayPermit {
     pub(super) fn before(&mut self, is_awaited: bool) -> Option<u64> {
         self.streak = if is_awaited { 0 } else { self.streak.saturating_add(1) };
         let allows = self.streak > STREAK;
-        (std::mem::replace(&mut self.is_given, allows) != allows).then_some(allows.into())
+        let has_changed = std::mem::replace(&mut self.is_given, allows) != allows;
+        has_changed.then_some(allows.into())
     }
 }
 

@@ -31,7 +31,7 @@ pub(super) struct Unconfirmed {
     pub(super) at: Time,
 }
 
-/// Messages from a member, and the answers to its requests.
+/// Messages from a member, and the responses to its requests.
 #[derive(Default)]
 pub(super) struct Receiving {
     pub(super) epoch: Option<u64>,
@@ -44,14 +44,14 @@ pub(super) struct Receiving {
     /// Whether an acknowledgement must be sent.
     pub(super) owes_ack: bool,
     pub(super) pace: AckPace,
-    /// Whether the sender must learn that the program has no room for its messages.
+    /// Whether the sender must learn that the application has no capacity for its messages.
     pub(super) owes_full: bool,
-    /// Number of the last request that came as a datagram. Answers up to this one are sent as
+    /// Number of the last request that came as a datagram. Responses up to this one are sent as
     /// datagrams, too.
     pub(super) copied: u64,
     pub(super) unconfirmed: Option<Unconfirmed>,
     answers: VecDeque<GroupFrame>,
-    /// Sum of [`cost`] of all waiting answers.
+    /// Sum of [`cost`] of all waiting responses.
     cost: usize,
 }
 
@@ -101,7 +101,7 @@ impl Receiving {
         self.delivered = self.delivered.max(delivered);
     }
 
-    /// Queues the answer to a request. Returns false if the member reads too slowly.
+    /// Queues the response to a request. Returns false if the member reads too slowly.
     pub(super) fn answer(&mut self, now: Time, frame: GroupFrame) -> bool {
         let cost = cost(frame.payload.len());
         if !self.answers.is_empty() && self.cost + cost > limits::GROUP_QUEUE_BYTES {
@@ -124,7 +124,7 @@ impl Receiving {
         self.answers.iter().any(|answer| answer.number == number)
     }
 
-    /// The payloads of the answers that no connection has carried.
+    /// The payloads of the responses that no connection has carried.
     pub(super) fn answers(&self) -> impl Iterator<Item = &[u8]> {
         self.answers.iter().map(|answer| &*answer.payload)
     }

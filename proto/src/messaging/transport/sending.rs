@@ -11,7 +11,7 @@ use crate::limits;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 
-/// Number of waiting calls up to which a program counts as one that waits for each call. Its messages are
+/// Number of waiting calls up to which an application counts as one that waits for each call. Its messages are
 /// accepted beyond [`limits::GROUP_QUEUE_BYTES`].
 const FEW_CALLS: usize = 16;
 /// The lowest expected speed of a connection.
@@ -22,7 +22,7 @@ const BYTES_PER_SECOND: usize = 1 << 20;
 pub(super) enum SendLink {
     /// There is none. It is opened for the next message, but not before this time.
     Closed(Time),
-    /// There is none yet, because a datagram has room for all messages so far. It is opened at this
+    /// There is none yet, because a datagram has capacity for all messages so far. It is opened at this
     /// time.
     Postponed(Time),
     Opening(ConnectionId),
@@ -68,9 +68,9 @@ pub(crate) fn read_missed(payload: &[u8]) -> Option<u64> {
     Some(u64::from_le_bytes(payload.try_into().ok()?))
 }
 
-/// A request without an answer.
+/// A request without a response.
 struct UnansweredRequest {
-    /// The call that waits for the answer.
+    /// The call that waits for the response.
     ticket: Ticket,
     resend: Retransmit,
 }
@@ -88,7 +88,7 @@ pub(crate) struct Sending {
     written: usize,
     /// Sum of [`cost`] of all queued messages.
     cost: usize,
-    /// Requests without an answer, by their numbers.
+    /// Requests without a response, by their numbers.
     asked: BTreeMap<u64, UnansweredRequest>,
     /// Whether a connection has ever been open.
     pub(super) was_connected: bool,
@@ -148,7 +148,7 @@ impl Sending {
         self.link.connection().is_some()
     }
 
-    /// Returns since when the member's application has had no room for messages.
+    /// Returns since when the member's application has had a full queue.
     pub(crate) const fn full_since(&self) -> Option<Time> {
         self.full_since
     }
@@ -187,8 +187,8 @@ impl Sending {
         self.calls < FEW_CALLS || pending + cost <= limits::GROUP_QUEUE_BYTES
     }
 
-    /// Whether there is room for messages of this total [`cost`]. A queue without frames of the
-    /// application has room for any.
+    /// Whether there is capacity for messages of this total [`cost`]. A queue without frames of the
+    /// application has capacity for any.
     pub(crate) fn has_room(&self, cost: usize) -> bool {
         self.cost + cost <= limits::GROUP_QUEUE_BYTES
             || self.queue.iter().all(|item| item.kind.is_internal(&item.payload))
@@ -220,7 +220,8 @@ impl Sending {
         self.queue.push_back(UnacknowledgedItem { kind, payload, ticket });
     }
 
-    /// Returns the messages for a member that is gone for now, as they are sent when it returns.
+    /// Returns this queue without its connection, timers and calls, to be sent if the member
+    /// returns.
     pub(super) fn paused(mut self) -> Self {
         (self.link, self.written) = (SendLink::default(), 0);
         (self.resend, self.copies_at, self.full_since) = (None, None, None);
@@ -277,7 +278,8 @@ impl Sending {
         }
     }
 
-    /// Postpones the first connection while `is_small` says that a datagram has room for the messages.
+    /// Delays the opening of a connection while a datagram can carry the queued frame (`is_small`),
+    /// and ends that delay otherwise.
     pub(super) fn postpone_connection(&mut self, now: Time, delay: Duration, is_small: bool) {
         self.link = match self.link {
             SendLink::Closed(at) if is_small && at <= now => SendLink::Postponed(now + delay),
@@ -294,12 +296,12 @@ impl Sending {
         self.is_busy() || matches!(self.link, SendLink::Postponed(_))
     }
 
-    /// Whether messages wait for an acknowledgement or an answer.
+    /// Whether messages wait for an acknowledgement or a response.
     pub(crate) fn is_busy(&self) -> bool {
         !self.queue.is_empty() || !self.asked.is_empty()
     }
 
-    /// Returns the numbers of the requests without an answer.
+    /// Returns the numbers of the requests without a response.
     pub(crate) fn unanswered(&self) -> impl Iterator<Item = u64> {
         self.asked.keys().copied()
     }
@@ -336,7 +338,7 @@ impl Sending {
     }
 
     /// Returns the frames that are to be sent as a datagram with this `room` now: the first messages
-    /// if no acknowledgement comes, and the numbers of delivered requests without an answer.
+    /// if no acknowledgement comes, and the numbers of delivered requests without a response.
     ///
     /// `delayed` is when a message is repeated that becomes the first one now.
     pub(super) fn due_copies(
@@ -410,7 +412,7 @@ impl Sending {
         Some(tickets)
     }
 
-    /// Removes a request that was answered, and returns the call that waits for the answer.
+    /// Removes a request that was answered, and returns the call that waits for the response.
     pub(crate) fn answered(&mut self, number: u64) -> Option<Ticket> {
         self.asked.remove(&number).map(|question| question.ticket)
     }
@@ -447,7 +449,7 @@ impl Sending {
         self.queue.drain(..).filter_map(|item| item.ticket).collect()
     }
 
-    /// Returns the calls that wait for an acknowledgement or an answer of this member. They wait no
+    /// Returns the calls that wait for an acknowledgement or a response of this member. They wait no
     /// longer.
     pub(super) fn take_tickets(&mut self) -> Vec<Ticket> {
         let asked = std::mem::take(&mut self.asked).into_values().map(|question| question.ticket);

@@ -77,6 +77,8 @@ impl StallWatch {
     }
 }
 
+/// Returns the silence after which a connection counts as stalled. It doubles with each
+/// reconnection that has brought no acknowledgement.
 fn patience(sending: &Sending, has_newer_frames: bool) -> Duration {
     // The oldest members do not report that their application is full.
     let may_be_full = sending.full_since().is_some() || !has_newer_frames;

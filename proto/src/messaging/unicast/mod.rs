@@ -49,7 +49,7 @@ const WINDOW_LIFE: Duration = Duration::from_secs(600);
 /// Bytes in front of each piece of a payload: the record kind, and the lengths of record and piece.
 const PIECE_OVERHEAD_BYTES: usize = 5;
 
-/// A message that the host program wants to send.
+/// A message that the application wants to send.
 pub(crate) struct SendRequest<'a> {
     /// The address of the receiver.
     pub(crate) to: SocketAddr,
@@ -74,7 +74,7 @@ pub(crate) struct DirectHeader {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[must_use]
 pub(crate) enum Reaction {
-    /// Acknowledge it: it was delivered to the host program, now or earlier.
+    /// Acknowledge it: it was delivered to the application, now or earlier.
     Acknowledge,
     /// Do nothing. The sender is unknown, or the message is too old to tell whether it was
     /// delivered.
@@ -117,9 +117,10 @@ impl Unicast {
 
     /// Counts the unacknowledged messages to members that were accepted until a moment.
     pub(crate) fn unacknowledged(&self, ctx: &Context, until: Time) -> Undelivered {
-        let accepted = self.queues.iter().filter(|it| it.deadline - limits::MESSAGE_TIME <= until);
+        let accepted =
+            self.queues.iter().filter(|message| message.deadline - limits::MESSAGE_TIME <= until);
         let mut counts = PagedMap::new();
-        for member in accepted.filter_map(|it| ctx.members.get(it.receiver?.id)) {
+        for member in accepted.filter_map(|message| ctx.members.get(message.receiver?.id)) {
             *counts.get_or_default(Arc::clone(&member.identity.name)) += 1;
         }
         counts.into_iter().collect()
@@ -149,7 +150,7 @@ impl Unicast {
         let &SendRequest { to, member: id, payload, ticket, ping_timeout } = request;
         self.check_limits(to, payload.len())?;
         ctx.stats.messages_sent += 1;
-        if id == Some(SELF) || id.is_none() && to == ctx.me().address {
+        if id == Some(SELF) || (id.is_none() && to == ctx.me().address) {
             deliver(ctx, SELF, payload);
             ctx.notices.push_back(Notice::Sent { ticket: ticket.0, acknowledged: true });
             return Ok(());
@@ -193,7 +194,7 @@ impl Unicast {
     }
 
     /// Reports every unacknowledged message to a member as failed. The member is dead, has left, or
-    /// was replaced by a new process, and the host program can turn to another member at once.
+    /// was replaced by a new process, and the application can turn to another member at once.
     pub(crate) fn fail_messages_to(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
         // Remove all of them before any queue continues, or the next message to the member would
         // start.
@@ -224,6 +225,8 @@ impl Unicast {
         }
     }
 
+    /// Sends a message, and sets the timer for its retransmission. Fails it if the receiver is
+    /// gone.
     fn transmit(&mut self, ctx: &mut Context, now: Time, sequence: u32) {
         let Some((to, short_id)) = self.destination(ctx, sequence) else {
             self.end(ctx, now, sequence, false);
@@ -318,7 +321,7 @@ impl Unicast {
         true
     }
 
-    /// Handles a received message and delivers it to the host program if it is new.
+    /// Handles a received message and delivers it to the application if it is new.
     ///
     /// `sender` is `None` if the sender is not a member. The caller asks such a sender for its
     /// record, and the sender repeats the message.
@@ -393,7 +396,7 @@ fn send_datagram(ctx: &mut Context, to: SocketAddr, header: DirectHeader, payloa
     ctx.transmits.push_back(Transmit::Datagram { to, bytes });
 }
 
-/// Delivers a message to the host program.
+/// Delivers a message to the application.
 fn deliver(ctx: &mut Context, sender: MemberId, payload: &[u8]) {
     if let Some(sender) = ctx.node(sender) {
         ctx.stats.messages_received += 1;

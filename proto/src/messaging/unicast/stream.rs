@@ -77,7 +77,7 @@ impl<'a> StreamReader<'a> {
     /// Reads the next frame. Returns false after the last one.
     ///
     /// # Errors
-    /// The reason to refuse the message.
+    /// The reason to reject the message.
     pub(crate) fn read_frame(&mut self) -> Result<bool, DecodeError> {
         let FrameStep::Frame(frame) = self.frames.step(&mut self.bytes)? else {
             return Ok(false);

@@ -32,6 +32,7 @@ impl SecureChannel {
         length: usize,
     ) -> Result<(), DropReason> {
         let now = self.now;
+        // A longer response would amplify packets that are replayed with a forged source address.
         if length < CHALLENGE_BYTES {
             return Err(DropReason::Malformed);
         }
@@ -130,6 +131,8 @@ impl SecureChannel {
         self.now.millis() as u32
     }
 
+    /// Returns the time of creation, followed by a keyed hash of that time, the address and the
+    /// session.
     fn cookie(&self, from: SocketAddr, session: u64, created_at: u32) -> [u8; COOKIE_BYTES] {
         let mut hasher = SipHasher24::new_with_key(&self.cookie_secret);
         match from.ip() {
