@@ -72,7 +72,7 @@ impl Age {
             record
         });
         // They have died in groups, one per hour.
-        for (hours, group) in (1..).zip(Vec::from_iter(dead).chunks(32)) {
+        for (hours, group) in (1..).zip(dead.collect::<Vec<_>>().chunks(32)) {
             engine.bench_fill(now - Duration::from_secs(hours * 3600), group.iter().cloned());
         }
     }

@@ -694,7 +694,7 @@ fn concurrent_scrapes_of_a_slow_store_all_have_the_locks() {
     // On a busy machine, the node can lose the lead for a moment. It then lists nothing.
     net_support::eventually("all scrapes have the lock", || {
         std::thread::scope(|scope| {
-            let scrapes = Vec::from_iter((0..12).map(|_| scope.spawn(has_lock)));
+            let scrapes: Vec<_> = (0..12).map(|_| scope.spawn(has_lock)).collect();
             scrapes.into_iter().all(|scrape| scrape.join().unwrap())
         })
     });

@@ -57,7 +57,7 @@ fn accepted_connections_leave_descriptors_to_the_application() {
     first.ready(2, false, LONG).wait().unwrap();
     let node = || first.node(NAME).unwrap().unwrap();
     let at = node().address.to_string();
-    let idle = Vec::from_iter((0..CONNECTIONS).map(|_| TcpStream::connect(&at).unwrap()));
+    let idle: Vec<_> = (0..CONNECTIONS).map(|_| TcpStream::connect(&at).unwrap()).collect();
     eventually("the process has used its share", || node().meta() == b"busy");
     drop(idle);
     let status = child.wait().unwrap();

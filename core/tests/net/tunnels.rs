@@ -88,7 +88,7 @@ fn without_udp_each_connection_uses_tls() {
     for length in [1, 60_000, 60_000] {
         second.send(&address(&first), &vec![1; length]).wait().unwrap();
     }
-    let beginnings = Vec::from_iter(beginnings.try_iter());
+    let beginnings: Vec<_> = beginnings.try_iter().collect();
     assert!(beginnings.len() >= 2);
     // 22 is the type of a handshake record.
     assert!(beginnings.iter().all(|bytes| bytes.starts_with(b"SFC2") && bytes[10] == 22));

@@ -45,7 +45,7 @@ fn warnings_become_errors_whose_fix_keeps_the_node_in_its_cluster() {
     {
         let old = resolve("0.2", pairs).unwrap();
         assert_eq!(
-            Vec::from_iter(objections(&old)),
+            objections(&old).collect::<Vec<_>>(),
             [resolve("0.3", pairs).unwrap_err().message()]
         );
         assert_eq!(

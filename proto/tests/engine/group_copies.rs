@@ -24,7 +24,7 @@ fn decoded(mut bytes: &[u8]) -> Vec<GroupFrame> {
 }
 
 fn receive(bench: &mut Bench, from: &str, message: &Message, payload: &[u8]) {
-    let pieces = Vec::from_iter(payload.chunks(1024).map(|piece| Record::Piece(piece.into())));
+    let pieces: Vec<_> = payload.chunks(1024).map(|piece| Record::Piece(piece.into())).collect();
     bench.engine.handle_datagram(bench.now, from.parse().unwrap(), &datagram(message, &pieces));
 }
 

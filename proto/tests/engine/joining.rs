@@ -153,7 +153,7 @@ fn answerers(instance: u64, ips: &[[u8; 4]], hearing: usize, times: &[u64]) -> V
 
 #[test]
 fn the_only_member_in_the_subnet_of_a_newcomer_answers_its_first_announcement() {
-    let ips = Vec::from_iter([[10, 1, 0, 2]].into_iter().chain((1..20).map(|it| [10, 2, 0, it])));
+    let ips: Vec<_> = [[10, 1, 0, 2]].into_iter().chain((1..20).map(|it| [10, 2, 0, it])).collect();
     for instance in 0..20 {
         assert_eq!(answerers(instance, &ips, 1, &[0]), [1], "instance {instance}");
     }
@@ -161,7 +161,7 @@ fn the_only_member_in_the_subnet_of_a_newcomer_answers_its_first_announcement() 
 
 #[test]
 fn more_members_answer_each_further_announcement_but_not_its_copy() {
-    let ips = Vec::from_iter((0..30).map(|number| [10, 2, 0, number]));
+    let ips: Vec<_> = (0..30).map(|number| [10, 2, 0, number]).collect();
     assert_eq!(answerers(1, &ips, ips.len(), &[0, 50, 1000, 3000]), [3, 3, 24, 30]);
 }
 

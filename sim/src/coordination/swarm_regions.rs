@@ -85,13 +85,13 @@ impl Run {
         let mut random = Random::new(seed ^ 0x04e6_10a5);
         let count = random.one_of(&[3, 3, 4]);
         let voters = random.one_of(&[3, 5]);
-        let mut regions = Vec::from_iter((1..=count).cycle().take(voters.max(count.into())));
+        let mut regions: Vec<_> = (1..=count).cycle().take(voters.max(count.into())).collect();
         for region in 1..=count {
             regions.extend(std::iter::repeat_n(region, random.one_of(&[0, 1, 2, 4, 7, 20])));
         }
         let config = Config::new().listen_ip("10.0.0.0").lighthouses(World::names(0..voters));
         let config = if seed % 2 == 1 { config.keys(KEY) } else { config.insecure(true) };
-        let preferred = Vec::from_iter(random.chance(500).then_some(1_u8));
+        let preferred: Vec<_> = random.chance(500).then_some(1_u8).into_iter().collect();
         let distance = Duration::from_millis(random.one_of(&[1, 10, 40, 80]));
         let mut age = Age::draw(seed);
         age.count = age.count.min(u32::MAX - 10_000); // the last ballot counter would end a tenure
@@ -136,7 +136,7 @@ impl Run {
 
     fn describe(&self, node: usize) -> String {
         let is_alive = |of: &usize| self.world.status(*of, node) == Some(NodeStatus::Alive);
-        let lacks = Vec::from_iter(self.world.running().filter(|of| !is_alive(of)));
+        let lacks: Vec<_> = self.world.running().filter(|of| !is_alive(of)).collect();
         let leader = self.world.engine(node).and_then(seafoam_proto::Engine::leader);
         format!("{node} lacks {lacks:?}, is valid: {}, follows {leader:?}", self.is_valid(node))
     }
@@ -148,7 +148,8 @@ impl Run {
             self.world.configure(self.config.clone().datacenter(self.regions[node]));
             self.world.restart(node, &[0, 1, 2]);
         }
-        let (all, end) = (Vec::from_iter(0..self.regions.len()), self.world.now + HEALING);
+        let all: Vec<_> = (0..self.regions.len()).collect();
+        let end = self.world.now + HEALING;
         let works = |run: &Self| {
             run.world.is_whole() && run.is_led(&all) && all.iter().all(|node| run.is_valid(*node))
         };
@@ -156,7 +157,7 @@ impl Run {
             self.world.run(STEP);
         }
         if !works(self) {
-            let states = Vec::from_iter(all.iter().map(|node| self.describe(*node)));
+            let states: Vec<_> = all.iter().map(|node| self.describe(*node)).collect();
             self.check(false, || format!("the cluster does not recover: {states:?}"));
         }
         // Restarted voters are silent at first, and a cluster at rest probes less.

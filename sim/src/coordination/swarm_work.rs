@@ -109,11 +109,11 @@ impl Workload for Run {
             self.workers.set_job_leases(job_leases);
             self.workers.set_lease(other);
         }
-        self.violations = Vec::from_iter(self.disturb().err());
+        self.violations = self.disturb().err().into_iter().collect();
     }
 
     fn recover(&mut self) {
-        self.violations = Vec::from_iter(self.heal().err());
+        self.violations = self.heal().err().into_iter().collect();
     }
 }
 

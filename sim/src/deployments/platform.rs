@@ -246,8 +246,8 @@ impl Platform {
         let Some(pod) = self.pods.get_mut(&node) else { return };
         let service = self.drawn.service_is_seed.then(|| SERVICE.to_owned());
         let config = Config::new().insecure(true).listen_ip("10.0.0.0").name(&*pod.name);
-        let config =
-            config.initial_hosts(Vec::from_iter(service.iter().map(|host| format!("{host}:7000"))));
+        let config = config
+            .initial_hosts(service.iter().map(|host| format!("{host}:7000")).collect::<Vec<_>>());
         let config = config.leader_lease_millis(self.drawn.lease.as_millis() as u32);
         let config = config.max_datagram_bytes(self.drawn.datagram_bytes);
         let tags = (pod.role == Role::Command).then(|| (SHORT_LIVED.to_owned(), String::new()));

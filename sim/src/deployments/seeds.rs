@@ -77,9 +77,12 @@ impl Seeds {
                 SeedEvidence::Inconclusive
             }
         };
-        Vec::from_iter(self.seeds.iter().flat_map(|seed| {
-            let unresolved = seed.found.is_empty().then_some(SeedEvidence::Inconclusive);
-            seed.found.iter().map(evidence).chain(unresolved)
-        }))
+        self.seeds
+            .iter()
+            .flat_map(|seed| {
+                let unresolved = seed.found.is_empty().then_some(SeedEvidence::Inconclusive);
+                seed.found.iter().map(evidence).chain(unresolved)
+            })
+            .collect()
     }
 }

@@ -132,7 +132,7 @@ impl Cell {
             cell.decider != Decider::Rows || !matches!(cell.kind, Kind::Lead | Kind::Key)
         });
         let alone = cells.iter().filter(|cell| cell.has_store() && cell.kind != Kind::Key);
-        cells.extend(Vec::from_iter(alone.map(|cell| Self { has_peers: false, ..*cell })));
+        cells.extend(alone.map(|cell| Self { has_peers: false, ..*cell }).collect::<Vec<_>>());
         for wanted in filter.split_terminator('/') {
             cells.retain(|cell| cell.to_string().split('/').any(|part| part == wanted));
         }

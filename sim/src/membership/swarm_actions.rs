@@ -192,7 +192,8 @@ impl Swarm {
 
     /// Ends the processes that have finished leaving.
     fn end_leavers(&mut self) {
-        for node in Vec::from_iter(self.leaving.extract_if(.., |node| self.world.has_left(*node))) {
+        let left: Vec<_> = self.leaving.extract_if(.., |node| self.world.has_left(*node)).collect();
+        for node in left {
             self.world.crash(node);
         }
     }

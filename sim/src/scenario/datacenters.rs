@@ -201,7 +201,8 @@ fn cut(
 ) -> Vec<(&'static str, f64, usize)> {
     let mut world = datacenters(plan, seed, nodes, bad);
     let half = nodes / 2;
-    let (left, right) = (Vec::from_iter(0..half), Vec::from_iter(half..nodes));
+    let left: Vec<_> = (0..half).collect();
+    let right: Vec<_> = (half..nodes).collect();
     let began = world.now;
     if one_way {
         left.iter().for_each(|from| {

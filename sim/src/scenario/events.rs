@@ -92,17 +92,21 @@ pub fn events(plan: &Plan) -> Report {
     );
     for (setup, cluster) in SETUPS {
         let is_wanted = |case: &Case| format!("{cluster}: {}", case.0).contains(&plan.only);
-        let cases = Vec::from_iter(CASES.into_iter().filter(is_wanted));
+        let cases: Vec<_> = CASES.into_iter().filter(is_wanted).collect();
         if cases.is_empty() {
             continue;
         }
-        let sizes = Vec::from_iter(plan.nodes.iter().map(|size| {
-            let costs = Trial::new(plan, setup, *size).measure_all(&cases);
-            (plan.progress)(&format!("{cluster}: {size} nodes are done"));
-            costs
-        }));
+        let sizes: Vec<_> = plan
+            .nodes
+            .iter()
+            .map(|size| {
+                let costs = Trial::new(plan, setup, *size).measure_all(&cases);
+                (plan.progress)(&format!("{cluster}: {size} nodes are done"));
+                costs
+            })
+            .collect();
         for (place, (event, changes, _)) in cases.into_iter().enumerate() {
-            let costs = Vec::from_iter(sizes.iter().map(|costs| costs[place]));
+            let costs: Vec<_> = sizes.iter().map(|costs| costs[place]).collect();
             report.rows.extend(costs.iter().map(|cost| row(cluster, event, cost)));
             let name = format!("{cluster}: {event}");
             let excesses = excesses(setup, changes, &costs);
@@ -327,7 +331,7 @@ impl Trial {
 
     /// Replaces all members but the seeds, a quarter at a time. The new ones start first.
     fn deploy(&mut self) {
-        let old = Vec::from_iter(SEEDS.len()..self.world.nodes());
+        let old: Vec<_> = (SEEDS.len()..self.world.nodes()).collect();
         for quarter in old.chunks(old.len().div_ceil(4).max(1)) {
             quarter.iter().for_each(|_| self.start_node());
             self.run_until(Self::is_whole);

@@ -137,7 +137,7 @@ fn of_size(plan: &Plan, nodes: usize) -> Cost {
     let micros = per(processor_nanos().saturating_sub(cpu)) / 1000.0;
     let kib = resident_kib().saturating_sub(before) as f64 / each;
     (plan.progress)(&format!("{nodes} nodes at rest: {bytes:.1} bytes/s, {kib:.0} KiB a node"));
-    let trials = Vec::from_iter((0..plan.trials).map(|trial| one_broadcast(&mut world, trial)));
+    let trials: Vec<_> = (0..plan.trials).map(|trial| one_broadcast(&mut world, trial)).collect();
     let (missed, broadcasts) = missed_and_millis(&trials);
     let killed = (1..=plan.trials.min(nodes / 2))
         .map(|place| report_death(&mut world, nodes - place, World::crash));

@@ -67,7 +67,7 @@ impl Checked {
     /// The running nodes count as ready.
     pub fn new(mut world: World) -> Self {
         world.seen.clear();
-        let running = Vec::from_iter(world.running());
+        let running: Vec<_> = world.running().collect();
         let (members, founders) = (BTreeMap::new(), world.nodes());
         let mut checked = Self { world, sent: vec![], members, faults: vec![], founders };
         running.into_iter().for_each(|node| checked.note_ready(node));

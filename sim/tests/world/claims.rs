@@ -172,7 +172,8 @@ fn callers_that_crash_with_a_few_votes_each_leave_no_claim_undecided() {
         cluster.advance(seconds(3));
         let callers = &["x", "y", "z"][..callers];
         for (caller, voter) in callers.iter().zip(voters) {
-            let others = Vec::from_iter(voters[..count].iter().copied().filter(|it| *it != voter));
+            let others: Vec<_> =
+                voters[..count].iter().copied().filter(|it| *it != voter).collect();
             cluster.cut(&[caller], &others).unwrap();
             cluster.claim(caller, "job").unwrap();
         }

@@ -63,7 +63,7 @@ fn a_restarted_process_is_reported_as_a_new_instance() {
             Event::Status { node, status, .. } if *node.name == *name_of(2) => Some(*status),
             _ => None,
         };
-        let seen = Vec::from_iter(world.events_at(by).filter_map(status));
+        let seen: Vec<_> = world.events_at(by).filter_map(status).collect();
         let end = &seen[seen.len() - 2..];
         assert_eq!(end, [NodeStatus::Dead, NodeStatus::Alive], "node {by} saw {seen:?}");
     }
@@ -134,7 +134,7 @@ fn an_isolated_node_does_not_declare_the_others_dead_at_once() {
     let mut world = cluster(9, 12);
     world.isolate(0);
     world.run(seconds(8));
-    let own = Vec::from_iter(world.events_at(0).filter(|event| is_death(event)));
+    let own: Vec<_> = world.events_at(0).filter(|event| is_death(event)).collect();
     assert!(own.is_empty(), "an isolated node declares nobody dead: {own:?}");
     world.network.heal();
     world.wait_until_whole(seconds(15));

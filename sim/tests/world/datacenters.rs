@@ -132,7 +132,7 @@ fn broadcasts_reach_all_members_over_a_slow_lossy_link() {
         let origin = trial * 7 % 60;
         world.broadcast(origin, b"to all");
         world.run(seconds(4));
-        let got = Vec::from_iter(world.seen_of(EventKind::Broadcast).iter().map(|seen| seen.by));
+        let got: Vec<_> = world.seen_of(EventKind::Broadcast).iter().map(|seen| seen.by).collect();
         let distinct: BTreeSet<_> = got.iter().copied().collect();
         assert_eq!((got.len(), distinct.len()), (59, 59), "from {origin}");
         assert!(!distinct.contains(&origin));
@@ -360,7 +360,7 @@ fn a_datacenter_that_cannot_send_loses_its_quorum() {
         }
         world.run(seconds(8));
         for _ in 0..30 {
-            assert_eq!(valid(&world), Vec::from_iter(5..15), "seed {seed}");
+            assert_eq!(valid(&world), (5..15).collect::<Vec<_>>(), "seed {seed}");
             assert!((0..15).all(|by| world.healthy(by) == if by < 5 { 5 } else { 10 }));
             world.run(seconds(1));
         }
@@ -421,7 +421,8 @@ fn each_promise_holds_while_random_regions_fail() {
 
 #[test]
 fn the_checks_of_regions_find_each_broken_promise() {
-    let found = Vec::from_iter((0..4).flat_map(|seed| swarm_regions::run_control(seed).violations));
+    let found: Vec<_> =
+        (0..4).flat_map(|seed| swarm_regions::run_control(seed).violations).collect();
     for text in ["no leader", "validity", "healthy members", "know the leader"] {
         assert!(found.iter().any(|violation| violation.contains(text)), "{text}: {found:?}");
     }
@@ -467,7 +468,7 @@ fn with_two_leaders(seed: u64, defaults: [&str; 2]) -> World {
     let voters = (1..).zip(SIDES).flat_map(|(number, side)| {
         side.into_iter().take(3).map(move |node| format!("{}@{number}", name_of(node)))
     });
-    let config = plain().lighthouses(Vec::from_iter(voters)).leader_scope("datacenter");
+    let config = plain().lighthouses(voters.collect::<Vec<_>>()).leader_scope("datacenter");
     let mut world = World::like_runtime(seed, config.clone().datacenter(1_u8));
     world.give_disks();
     world.watch_election();

@@ -27,7 +27,7 @@ fn watched() -> World {
 fn assert_states(world: &mut World, expected: [VoteState; 3]) {
     for node in WATCHERS {
         let report = world.command(node, |engine, now| engine.voter_report(now)).flatten().unwrap();
-        let states = Vec::from_iter(report.voters.iter().map(|voter| voter.state));
+        let states: Vec<_> = report.voters.iter().map(|voter| voter.state).collect();
         assert_eq!(states, expected, "at node {node}");
         assert_eq!(report.obstacle.is_some(), expected[1] == VoteState::DiskError);
     }

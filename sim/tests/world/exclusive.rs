@@ -441,13 +441,18 @@ fn keys_that_are_used_only_through_their_tokens_move_after_their_permit() {
         world.leave_reading_to_caller();
         world.start_many(NODES);
         let leader = world.wait_for_leader(seconds(12));
-        let nodes = Vec::from_iter((3..NODES).filter(|node| *node != leader).take(2));
-        let groups = Vec::from_iter(nodes.iter().map(|node| {
-            world.call(*node, |engine, now| {
-                let group = engine.join_group(now, "feeds", false)?;
-                engine.share_work_exclusively(now, group, vec!["news".into()], 1).map(|()| group)
+        let nodes: Vec<_> = (3..NODES).filter(|node| *node != leader).take(2).collect();
+        let groups: Vec<_> = nodes
+            .iter()
+            .map(|node| {
+                world.call(*node, |engine, now| {
+                    let group = engine.join_group(now, "feeds", false)?;
+                    engine
+                        .share_work_exclusively(now, group, vec!["news".into()], 1)
+                        .map(|()| group)
+                })
             })
-        }));
+            .collect();
         let has_token = |world: &World, place: usize| {
             let engine = world.engine(nodes[place]).unwrap();
             engine.token(world.now, groups[place], "news").is_some()

@@ -79,7 +79,7 @@ fn a_job_that_fails_in_turn_stays_a_problem_through_the_longest_pauses() {
                 (Some(JOB), Severity::Problem)
             );
             let members = function.failures.iter().map(|(name, it)| (name.to_string(), &*it.text));
-            assert_eq!(Vec::from_iter(members), [4, 3].map(|node| (name(node), "no database")));
+            assert_eq!(members.collect::<Vec<_>>(), [4, 3].map(|node| (name(node), "no database")));
             world.run(seconds(12));
         }
     }

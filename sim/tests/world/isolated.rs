@@ -54,7 +54,7 @@ fn a_holder_keeps_its_job_through_a_partition() {
                 world.network.heal();
             }
             world.run(seconds(1));
-            let tokens = Vec::from_iter((0..3).filter_map(|node| term_of_job(&world, node, JOB)));
+            let tokens: Vec<_> = (0..3).filter_map(|node| term_of_job(&world, node, JOB)).collect();
             assert_eq!(tokens, token.as_slice(), "seed {seed}, second {second}");
         }
     }
@@ -145,7 +145,7 @@ fn has_load_of_permits(world: &mut World) -> bool {
 #[test]
 fn with_the_old_defaults_many_jobs_keep_running_far_from_the_store() {
     let mut world = running(1, 4);
-    let jobs = Vec::from_iter((0..60).map(|number| format!("tenant-{number}")));
+    let jobs: Vec<_> = (0..60).map(|number| format!("tenant-{number}")).collect();
     for node in 0..4 {
         world.store().distances.insert(node, millis(300));
         for job in &jobs {
@@ -155,7 +155,7 @@ fn with_the_old_defaults_many_jobs_keep_running_far_from_the_store() {
     world.run(LEASE);
     let tokens = |world: &World| {
         let token = |job: &String| (0..4).find_map(|node| term_of_job(world, node, job));
-        Vec::from_iter(jobs.iter().filter_map(token))
+        jobs.iter().filter_map(token).collect::<Vec<_>>()
     };
     let first = tokens(&world);
     assert!(has_load_of_permits(&mut world));
@@ -282,7 +282,7 @@ fn an_isolated_leader_passes_the_lead_to_workers_unless_that_stops_as_much_work(
             });
             time_until(world, |world| leader(world) == Some(0) && world.is_whole());
         }
-        let groups = Vec::from_iter(workers.map(|node| (node, share_key(world, node))));
+        let groups: Vec<_> = workers.map(|node| (node, share_key(world, node))).collect();
         run_workers(world, 1);
         world.isolate(0);
         // Without confirmations, the leader needs up to 35 s to declare the others dead.

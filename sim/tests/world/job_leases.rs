@@ -192,7 +192,7 @@ fn a_holder_that_wakes_from_a_pause_does_not_stop_its_successor() {
 fn a_node_that_reaches_only_the_leader_is_not_nominated() {
     let (mut world, follower) = led(6, true);
     let leader = world.leader();
-    let others = Vec::from_iter((0..3).filter(|voter| *voter != leader));
+    let others: Vec<_> = (0..3).filter(|voter| *voter != leader).collect();
     world.network.partition(&[follower], &others);
     want(&mut world, follower, JOB);
     world.run(seconds(5));

@@ -131,7 +131,7 @@ fn replicas_whose_seed_is_a_load_balancer_form_one_cluster() {
         let mut world = World::new(seed, plain());
         let balancer = world.add_balancer();
         // Their first attempts fail, so all become reachable together.
-        let replicas = Vec::from_iter(1..=10);
+        let replicas: Vec<_> = (1..=10).collect();
         world.network.partition(&replicas, &replicas);
         replicas.iter().for_each(|_| _ = world.start(&[balancer]));
         world.network.heal();

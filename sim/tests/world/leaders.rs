@@ -164,25 +164,27 @@ fn failed_transfers_do_not_interrupt_the_leader_repeatedly() {
 
 #[test]
 fn pauses_below_the_lease_rarely_depose_a_leader() {
-    let shares = Vec::from_iter((0..10).map(|seed| {
-        let (mut world, _) = led(seed, 7);
-        let mut random = Random::new(seed);
-        let mut pauses = [(); 7].map(|()| world.now + random.span(seconds(0), seconds(8)));
-        let samples = (0..1000).filter(|_| {
-            for (node, next) in pauses.iter_mut().enumerate() {
-                if *next <= world.now {
-                    let pause = random.span(millis(500), seconds(2));
-                    world.pause(node, pause);
-                    *next = world.now + pause + random.span(seconds(4), seconds(12));
+    let shares: Vec<_> = (0..10)
+        .map(|seed| {
+            let (mut world, _) = led(seed, 7);
+            let mut random = Random::new(seed);
+            let mut pauses = [(); 7].map(|()| world.now + random.span(seconds(0), seconds(8)));
+            let samples = (0..1000).filter(|_| {
+                for (node, next) in pauses.iter_mut().enumerate() {
+                    if *next <= world.now {
+                        let pause = random.span(millis(500), seconds(2));
+                        world.pause(node, pause);
+                        *next = world.now + pause + random.span(seconds(4), seconds(12));
+                    }
                 }
-            }
-            world.run(millis(100));
-            has_leader(&world)
-        });
-        let permille = samples.count();
-        world.assert_sound_leaders();
-        permille
-    }));
+                world.run(millis(100));
+                has_leader(&world)
+            });
+            let permille = samples.count();
+            world.assert_sound_leaders();
+            permille
+        })
+        .collect();
     println!("permille of the time with a leader: {shares:?}");
     assert!(shares.iter().sum::<usize>() >= 9700);
 }

@@ -192,7 +192,7 @@ fn tokens_rise_if_the_store_loses_its_records_and_its_clock_falls() {
 fn more_waiters_than_a_register_lists_take_turns() {
     for config in [store(), kubernetes(), voters(), plain()] {
         let world = &mut running(config, 12);
-        let mut calls = Vec::from_iter((0..24).map(|n| Call::waiter(world, n % 12, NAME, None)));
+        let mut calls: Vec<_> = (0..24).map(|n| Call::waiter(world, n % 12, NAME, None)).collect();
         let (mut grants, deadline) = ([0; 24], world.now + seconds(120));
         while grants.iter().sum::<u32>() < 240 {
             assert!(world.now < deadline, "{grants:?}");

@@ -90,7 +90,7 @@ fn a_sender_that_returns_from_a_short_cut_causes_no_report() {
         world.run(millis(cut_millis));
         world.network.silence(4, false);
         world.run(seconds(20));
-        let reports = Vec::from_iter((0..5).map(|node| received(&world, node)));
+        let reports: Vec<_> = (0..5).map(|node| received(&world, node)).collect();
         assert_eq!(reports, [(2, 0), (2, 0), (2, 0), (2, 0), (0, 0)], "{cut_millis} ms");
     }
 }

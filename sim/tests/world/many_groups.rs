@@ -66,7 +66,7 @@ fn a_process_joins_a_thousand_groups_and_leaves_some() {
     let listed = world.engine(2).expect("a node").groups();
     assert!(listed.len() == 1000 && listed.values().all(|members| members.len() == 2));
     let warnings = world.take_warnings("0.1.0");
-    assert_eq!(Vec::from_iter(warnings.iter().map(|(by, _)| *by)), [0, 1]);
+    assert_eq!(warnings.iter().map(|(by, _)| *by).collect::<Vec<_>>(), [0, 1]);
 
     world.leave_group(1, groups[1][999]);
     world.run(seconds(1));

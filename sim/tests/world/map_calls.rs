@@ -56,7 +56,7 @@ impl Shared {
 
     /// Starts a node, which opens the map.
     pub fn start(&mut self) -> usize {
-        let seeds = Vec::from_iter(self.world.running());
+        let seeds: Vec<_> = self.world.running().collect();
         let node = self.world.start(&seeds);
         self.open(node, self.options).unwrap();
         node
@@ -94,9 +94,9 @@ impl Shared {
     }
 
     fn collect(&mut self) {
-        for node in
-            Vec::from_iter(self.world.running().filter(|node| !self.world.is_held_up(*node)))
-        {
+        let active: Vec<_> =
+            self.world.running().filter(|node| !self.world.is_held_up(*node)).collect();
+        for node in active {
             self.world.command(node, |engine, _| {
                 self.results.extend(std::iter::from_fn(|| engine.poll_map_result()));
             });
@@ -147,9 +147,10 @@ impl Shared {
 
     /// Writes the keys `k00000` and so on concurrently.
     pub fn fill(&mut self, node: usize, count: usize, operation: MapOperation<'_>) {
-        for ticket in Vec::from_iter(
-            (0..count).map(|number| self.begin(node, &format!("k{number:05}"), operation)),
-        ) {
+        let tickets: Vec<_> = (0..count)
+            .map(|number| self.begin(node, &format!("k{number:05}"), operation))
+            .collect();
+        for ticket in tickets {
             self.result(ticket).unwrap();
         }
     }

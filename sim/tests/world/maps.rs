@@ -97,9 +97,12 @@ fn eviction_takes_the_oldest_entries_however_soon_others_expire() {
         map.call(0, "lasting", set(b"x")).unwrap();
         map.fill(count - 1, 2000, expiring(b"x", seconds(600)));
         map.call(0, "large", set(&vec![0; 299_600])).unwrap();
-        assert_eq!(Vec::from_iter(map.local(0, "").unwrap().keys()), ["k01998", "k01999", "large"]);
+        assert_eq!(
+            map.local(0, "").unwrap().keys().collect::<Vec<_>>(),
+            ["k01998", "k01999", "large"]
+        );
         map.fill(count - 1, 20, set(&vec![0; 100_000]));
-        assert_eq!(Vec::from_iter(map.local(0, "").unwrap().keys()), ["k00018", "k00019"]);
+        assert_eq!(map.local(0, "").unwrap().keys().collect::<Vec<_>>(), ["k00018", "k00019"]);
     }
 }
 
@@ -114,7 +117,7 @@ fn only_a_cache_keeps_the_entries_that_are_in_use() {
             map.call(1, key, set(&[0; 900])).unwrap();
             map.get(1, if key == "b" { "b" } else { "a" });
         }
-        assert_eq!(Vec::from_iter(map.scan(0).unwrap().keys()), kept);
+        assert_eq!(map.scan(0).unwrap().keys().collect::<Vec<_>>(), kept);
         assert_eq!(map.world.command(0, |engine, _| engine.all_stats().map_evictions), Some(3));
     }
 }

@@ -111,7 +111,7 @@ fn a_retired_key_that_is_still_in_use_is_named_instead_of_udp() {
     let lacking = format!("encrypts with key {old}, which this node lacks; this node uses {new}");
     assert!(mismatch(&mut world, 0, 1).unwrap().ends_with(&lacking));
     assert!(mismatch(&mut world, 1, 0).unwrap().contains(&format!("may lack key {old}")));
-    let warnings = Vec::from_iter(world.take_warnings("").into_iter().map(|(_, line)| line));
+    let warnings: Vec<_> = world.take_warnings("").into_iter().map(|(_, line)| line).collect();
     let dropped = format!("a key that this node does not have, key {old}");
     assert!(warnings.iter().any(|line| line.contains(&dropped)), "{warnings:?}");
     assert!(warnings.iter().any(|line| line.contains("rotate again")), "{warnings:?}");

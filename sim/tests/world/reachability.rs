@@ -210,8 +210,8 @@ fn each_cut_is_reported_until_it_heals_and_loses_no_message() {
                 panic!("{case}")
             };
             let is_broken = fault != LinkFault::NoUdp;
-            let missing = Vec::from_iter(missing.iter().map(|node| Arc::clone(&node.name)));
-            assert_eq!(missing, Vec::from_iter(is_broken.then(far)), "{case}");
+            let missing: Vec<_> = missing.iter().map(|node| Arc::clone(&node.name)).collect();
+            assert_eq!(missing, is_broken.then(far).into_iter().collect::<Vec<_>>(), "{case}");
             assert_eq!(count_at_far(&world, "lagged") > 0, is_broken, "{case}");
 
             world.network.heal();

@@ -110,7 +110,7 @@ impl Steps for World {
     }
 
     fn contact(&mut self, node: usize, others: &[usize]) {
-        let addresses = Vec::from_iter(others.iter().copied().map(World::address));
+        let addresses: Vec<_> = others.iter().copied().map(World::address).collect();
         self.command(node, |engine, now| engine.contact(now, &addresses));
     }
 
@@ -148,7 +148,7 @@ impl Steps for World {
     }
 
     fn isolate(&mut self, node: usize) {
-        let others = Vec::from_iter((0..self.nodes()).filter(|other| *other != node));
+        let others: Vec<_> = (0..self.nodes()).filter(|other| *other != node).collect();
         self.network.partition(&[node], &others);
     }
 

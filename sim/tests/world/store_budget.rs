@@ -15,7 +15,8 @@ use crate::task_calls::{Call, kubernetes, leased, running, store, timed, voters}
 fn hold(world: &mut World, orders: Range<usize>, options: LockOptions) -> Vec<Call> {
     let nodes = world.nodes();
     let begin = |order| Call::lock(world, order % nodes, &format!("order {order}"), options);
-    let (mut waiting, mut held) = (Vec::from_iter(orders.map(begin)), Vec::new());
+    let mut waiting: Vec<_> = orders.map(begin).collect();
+    let mut held = Vec::new();
     while !waiting.is_empty() {
         world.run(millis(200));
         held.extend(waiting.extract_if(.., |call| call.start(world).is_some()));

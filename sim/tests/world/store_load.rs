@@ -27,7 +27,7 @@ pub fn with_rows(nodes: usize) -> World {
 /// Returns how many of these tasks of node 0 start and keep running, with the store 70 ms away.
 fn long_tasks(world: &mut World, count: usize) -> usize {
     world.store().distances.insert(0, millis(70));
-    let calls = Vec::from_iter((0..count).map(|task| Call::task(world, 0, &format!("t{task}"))));
+    let calls: Vec<_> = (0..count).map(|task| Call::task(world, 0, &format!("t{task}"))).collect();
     let mut waiting = calls.clone();
     for _ in 0..30 {
         world.run(millis(300));

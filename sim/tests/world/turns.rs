@@ -119,7 +119,7 @@ fn time_to_drain(world: &mut World, nodes: [usize; 2], blocked: Duration) -> Dur
         world.run(millis(2));
         Call { node, id: world.call(node, |it, now| it.begin_task(now, "sync", None, options)) }
     };
-    let mut calls = Vec::from_iter((0..30).map(call));
+    let mut calls: Vec<_> = (0..30).map(call).collect();
     world.run(blocked);
     long.release(world);
     let began = world.now;

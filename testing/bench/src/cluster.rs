@@ -83,7 +83,7 @@ impl Cluster {
         cluster.kill(&mut figures)?;
         // Closing the nodes in turn would be slow, because all others detect each one as dead.
         let began = Instant::now();
-        let closing = Vec::from_iter(cluster.nodes.iter().map(|(node, _)| node.close()));
+        let closing: Vec<_> = cluster.nodes.iter().map(|(node, _)| node.close()).collect();
         closing.into_iter().try_for_each(|closed| closed.wait())?;
         figures.close_seconds = began.elapsed().as_secs_f64();
         Ok(figures)

@@ -123,7 +123,7 @@ impl Bench {
         flags: u8,
         members: &[MemberRecord],
     ) {
-        let records = Vec::from_iter(members.iter().cloned().map(Record::Member));
+        let records: Vec<_> = members.iter().cloned().map(Record::Member).collect();
         let response = stream(&Message::SyncResponse { from: from.short_id(), flags }, &records);
         self.engine.handle_stream(self.now, token, Ok(response));
         self.drain();
